@@ -19,7 +19,6 @@ pub(crate) enum ExternalRunError {
     Record(#[from] RecordError),
 }
 
-/// A run that executes elsewhere and reports its events to the lab.
 pub(crate) struct ExternalRun {
     run: Arc<LiveRun>,
     began: Wall,
@@ -113,7 +112,7 @@ impl Sink for ExternalRun {
     }
 }
 
-/// Finishes the recording on a separate thread, because that blocks on disk I/O.
+/// Finishes the recording on a separate thread, to avoid blocking on disk I/O.
 fn finish(recorder: Recorder, line: RunLine, run: Arc<LiveRun>) {
     let file = RunFile {
         peers: line.peers,

@@ -8,13 +8,13 @@ use crate::PeerKey;
 use crate::capability::{CapabilityChain, CapabilityError, Granted, Right};
 use crate::clock::epoch_ns;
 
-/// Maximum number of admitted chains in memory. At the limit all are forgotten, until their nodes connect again.
+/// Maximum number of cached chains. At the limit the cache is cleared; it refills as nodes reconnect.
 const REMEMBERED_MAX: usize = 8_192;
 
 /// Maximum number of keys that one issuer can revoke.
 const REVOKED_MAX: usize = 1_024;
 
-/// A node's own capability chain, and the state with which it checks other nodes' chains. Clones share that state.
+/// A node's own capability chain, and the revocations that it checks other chains against. Clones share their state.
 #[derive(Clone, Debug)]
 pub struct AdmissionPolicy {
     own: CapabilityChain,
@@ -64,7 +64,7 @@ impl AdmissionPolicy {
     /// Checks that `chain` belongs to this network and currently grants `holder` at least the right `needs`.
     ///
     /// # Errors
-    /// When the chain is invalid, expired or revoked, or grants too little.
+    /// When the chain is invalid, expired or revoked, or grants insufficient rights.
     pub fn check(&self, chain: &CapabilityChain, holder: &PeerKey, needs: Right) -> Result<Granted, CapabilityError> {
         if chain.network() != self.own.network() {
             return Err(CapabilityError::Network);
@@ -155,7 +155,7 @@ mod tests {
         assert_eq!(policy.revoke(guest.key(), [admin.key(), founder.key()]), []);
         assert_eq!(policy.revoke(admin.key(), [guest.key(), founder.key()]), [guest.key()]);
         assert!(matches!(policy.admit(guest.key(), &guests.encode()), Err(CapabilityError::Revoked)));
-        // An issuer that withholds or loses its list does not readmit a revoked key.
+        // Revocations persist even if the issuer later withholds or loses its list.
         assert_eq!(policy.revoke(admin.key(), []), []);
         assert!(matches!(policy.admit(guest.key(), &guests.encode()), Err(CapabilityError::Revoked)));
         // Revoking the admin also revokes the keys that the admin invited.

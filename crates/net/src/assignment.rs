@@ -13,8 +13,7 @@ use crate::PeerKey;
 /// Maximum size of an encoded assignment, in bytes.
 pub const MAX_ASSIGNMENT_BYTES: usize = 64 << 20;
 
-/// The startup configuration of a peer process. The binary calls [`crate::peer_main`] with the type that `protocol`
-/// names.
+/// A peer process's startup configuration. The binary calls [`crate::peer_main`] with the type named by `protocol`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Assignment {
@@ -40,14 +39,14 @@ pub struct Assignment {
     pub control: ControlAddress,
     /// Whether the run records a trace.
     pub recording: bool,
-    /// The parent's process id. This process exits when that process is no longer its parent.
+    /// The parent's process ID. This process exits if it is reparented.
     pub parent: u32,
 }
 
 /// One peer of a process.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AssignedSeat {
-    /// The peer's number in the experiment, from 1.
+    /// The peer's 1-based number in the experiment.
     pub peerid: u32,
     /// The number of times that the peer has booted before.
     pub incarnation: u32,
@@ -87,7 +86,7 @@ impl std::fmt::Debug for ControlAddress {
     }
 }
 
-/// An error in reading an assignment.
+/// Why an assignment could not be read.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum AssignmentError {
@@ -103,7 +102,7 @@ pub enum AssignmentError {
 }
 
 impl Assignment {
-    /// Reads an assignment to the end of `input`, normally standard input.
+    /// Reads `input`, normally standard input, to EOF and decodes it as an assignment.
     ///
     /// # Errors
     /// When the input cannot be read, is too long or is malformed.

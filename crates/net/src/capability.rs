@@ -3,11 +3,10 @@
 //! A closed network is identified by its founder's key. A [`CapabilityChain`] is a sequence of grants that starts at
 //! that key: each grant is signed by the grantee of the previous one and confers at most the same rights. An inviter
 //! therefore needs no approval, and any peer can verify a chain offline. A chain is not secret: its holder must prove
-//! the key at which it ends.
+//! possession of the last grantee's private key.
 //!
-//! An [`Invitation`] is for a peer whose key is not yet known. It consists of a chain for a fresh key and that key's
-//! secret, with which the invitee signs the last grant, to its own key. Revocation applies to the keys in a chain: see
-//! [`AdmissionPolicy`].
+//! An [`Invitation`] is for a peer whose key is not yet known. It holds a fresh private key and a chain for that key,
+//! so the invitee can sign a final grant to itself. Any grantee in a chain can be revoked: see [`AdmissionPolicy`].
 //!
 //! [`AdmissionPolicy`]: crate::AdmissionPolicy
 
@@ -46,7 +45,7 @@ struct Grant {
     until: u64,
     /// Whether this is a bearer grant, which the holder of the key's secret may delegate once.
     is_open: bool,
-    /// Made by the grantee of the previous grant, or by the founder for the first.
+    /// Signed by the previous grantee, or by the founder if this is the first grant.
     signature: Signature,
 }
 
@@ -162,8 +161,8 @@ impl CapabilityChain {
         Ok(Self { network: self.network, grants })
     }
 
-    /// Verifies the chain and returns what it grants `holder` at `now`, in seconds since the Unix epoch. `is_revoked`
-    /// is called for each grantee, with the keys that precede it in the chain.
+    /// Verifies the chain at Unix time `now` (in seconds) and returns what it grants `holder`. `is_revoked` is called
+    /// for each grantee, with the keys that precede it in the chain.
     ///
     /// # Errors
     /// When the chain is forged, revoked or expired, or ends at another key.
@@ -234,7 +233,7 @@ impl Invitation {
     /// Creates an invitation from the issuer's own chain.
     ///
     /// # Errors
-    /// When the chain does not allow it, or there is no randomness.
+    /// When the chain is invalid, full or lacks the admin right, or when key generation fails.
     pub fn new(chain: &CapabilityChain, by: &Identity, given: Granted, now: u64) -> Result<Self, CapabilityError> {
         let own = chain.check(&by.key(), now, |_, _| false)?;
         if own.right < Right::Admin {
@@ -245,8 +244,7 @@ impl Invitation {
         Ok(Self { chain: chain.and(by, guest.key(), given, true)?, secret: *guest.seed() })
     }
 
-    /// Returns the chain, which ends at the invitation's own key. Revoking that key revokes every key that the
-    /// invitation admitted.
+    /// Returns the chain, which ends at the invitation's own key. Revoking that key revokes all of the invitees.
     #[must_use]
     pub const fn chain(&self) -> &CapabilityChain {
         &self.chain

@@ -1,5 +1,4 @@
-//! The run's clock, shared by all processes on a machine, and a peer's local clock, which either may be skewed by
-//! faults or shows the time of day.
+//! The machine-wide run clock, and each peer's local clock: either run time skewed by faults, or wall-clock time.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -53,8 +52,7 @@ impl RunClock {
 pub(crate) enum PeerClock {
     /// The run's time, skewed by clock faults.
     Run(Skew),
-    /// Nanoseconds since the Unix epoch. It stands still after the wall clock is set back, so it is monotonic within a
-    /// process.
+    /// Nanoseconds since the Unix epoch. Monotonic within a process: it stalls if the wall clock is set back.
     Epoch {
         /// The latest reading.
         latest: Cell<u64>,

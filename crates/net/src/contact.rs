@@ -1,4 +1,4 @@
-//! A node's addresses and public key, in a form that a user can type.
+//! A node's address and public key, in a form that a user can type.
 
 use std::fmt;
 use std::net::SocketAddr;

@@ -38,11 +38,11 @@ pub(crate) enum Down {
     Go { start_ns: u64, past: Vec<TimedFault> },
     /// A fault that the process applies itself: a network fault, a slow peer or a skewed clock.
     Fault(TimedFault),
-    /// Crashes a peer of a shared process. A dedicated process gets a signal instead.
+    /// Crashes one peer in a shared process. A dedicated process gets a signal instead.
     Crash { peerid: u32 },
-    /// Boots a crashed peer of a shared process again.
+    /// Restarts a crashed peer in a shared process.
     Boot { peerid: u32, incarnation: u32 },
-    /// Pauses or resumes a peer of a shared process.
+    /// Pauses or resumes one peer in a shared process.
     Pause { peerid: u32, paused: bool },
     /// A user's request to a peer's protocol.
     Request { peerid: u32, text: String },

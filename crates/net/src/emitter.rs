@@ -17,13 +17,13 @@ use crate::members::Members;
 /// Maximum number of unsent events in one process. Further ones are dropped and counted.
 pub(crate) const MAX_WAITING_EVENTS: usize = 65_536;
 
-/// Maximum size of an event's text, in bytes. A recording keeps no more than this either.
+/// Maximum size of an event's text, in bytes. Recordings have the same limit.
 const MAX_TEXT_BYTES: usize = 8 << 10;
 
 /// The size at which a batch of events is closed. It is well below the size limit of a control message.
 const BATCH_BYTES: usize = 2 << 20;
 
-/// The bits of an event's sequence number that count within an incarnation. The other ten hold the incarnation.
+/// Width of the per-incarnation counter in an event's sequence number. The upper ten bits hold the incarnation.
 const INCARNATION_BITS: u32 = 30;
 
 /// Maximum size of the `Debug` form of a message or an indication in the trace, in bytes.
@@ -53,8 +53,7 @@ impl Outbox {
         Self { recording, community: Box::leak(protocol.into()), ..Self::default() }
     }
 
-    /// Takes up to `max_events` events, limited to what fits in a control message. Also returns the number of events
-    /// dropped since the last call.
+    /// Takes up to `max_events` events that fit in one control message, plus the drop count since the last call.
     pub fn take_events(&mut self, max_events: usize) -> Option<(Vec<Event>, u64)> {
         if self.events.is_empty() && self.dropped == 0 {
             return None;
@@ -101,7 +100,7 @@ impl TraceEmitter {
         Self { outbox, recording, status, changed, members, next: Rc::new(Cell::new(first)), peerid }
     }
 
-    /// Converts a peer's id to its number, by which the trace identifies it.
+    /// Converts a peer's ID to the peer number used in the trace.
     pub fn number(&self, peer: PeerId) -> Option<PeerId> {
         self.members.number(peer).map(|number| PeerId(number.into()))
     }
@@ -110,7 +109,7 @@ impl TraceEmitter {
         self.recording
     }
 
-    /// Emits an event if the run is recorded. `fill` sets the fields that are specific to it.
+    /// Emits an event if the run is recorded. `fill` sets the kind-specific fields.
     pub fn event(&self, time: Instant, kind: Kind, fill: impl FnOnce(&mut Event)) -> Option<EventId> {
         if !self.recording {
             return None;
@@ -147,14 +146,14 @@ impl TraceEmitter {
         self.status.borrow().counts
     }
 
-    /// Marks the peer as done. Returns whether that is a change.
+    /// Marks the peer as done. Returns `false` if it already was.
     pub fn done(&self) -> bool {
         let mut is_change = false;
         self.status(|status| is_change = !std::mem::replace(&mut status.done, true));
         is_change
     }
 
-    /// Records progress towards a target. Returns whether that is a change.
+    /// Records progress towards a target. Returns whether the progress changed.
     pub fn target(&self, name: &str, current: u64, goal: u64) -> bool {
         let mut is_change = true;
         self.status(|status| match status.targets.iter_mut().find(|target| target.0 == name) {

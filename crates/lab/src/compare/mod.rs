@@ -25,11 +25,11 @@ pub struct Compared {
     pub totals: Vec<Total>,
     /// The first divergence from the baseline, in the first run that diverges.
     pub difference: Option<Difference>,
-    /// The first divergence of each other run, in order; `null` for a run that does not diverge.
+    /// For each run after the baseline, its first divergence; `null` if it does not diverge.
     pub differences: Vec<Option<Difference>>,
-    /// Number of events that match the baseline, for each other run, in order.
+    /// For each run after the baseline, the number of events that match the baseline.
     pub same: Vec<u64>,
-    /// How each other run's events were aligned with the baseline's.
+    /// For each run after the baseline, how its events were aligned with the baseline's.
     pub aligned: Vec<Aligned>,
     /// The settings that differ between the runs.
     pub parameters: Vec<SettingDiff>,

@@ -13,7 +13,7 @@ use crate::view::RunLine;
 pub struct Total {
     /// The metric's name.
     pub name: String,
-    /// Its unit; empty for a plain number.
+    /// The metric's unit; empty for a plain number.
     pub unit: &'static str,
     /// Each run's value; `null` where it has none.
     pub values: Vec<Option<f64>>,

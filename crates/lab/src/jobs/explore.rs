@@ -47,7 +47,7 @@ pub(crate) struct OutputDirs {
 }
 
 impl ExploreJob {
-    /// Prepares an exploration of the inclusive range `seeds`, of at most [`SEEDS_MAX`] seeds.
+    /// Prepares to explore the inclusive range `seeds`, which must contain at most [`SEEDS_MAX`] seeds.
     pub(crate) fn new(values: Values, seeds: (u64, u64)) -> Self {
         let count = usize::try_from((seeds.1 - seeds.0).saturating_add(1).min(SEEDS_MAX)).unwrap_or(0);
         let status =

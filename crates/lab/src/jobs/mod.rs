@@ -22,7 +22,6 @@ pub(crate) const LIVE_MAX: usize = 4;
 /// Maximum number of retained jobs; the oldest finished job is evicted first.
 pub(crate) const KEPT_MAX: usize = 16;
 
-/// The limit on concurrent jobs is reached.
 #[derive(Debug, thiserror::Error)]
 #[error("the limit of {LIVE_MAX} concurrent jobs is reached")]
 pub(crate) struct TooManyJobs;
@@ -38,7 +37,6 @@ struct JobTable {
     jobs: BTreeMap<u64, Arc<Job>>,
 }
 
-/// A running or finished job.
 pub(crate) struct Job {
     id: String,
     experiment: String,
@@ -133,7 +131,6 @@ impl Jobs {
         self.lock().jobs.values().for_each(|job| job.stop());
     }
 
-    /// Whether no job is running.
     pub(crate) fn is_idle(&self) -> bool {
         self.lock().jobs.values().all(|job| job.state() != State::Running)
     }

@@ -1,4 +1,4 @@
-//! The sweep job: reports every point with the measurements so far.
+//! The sweep job: runs a parameter sweep and reports each point's measurements as they arrive.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -10,7 +10,6 @@ use rumormill_run::{RunOfSweep, Sweep, Workbench};
 /// Maximum number of points per sweep.
 pub(crate) const POINTS_MAX: usize = 200;
 
-/// The state of a sweep job.
 pub(crate) struct SweepJob {
     sweep: Sweep,
     /// The completed runs, in any order; at most [`RUNS_MAX`](rumormill_run::RUNS_MAX).

@@ -1,7 +1,7 @@
-//! External networks of programs: each network that the user joins becomes a live run.
+//! External networks. Each network that the user joins becomes a live run.
 //!
-//! The lab knows no particular network. Its caller supplies a [`Networks`] implementation, which interprets an address
-//! and a key and listens to that network.
+//! The lab has no built-in network types. Its caller supplies a [`Networks`] implementation, which turns an address and
+//! a key into a network to listen to.
 
 mod deprecated;
 mod follow;
@@ -23,7 +23,7 @@ pub trait Networks: Send + Sync {
     /// Parses a network's address and key. Nothing connects until the lab [listens](Network::hear).
     ///
     /// # Errors
-    /// Returns every problem with the request, each with its field.
+    /// Returns all validation errors, each with the name of the offending field.
     fn find(&self, request: &JoinRequest) -> Result<Box<dyn Network>, Problems>;
 }
 
@@ -49,8 +49,7 @@ pub struct NetworkInfo {
     pub title: &'static str,
     /// Named details, such as the network's address.
     pub facts: Vec<(&'static str, String)>,
-    /// The recording's size limit in bytes. A network may be watched indefinitely, so the oldest events are dropped at
-    /// the limit.
+    /// The recording's size limit in bytes. A network may be watched indefinitely, so the oldest events are evicted.
     pub recorded_max: u64,
 }
 

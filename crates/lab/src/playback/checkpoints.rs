@@ -42,8 +42,8 @@ struct Entry {
     bytes: usize,
 }
 
-/// The roughly evenly spaced checkpoints of a recording. When they exceed the count or memory limit, every
-/// second one is dropped and the spacing doubles.
+/// A recording's checkpoints, at roughly even intervals. When they exceed the count or memory limit, every other
+/// checkpoint is dropped and the spacing doubles.
 #[derive(Debug)]
 pub(super) struct Checkpoints {
     entries: Vec<Entry>,
@@ -77,7 +77,7 @@ impl Checkpoints {
         }
     }
 
-    /// Drops every second checkpoint and doubles the spacing.
+    /// Drops every other checkpoint and doubles the spacing.
     fn thin(&mut self) {
         self.spacing = self.spacing.saturating_mul(2);
         let mut before: Option<Arc<Checkpoint>> = None;

@@ -1,4 +1,4 @@
-//! Playback of recorded runs. A recording is read once into a view of its end, with checkpoints along the way for fast
+//! Playback of recorded runs. A recording is read once to build its final view, with checkpoints along the way for fast
 //! seeking.
 //!
 //! A position is an index into the events in timestamp order. A run that is still being recorded is followed, with a

@@ -1,4 +1,4 @@
-//! Resolves the randomly drawn peers of a fault plan for the page, which lacks the seeded generator that draws them.
+//! Resolves a fault plan's random peer selections for the page, which has no access to the seeded RNG.
 
 use rumormill_core::plan::Peers;
 use rumormill_trace::RunFile;

@@ -1,4 +1,4 @@
-//! Reads a recording into a view with one decoding and one aggregating thread, and follows it while it grows.
+//! Loads a recording into a view and follows it as it grows. One thread decodes events and another applies them.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, channel, sync_channel};

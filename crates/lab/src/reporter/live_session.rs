@@ -13,7 +13,7 @@ use crate::run_manager::RunManager;
 /// The experiment name of reporter runs.
 const NAME: &str = "reporter";
 
-/// The session has ended; a new client belongs to the next one.
+/// The session has ended, so a new client must join the next one.
 #[derive(Debug)]
 pub(super) struct SessionEnded;
 

@@ -8,7 +8,7 @@ use rumormill_core::{Instant, Outcome, PeerId};
 use super::parser::{BadRecord, Record};
 use crate::view::LABEL;
 
-/// Maximum number of peers per run; records of further peers are skipped.
+/// Maximum number of peers per run; records about additional peers are skipped.
 pub const PEERS_MAX: usize = 10_000;
 
 /// Maximum number of notes about skipped records per run; further ones are only counted.
@@ -20,7 +20,7 @@ const NO_COMMUNITY: &str = "ABCMeta";
 /// Identifies a client connection.
 pub type Client = u64;
 
-/// The state of one run of reporting programs.
+/// The peers and clients of one reporter run.
 #[derive(Debug, Default)]
 pub struct Session {
     peers: Vec<Peer>,
@@ -42,9 +42,9 @@ struct Peer {
     events: u64,
     /// Whether a client reports for this peer, rather than only naming it as a receiver.
     claimed: bool,
-    /// Whether it sent END.
+    /// Whether the peer has sent END.
     ended: bool,
-    /// Whether its client disconnected without END.
+    /// Whether the peer's client disconnected without sending END.
     crashed: bool,
 }
 

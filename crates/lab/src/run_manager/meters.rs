@@ -10,11 +10,9 @@ use rumormill_trace::{Meter, OpenError, Run, State};
 /// Maximum number of cached meters, each of at most a few megabytes.
 const KEPT_MAX: usize = 8;
 
-/// The minimum interval between reads of a recording that another process is still writing, as a multiple of the last
-/// read's duration.
+/// Minimum interval between reads of a growing recording, as a multiple of the last read's duration.
 const REREAD_FACTOR: u32 = 5;
 
-/// A fixed delay added to the interval between reads.
 const REREAD_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Default)]

@@ -25,7 +25,6 @@ pub const RUNS_MAX: usize = 8;
 /// Maximum number of ended runs kept in memory; older ones remain available only as recordings.
 const ENDED_MAX: usize = 8;
 
-/// The limit on concurrent runs is reached.
 #[derive(Debug, thiserror::Error)]
 #[error("the limit of {RUNS_MAX} concurrent runs is reached")]
 pub(crate) struct TooManyRuns;

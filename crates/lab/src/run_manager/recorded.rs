@@ -19,7 +19,7 @@ pub(crate) struct Recordings {
     runs_dir: PathBuf,
     /// The open recordings by name, from least to most recently used; at most [`OPEN_MAX`].
     open: Mutex<VecDeque<(String, Arc<Playback>)>>,
-    /// The cached list entry of each ended recording in the directory.
+    /// Cached list entries for the finished recordings, by directory.
     lines: Mutex<HashMap<PathBuf, (Version, RunLine)>>,
 }
 
@@ -31,7 +31,7 @@ impl Recordings {
         Self { runs_dir, open: Mutex::default(), lines: Mutex::default() }
     }
 
-    /// Lists all recordings, newest first. An ended recording is read again only if its description has changed.
+    /// Lists all recordings, newest first. A finished recording is reread only if its `run.json` has changed.
     pub fn list(&self) -> Vec<RunLine> {
         let mut known = self.lines.lock().unwrap_or_else(PoisonError::into_inner);
         let mut seen = HashMap::new();
@@ -92,13 +92,13 @@ impl Recordings {
     }
 }
 
-/// Returns the version of a run's description file.
+/// Returns the modification time and length of the run's `run.json`.
 fn version(folder: &Path) -> Option<Version> {
     let about = folder.join("run.json").metadata().ok()?;
     Some((about.modified().ok()?, about.len()))
 }
 
-/// Returns the newest log lines that match `filter` from the recording in `folder`.
+/// Searches the recording in `folder` and returns the newest log lines that match `filter`.
 ///
 /// # Errors
 /// Fails if there is no recording.

@@ -11,13 +11,12 @@ use super::error::ApiError;
 #[folder = "dist"]
 struct Page;
 
-/// The cache policy of files with a content hash in their name, which never change.
+/// The cache policy for immutable files, whose names contain a content hash.
 const CACHE_IMMUTABLE: HeaderValue = HeaderValue::from_static("public, max-age=31536000, immutable");
 
-/// The cache policy of all other files: revalidate on every use, with a 304 response if unchanged.
+/// The cache policy for all other files: revalidate on every use, with a 304 response if unchanged.
 const CACHE_REVALIDATE: HeaderValue = HeaderValue::from_static("no-cache");
 
-/// Serves an embedded file.
 pub(crate) async fn file(uri: Uri, headers: HeaderMap) -> Response {
     let path = uri.path().trim_start_matches('/');
     let path = if path.is_empty() { "index.html" } else { path };

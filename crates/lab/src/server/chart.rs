@@ -43,7 +43,7 @@ pub(super) async fn chart(
     .await?
 }
 
-/// Adds the protocol's published chart, if the lab knows the protocol and it has one.
+/// Adds the protocol's statechart to `charts`, if the protocol is registered and publishes one.
 fn publish(lab: &Lab, run: &Run, charts: &mut Charts) {
     let file = run.file();
     let Some(chart) = lab.workbench.registry.get(&file.protocol).and_then(|protocol| protocol.chart()) else { return };

@@ -43,7 +43,7 @@ pub(super) async fn runs(
     .await?
 }
 
-/// Returns the run's summary in this lab, and its recording.
+/// Returns the run's summary and its recording.
 fn open(lab: &Lab, id: &str) -> Result<(RunLine, Run), ApiError> {
     let line = lab.manager.find(id)?.view().lock().run().clone();
     let folder = line.folder.as_deref().ok_or_else(|| {

@@ -27,7 +27,7 @@ pub(super) async fn experiments(State(lab): State<Arc<Lab>>) -> Result<Json<Valu
 fn entry(entry: Entry, registry: &Registry) -> Value {
     match entry.experiment {
         Ok(experiment) => {
-            // Listing an experiment does not start its program, so its properties are unknown.
+            // Listing does not start external programs, so their properties are unknown.
             let properties =
                 experiment.program().map_or_else(|| registry.properties(&experiment.protocol), |_| Vec::new());
             let checked = checks::resolve(&experiment.check, &properties).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! The security headers of every response, which restrict the browser to what the page needs.
+//! Security headers for every response. They allow only the browser features that the page needs.
 
 use axum::extract::Request;
 use axum::http::HeaderValue;

@@ -1,4 +1,4 @@
-//! Support for queries on a run's recording: caches of open recordings and of responses.
+//! Helpers for querying recordings: a cache of open recordings, a response cache and parameter parsers.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -20,13 +20,12 @@ const OPEN_MAX: usize = 8;
 const CACHE_BYTES_MAX: usize = 32 << 20;
 const RESPONSE_BYTES_MAX: usize = 4 << 20;
 
-/// The caches for queries on recordings.
 #[derive(Default)]
 pub(super) struct History {
     /// Ordered from least to most recently used.
     open: Mutex<VecDeque<Arc<Run>>>,
     responses: Mutex<ResponseCache>,
-    /// The incrementally read charts of active runs, by name, from least to most recently used.
+    /// Incremental statechart readers for active runs, by run name, from least to most recently used.
     followed: Mutex<VecDeque<(String, Arc<Mutex<ChartsSoFar>>)>>,
 }
 
@@ -149,7 +148,7 @@ pub(super) fn given(text: &Option<String>) -> Option<&str> {
     text.as_deref().map(str::trim).filter(|text| !text.is_empty())
 }
 
-/// Parses a run time given in seconds.
+/// Parses a timestamp given in seconds since the start of the run.
 pub(super) fn moment(field: &str, text: &Option<String>) -> Result<Option<Instant>, ApiError> {
     let Some(text) = given(text) else { return Ok(None) };
     let seconds = text.parse::<f64>().ok().filter(|seconds| seconds.is_finite() && *seconds <= 1e9);

@@ -41,7 +41,7 @@ pub(super) struct Page {
     focus: Vec<u32>,
     /// Whether the live view's `hello` message is due.
     needs_hello: bool,
-    /// The time of the last frame or client message, from which playback advances.
+    /// When playback last advanced, or a client message was last handled.
     ticked: Instant,
 }
 
@@ -50,7 +50,7 @@ enum Source {
     Live(Watcher),
     /// A position in the recording.
     Playback(Box<Player>),
-    /// A placeholder while the player is moved to a blocking thread.
+    /// A placeholder while the player is in use on a blocking thread.
     Detached,
 }
 
@@ -96,7 +96,7 @@ impl Page {
         }
     }
 
-    /// Advances the clock of a playing page and returns the new frames; `None` on an internal error.
+    /// Advances playback, unless paused, and returns the messages to send. Returns `None` on an internal error.
     async fn advance(&mut self) -> Option<Vec<String>> {
         let passed = self.ticked.elapsed();
         self.ticked = Instant::now();
@@ -121,7 +121,7 @@ impl Page {
         hello.into_iter().chain(frame).collect()
     }
 
-    /// Handles the page's messages and returns an error text for each that fails.
+    /// Handles the page's messages and returns an error frame for each failure.
     async fn handle_messages(&mut self, client_messages: Vec<Result<ClientMessage, String>>) -> Vec<String> {
         let mut messages = Vec::new();
         for client_message in drop_superseded(client_messages) {
@@ -159,8 +159,7 @@ impl Page {
         }
     }
 
-    /// Switches from live to playback at the current time, then applies the message. Stays live if its target does not
-    /// exist.
+    /// Switches from live to playback at the current time, then applies the message. Stays live if either step fails.
     async fn enter_playback(&mut self, client_message: ClientMessage) -> Result<(), String> {
         let here = self.found.view().lock().clock();
         let (found, focus) = (Arc::clone(&self.found), self.focus.clone());

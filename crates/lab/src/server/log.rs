@@ -16,7 +16,7 @@ use crate::view::log::{ANSWER_MAX, Answer, Filter};
 /// Default number of lines per response.
 const LINES: usize = 200;
 
-/// The query parameters that filter the log. An empty value does not filter.
+/// The query parameters that filter the log. Empty values are ignored.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct LogParams {
@@ -44,8 +44,8 @@ pub(super) async fn lines(
     lab.work(move |lab| answer(lab, &id, filter, before, limit)).await?.map(Json)
 }
 
-/// Answers from the view, which holds the newest events, and falls back to the recording, which holds all of them
-/// but lags an active run by a second.
+/// Queries the view's recent events first. Falls back to the recording, which is complete but lags an active run by
+/// about a second.
 fn answer(lab: &Lab, id: &str, filter: Filter, before: Option<u64>, limit: usize) -> Result<Answer, ApiError> {
     let found = lab.manager.find(id)?;
     let (answer, folder) = {

@@ -1,4 +1,4 @@
-//! The routes for a run's time series, for plots and tables.
+//! The routes that serve a run's time series as JSON and CSV.
 
 use std::sync::Arc;
 

@@ -59,7 +59,7 @@ pub use start::{LabStartError, RunsFull};
 /// How long a graceful shutdown waits for runs and jobs to end.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// The maximum number of concurrent checks, searches in recordings and similar tasks.
+/// Maximum number of concurrent blocking tasks, such as form validation and searches.
 const WORKERS: usize = 4;
 
 /// The configuration of a lab.

@@ -18,7 +18,6 @@ use super::error::ApiError;
 use crate::run_manager::Found;
 use rumormill_experiment::{Experiment, Problem, Setup, Stop, Values, Written};
 
-/// Maximum length of an experiment's name.
 const NAME_MAX: usize = 60;
 
 /// Maximum length of an experiment's title, in characters.
@@ -97,7 +96,7 @@ fn write(lab: &Lab, file: &RunFile, new: &New) -> Result<(PathBuf, String), ApiE
     Ok((path, text))
 }
 
-/// Converts the run to an experiment with the run's plan, including manual faults, and its values as defaults.
+/// Converts the run to an experiment. The plan includes manual faults, and the run's values become the defaults.
 fn experiment(lab: &Lab, file: &RunFile, new: &New) -> Result<Written, ApiError> {
     // Prefer the recorded source. If it refers to a matrix file, fall back to the gallery, which can resolve the path.
     let known = Experiment::read(&file.experiment, file.source.as_str(), None);

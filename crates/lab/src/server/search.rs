@@ -1,4 +1,4 @@
-//! The routes that search a run's recording and list its statecharts.
+//! The route that searches a run's recording.
 
 use std::sync::Arc;
 
@@ -17,10 +17,10 @@ use super::spacetime::{event_id, kind_of};
 use crate::view::log::LogLine;
 use rumormill_experiment::Problem;
 
-/// Maximum length of a searched name or text.
+/// Maximum length of the `name` and `text` parameters.
 const TEXT_BYTES_MAX: usize = 1_000;
 
-/// The query parameters of a search: the attributes of one event, or a pattern of two.
+/// The query parameters of a search: either attributes of a single event, or a pattern of up to two events.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct SearchParams {

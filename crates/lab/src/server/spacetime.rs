@@ -182,7 +182,6 @@ fn cone_json(cone: &Cone) -> Value {
     })
 }
 
-/// The query parameter that lists event IDs, separated by commas.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Ids {

@@ -23,7 +23,7 @@ use crate::view::log::LogLine;
 /// Maximum number of message bytes in a response. The response also states the full length.
 const BYTES_SHOWN_MAX: usize = 16 << 10;
 
-/// Number of events at one timestamp that are searched for a message.
+/// Maximum number of same-timestamp events to scan when looking for a message.
 const ACTIVATION_EVENTS_MAX: u64 = 64;
 
 /// Maximum number of characters of a decoded message in a response.
@@ -70,7 +70,7 @@ impl InspectedRun {
         inspect: impl FnOnce(&mut dyn Rewind, Instant) -> Result<T, RewindError>,
     ) -> Result<T, ApiError> {
         let rewind = lab.rewinds.open(id, &self.file, &lab.workbench)?;
-        // A panic comes from a protocol handler running on a clone, so the shared state is intact.
+        // Only a protocol handler running on a clone can panic here, so the shared state is intact.
         let mut rewind = rewind.lock().unwrap_or_else(PoisonError::into_inner);
         Ok(inspect(&mut **rewind, self.latest)?)
     }

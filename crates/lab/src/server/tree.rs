@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::Lab;
 use super::error::ApiError;
 
-/// The highest peer number listed in a response; higher peers are only counted.
+/// The highest peer number listed in a response; higher-numbered peers are only counted.
 const PEERS_MAX: u32 = 100_000;
 
 #[derive(Deserialize)]

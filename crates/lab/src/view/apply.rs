@@ -59,7 +59,7 @@ impl View {
         changed
     }
 
-    /// Handles a fault. A pause or resume without a peer applies to the peers of the plan's next such fault.
+    /// Handles a fault. If a pause or resume names no peer, the peers come from the next matching fault in the plan.
     pub(super) fn note_fault(&mut self, event: &Event, peerid: u32) -> bool {
         self.operations.add(event);
         let paused = match &*event.name {
@@ -85,7 +85,7 @@ impl View {
         let peerid = event.other.map_or(peerid, |other| number(other.0));
         let measures = &mut self.names.measures;
         let name = measures.number(&event.name);
-        // Names beyond the table's count or length limit are not kept distinct, so their values would be mixed.
+        // Names that exceed the table's count or length limit can collide, so their readings are skipped.
         if measures.list().get(usize::from(name)).is_some_and(|known| *known == event.name) {
             self.gauges.set(peerid, name, event.value);
         } else {
@@ -93,7 +93,7 @@ impl View {
         }
     }
 
-    /// Whether the peer is no longer running. Its earlier events may still arrive late.
+    /// Whether the peer is no longer running. Events from before it stopped may still arrive.
     fn is_gone(&self, peerid: u32) -> bool {
         !matches!(self.peers.status(peerid), Some(Status::Waiting | Status::Up | Status::Paused))
     }

@@ -64,7 +64,7 @@ impl<T: Copy + Default, const N: usize> Chunks<T, N> {
         self.chunks.get(index / N)?.values().get(index % N).copied()
     }
 
-    /// Returns a mutable reference to a value, first copying its chunk if that is shared.
+    /// Returns a mutable reference to a value. A shared chunk is copied first.
     pub fn get_mut(&mut self, index: usize) -> Option<&mut T> {
         if index >= self.len {
             return None;

@@ -42,7 +42,7 @@ pub(super) struct Cursor {
     pub waiting: Changes,
     /// Number of links omitted because of the limit. They may be sent later if they carry more traffic.
     pub left_out: usize,
-    /// Numbers of community, kind, target, measure and relation names sent.
+    /// How many community, kind, target, measure and relation names have been sent.
     pub names: [usize; 5],
     /// The message count last sent for each kind.
     pub kinds: Vec<u64>,
@@ -58,7 +58,7 @@ pub(super) struct Cursor {
     pub published: u64,
     /// Number of invocations and completions sent.
     pub operations: u64,
-    /// The number of peers that dissemination had reached, as last sent.
+    /// The size of the dissemination tree, as last sent.
     pub spread: u32,
     /// The gauges' change counter and their count of untracked values, as last sent.
     pub gauges: (u64, u64),

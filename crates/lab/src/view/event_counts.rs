@@ -26,7 +26,7 @@ impl EventCounts {
         self.counts.grow(peers as usize + 1);
     }
 
-    /// Records that this event of the peer was received.
+    /// Records the receipt of event `id` from the peer.
     pub fn record(&mut self, peerid: u32, id: EventId) {
         let Some(count) = self.counts.get_mut(peerid as usize) else { return };
         let new = count_of(id) + 1;
@@ -40,7 +40,7 @@ impl EventCounts {
         }
     }
 
-    /// Whether this event, or a later one of its peer, was received.
+    /// Whether this event, or a later one from the same peer, was received.
     pub fn has(&self, id: EventId) -> bool {
         match self.counts.get(id.peerid() as usize) {
             Some(OVERFLOW) => self.overflow.get(&id.peerid()).is_some_and(|&count| count > count_of(id)),

@@ -8,7 +8,7 @@
 //! - `gauges_left_out`: the number of readings dropped so far because of a bound
 //!   ([`GAUGES_MAX`](super::gauges::GAUGES_MAX), or too many names).
 //! - `positions` and `ranges`: each peer's coordinates and the ranges of the key ring that it owns, one row per peer.
-//! - `published`: rows of peer, name and text of a [published value](rumormill_core::view); `reset` clears a peer's.
+//! - `published`: rows of peer, name and [published text](rumormill_core::view); `reset` clears a peer's values.
 //! - `operations`: the operations invoked or completed since the last frame, with `operations_total`.
 //! - `deliveries`: like `edges`, but for delivered messages, and without kinds.
 //! - `spread`: for grouped peers, the number reached after each hop count, with the first and last arrival time.
@@ -55,7 +55,7 @@ const GAUGE_BYTES_MAX: usize = 60_000;
 /// No relations are added beyond this frame size.
 const RELATED_BYTES_MAX: usize = 66_000;
 
-/// No links are added beyond this frame size if peer updates are pending, which leaves space for the updates.
+/// No links are added beyond this frame size while peer updates are pending, to leave room for the updates.
 const EDGE_BYTES_MAX: usize = 70_000;
 
 /// Bytes reserved for the field names and brackets that close a frame.
@@ -324,8 +324,8 @@ fn groups(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     dirty.remove_first(written);
 }
 
-/// Sender, receiver, kind, community, messages, bytes, losses, and the run time of the latest send or loss in
-/// microseconds. The time is needed because, after a seek, one frame carries links of any age.
+/// Sender, receiver, kind, community, messages, bytes, losses, and the time of the latest send or loss in microseconds.
+/// The time is needed because the first frame after a seek includes links that have long been idle.
 #[derive(Serialize)]
 struct EdgeRow(u32, u32, u8, u8, u64, u64, u64, u64);
 
@@ -358,7 +358,6 @@ impl GroupRow {
     }
 }
 
-/// A frame under construction.
 struct Frame {
     json: String,
 }
@@ -369,7 +368,7 @@ impl Frame {
         self.json.push_str(&json(value));
     }
 
-    /// Writes rows while the frame stays within `limit` bytes, and returns their number.
+    /// Writes rows while the frame stays within `limit` bytes. Returns the number of rows written.
     fn rows(&mut self, name: &str, limit: usize, rows: impl Iterator<Item = impl Serialize>) -> usize {
         let mut written = 0;
         for row in rows {

@@ -1,4 +1,4 @@
-//! The latest value of each gauge of each peer.
+//! The latest gauge readings, per peer.
 
 use std::collections::BTreeMap;
 
@@ -13,10 +13,10 @@ pub struct Gauges {
     left_out: u64,
 }
 
-/// A change of one gauge.
+/// A gauge update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Change {
-    /// The change's sequence number, from 1.
+    /// The 1-based sequence number of the change.
     pub number: u64,
     /// The peer.
     pub peerid: u32,

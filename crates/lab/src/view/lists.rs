@@ -9,8 +9,7 @@ use super::chunks::Chunks;
 
 pub(super) type List = SmallVec<[u8; 8]>;
 
-/// A duplicate-free list for each peer, stored in a prefix tree. Equal lists and common prefixes are shared, so
-/// memory grows at most linearly with the number of additions.
+/// A duplicate-free list per peer, stored in a shared trie. Each addition creates at most one node.
 #[derive(Clone, Debug)]
 pub(super) struct Lists {
     /// Each peer's list: 0 if it is empty, otherwise the 1-based index of its last node in the tree.
@@ -20,7 +19,7 @@ pub(super) struct Lists {
 
 #[derive(Clone, Debug, Default)]
 struct Tree {
-    /// Each node's number and parent list.
+    /// Each node's value and its parent's index.
     nodes: Vec<(u8, u32)>,
     /// Maps a list and an appended number to the resulting list.
     longer: BTreeMap<(u32, u8), u32>,

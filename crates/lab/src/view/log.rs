@@ -16,7 +16,7 @@ const TAIL: usize = 40;
 /// Maximum number of lines that a query returns.
 pub const ANSWER_MAX: usize = 1_000;
 
-/// Texts sent to a page are truncated to this number of characters.
+/// Text sent to a page is truncated to this many characters.
 const TEXT_CHARS_MAX: usize = 300;
 
 /// The newest events, oldest first.
@@ -63,7 +63,7 @@ pub struct Answer {
 pub struct LogLine {
     /// The event's ID as a decimal string, because it can exceed JavaScript's safe integers.
     pub id: String,
-    /// The run time in seconds.
+    /// Seconds since the start of the run.
     pub t: f64,
     /// The peer at which the event occurred; 0 for the network.
     pub peer: u64,
@@ -75,9 +75,9 @@ pub struct LogLine {
     pub other: Option<u64>,
     /// The name of the message kind, target, state or fault.
     pub name: String,
-    /// Value of a target.
+    /// The target's current value.
     pub value: u64,
-    /// Goal of a target.
+    /// The target's goal.
     pub goal: u64,
     /// The size of a message's body.
     pub bytes: u64,

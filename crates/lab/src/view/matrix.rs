@@ -131,7 +131,7 @@ impl Matrix {
         tables.sum::<usize>() + self.overflow.bytes() + self.others.bytes()
     }
 
-    /// Returns a link's table and its index in it, creating the table if the limit allows.
+    /// Returns a link's table and cell index, creating the table if the limit allows.
     fn cells_mut(&mut self, link: LinkId) -> Option<(&mut Chunks<Cell, CHUNK>, usize)> {
         let (from, to, kind, community) = link.parts();
         let index = self.index(from, to);

@@ -78,7 +78,7 @@ pub struct View {
     clock: Instant,
     /// Whether peers may join without being declared in advance.
     is_open: bool,
-    /// Whether this is a playback, whose totals are those at its current position.
+    /// Whether this view is a playback. If so, its totals cover only the events up to the playhead.
     is_playback: bool,
     pauses: Pauses,
     peers: Peers,
@@ -105,9 +105,9 @@ pub struct View {
     /// The message totals from the trace so far, which are also the run's totals until it ends.
     totals: Messages,
     event_counts: EventCounts,
-    /// Incremented when the view is replaced by a rollback, so that pages must reset.
+    /// Incremented when a rollback replaces the view, which forces pages to reset.
     epoch: u64,
-    /// Counts changes, from 1.
+    /// A change counter that starts at 1.
     version: u64,
     /// The groups that any page has expanded.
     focused: Vec<u32>,
@@ -188,7 +188,7 @@ impl View {
         &self.timeline
     }
 
-    /// Returns the current run time.
+    /// Returns the current time on the run's clock.
     #[must_use]
     pub const fn clock(&self) -> Instant {
         self.clock
@@ -233,7 +233,7 @@ impl View {
         self.is_playback || self.run.state != State::Ended
     }
 
-    /// Sets the run's plan, from which multi-peer faults are attributed to individual peers.
+    /// Sets the run's plan, which is needed to attribute multi-peer faults to individual peers.
     pub fn set_plan(&mut self, plan: &Plan) {
         self.pauses.set(plan);
     }
@@ -310,7 +310,7 @@ impl View {
         self.version += 1;
     }
 
-    /// Whether this event, or a later one of its peer, has been applied.
+    /// Whether this event, or a later one from the same peer, has been applied.
     #[must_use]
     pub(crate) fn has_seen(&self, id: EventId) -> bool {
         self.event_counts.has(id)
@@ -392,7 +392,7 @@ impl View {
         }
     }
 
-    /// Runs `change`, and updates the peer's group and the pages if it returns `true`.
+    /// Runs `change`. If it returns `true`, updates the group's sums and marks the peer dirty.
     fn change(&mut self, peerid: u32, change: impl FnOnce(&mut Self) -> bool) {
         let before = self.groups.as_ref().and_then(|_| Share::of(&self.peers, peerid));
         if change(self) {
@@ -453,7 +453,7 @@ impl Sink for View {
     }
 }
 
-/// Converts a peer ID to a peer number. IDs that exceed 24 bits map to 0, which is no peer.
+/// Converts a peer ID to a peer number. IDs that exceed 24 bits map to 0, meaning no peer.
 fn number(peer: u64) -> u32 {
     u32::try_from(peer).ok().filter(|&peerid| peerid <= rumormill_core::MAX_PEERS).unwrap_or(0)
 }

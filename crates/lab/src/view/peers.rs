@@ -55,17 +55,17 @@ impl Progress {
 /// The current state of one peer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Peer {
-    /// Its status.
+    /// The peer's status.
     pub status: Status,
-    /// Whether it has declared itself done and met all its targets.
+    /// Whether the peer has declared itself done and met all its targets.
     pub done: bool,
-    /// The indices of its communities, in order of first appearance.
+    /// The indices of the peer's communities, in order of first appearance.
     pub communities: SmallVec<[u8; 8]>,
-    /// Its targets, in the order in which they were first reported.
+    /// The peer's targets, in the order in which they were first reported.
     pub targets: SmallVec<[Progress; 1]>,
 }
 
-/// The numbers of peers that have a target and that have met it.
+/// How many peers have a target, and how many of them have met it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Reach {
     /// Number of peers that have met the target.
@@ -100,7 +100,7 @@ pub struct Peers {
 /// The peer has declared itself done.
 const DECLARED: u8 = 1 << 6;
 
-/// The peer has declared itself done and met all its targets, which is the condition for a run to complete.
+/// The peer has declared itself done and met all its targets.
 const DONE: u8 = 1 << 7;
 
 const FLAGS: u8 = DECLARED | DONE;
@@ -184,7 +184,7 @@ impl Peers {
         self.pids.get(&peerid).copied()
     }
 
-    /// Returns the peers that have a custom label, with their labels, in the order reported.
+    /// Returns the custom labels as (peer, label), in the order reported.
     #[must_use]
     pub fn labels(&self) -> &[(u32, String)] {
         &self.labels
@@ -245,7 +245,7 @@ impl Peers {
         self.goal.share();
     }
 
-    /// Grows to at least `peers` peers, for runs that peers join without being declared.
+    /// Grows to at least `peers` peers. Used when peers join without being declared in advance.
     pub fn grow(&mut self, peers: u32) {
         let peers = peers as usize;
         self.states.grow(peers);

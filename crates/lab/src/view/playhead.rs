@@ -8,7 +8,7 @@ use super::log::LogLine;
 /// A page's playback position, as sent in frames.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Playhead {
-    /// The run time in seconds.
+    /// Seconds since the start of the run.
     pub t: f64,
     /// Number of events before this position.
     pub n: u64,

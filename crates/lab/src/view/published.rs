@@ -97,7 +97,7 @@ impl<'a> Log<'a> {
     }
 }
 
-/// Prepends the earlier entries of the `old` log to the `new` log, if they are committed and leave no gap.
+/// Restores the compacted prefix of `new` from `old`. Returns `None` if that prefix is uncommitted or has a gap.
 fn extend_log(old: &str, new: &str) -> Option<String> {
     let (old, new) = (Log::parse(old)?, Log::parse(new)?);
     let mut missing = new.first.checked_sub(old.first).filter(|_| old.committed.saturating_add(1) >= new.first)?;

@@ -1,4 +1,4 @@
-//! The ranges of the key ring that peers report as owned.
+//! The ranges of the key ring that each peer claims to own.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -44,7 +44,7 @@ pub struct Total {
 /// One peer's neighbors in one relation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Related {
-    /// The sequence number of the last change, from 1.
+    /// The 1-based sequence number of the last change.
     pub number: u64,
     /// The peer.
     pub peerid: u32,

@@ -34,7 +34,7 @@ pub struct RunLine {
     pub title: String,
     /// `sim`, `processes` or `reporter`.
     pub mode: String,
-    /// Seed of all randomness.
+    /// The random seed.
     pub seed: u64,
     /// Number of peers.
     pub peers: u32,
@@ -54,7 +54,7 @@ pub struct RunLine {
     pub messages: Messages,
     /// Targets by name.
     pub targets: BTreeMap<String, Target>,
-    /// Digest of a simulated run that has ended.
+    /// The simulation's digest, once it has ended.
     pub digest: Option<String>,
     /// The recording's directory.
     pub folder: Option<String>,
@@ -81,7 +81,7 @@ pub struct RunLine {
 pub struct ViolationLine {
     /// The property's name.
     pub property: String,
-    /// The run time at which it was detected, in seconds.
+    /// When the violation was detected, in seconds since the start of the run.
     pub at_s: f64,
     /// The decimal ID of the violating event; `None` if it was detected at the end of the run.
     pub event: Option<String>,
@@ -161,8 +161,8 @@ impl RunLine {
         }
     }
 
-    /// Returns the run's name in permalinks, which is its folder name if it is recorded. Unlike an ID such as `r1`, the
-    /// name stays unique across restarts of the lab.
+    /// Returns the run's permalink name, which unlike an ID such as `r1` is unique across lab restarts. A recorded run
+    /// uses its directory name.
     #[must_use]
     pub fn link(&self) -> String {
         let folder = self.folder.as_deref().and_then(|folder| std::path::Path::new(folder).file_name()?.to_str());

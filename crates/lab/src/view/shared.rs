@@ -9,7 +9,7 @@ use super::View;
 pub struct SharedView(Arc<Mutex<View>>);
 
 impl SharedView {
-    /// Shares a view.
+    /// Wraps a view for sharing.
     #[must_use]
     pub fn new(view: View) -> Self {
         Self(Arc::new(Mutex::new(view)))
@@ -29,7 +29,7 @@ impl SharedView {
     }
 }
 
-/// One page's subscription to a view, which ends when it is dropped.
+/// One page's subscription to a view. Dropping it unsubscribes the page.
 #[derive(Debug)]
 pub struct Watcher {
     view: SharedView,

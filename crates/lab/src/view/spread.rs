@@ -1,11 +1,11 @@
-//! Dissemination in a very large run: the number of peers that first made progress after each number of hops.
+//! Dissemination in a very large run: a histogram of the hop counts at which peers first made progress.
 
 use rumormill_core::trace::{Event, EventId};
 use serde::Serialize;
 
 use super::chunks::Chunks;
 
-/// The number of peers reached at one hop count, and the times of the first and the last of them, in seconds.
+/// The number of peers reached at one hop count, with the first and last arrival times in seconds.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub(super) struct Hop(u32, f64, f64);
 
@@ -28,7 +28,7 @@ impl Spread {
         self.delivery = (event, from);
     }
 
-    /// Records a peer's first progress. The peer is an origin unless a message from a reached peer caused it.
+    /// Records a peer's first progress, one hop past the sender that caused it. Without such a sender, the hop is 0.
     pub fn progress(&mut self, event: &Event, peerid: u32) {
         if event.value == 0 || self.reached.get(peerid as usize) != Some(0) {
             return;

@@ -1,5 +1,4 @@
-//! Sends the view's state and changes to each subscribed page at its own pace. See
-//! [`SharedView::watch`](super::SharedView::watch).
+//! Streams the view's state and changes to each [subscribed](super::SharedView::watch) page at its own pace.
 
 use super::cursor::{Cursor, EDGES_WAIT_MAX};
 use super::playhead::Playhead;

@@ -1,4 +1,4 @@
-//! Tests that a page that applies every frame converges to the view's state.
+//! Tests that applying every frame makes a page converge to the view's state.
 
 use std::collections::BTreeMap;
 

@@ -33,15 +33,14 @@ pub enum MarkKind {
     Restart,
     /// A peer wrote a note.
     Note,
-    /// All peers that have a target met it.
+    /// A target was met by every peer that has it.
     Target,
     /// Every peer was done.
     Done,
 }
 
 impl MarkKind {
-    /// The kinds that can occur any number of times, and the number of marks kept for each. With the target marks and
-    /// the done mark, the total is at most 500.
+    /// The mark limit for each kind that can repeat. Including target and done marks, at most 500 are kept.
     const MANY: [(Self, usize); 5] =
         [(Self::Violated, 60), (Self::Fault, 160), (Self::Crash, 80), (Self::Restart, 60), (Self::Note, 100)];
 
@@ -63,7 +62,7 @@ const TARGET_MARKS_MAX: usize = 39;
 /// A marker for a notable event.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Mark {
-    /// The run time in seconds.
+    /// Seconds since the start of the run.
     pub t: f64,
     /// The kind of mark.
     pub kind: MarkKind,
@@ -152,7 +151,7 @@ impl Default for Timeline {
 }
 
 impl Timeline {
-    /// Adds an event, which changed the numbers of done peers and met targets by `done` and `met`.
+    /// Adds an event. `done` and `met` are the resulting changes in the counts of done peers and met targets.
     pub fn add(&mut self, event: &Event, done: i64, met: i64) {
         let mut delta = Column { done, met, ..Column::default() };
         match event.kind {

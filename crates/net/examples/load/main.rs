@@ -1,6 +1,6 @@
 //! Benchmarks two nodes in two processes: latency, throughput, and throughput with a disk write for each message.
 //!
-//! Run `cargo run --release -p rumormill-net --example load [-- ROW]`, where ROW selects rows by a part of their name.
+//! Run `cargo run --release -p rumormill-net --example load [-- ROW]`, where `ROW` filters rows by substring.
 //! CPU time is the sum of both processes; on a busy machine it is more meaningful than wall time.
 #![allow(clippy::unwrap_used)]
 
@@ -110,7 +110,7 @@ async fn send(wanted: String) {
     child.wait().unwrap();
 }
 
-/// Measures round trips that the application requests one by one.
+/// Measures round trips when the application issues a separate request for each message.
 async fn call(count: u64, to: PeerId, child: &Child, node: &NodeHandle<Load>, indications: &mut Indications<Load>) {
     let meter = Meter::new(child);
     let mut begun = vec![Instant::now(); CALLS as usize];

@@ -67,7 +67,7 @@ impl Wire for Message {}
 pub enum Request {
     /// Runs a whole workload.
     Work(Work),
-    /// Sends one message to this node, which replies.
+    /// Sends one numbered message to the given peer, which replies.
     Call(PeerId, u64),
 }
 

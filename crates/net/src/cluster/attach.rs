@@ -12,11 +12,11 @@ use crate::Identity;
 /// The environment variable that overrides the address at which other hosts reach this one.
 const ADDRESS: &str = "RUMORMILL_HOST_ADDRESS";
 
-/// Connects this process, which [`Cluster::connect`](super::Cluster::connect) started, to its coordinator. From then
-/// on, its standard output goes to its standard error.
+/// Connects an agent started by [`Cluster::connect`](super::Cluster::connect) to its coordinator, and redirects the
+/// agent's standard output to standard error.
 ///
 /// # Errors
-/// When it was started otherwise, or cannot reach the coordinator.
+/// When this process was not started as an agent, or cannot reach the coordinator.
 pub async fn attach() -> io::Result<Channel> {
     let mut input = File::from(io::stdin().as_fd().try_clone_to_owned()?);
     let mut output = File::from(io::stdout().as_fd().try_clone_to_owned()?);

@@ -1,7 +1,7 @@
 //! Messages between the coordinator and an agent over any byte stream, with heartbeats and back-pressure.
 //!
-//! A message is postcard, sent in chunks. Each chunk follows its length as a big-endian u32, whose highest bit marks a
-//! message's last chunk. An empty chunk without that bit is a heartbeat.
+//! Messages are encoded with postcard and sent in chunks. Each chunk has a big-endian `u32` length prefix, whose
+//! highest bit marks a message's last chunk. An empty chunk without that bit is a heartbeat.
 
 use std::io;
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! An `ssh` or `srun` process, and the bootstrap script that it runs on each host.
 //!
-//! The script reads a line with the program's path, which is empty for the host's cache, and answers `have` or `need`.
-//! It then reads a length and that many bytes of the executable, and starts the agent. The agent answers with its
-//! build, and reads a line that tells it how to connect.
+//! The script reads a line with the program's path (empty to use the host's cache) and replies `have` or `need`. It
+//! then reads the length-prefixed executable and starts the agent. The agent replies with its build hash, and reads a
+//! line that tells it how to connect.
 
 use std::io;
 use std::path::Path;
@@ -33,7 +33,7 @@ const SCRIPT: &str = "read -r b || exit; c=${XDG_CACHE_HOME:-$HOME/.cache}/rumor
     find \"$c/\" -mindepth 1 -maxdepth 1 -mtime +7 -exec rm -rf {} +; fi; \
     \"$b\" agent || echo rumormill:failed $(uname -n)";
 
-/// How long a host may take for each step, once it runs the script.
+/// The timeout for each bootstrap step once the script is running.
 pub(super) const STEP_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Appends an explanation and a remedy if a host's output shows why this machine's executable cannot run there.
@@ -56,7 +56,7 @@ pub fn with_advice(output: &str) -> String {
 pub(super) struct Program<'a> {
     pub binary: &'a Path,
     pub build: String,
-    /// Its path on the hosts, if it is installed there.
+    /// The program's path on the hosts, if it is preinstalled.
     pub remote: Option<&'a str>,
 }
 
@@ -66,7 +66,7 @@ impl Program<'_> {
     }
 }
 
-/// The processes that keep a run's agents alive. Dropping it ends them.
+/// The `ssh` or `srun` processes that keep a run's agents alive. They are terminated on drop.
 #[derive(Debug)]
 pub struct Launchers {
     pub(super) processes: Vec<Process>,
@@ -75,7 +75,7 @@ pub struct Launchers {
 }
 
 impl Launchers {
-    /// Gives the agents, whose channels must have been dropped, time to clean up and exit.
+    /// Gives the agents time to clean up and exit. Drop their channels first.
     pub async fn finish(mut self) {
         let deadline = Instant::now() + GRACE_PERIOD;
         while Instant::now() < deadline && self.processes.iter_mut().any(Process::is_running) {
@@ -90,7 +90,7 @@ pub(super) struct Launcher {
     pub stdin: ChildStdin,
     pub stdout: BufReader<ChildStdout>,
     stderr: JoinHandle<String>,
-    /// The name of its hosts in error messages.
+    /// How error messages refer to this launcher's hosts.
     name: String,
 }
 
@@ -98,7 +98,7 @@ impl Launcher {
     /// Spawns the launcher. `on_line` is called with each line of its standard error.
     pub fn spawn(mut command: Command, name: &str, on_line: impl FnMut(&str) + Send + 'static) -> io::Result<Self> {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        // After SIGKILL, srun would leave its allocation behind.
+        // Terminate gracefully, because a SIGKILL would make `srun` leak its allocation.
         let mut process = Process::spawn_graceful(command)?;
         let pipes = process.child.stdin.take().zip(process.child.stdout.take()).zip(process.child.stderr.take());
         let ((stdin, stdout), stderr) = pipes.ok_or(io::ErrorKind::BrokenPipe)?;

@@ -2,8 +2,7 @@
 //!
 //! [`Cluster::connect`] copies this program to each host, starts it there with the argument `agent`, and returns a
 //! [`Channel`] to each agent. The agent calls [`attach`] for its end. Over SSH the channel is the session's standard
-//! input and output. Under `srun`, agents dial back over QUIC with a key that is made for the run and that they read
-//! from their standard input.
+//! input and output. Under `srun`, agents dial back over QUIC with a per-run key, read from standard input.
 
 mod attach;
 mod channel;
@@ -74,11 +73,11 @@ pub struct Cluster {
     pub cpus: Option<u32>,
     /// The Slurm partition.
     pub partition: Option<String>,
-    /// Further options of `sbatch` and `srun`.
+    /// Extra options for `sbatch` and `srun`.
     pub slurm_options: Vec<String>,
-    /// The path of this same build on the hosts. Without it, the program is copied there.
+    /// The path of an identical build on the hosts. If `None`, the program is copied to them.
     pub remote_binary: Option<String>,
-    /// The Python interpreter on the hosts. By default, each host looks for one of the same version as this machine's.
+    /// The Python interpreter on the hosts. By default, each host looks for the version that this machine uses.
     pub remote_python: Option<String>,
 }
 
@@ -86,11 +85,11 @@ pub struct Cluster {
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Agent {
-    /// Its host's name.
+    /// The name of the agent's host.
     pub host: String,
-    /// The address at which other hosts reach its host.
+    /// The address at which other hosts can reach the agent's host.
     pub address: IpAddr,
-    /// The connection to the agent, which exits when this is dropped or the heartbeats stop.
+    /// The connection to the agent. The agent exits when the channel is dropped or its heartbeats stop.
     pub channel: Channel,
 }
 
@@ -121,7 +120,7 @@ pub enum ClusterError {
         /// The cause.
         why: String,
     },
-    /// A host has another build of this program.
+    /// A host has a different build of this program.
     #[error("{host} has a different build ({theirs}) than this machine ({ours}); {advice}")]
     Build {
         /// The host's name.
@@ -173,7 +172,7 @@ impl Cluster {
     /// terminates all processes that it has started.
     ///
     /// # Errors
-    /// When any agent cannot be started; then none is left running.
+    /// When any agent fails to start. No agents are left running.
     pub async fn connect(&self, binary: &Path) -> Result<(Vec<Agent>, Launchers), ClusterError> {
         let count = self.host_count();
         if !(1..=MAX_HOSTS).contains(&count) {

@@ -31,7 +31,7 @@ const POLL_INTERVAL: (Duration, Duration) = (Duration::from_secs(1), Duration::f
 /// The approximate delay before the user is told that a job step inside an allocation has not started.
 const STEP_NOTICE: Duration = Duration::from_secs(8);
 
-/// A line in which srun says why it has not started the tasks.
+/// A message from `srun` that explains why the tasks have not started.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Notice {
     BeyondLimits,
@@ -53,7 +53,7 @@ impl Notice {
     }
 }
 
-/// Reports why srun waits. It returns only if srun would wait for ever.
+/// Logs why `srun` is waiting. Returns only if it would wait forever.
 async fn explain_wait(notices: &mut mpsc::UnboundedReceiver<Notice>, clusters: Option<String>) -> ClusterError {
     let (mut job, mut delay, mut reported) = (None::<String>, POLL_INTERVAL.0, BTreeSet::new());
     loop {

@@ -1,7 +1,7 @@
 //! Reclaims the space of large values that were overwritten or removed.
 //!
 //! The database compacts only as it grows, so removals alone would free nothing. With key-value separation (Lu et al.,
-//! "WiscKey", FAST 2016), a major compaction rewrites the index and only those value files that hold much garbage.
+//! "WiscKey", FAST 2016), a major compaction rewrites only the index and the value files above a garbage threshold.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
@@ -11,13 +11,13 @@ use fjall::{Keyspace, KvSeparationOptions};
 
 use super::{DiskError, StorageEngine};
 
-/// Less garbage than this is not worth a compaction.
+/// Minimum amount of garbage that triggers a compaction.
 const MIN_BYTES: u64 = 4 << 20;
 
 /// A database or a value file is compacted when the fraction of garbage reaches `1 / GARBAGE_DIVISOR`.
 const GARBAGE_DIVISOR: u8 = 5;
 
-/// The options of a new database with large values.
+/// Returns the key-value separation options for a new database.
 pub(super) fn separation() -> KvSeparationOptions {
     KvSeparationOptions::default().staleness_threshold(1.0 / f32::from(GARBAGE_DIVISOR)).age_cutoff(1.0)
 }
@@ -30,7 +30,7 @@ pub(super) struct Garbage {
 }
 
 impl Garbage {
-    /// Counts more garbage, and starts a compaction on its own thread when there is enough.
+    /// Records `bytes` of new garbage, and starts a background compaction once the threshold is reached.
     pub fn add(self: &Arc<Self>, bytes: u64, storage: &StorageEngine, keys: &Keyspace) {
         let bytes = self.bytes.fetch_add(bytes, SeqCst) + bytes;
         let is_due = bytes >= MIN_BYTES && bytes >= keys.disk_space() / u64::from(GARBAGE_DIVISOR);

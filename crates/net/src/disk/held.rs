@@ -8,7 +8,7 @@ pub(crate) struct Held<T> {
     waiting: VecDeque<(u64, T)>,
 }
 
-/// A peer takes no input while more items than this are held.
+/// Backpressure threshold: a peer stops taking input while more than this many items are held.
 pub(crate) const MAX_HELD: usize = 16_384;
 
 impl<T> Default for Held<T> {
@@ -18,8 +18,8 @@ impl<T> Default for Held<T> {
 }
 
 impl<T> Held<T> {
-    /// Holds `item` until `ticket` is durable or, without a ticket, until all earlier items are released. Returns it
-    /// if it need not wait.
+    /// Holds `item` until `ticket` is durable or, without a ticket, until all earlier items are released. Returns the
+    /// item if there is nothing to wait for.
     pub fn hold(&mut self, ticket: Option<u64>, item: T) -> Option<T> {
         match ticket.or(self.waiting.back().map(|&(ticket, _)| ticket)) {
             Some(ticket) => {

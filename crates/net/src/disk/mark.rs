@@ -1,9 +1,8 @@
 //! The commit mark: a record, kept outside the database, of the number of durable commits.
 //!
-//! The storage engine treats a damaged journal record as the end of the journal, and cannot know that it was restored
-//! from a copy. `disk.mark` therefore holds the number of commits, written after each commit is durable and never
-//! synced: it can lag, but never lead. It also holds the inode and change time of the empty file `disk.origin`, which
-//! no copy of the folder preserves.
+//! The storage engine treats a damaged journal record as the end of the journal, and cannot detect a restore from
+//! backup. `disk.mark` therefore holds the commit count. It is written after each durable commit and never synced, so
+//! it may lag but never lead. It also holds the inode and ctime of the empty file `disk.origin`, which copying changes.
 
 use std::fs::{self, File};
 use std::io;

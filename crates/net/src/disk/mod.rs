@@ -27,7 +27,7 @@ pub(crate) use storage::{StorageEngine, wipe};
 /// The size of the database's cache for each peer of a run. It is small because the operating system caches the files.
 pub(crate) const CACHE_BYTES: usize = 1 << 20;
 
-/// A peer takes no input while more bytes than this wait for a commit.
+/// Backpressure threshold: a peer stops taking input while more than this many bytes await a commit.
 pub(crate) const MAX_WAITING_BYTES: usize = 8 << 20;
 
 /// A key and its new value, or `None` to remove the key.
@@ -53,7 +53,7 @@ pub(crate) enum ErrorKind {
     InUse,
     /// The journal has a commit with a wrong checksum.
     BadJournal,
-    /// The files do not hold what was written.
+    /// The database files are corrupt.
     Damaged,
     /// The data may be intact, for example when the disk is full.
     Other,
@@ -133,7 +133,7 @@ impl Disk {
         Self { latency: Some(CommitLatency::default()), ..self }
     }
 
-    /// Enables key-value separation and [`compaction`], before the first write.
+    /// Enables key-value separation and [`compaction`]. Must be called before the first write.
     pub fn with_large_values(mut self, enabled: bool) -> Self {
         self.storage.garbage = enabled.then(Default::default);
         self
@@ -143,7 +143,7 @@ impl Disk {
         &self.storage
     }
 
-    /// Queues writes and returns a ticket. They are durable once [`Disk::committed`] returns it or a later one.
+    /// Queues writes and returns a ticket. The writes are durable once [`Disk::committed`] reaches that ticket.
     pub fn write(&mut self, writes: impl IntoIterator<Item = Write>) -> u64 {
         self.newest += 1;
         self.is_awaited = true;
@@ -151,13 +151,13 @@ impl Disk {
         self.newest
     }
 
-    /// Queues writes for which no effect waits.
+    /// Queues writes without holding back any effects.
     pub fn write_behind(&mut self, writes: impl IntoIterator<Item = Write>) {
         let waiting_bytes = &mut self.waiting_bytes;
         self.waiting.extend(writes.into_iter().inspect(|write| *waiting_bytes += length(write)));
     }
 
-    /// Whether so much data waits that the peer must stop taking input.
+    /// Whether the write backlog is so large that the peer must stop taking input.
     pub fn full(&self) -> bool {
         self.waiting_bytes > MAX_WAITING_BYTES
     }

@@ -1,13 +1,13 @@
-//! Opens a node's database without losing anything silently.
+//! Opens a node's database and detects lost commits.
 //!
 //! Opening can truncate a damaged journal, so the database's top-level files are saved first. Then the database's
 //! commit count is compared with the [mark](super::mark):
 //!
 //! | Finding | Result |
 //! |-|-|
-//! | all marked commits are there; a torn last one was never acknowledged | it opens |
-//! | the last commits are missing | it opens as rolled back if loss is accepted, and the saved files are kept |
-//! | anything else | an error, with the files as they were |
+//! | all marked commits are present (a torn final commit was never acknowledged) | opens normally |
+//! | the last commits are missing | opens as rolled back if loss is accepted, and keeps the saved files |
+//! | anything else | fails and restores the saved files |
 
 use std::fs::{self, File};
 use std::io;
@@ -105,12 +105,11 @@ fn files(directory: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(paths.collect::<io::Result<Vec<_>>>()?.into_iter().filter(|path| path.is_file()).collect())
 }
 
-/// Returns the path with the same file name in another directory.
 fn same_name_in(file: &Path, directory: &Path) -> PathBuf {
     directory.join(file.file_name().unwrap_or_default())
 }
 
-/// Saves the database's top-level files, unless an interrupted start has done so.
+/// Backs up the database's top-level files, unless a backup from an interrupted start exists.
 fn save(folder: &Path) -> io::Result<()> {
     let saving = folder.join(SAVING);
     remove(&saving)?;
@@ -132,9 +131,8 @@ fn put_back(saved: &Path, database: &Path) -> io::Result<()> {
     remove(saved)
 }
 
-/// Finds the file that prevents the database from opening, and truncates it to the longest prefix that opens, by binary
-/// search. The storage engine cannot stop at a bad checksum, and this method needs no knowledge of its format. Returns
-/// whether such a file was found.
+/// Finds the file that keeps the database from opening, and bisects for its longest usable prefix. The engine cannot
+/// stop at a bad checksum, and bisection needs no knowledge of its format. Returns whether a file was truncated.
 fn salvage(saved: &Path, database: &Path, opens: impl Fn() -> bool) -> io::Result<bool> {
     for file in files(saved)? {
         let whole = fs::read(&file)?;

@@ -20,7 +20,6 @@ const REMOVING: &str = "disk.scrap";
 /// An empty marker file that exists while the database is being created.
 const CREATING: &str = "disk.half";
 
-/// Minimum size of the memtable, in bytes.
 const MEMTABLE_BYTES_MIN: usize = 4 << 20;
 
 /// Maximum size of the journal on disk. The database accepts no lower limit.
@@ -96,8 +95,7 @@ impl StorageEngine {
         Ok(slot.insert(open.map_err(|error| self.failed(error))?).clone())
     }
 
-    /// Creates an empty database. A marker file exists meanwhile, because a database whose creation was interrupted
-    /// cannot be opened.
+    /// Creates an empty database. A marker file flags an interrupted creation, which leaves the database unusable.
     fn create(&self) -> Result<Open, fjall::Error> {
         let marker = self.path.with_file_name(CREATING);
         let folder = self.path.parent().unwrap_or(&self.path);

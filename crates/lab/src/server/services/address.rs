@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 /// A service's HTTP address: a loopback IP address and a nonzero port.
 ///
-/// The lab sends requests to addresses that its clients supply, so no other address can be constructed.
+/// The lab sends requests to client-supplied addresses, so this type rules out all other hosts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct ServiceAddress(SocketAddr);

@@ -1,6 +1,5 @@
-//! Discovery of local services. Each service writes a small file in a directory private to its user and holds a lock on
-//! it. The operating system releases the lock however the process exits, so an unlocked file is stale and any reader
-//! removes it.
+//! Discovery of local services. Each service writes and locks a small file in a per-user private directory. The OS
+//! releases the lock when the process dies, so an unlocked file is stale and readers remove it.
 
 use std::fs::{self, DirBuilder, File, TryLockError};
 use std::io::{self, Read as _, Write as _};
@@ -67,7 +66,7 @@ fn tried(folders: &[PathBuf]) -> String {
     folders.iter().map(|folder| folder.display().to_string()).collect::<Vec<_>>().join(", ")
 }
 
-/// Makes a service discoverable by this user's labs until it is dropped.
+/// A guard that keeps a service discoverable by this user's labs until dropped.
 #[derive(Debug)]
 pub struct Announcement {
     path: PathBuf,
@@ -179,7 +178,7 @@ fn is_trusted(folder: &Path) -> bool {
     is_private(folder) && folder.parent().is_some_and(is_private)
 }
 
-/// Whether this is a directory, not a symlink, that this user owns and no other user can access.
+/// Whether the path is a real directory (not a symlink), owned by this user and inaccessible to others.
 fn is_private(folder: &Path) -> bool {
     let Ok(about) = fs::symlink_metadata(folder) else { return false };
     about.is_dir() && about.uid() == geteuid().as_raw() && about.mode() & 0o077 == 0

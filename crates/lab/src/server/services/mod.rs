@@ -1,4 +1,4 @@
-//! The services running on this machine, such as store servers and overlay trackers: their list and their status.
+//! Lists the services running on this machine, such as store servers and overlay trackers, and reports their status.
 
 mod address;
 mod announced;
@@ -61,7 +61,7 @@ pub(super) struct Services {
 #[derive(Serialize)]
 struct ServiceEntry {
     kind: ServiceKind,
-    /// Its first address.
+    /// The first of `addresses`.
     address: ServiceAddress,
     addresses: Vec<ServiceAddress>,
     /// This field and the next two come from the announcement; they are `None` for a manually added service.

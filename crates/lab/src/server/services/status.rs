@@ -1,4 +1,4 @@
-//! Status views: the routes by which the page reads and controls a system's running servers, and their HTTP client.
+//! Status views: routes that let the page inspect and control a system's running servers, and the HTTP client they use.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,7 +18,7 @@ use super::address::{ServiceAddress, ServiceAddressError};
 pub use crate::server::error::ApiError;
 use crate::server::{announcements, running_services};
 
-/// A system's routes below `/api`. A system submits one value of this type with [`inventory::submit!`].
+/// A system's routes under `/api`. Each system registers one value of this type with [`inventory::submit!`].
 pub struct StatusView(pub fn() -> Router<Arc<Client>>);
 
 inventory::collect!(StatusView);
@@ -38,7 +38,7 @@ const CALLS_MAX: usize = 16;
 /// An HTTP request to a server.
 #[derive(Clone, Debug)]
 pub struct Call {
-    /// The expected kind of server, for errors: "tracker".
+    /// The expected kind of server, such as "tracker". Used in error messages.
     pub server: &'static str,
     /// The maximum size of the response, in bytes.
     pub bytes_max: u64,
@@ -60,7 +60,7 @@ impl Call {
     }
 }
 
-/// The token in the folder of this user's service at that address, or else the one in the environment.
+/// Returns the bearer token for the service at `at`. Looks in the service's data directory, then in the environment.
 fn token_of(at: ServiceAddress) -> Option<String> {
     let service = running_services(&announcements()).into_iter().find(|service| service.addresses.contains(&at));
     let saved = service.and_then(|service| token::load(&service.folder?).ok()?);
@@ -91,13 +91,13 @@ struct Reason {
     message: String,
 }
 
-/// The configuration of every client of a Rumormill server. It contacts only the given address, without the environment's
-/// proxy or redirects, and returns error responses, whose bodies give the reason.
+/// Returns the base configuration for clients of Rumormill servers. It disables proxies and redirects, so that only the
+/// given address is contacted, and passes error responses through, since their bodies give the reason.
 pub fn agent_config() -> ureq::config::ConfigBuilder<ureq::typestate::AgentScope> {
     ureq::Agent::config_builder().proxy(None).max_redirects(0).http_status_as_error(false)
 }
 
-/// The HTTP client of status views. It contacts only addresses of this machine.
+/// The HTTP client for status views. It contacts only loopback addresses.
 pub struct Client {
     agent: ureq::Agent,
     permits: Semaphore,
@@ -105,7 +105,7 @@ pub struct Client {
 
 impl Client {
     fn new() -> Self {
-        // A pooled connection may lead to a process that has since died.
+        // Disable pooling: an idle connection may lead to a process that has since died.
         let config = agent_config().timeout_global(Some(TIMEOUT)).max_idle_connections(0).build();
         Self { agent: config.into(), permits: Semaphore::new(CALLS_MAX) }
     }

@@ -1,4 +1,4 @@
-//! Wrappers of Slurm commands that query the cluster's capacity and manage job arrays.
+//! Wrappers around the Slurm commands that query the cluster's capacity and manage job arrays.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write as _};
@@ -13,7 +13,7 @@ const UNKNOWN_JOB: &str = "Invalid job id";
 /// Runs one of Slurm's commands, and returns its output.
 fn run(program: &'static str, arguments: &[String], input: &str) -> Result<String, ClusterError> {
     let mut command = Command::new(program);
-    // Ctrl-C must not end sbatch between the submission and its reply.
+    // Use a separate process group, so that Ctrl-C cannot kill `sbatch` before it prints the job ID.
     command.args(arguments).process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     // These variables would change the output, hide jobs, or select the wrong cluster.
     for (name, _) in std::env::vars_os() {
@@ -41,7 +41,7 @@ pub(super) fn options(cluster: &Cluster) -> Vec<String> {
     partition.chain(cpus).chain(cluster.slurm_options.iter().cloned()).collect()
 }
 
-/// The value of the last option with this long name, an abbreviation of it, or this letter.
+/// Returns the last value given for an option, in its long, abbreviated or single-letter form.
 fn option(cluster: &Cluster, long: &str, letter: char) -> Option<String> {
     options(cluster).iter().rev().find_map(|option| {
         let value = match option.strip_prefix("--").and_then(|option| option.split_once('=')) {
@@ -125,10 +125,10 @@ impl Capacity {
         self.0.iter().map(|has| has / cpus.max(1)).sum()
     }
 
-    /// Refuses a request that Slurm would queue for ever.
+    /// Rejects a request that Slurm would queue forever.
     ///
     /// # Errors
-    /// When fewer than `hosts` nodes have this many CPUs.
+    /// When fewer than `hosts` nodes have at least `cpus` CPUs.
     pub fn check(&self, hosts: u32, cpus: u32) -> Result<(), ClusterError> {
         let fit = self.0.iter().filter(|has| **has >= cpus).count();
         if fit >= hosts as usize {
@@ -143,7 +143,7 @@ impl Capacity {
     }
 }
 
-/// Whether an error of [`submit`] says that the array exceeds `MaxArraySize` or a limit on submitted jobs.
+/// Whether an error from [`submit`] means that the array exceeds `MaxArraySize` or a job submission limit.
 #[must_use]
 pub fn is_array_too_large(error: &str) -> bool {
     ["Invalid job array specification", "MaxSubmit", "job submit limit"].iter().any(|words| error.contains(words))
@@ -152,7 +152,7 @@ pub fn is_array_too_large(error: &str) -> bool {
 /// Submits a job array with these task ids, and returns the job's id. With `--clusters`, that is `NUMBER;CLUSTER`.
 ///
 /// # Errors
-/// When Slurm refuses it.
+/// When Slurm rejects the job.
 pub fn submit(cluster: &Cluster, name: &str, tasks: &[u32], script: &str) -> Result<String, ClusterError> {
     let ranges = tasks.chunk_by(|one, next| one + 1 == *next).map(|run| format!("{}-{}", run[0], run[run.len() - 1]));
     let array = format!("--array={}", ranges.collect::<Vec<_>>().join(","));
@@ -165,7 +165,7 @@ fn parse_id(output: &str) -> Option<&str> {
     output.lines().map(str::trim).rfind(|line| number(line).parse::<u64>().is_ok())
 }
 
-/// The number in a job's id. It is unique only within the job's cluster.
+/// Returns the numeric part of a job ID, which is unique only within the job's cluster.
 #[must_use]
 pub fn number(id: &str) -> &str {
     id.split_once(';').map_or(id, |(number, _)| number)
@@ -192,7 +192,7 @@ pub fn cancel(id: &str) {
 pub struct ArrayState {
     /// Whether any task is pending or running.
     pub is_active: bool,
-    /// The exit codes of the tasks that failed, while Slurm remembers them.
+    /// The exit codes of failed tasks that Slurm has not yet purged.
     pub exit_codes: Vec<u32>,
     /// The reason why the job can never start, if any.
     pub stuck: Option<String>,
