@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn the_wall_clock_never_goes_backwards() {
+    fn the_epoch_clock_never_goes_backwards() {
         let now = epoch_ns();
         let latest = PeerClock::epoch().read(Instant::ZERO).as_nanos();
         assert!(latest >= now && latest < now + 60_000_000_000);

@@ -308,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn a_violation_matches_the_name_and_the_label_of_its_property() {
+    fn a_violation_is_found_by_its_property_name_or_label() {
         let mut event = Event::new(EventId(1), Instant::ZERO, PeerId(1), Kind::Violated);
         event.name = "journals_differ".into();
         let matches = |text: &str| Filter { text: Some(text.into()), ..Filter::default() }.lets_through(&event);

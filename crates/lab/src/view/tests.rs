@@ -277,7 +277,7 @@ fn ten_thousand_peers_fit_into_bounded_frames_and_none_starves() {
 }
 
 #[test]
-fn a_late_page_receives_the_age_of_each_link() {
+fn a_late_page_receives_the_time_of_each_links_last_message() {
     let shared = SharedView::new(View::new(run(4)));
     let (mut early, mut page) = (shared.watch(), Page::default());
     for (time, to) in [(1_000_000, 2), (5_000_999, 3), (9_000_000, 2)] {
@@ -423,7 +423,7 @@ fn a_multi_peer_pause_applies_to_each_peer() {
 }
 
 #[test]
-fn a_message_lost_at_its_receiver_is_drawn_from_its_sender() {
+fn a_drop_at_the_receiver_is_counted_on_the_link_from_the_sender() {
     let mut view = View::new(run(3));
     let sent = message(1, 2, 3, "push");
     view.event(&sent);

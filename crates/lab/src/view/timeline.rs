@@ -294,7 +294,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_message_is_in_the_column_of_its_time(
+        fn each_message_is_counted_in_its_time_bucket(
             times in prop::collection::vec(0_u64..10_000_000_000_000, 1..200), width in 1_usize..3000,
         ) {
             let mut timeline = Timeline::default();

@@ -165,7 +165,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn an_agent_without_the_key_of_the_run_is_refused() {
+    async fn an_agent_with_the_wrong_key_is_refused() {
         let [run, other] = [1, 2].map(|seed| Identity::from_seed(&[seed; 32]));
         let socket = || UdpSocket::bind("127.0.0.1:0").unwrap();
         let transport = |identity, trust| Transport::new(&Handshakes::new(identity, &trust).unwrap());
