@@ -123,8 +123,7 @@ mod bug_searches {
     }
 }
 
-/// These commands are only parsed, because they need servers, earlier runs or values for placeholders. Other tests run
-/// them.
+/// These commands need servers, earlier runs or placeholder values, so only their syntax is checked here.
 #[test]
 fn all_other_commands_parse() {
     let folder = folder();

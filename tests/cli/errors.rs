@@ -1,5 +1,4 @@
-//! Invalid input: each error says what, where and what to do next, has the right exit code, and leaves no partial
-//! output.
+//! Tests that each input error gives its cause, location, remedy and exit code, and leaves no partial output.
 
 use std::fs;
 use std::net::TcpListener;

@@ -1,4 +1,4 @@
-//! The ten examples and folder sync: each passes under its nemesis and exposes its bug. The examples run as processes.
+//! Tests that the ten examples and folder sync pass under a nemesis, and that their injected bugs are found.
 
 use rumormill_test_kit::is_full;
 use serde_json::Value;

@@ -18,7 +18,7 @@ fn check_verdicts(histories: &Path) -> usize {
         let output = run(folder.path(), arguments).expect((valid == "false").into()).json();
         assert_eq!(output["valid"].to_string(), valid, "{row}");
         let witness = output["anomalies"][0]["operations"].as_array().map_or(0, Vec::len);
-        // The mutex history's witness is long: blocked acquisitions carry a surplus from its start to its end.
+        // The mutex witness is long, because blocked acquisitions carry a surplus through the whole history.
         assert!(valid == "true" || model == "mutex" || (1..=12).contains(&witness), "{row}: {witness} operations");
     }
     expected.lines().count() - 1

@@ -1,4 +1,4 @@
-//! `rumormill maelstrom test`: every workload with a correct and a broken node, the nemesis, and nodes that misbehave.
+//! Tests `rumormill maelstrom test` with correct and broken nodes for every workload, and with the nemesis.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -90,7 +90,7 @@ init = json.loads(input())
 me, nodes, seen = init['dest'], init['body']['node_ids'], []
 ";
 
-/// A node that answers `init` and `topology`, and runs `code` for each other message `m`, with the body `b` and the number `n`.
+/// Returns a node that handles `init` and `topology`, and runs `code` for any other message `m` (body `b`, index `n`).
 fn script(code: &str) -> String {
     let head = "reply(init)\nfor n, m in enumerate(map(json.loads, sys.stdin)):\n b = m['body']";
     format!("{PRELUDE}{head}\n if b['type'] == 'topology': reply(m); continue\n {}", code.replace('\n', "\n "))
@@ -186,7 +186,7 @@ else: reply(m, offsets={})";
 
 #[test]
 fn a_failed_final_read_is_repeated() {
-    // Only n0 has a client, so n1's first message is its final read. Both take the count from a file.
+    // Only n0 has a client, so n1's first message is its final read. The nodes share the count through a file.
     let code = "\
 if me == 'n1' and n == 0: reply(m, type='error', code=11)
 elif b['type'] == 'add': open('count', 'a').write('1' * b['delta']); reply(m)

@@ -1,4 +1,4 @@
-//! The non-interactive `rumormill movies` commands, on the sample data and three dedicated servers.
+//! The non-interactive `rumormill movies` commands, against three embedded replicas.
 
 use std::fs;
 
@@ -76,7 +76,6 @@ fn overloaded_servers_are_counted() {
     assert!((3..=40).contains(&report["busy"].as_u64().unwrap()), "{report}");
 }
 
-/// A folder with this catalogue and these ratings.
 fn data(movies: &str, ratings: &str) -> tempfile::TempDir {
     let folder = folder();
     fs::write(folder.path().join("movies.csv"), format!("movieId,title\n{movies}")).unwrap();

@@ -1,5 +1,4 @@
-//! The interactive prompt of `rumormill movies`. util-linux's `script` provides the terminal, and its standard input
-//! supplies the keystrokes.
+//! Tests the interactive prompt of `rumormill movies` in a pseudo-terminal from util-linux's `script`.
 #![cfg(target_os = "linux")]
 
 use std::io::{Read, Write};

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::support::lab::Lab;
 use crate::support::{CommandOutput, folder, only_entry, root, run};
 
-/// Writes the experiment `e` for a class with this body.
+/// Writes experiment `e`, whose Python protocol has the class body `body`. `more` holds extra experiment arguments.
 pub fn write(folder: &Path, body: &str, more: &str) {
     let body: String = body.lines().flat_map(|line| ["    ", line, "\n"]).collect();
     let head = "import os, random, sys, time\nfrom rumormill import *\nclass P(Protocol):\n";
@@ -21,7 +21,7 @@ pub fn write(folder: &Path, body: &str, more: &str) {
     fs::write(folder.join("experiments/e.star"), experiment).unwrap();
 }
 
-/// Explores a class whose peers each send one message, with this handler.
+/// Explores a protocol in which each peer sends one message. `handler` is the body of `on_message`.
 fn explore(handler: &str) -> CommandOutput {
     let folder = folder();
     let start = "def on_start(self, cx): cx.send(1, 'ping'); cx.set_timer(1)\ndef on_timer(self, cx, _): cx.done()";

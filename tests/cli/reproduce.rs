@@ -154,7 +154,7 @@ fn egoist_best_response_has_lower_cost_than_heuristic_policies() {
     let costs = column(&found, "Delay, measured by ping", "ours");
     let paper = column(&found, "Delay, measured by ping", "paper");
     assert!(costs.len() == 8 && paper[0] == 2.92, "{found:#}");
-    // The first rows have two links: random, regular, closest and full mesh.
+    // The first four rows are for two links per node: random, regular, closest and full mesh.
     assert!(costs[3] < 1.0 && 1.0 < costs[2] && costs[2] < costs[0] && costs[0] < costs[1], "{costs:?}");
     let folder = folder();
     let part = run(folder.path(), ["reproduce", "egoist", "paths", "--quick", "--json"]).expect(0).json();

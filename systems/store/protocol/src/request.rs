@@ -39,7 +39,7 @@ pub struct ClientCall<A: Application> {
     pub ticket: u64,
     /// The session, which is opened by its first call.
     pub session: SessionId,
-    /// A token from another front end, whose updates the call depends on. Usually `None`.
+    /// A token from another front end. The call depends on every update that the token covers. Usually `None`.
     pub seen: Option<Box<Token>>,
     /// Requested order.
     pub order: Order,
@@ -47,7 +47,7 @@ pub struct ClientCall<A: Application> {
     pub wait: bool,
     /// The operation.
     pub op: Op<A::Update, A::Query>,
-    /// Timeout: the call is retried until it expires. With zero, every replica is tried once.
+    /// How long to keep retrying the call. If zero, every replica is tried once.
     #[doc(alias = "timeout")]
     pub patience: Duration,
 }
@@ -81,7 +81,7 @@ pub enum Indication<A: Application> {
     },
     /// The peer's status.
     Status(Box<Status>),
-    /// Admin response, at a front end: a replica's result for an administrative command, and its status.
+    /// From a front end: a replica's response to an administrative command.
     #[doc(alias = "AdminResponse")]
     Told {
         /// Request id from [`Request::Manage`].
@@ -91,7 +91,7 @@ pub enum Indication<A: Application> {
         /// The replica's status.
         status: Box<Status>,
     },
-    /// A peer sent something that no correct peer sends.
+    /// A peer violated the protocol.
     Misbehaved {
         /// The sender.
         peer: PeerId,
@@ -103,7 +103,7 @@ pub enum Indication<A: Application> {
 /// The outcome of a call.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Answered<A: Application> {
-    /// [`ClientCall::ticket`].
+    /// Request id from [`ClientCall::ticket`].
     pub ticket: u64,
     /// The call's session.
     pub session: SessionId,
@@ -113,7 +113,7 @@ pub struct Answered<A: Application> {
     pub token: Token,
 }
 
-/// The reason why a call failed.
+/// Why a call failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize, thiserror::Error)]
 #[non_exhaustive]
 pub enum Failure {
@@ -132,7 +132,7 @@ pub enum Failure {
     /// The operation is larger than [`MAX_OPERATION_BYTES`](super::MAX_OPERATION_BYTES).
     #[error("the operation exceeds the limit of 1 MiB")]
     Large,
-    /// Too many calls or sessions at this front end.
+    /// The front end has too many calls or sessions.
     #[error("the front end is overloaded: try again later")]
     Full,
 }

@@ -13,8 +13,7 @@ use smallvec::SmallVec;
 
 use super::{Slot, Timestamp};
 
-/// The maximum number of retired incarnations that are remembered. A label that names an older one is rejected as
-/// unknown.
+/// Maximum number of retired incarnations to remember. A label that names an older one is rejected as unknown.
 const MAX_RETIRED: usize = 1 << 12;
 
 /// An incarnation whose update stream has a final length.
@@ -94,7 +93,7 @@ impl RetiredIncarnations {
         have.covers(need) || !self.is_empty() && need.parts().all(|(slot, count)| self.covers_entry(have, slot, count))
     }
 
-    /// Adds explicit entries for those of `slots` that the timestamp covers only by its count of retired incarnations.
+    /// Adds an explicit entry for each of `slots` that the timestamp covers through its `Slot::RETIRED` count.
     pub(super) fn expand(&self, timestamp: &mut Timestamp, slots: impl IntoIterator<Item = Slot>) {
         let passed = timestamp.get(Slot::RETIRED);
         for ended in slots.into_iter().filter_map(|slot| self.get(slot)).filter(|ended| ended.nth <= passed) {

@@ -11,7 +11,6 @@ use serde::ser::{Serialize, SerializeMap as _, Serializer};
 
 use super::SessionId;
 
-/// A map from sessions to values.
 #[derive(Clone, Debug)]
 pub(super) struct BySession<T> {
     entries: HashTable<(SessionId, T)>,
@@ -71,7 +70,7 @@ impl<T> BySession<T> {
         Some(found.remove().0.1)
     }
 
-    /// Iterates in order over the sessions after `last`, or over all.
+    /// Iterates in key order, starting after `last` if it is given.
     pub(super) fn after(&self, last: Option<SessionId>) -> impl Iterator<Item = (SessionId, &T)> {
         let from = last.map_or(Bound::Unbounded, Bound::Excluded);
         self.order.range((from, Bound::Unbounded)).filter_map(|&id| Some((id, self.get(id)?)))

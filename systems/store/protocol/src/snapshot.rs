@@ -13,11 +13,11 @@ pub enum Place {
     /// The header. Requesting it makes the sender take the snapshot.
     #[default]
     Head,
-    /// The application's parts after this key, or from the first.
+    /// The application's parts after this key. `None` starts at the first part.
     Parts(Option<Vec<u8>>),
-    /// The call table's rows after this session, or from the first.
+    /// The call table's rows after this session. `None` starts at the first row.
     Calls(Option<SessionId>),
-    /// The log's records, skipping this many.
+    /// The log's records from this offset on.
     Records(u64),
     /// The end of the snapshot.
     End,
@@ -71,7 +71,7 @@ pub struct Head {
     /// Retired incarnations, in the order of their retirement.
     #[doc(alias = "retired")]
     pub ended: Vec<RetiredIncarnation>,
-    /// Execution history of the state, call by call, if an [`ExecutionHistory`](super::ExecutionHistory) is recorded.
+    /// The calls executed to reach this state, if an [`ExecutionHistory`](super::ExecutionHistory) is recorded.
     #[doc(alias = "history")]
     pub trail: Vec<HlcTimestamp>,
 }

@@ -23,7 +23,7 @@ pub const MAX_TOKEN_BYTES: usize = 8 << 10;
 pub struct Token {
     /// The updates that the session may have seen.
     pub label: Timestamp,
-    /// Upper bound on their HLC times, in nanoseconds.
+    /// Upper bound on the HLC times of those updates, in nanoseconds.
     pub time: u64,
 }
 
@@ -35,14 +35,14 @@ impl Token {
     }
 }
 
-/// The reason why a text is not a valid token.
+/// Why a token could not be parsed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum TokenError {
     /// The text is too long.
     #[error("session token: {bytes} bytes exceed the limit of {MAX_TOKEN_BYTES}; send a token unchanged")]
     Long {
-        /// Its length.
+        /// The length of the text.
         bytes: usize,
     },
     /// The text lacks the token prefix.

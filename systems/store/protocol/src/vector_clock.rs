@@ -18,7 +18,7 @@ pub const MAX_SLOTS: usize = 128;
 /// Number of entries stored without allocation: one per replica of a typical store.
 const USUAL_PARTS: usize = 3;
 
-/// The key of a vector-clock entry: the update stream of one incarnation of a replica, or that of all forced updates.
+/// The key of a vector-clock entry. It identifies an incarnation's update stream or the stream of forced updates.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Slot {
     /// The replica that numbers the stream's updates.
@@ -32,8 +32,8 @@ impl Slot {
     pub const FORCED: Self = Self { replica: PeerId(0), incarnation: 0 };
 
     /// The vector-clock entry that counts retired incarnations, in the order that the consensus group agreed on. A
-    /// count of n stands for all updates of the first n. An operation that depends on a decision made without lost
-    /// updates learns from this entry that they are lost.
+    /// count of n stands for all updates of the first n. If a decision was made without some lost updates, this entry
+    /// tells dependent operations that those updates are lost.
     pub const RETIRED: Self = Self { replica: PeerId(0), incarnation: 1 };
 }
 
@@ -53,7 +53,7 @@ impl fmt::Debug for Slot {
 #[serde(transparent)]
 pub struct Timestamp(SmallVec<[(Slot, u64); USUAL_PARTS]>);
 
-/// Copies all entries at once. The derived implementation copies them one by one, and every call clones a label or two.
+/// Copies the entries in bulk, which `derive` would not do. This matters because every call clones a label or two.
 impl Clone for Timestamp {
     #[inline]
     fn clone(&self) -> Self {

@@ -23,7 +23,7 @@ fn rounds() -> u64 {
 /// Interval between rounds.
 const ROUND: Duration = Duration::from_millis(20);
 
-/// Causal updates per replica and round, each from a different session. With the forced one, a round has 100.
+/// Causal updates per replica and round, each from a different session. One forced update brings a round to 100.
 const UPDATES: u64 = 33;
 
 /// Number of rounds after which new sessions replace the old ones.
@@ -35,11 +35,11 @@ const KEYS: u64 = 5_000;
 /// The deduplication window.
 const DELTA: Duration = Duration::from_secs(5);
 
-/// Bytes of records between checkpoints, which is about 70 rounds.
+/// Bytes of records between checkpoints: about 70 rounds' worth.
 const CHECKPOINT_AFTER: u64 = 1 << 20;
 
-/// Upper bound on the Raft log, which grows by one entry per round. It is compacted to 1,024 entries at a checkpoint
-/// once it has twice as many.
+/// Upper bound on the length of the Raft log, which grows by one entry per round. A checkpoint compacts the log to
+/// 1,024 entries once it has reached 2,048.
 const MAX_RAFT_ENTRIES: usize = 3_000;
 
 /// The id of the front end that the test simulates.
@@ -135,7 +135,6 @@ impl Cluster {
         self.replicas.iter_mut().for_each(|replica| replica.now = now);
     }
 
-    /// Returns the index of the primary.
     fn primary(&mut self) -> Option<usize> {
         let effects = self.replicas[0].request(Request::Status);
         self.deliver(0, effects);
@@ -205,7 +204,7 @@ impl Callers {
         Some(CallId { session, number: round % GENERATION + 1 })
     }
 
-    /// Returns a group's calls for this round, with acknowledgements of those of the previous round.
+    /// Returns a group's calls for this round, which also acknowledge the previous round's answers.
     fn calls(&mut self, now: Instant, group: usize, order: Order, count: u64) -> Calls<KeyValue> {
         let call = |number: u64| {
             let id = self.id(group, number, 0).unwrap();

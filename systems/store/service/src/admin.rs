@@ -14,7 +14,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::cluster::{Cluster, DISK_FORMAT, Settings};
 
-/// The type tag that identifies a backup file as a store's.
+/// The type tag of a store's backup files.
 pub(crate) const BACKUP_KIND: &str = "store";
 
 /// How long a replica may take to compute its digest, or to execute the updates that a backup must hold.
@@ -27,9 +27,9 @@ type Node = NodeHandle<Store<Bundle>>;
 
 #[derive(Serialize, Deserialize)]
 enum Request {
-    /// Respond with [`Contents`], and with the digest for this time in Unix nanoseconds, if one is given.
+    /// Requests `Contents`. If `digest_at` is set, they include the digest as of that time, in Unix nanoseconds.
     Contents { digest_at: Option<u64> },
-    /// Respond with a backup that includes these updates.
+    /// Requests a backup that covers the timestamp `including`.
     Backup { including: Timestamp },
 }
 
@@ -68,7 +68,7 @@ pub(crate) async fn serve(node: Node, cluster: Cluster) {
     }
 }
 
-/// Inspects the local replica, unless it is not a member or has no state yet.
+/// Inspects the local replica. Returns `None` if it is not a member or is still recovering.
 async fn read<T: Send + 'static>(
     node: &Node,
     read: impl FnOnce(&Replica<Bundle>) -> Option<T> + Send + 'static,

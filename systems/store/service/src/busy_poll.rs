@@ -27,7 +27,7 @@ impl BusyPoll {
         Self { limit, backoff: 0, skipped: 0 }
     }
 
-    /// Keeps the thread awake until it has work or the limit passes. Its other tasks and sockets are served meanwhile.
+    /// Polls until `has_work` returns true or the limit expires. The thread's other tasks and I/O keep running.
     pub async fn until(&mut self, has_work: impl Fn() -> bool) {
         if self.limit.is_zero() || has_work() {
             return;
@@ -59,7 +59,7 @@ mod tests {
 
     use super::*;
 
-    /// Returns the indices of the calls to `until` that polled. The flag sets whether each poll finds work.
+    /// Calls `until` `chances` times, and returns the indices of the calls that polled.
     async fn polls(busy_poll: &mut BusyPoll, chances: u32, finds_work: bool) -> Vec<u32> {
         let mut taken = Vec::new();
         for chance in 0..chances {

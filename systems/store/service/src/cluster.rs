@@ -21,7 +21,7 @@ const MAX_BYTES: u64 = 1 << 20;
 /// Maximum number of nodes in each role: replica, front end or spare.
 pub const MAX_PLACES: usize = 64;
 
-/// Maximum of [`Settings::busy_poll_us`]. After a longer pause, the wake-up latency is negligible.
+/// Upper limit for [`Settings::busy_poll_us`]. Wake-up latency is negligible compared with a longer idle period.
 pub const MAX_BUSY_POLL_US: u64 = 1_000;
 
 /// Number of updates that triggers gossip before the next round: enough to amortize the cost of a message, and few
@@ -31,8 +31,7 @@ const GOSSIP_AFTER: usize = 512;
 /// Bytes of updates between checkpoints. This matches Redis's default, and a restart replays them in a second.
 const CHECKPOINT_AFTER: u64 = 64 << 20;
 
-/// The format of the replicas' disks. Format 2 adds transactions and deadlines to format 1, whose disks it reads
-/// unchanged.
+/// The replicas' on-disk format. Version 2 adds transactions and deadlines, and reads version 1 without migration.
 pub const DISK_FORMAT: u32 = 2;
 
 /// The nodes and settings of a store.
@@ -62,9 +61,9 @@ pub struct Cluster {
 pub struct Place {
     /// The 1-based node number. Replicas come first.
     pub number: u32,
-    /// The public key with which it authenticates to the other nodes.
+    /// The public key that authenticates the node to its peers.
     pub key: PeerKey,
-    /// The address at which the other nodes reach it.
+    /// The node's address for traffic within the cluster.
     pub address: SocketAddr,
     /// The node's folder, relative to the cluster file's folder.
     pub folder: PathBuf,
@@ -88,8 +87,8 @@ pub struct Settings {
     pub delta_ms: u64,
     /// Minimum election timeout of the consensus group, in milliseconds.
     pub council_ms: u64,
-    /// Lease duration in milliseconds: a replica without contact to the primary for this long refuses calls. `None`
-    /// disables leases.
+    /// Lease duration in milliseconds. A replica refuses calls once it has been out of contact with the primary for
+    /// this long. `None` disables leases.
     pub lease_ms: Option<u64>,
     /// Time that a front end waits for a replica before it tries another, in milliseconds.
     pub retry_ms: u64,
@@ -123,7 +122,7 @@ impl Settings {
     }
 }
 
-/// The reason why a cluster file cannot be used.
+/// Why a cluster file cannot be used.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ClusterError {
@@ -249,7 +248,7 @@ impl Cluster {
         self.replicas.iter().chain(&self.front_ends).chain(&self.spares)
     }
 
-    /// Returns the nodes that hold the state or may do so: replicas and spares.
+    /// Returns the replicas and spares.
     pub fn holders(&self) -> impl Iterator<Item = &Place> {
         self.replicas.iter().chain(&self.spares)
     }
@@ -284,7 +283,7 @@ impl Cluster {
         find(self.front_ends.iter(), "front end", number)
     }
 
-    /// Returns all nodes as members for the network layer.
+    /// Returns the membership list for the network layer.
     #[must_use]
     pub fn members(&self) -> Vec<Member> {
         let member = |place: &Place| Member { number: place.number, key: place.key, addresses: vec![place.address] };

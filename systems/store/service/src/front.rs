@@ -27,10 +27,10 @@ pub struct FrontEnd {
 }
 
 impl FrontEnd {
-    /// Starts the front end with this number. Must run within a [`LocalSet`](tokio::task::LocalSet). `folder` contains
-    /// the cluster file, and if it also has a file `token`, clients must send its contents. Without an address in the
-    /// cluster file, the front end listens on a free local port. It calls a replica among its `neighbors` without a
-    /// network link, which is up to six times as fast.
+    /// Starts front end `number`. Must run within a [`LocalSet`](tokio::task::LocalSet). `folder` contains the cluster
+    /// file and, optionally, a `token` file whose contents clients must send. If the cluster file gives no address, the
+    /// front end listens on a free local port. Calls to a replica in `neighbors` bypass the network, which is up to six
+    /// times as fast.
     ///
     /// # Errors
     /// If the cluster has no such front end, its node cannot be started, or an address is in use.
@@ -77,13 +77,13 @@ impl FrontEnd {
         self.node.address()
     }
 
-    /// Returns its HTTP address.
+    /// Returns the address of the HTTP listener.
     #[must_use]
     pub fn http(&self) -> SocketAddr {
         self.http
     }
 
-    /// Returns its Redis address.
+    /// Returns the address of the Redis listener.
     #[must_use]
     pub fn redis(&self) -> SocketAddr {
         self.redis
@@ -108,7 +108,6 @@ impl FrontEnd {
     }
 }
 
-/// Binds a listener and returns it with its address.
 async fn bind(address: Option<SocketAddr>) -> Result<(TcpListener, SocketAddr), ServeError> {
     let address = address.unwrap_or_else(|| ([127, 0, 0, 1], 0).into());
     let failed = |source| ServeError::Listen { address, source };

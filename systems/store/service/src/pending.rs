@@ -72,8 +72,7 @@ pub(crate) enum Waiter<A: Application> {
 
 /// A client connection with calls in flight.
 pub(crate) trait Connection<A: Application> {
-    /// Accepts the answer to the call with this number. If that makes a reply ready to send, returns true, and the
-    /// caller must then call [`write`](Self::write).
+    /// Stores the answer to call `number`. Returns true if a reply is ready; the caller must then call `write`.
     fn answered(&self, number: u64, answer: &mut Answered<A>) -> bool;
 
     /// Writes the replies that are ready.
@@ -95,14 +94,14 @@ pub(crate) struct PendingCalls<A: Application> {
     queued: Notify,
     /// Whether calls are delayed to form larger batches.
     batches: bool,
-    /// Whether no call of the last batch has been answered yet.
+    /// Whether the last batch is still waiting for its first answer.
     is_waiting: Cell<bool>,
     /// Notified when a call of the last batch is answered.
     answered: Notify,
 }
 
 impl<A: Application> PendingCalls<A> {
-    /// Creates a table for this front end. Set `batches` if its replicas are remote, so that messages are expensive.
+    /// Creates the table. Set `batches` if the replicas are remote, since messages are then expensive.
     pub fn new(node: NodeHandle<Store<A>>, batches: bool) -> Self {
         Self {
             node,
@@ -217,8 +216,8 @@ impl<A: Application> PendingCalls<A> {
         }
     }
 
-    /// Returns the next batch of calls and the sessions to close after it. A session is closed only after all queued
-    /// calls, which would otherwise reopen it and leak it.
+    /// Returns the next batch of calls and the sessions to close after it. Sessions are closed only once the queue is
+    /// empty, because a queued call would reopen its session and leak it.
     fn next(&self) -> (Vec<ClientCall<A>>, Vec<SessionId>) {
         let mut queue = self.queue.borrow_mut();
         let count = queue.len().min(MAX_BATCH);
@@ -260,7 +259,7 @@ impl<A: Application> PendingCalls<A> {
         None
     }
 
-    /// Replaces the replica ids in a failure with replica numbers, which users know.
+    /// Replaces the peer ids in a failure with user-facing replica numbers.
     fn by_number(&self, failure: Failure) -> Failure {
         let number = |peer| self.number_of(peer).map_or(peer, |number| PeerId(number.into()));
         match failure {

@@ -17,7 +17,7 @@ pub(crate) const PROTOCOL: &str = "store";
 /// The wire protocol version. Version 1 had no transactions, conditional writes or expiry.
 const VERSION: u8 = 2;
 
-/// The reason why a replica or a front end did not start, or stopped.
+/// Why a replica or front end failed to start or stopped.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ServeError {
@@ -64,8 +64,8 @@ impl Replica {
     /// the cluster file. `founding` means that the store has never run before.
     ///
     /// # Errors
-    /// When the cluster has no such replica, or its node cannot be started. A damaged database is an error only in a
-    /// store of one replica: in any other it is set aside, and the replica recovers from the others.
+    /// If the cluster has no such replica, or its node cannot be started. A damaged database is an error only in a
+    /// single-replica store; otherwise it is set aside, and the replica recovers from its peers.
     pub async fn start(
         cluster: &Cluster,
         folder: &Path,
@@ -110,7 +110,7 @@ impl Replica {
         Ok(Self { node, admin })
     }
 
-    /// Returns the address that it listens on.
+    /// Returns the replica's listening address.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.node.address()
@@ -133,7 +133,7 @@ impl Replica {
     }
 }
 
-/// The behaviour of a replica whose database is unreadable, in a store with several replicas.
+/// How a replica handles a damaged database when it has peers to recover from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OnDamage {
     /// Set the database aside and recover from the other replicas.

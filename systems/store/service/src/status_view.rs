@@ -1,4 +1,4 @@
-//! The lab's routes for viewing the status of a store's replicas and controlling them, through a front end.
+//! The lab's routes for monitoring and controlling a store's replicas through a front end.
 
 use std::sync::Arc;
 
@@ -39,19 +39,19 @@ struct Replicas {
 struct Replica {
     replica: u32,
     reached: bool,
-    /// Whether it is a member rather than a spare. `None` if no replica was reached.
+    /// Whether the replica is a member rather than a spare. `None` if no replica was reached.
     #[serde(default)]
     member: Option<bool>,
-    /// Whether it refuses calls because it is not a member or has no state.
+    /// Whether the replica refuses calls because it is not a member or has no state.
     #[serde(default)]
     fenced: bool,
-    /// Whether it refuses calls because its lease has expired.
+    /// Whether the replica refuses calls because its lease has expired.
     #[serde(default)]
     out_of_touch: bool,
-    /// Whether it is stopped for a barrier.
+    /// Whether the replica is paused at a barrier.
     #[serde(default)]
     stopped: bool,
-    /// Number of membership changes that it knows of.
+    /// Number of membership changes that the replica has seen.
     #[serde(default)]
     version: u64,
     /// Its response time in milliseconds.
@@ -75,7 +75,7 @@ struct Replica {
     gossip_sent: u64,
     #[serde(default)]
     gossip_received: u64,
-    /// Updates executed and queries answered, since it started.
+    /// Number of updates executed since the replica started.
     #[serde(default)]
     executed: u64,
     #[serde(default)]
@@ -104,7 +104,6 @@ async fn one(State(client): State<Arc<Client>>, Path(address): Path<String>) -> 
         .await
 }
 
-/// The requested service state of a replica.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct NewService {

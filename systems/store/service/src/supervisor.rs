@@ -1,4 +1,4 @@
-//! The supervisor of a store on this machine: starts its processes, and restarts each one that exits.
+//! Supervises a store on this machine: starts its processes and restarts any that exit.
 
 use std::io;
 use std::path::PathBuf;
@@ -17,10 +17,10 @@ use tokio::time::timeout;
 use crate::cluster::{Cluster, Place};
 use crate::replica::OnDamage;
 
-/// Time that a process has to report that it is ready.
+/// How long to wait for a process to report that it is ready.
 const READY_WITHIN: Duration = Duration::from_secs(20);
 
-/// Time that a process has to exit gracefully.
+/// How long to wait for a graceful exit.
 const EXIT_WITHIN: Duration = Duration::from_secs(5);
 
 /// Initial delay before restarting a process. It doubles after each failed restart.
@@ -39,7 +39,7 @@ pub struct Ready {
     pub number: u32,
     /// The id of the node's process.
     pub pid: u32,
-    /// The address at which the other nodes reach it.
+    /// The node's address for traffic within the cluster.
     pub address: std::net::SocketAddr,
     /// A front end's HTTP address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -56,9 +56,9 @@ pub struct LaunchSpec {
     pub program: PathBuf,
     /// The cluster file.
     pub cluster_file: PathBuf,
-    /// Bootstrap: whether the store has never run before.
+    /// Whether to bootstrap the store, because it has never run before.
     pub founding: bool,
-    /// Separate front ends: whether each front end has its own process.
+    /// Whether each front end runs in a separate process.
     pub apart: bool,
 }
 
@@ -105,8 +105,7 @@ impl Supervisor {
         let spec = Arc::new(spec);
         let mut started = Vec::new();
         for nodes in cluster.processes(spec.apart) {
-            // Start all processes at once. Set a damaged database aside only once another replica is known to be
-            // intact.
+            // Start all processes at once, but leave damaged databases alone until one replica is known to be intact.
             let child = spawn(&spec, cluster, &nodes, OnDamage::Refuse)?;
             started.push((nodes, child));
         }
@@ -258,13 +257,13 @@ fn who(cluster: &Cluster, nodes: &[Place]) -> String {
     if others.is_empty() { first } else { format!("{first} with {}", others.join(" and ")) }
 }
 
-/// Starts a process whose replica may recover from the others, and waits until it is ready.
+/// Starts a process with `OnDamage::Recover`, and waits until it is ready.
 async fn launch(spec: &LaunchSpec, cluster: &Cluster, nodes: &[Place]) -> Result<(Child, Vec<Ready>), SupervisorError> {
     let mut child = spawn(spec, cluster, nodes, OnDamage::Recover)?;
     await_ready(cluster, nodes, &mut child).await.map(|ready| (child, ready))
 }
 
-/// Starts a process for the first of these nodes and the front ends that follow it.
+/// Spawns one process for `nodes`. Every node but the first must be a front end.
 fn spawn(spec: &LaunchSpec, cluster: &Cluster, nodes: &[Place], on_damage: OnDamage) -> Result<Child, SupervisorError> {
     let mut command = Command::new(&spec.program);
     command.args(["store", if is_replica(cluster, &nodes[0]) { "replica" } else { "frontend" }, "--cluster"]);
@@ -335,7 +334,7 @@ mod tests {
     use super::*;
     use crate::cluster::{DISK_FORMAT, Settings};
 
-    /// Writes a script that reports ready and exits, and that hangs silently when it is restarted.
+    /// Writes a script that reports ready and exits on its first run, and hangs on later runs.
     fn program(folder: &std::path::Path) -> PathBuf {
         let ready = r#"{"role": "replica", "number": 1, "pid": 1, "address": "127.0.0.1:9"}"#;
         let text = format!(

@@ -10,7 +10,7 @@ use smallvec::SmallVec;
 use crate::retired_incarnations::RetiredIncarnations;
 use crate::{Replicas, RetiredIncarnation, Slot, Timestamp};
 
-/// The number of a member's earlier incarnations that are remembered, so that their delayed gossip is ignored.
+/// Maximum number of past incarnations remembered per member, so that their delayed gossip can be ignored.
 const MAX_PAST_INCARNATIONS: usize = 16;
 
 /// The members of the store, and what this replica knows of the others.
@@ -30,13 +30,13 @@ pub(super) struct Row {
     /// The member's current incarnation, or `None` before its first message.
     incarnation: Option<u32>,
     past: SmallVec<[u32; 2]>,
-    /// The replica timestamp that it reported.
+    /// The replica timestamp that the member last reported.
     pub(super) holds: Timestamp,
-    /// The value timestamp that it reported.
+    /// The value timestamp that the member last reported.
     pub(super) value: Timestamp,
     /// The updates sent to the member since that report.
     pub(super) sent: Timestamp,
-    /// When they were sent. Meaningful only if `sent` exceeds `holds`.
+    /// When the updates in `sent` were sent. Meaningful only if `sent` exceeds `holds`.
     pub(super) sent_at: Instant,
     /// Number of outstanding acknowledgement requests.
     pub(super) in_flight: u32,
@@ -56,13 +56,13 @@ pub(super) struct Row {
     pub(super) gossiped_low_watermark: u64,
     /// The time of the last pull request to the member.
     pub(super) pulled_at: Option<Instant>,
-    /// The member's low watermark, once all earlier updates that it accepted are executed here.
+    /// The member's low watermark. It advances only once the member's earlier updates have been executed here.
     #[serde(rename = "floor")]
     pub(super) low_watermark: u64,
     /// The next value of `low_watermark`, and the updates that must be executed first.
     #[serde(rename = "next_floor")]
     pub(super) next_low_watermark: Option<(u64, Timestamp)>,
-    /// The time of its last message.
+    /// When the member was last heard from.
     pub(super) heard_at: Instant,
 }
 
@@ -112,7 +112,7 @@ impl Members {
         self.rows.values().map(|row| row.held_of(slot, ended)).max().unwrap_or(0)
     }
 
-    /// Drops the entries of retired streams that a row's count of retired incarnations already covers.
+    /// Prunes each row's vector-clock entries that its `Slot::RETIRED` count already covers.
     pub(super) fn shorten(&mut self) {
         for row in self.rows.values_mut() {
             row.sent.raise(Slot::RETIRED, row.holds.get(Slot::RETIRED));

@@ -1,5 +1,4 @@
-//! Front ends and replicas in one process without a network: many concurrent calls, and the effect on clients of a
-//! server that is overloaded one time in five.
+//! In-process tests of front ends and replicas: concurrent calls, failover and overload.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -35,7 +34,6 @@ fn config() -> Config {
     }
 }
 
-/// Returns a booted peer.
 fn peer(config: &Config, number: u32) -> TestPeer<Peer> {
     let seat = Seat { peerid: number, peers: 4 };
     let others: Vec<PeerId> = (1..=4).filter(|&other| other != number).map(|other| PeerId(other.into())).collect();
@@ -97,7 +95,7 @@ fn calls_fail_as_busy_at_the_rate_that_all_three_servers_are_overloaded() {
     assert!((700..=900).contains(&busy), "{busy} of 100,000");
 }
 
-/// A call that an offline replica refuses fails over to another, where it can be read before any gossip.
+/// The update is readable at the fallback replica before any gossip.
 #[test]
 fn calls_fail_over_from_an_offline_server() {
     let config = config();

@@ -1,4 +1,4 @@
-//! HTTP handlers for the contents of the whole store: a comparison of the replicas, and a backup.
+//! HTTP handlers that compare the replicas' contents and stream a backup.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -19,7 +19,7 @@ use super::channel::RequestChannel;
 use super::failure::Unreachable;
 use crate::admin::{self, Contents};
 
-/// The response header with the numbers of the replicas whose updates a backup includes.
+/// The response header that lists the replicas covered by a backup.
 pub(crate) const INCLUDED: &str = "rumormill-replicas";
 
 /// The result of comparing the replicas that answered.

@@ -22,7 +22,6 @@ rumormill_service::error_responses! {
     }
 }
 
-/// The response to a failed call.
 pub(super) fn failed(failure: Failure) -> Problem {
     let status = match failure {
         Failure::Busy

@@ -1,5 +1,4 @@
-//! The HTTP handler for membership changes: asks the primary to add, remove or evict a replica, and waits for
-//! completion.
+//! The HTTP handler for membership changes. It forwards the change to the primary and waits for completion.
 
 use std::time::Duration;
 
@@ -19,7 +18,7 @@ use super::replicas::{Answered, Replica, ask, ask_all, newest_members, number, s
 use crate::cluster::Settings;
 use rumormill_service::problem::Problem;
 
-/// The timeout of a membership change, without leases.
+/// Base timeout of a membership change. `timeout` adds the wait for a lease to expire.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// How long a newly started spare may take to send its join request to the primary.
@@ -39,8 +38,8 @@ struct NewMember {
     dead: bool,
 }
 
-/// The timeout of a membership change. An evicted replica's lease must expire first, counted from the election of the
-/// current primary.
+/// Returns the timeout of a membership change. It allows for an eviction, which waits one lease duration from the
+/// current primary's election.
 pub(super) fn timeout(settings: &Settings) -> Duration {
     CHANGE_TIMEOUT + Duration::from_millis(settings.lease_ms.unwrap_or(0)) * 5 / 4
 }
@@ -94,13 +93,13 @@ pub(super) async fn change(
 /// The progress of a membership change.
 struct Reconfiguration {
     number: u32,
-    /// Whether the replica is to be a member.
+    /// The target state: `true` to add the replica, `false` to remove it.
     member: bool,
     /// The replica to ask next: the presumed primary.
     to: u32,
     /// Whether the primary has started the change.
     has_begun: bool,
-    /// The reason why the change is not complete.
+    /// Why the change has not completed yet.
     why: String,
     /// Members that did not respond at the start.
     silent: Vec<u32>,
@@ -155,7 +154,7 @@ impl Reconfiguration {
         Ok(None)
     }
 
-    /// Records why the current target cannot help, and moves on to the next replica.
+    /// Records why this attempt failed, and selects the next replica to ask.
     fn try_next(&mut self, channel: &RequestChannel, why: String) {
         self.why = why;
         let place = channel.replicas.iter().position(|&(number, _)| number == self.to);
@@ -163,7 +162,7 @@ impl Reconfiguration {
         self.to = channel.replicas.get(next).map_or(self.to, |&(number, _)| number);
     }
 
-    /// Returns the replica's status if the change, which the primary has started, is complete.
+    /// Marks the change as started, and returns the replica's status if it has also completed.
     async fn check_completion(&mut self, channel: &RequestChannel, report: &ReplicaReport) -> Option<Answered> {
         self.has_begun = true;
         if report.members.contains(&self.number) != self.member {

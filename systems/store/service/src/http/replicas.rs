@@ -1,4 +1,4 @@
-//! HTTP handlers for replicas and spares: their status, whether they serve calls, and gossip on demand.
+//! HTTP handlers that report replica status, switch a replica's service state and trigger gossip.
 
 use std::time::{Duration, Instant};
 

@@ -141,7 +141,7 @@ impl<T: IntoResponse> IntoResponse for WithToken<T> {
 }
 
 impl Session {
-    /// Creates the session for a follow-up call within a request, which depends on `seen`.
+    /// Creates the session for a follow-up call that depends on `seen`.
     pub fn after(seen: Token) -> Self {
         Self { seen, order: Order::Causal, timeout: Duration::from_millis(DEFAULT_TIMEOUT_MS) }
     }

@@ -46,7 +46,7 @@ impl Embedded {
     /// Starts the servers. Each refuses a fraction `overload` of the calls, chosen by `seed`.
     ///
     /// # Errors
-    /// If `overload` is not at least 0 and below 1. Servers that refuse every call could not import any movies.
+    /// If `overload` is outside `0.0..1.0`. Servers that refuse every call could not import any movies.
     pub fn start(overload: f64, seed: u64) -> Result<Self, ServersError> {
         if !(0.0..1.0).contains(&overload) {
             return Err(ServersError::Other(format!("overload: {overload} must be at least 0 and below 1")));

@@ -1,4 +1,4 @@
-//! Imports a movie's ratings when it is first used, for data that three replicas in one process could not hold.
+//! Imports each movie's ratings on first use, for data sets that are too large for three in-process replicas.
 //! An import never overwrites a user's changes, so the answers are the same as after a full import.
 
 use std::collections::BTreeSet;

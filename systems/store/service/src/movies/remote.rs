@@ -14,7 +14,6 @@ use rumormill_cli::client::{self, escaped};
 /// The header that carries the session token.
 const SESSION: &str = "rumormill-session";
 
-/// Timeout of a request.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A running store, reached through a front end.
@@ -36,7 +35,7 @@ impl Remote {
             let why = format!("{url}: a server's address begins with http://, as `rumormill store up` prints it");
             return Err(ServersError::Other(why));
         }
-        // Bypass the environment's proxy for loopback addresses, which would mean the proxy's own machine.
+        // Bypass the proxy for loopback addresses, because it would resolve them to its own machine.
         let proxy = ureq::Proxy::try_from_env().filter(|_| !is_local(&base));
         Ok(Self { agent: client::config(TIMEOUT).proxy(proxy).max_redirects(10).build().into(), base, token: None })
     }
@@ -133,7 +132,7 @@ impl Servers for Remote {
     }
 }
 
-/// Converts a front end's response to an update into an answer.
+/// Parses the JSON response to an update.
 fn changed(update: &Update, answer: &Value) -> Answer {
     let before = answer["before"].as_f64().and_then(Score::new);
     let count = |name: &str| answer[name].as_u64().and_then(|count| count.try_into().ok()).unwrap_or(0);
@@ -144,7 +143,7 @@ fn changed(update: &Update, answer: &Value) -> Answer {
     }
 }
 
-/// Converts a front end's response to a query into an answer.
+/// Parses the JSON response to a query.
 fn found(query: &Query, answer: &Value) -> Answer {
     let count = |name: &str| answer[name].as_u64().unwrap_or(0);
     match query {

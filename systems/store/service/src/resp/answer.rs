@@ -8,19 +8,19 @@ use rumormill_store_protocol::apps::kv::Answer;
 
 use super::reply::Reply;
 
-/// The conversion of a successful answer to a reply. Errors always become error replies.
+/// How to convert a successful answer to a reply. Errors always become error replies.
 pub(super) enum Format {
-    /// OK, as soon as the update is logged.
+    /// Replies `OK` as soon as the update is logged.
     Logged,
-    /// The answer itself.
+    /// Passes the answer through.
     Plain,
-    /// OK in place of a count.
+    /// Replaces a count with `OK`.
     Ok,
-    /// 1 for OK, and 0 for null.
+    /// Maps `OK` to 1 and null to 0.
     Flag,
-    /// Seconds in place of milliseconds.
+    /// Rounds milliseconds to seconds.
     Seconds,
-    /// An array with one reply per command of a transaction.
+    /// Builds an array with one reply per command in a transaction.
     Each(Box<[Queued]>),
 }
 

@@ -25,7 +25,7 @@ pub(super) struct Client {
     pub command: Option<&'static Command>,
     /// Whether the client has sent the access token, or none is required.
     pub is_authenticated: bool,
-    /// The commands since MULTI.
+    /// The open transaction, which holds the commands queued since `MULTI`.
     pub transaction: Option<Box<Transaction>>,
     pub session: SessionId,
     /// The ordering of subsequent commands: causal, forced or immediate.
@@ -64,14 +64,13 @@ impl Client {
         CallOptions { session: self.session, seen, order, wait, timeout: CALL_TIMEOUT }
     }
 
-    /// Records the token of an answer.
     pub fn record_token(&mut self, token: &Token) {
         self.token.label.clone_from(&token.label);
         self.token.time = token.time;
     }
 
-    /// Continues from another session's token. Returns false if the merged label would have too many entries, which
-    /// cannot happen with tokens of one store.
+    /// Merges another session's token into this session. Returns false if the merged label would have too many entries,
+    /// which cannot happen with tokens from a single store.
     #[must_use]
     pub fn merge_token(&mut self, token: &Token) -> bool {
         let merged = [&self.seen, &self.token].map(|own| {

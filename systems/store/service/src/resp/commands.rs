@@ -31,13 +31,13 @@ pub(super) enum Effect {
 
 /// An entry of the command table.
 pub(super) struct Command {
-    /// Its name, in lower case.
+    /// The command's name in lowercase.
     pub name: &'static str,
     /// Number of words including the name, as in Redis. A negative number is a minimum.
     pub arity: i64,
-    /// Positions of the first and last key among the words, and the step between keys. All 0 without keys.
+    /// The first key position, last key position and step, as in Redis. All are 0 for a command without keys.
     pub keys: (i64, i64, i64),
-    /// Redis's flags.
+    /// The flags that `COMMAND` reports.
     pub flags: &'static [&'static str],
     pub effect: fn(&[&[u8]], &mut Client) -> Result<Effect, String>,
 }

@@ -21,12 +21,12 @@ use crate::pending::{Connection, PendingCalls, Waiter};
 /// Buffer space reserved for each read.
 const READ_BYTES: usize = 64 << 10;
 
-/// Limits on the input that is discarded after a connection is closed. Without draining it, a client in the middle of
-/// a command would see a reset instead of the error.
+/// Size and time limits for draining input on close. Without draining, a client that is still sending a command would
+/// get a TCP reset instead of the error reply.
 const MAX_DRAINED: u64 = 256 << 20;
 const LINGER: Duration = Duration::from_secs(10);
 
-/// The reason why parsing commands stopped.
+/// Why the read loop stopped parsing commands.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Stop {
     /// No complete command remains.
@@ -115,7 +115,7 @@ fn take(parser: &mut CommandParser, read: &mut BytesMut, writer: &Rc<Writer>, pe
     Stop::QueueFull
 }
 
-/// Executes a command of `length` bytes, or submits it to the store. Returns a value if the command ends the read loop.
+/// Executes a command of `length` bytes, or submits it to the store. Returns `Some` if the connection must close.
 fn execute(words: &[&[u8]], length: usize, writer: &Rc<Writer>, pending: &PendingCalls<Bundle>) -> Option<Stop> {
     if is_http(words.first()?) {
         return Some(Stop::Abort);
@@ -148,8 +148,8 @@ fn execute(words: &[&[u8]], length: usize, writer: &Rc<Writer>, pending: &Pendin
     None
 }
 
-/// Returns whether a command starts like a line of HTTP. Any web page can make a browser send such lines here, followed
-/// by commands. Redis closes the connection on the same words.
+/// Returns whether a command's first word looks like HTTP. Any web page can make a browser send an HTTP request with
+/// Redis commands in its body. Redis closes the connection on the same words.
 fn is_http(word: &[u8]) -> bool {
     word.eq_ignore_ascii_case(b"post") || word.eq_ignore_ascii_case(b"host:")
 }

@@ -74,7 +74,7 @@ pub(super) fn hello(words: &[&[u8]], client: &mut Client) -> Result<Effect, Stri
     ])))
 }
 
-/// CLIENT ID, GETNAME, SETNAME name, SETINFO attribute value, INFO, LIST.
+/// `CLIENT ID | GETNAME | SETNAME name | SETINFO attribute value | INFO | LIST`.
 pub(super) fn client(words: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
     let reply = match (words[1].to_ascii_lowercase().as_slice(), &words[2..]) {
         (b"id", []) => Reply::Integer(client.id as i64),
@@ -118,7 +118,7 @@ fn named(name: &[u8]) -> Result<Vec<u8>, String> {
     Ok(name.to_vec())
 }
 
-/// SELECT 0: there is one database.
+/// `SELECT index`. Only database 0 exists.
 pub(super) fn select(words: &[&[u8]], _: &mut Client) -> Result<Effect, String> {
     match i32::try_from(integer(words[1])?) {
         Ok(0) => Ok(Effect::Reply(Reply::OK)),
@@ -135,7 +135,7 @@ fn name_of(order: Order) -> &'static str {
     ORDERS.iter().find(|(_, other)| *other == order).map_or("", |(name, _)| name)
 }
 
-/// `SESSION GET` returns this connection's token, and `SESSION SET token` continues from another's.
+/// `SESSION GET` returns this connection's token, and `SESSION SET token` merges in another session's token.
 /// `SESSION ORDER name` sets the order of later commands; without a name it returns the current order.
 pub(super) fn session(words: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
     match (words[1].to_ascii_lowercase().as_slice(), &words[2..]) {

@@ -1,4 +1,4 @@
-//! The Redis protocol (RESP), for a subset of its commands: translates them to store operations and results to replies.
+//! A subset of the Redis protocol (RESP). Translates commands to store operations, and results to replies.
 
 mod answer;
 mod client;

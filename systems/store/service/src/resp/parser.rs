@@ -1,4 +1,4 @@
-//! Framing of commands: finds the end of each, decodes it, and rejects malformed input.
+//! RESP framing: splits the input into commands, decodes them, and rejects malformed input.
 //!
 //! A command is an array of bulk strings (<https://redis.io/docs/latest/develop/reference/protocol-spec/>) or an inline
 //! command. A library decodes it, but only once it is known to be complete and of bounded size, so a command that
@@ -23,7 +23,7 @@ pub(crate) struct ProtocolError(String);
 /// A complete command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Found<'a> {
-    /// Its words. Empty for a blank line.
+    /// The command name and arguments. Empty for a blank line.
     pub words: SmallVec<[&'a [u8]; 4]>,
     /// Its length in bytes.
     pub length: usize,
@@ -34,7 +34,7 @@ pub(crate) struct Found<'a> {
 pub(crate) struct CommandParser {
     /// Minimum length of the next command. A shorter buffer is not scanned.
     needed: usize,
-    /// Scan progress in the next command, so that sending it byte by byte does not cost quadratic time.
+    /// How much of the next command has been scanned. This avoids quadratic rescanning of fragmented input.
     scanned: Scanned,
 }
 
@@ -144,7 +144,6 @@ fn line(bytes: &[u8], scanned: &mut Scanned) -> Result<Extent, ProtocolError> {
     }
 }
 
-/// Splits a complete command into words.
 fn words(command: &[u8]) -> Result<SmallVec<[&[u8]; 4]>, ProtocolError> {
     if command[0] != b'*' {
         return Ok(command.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()).collect());

@@ -1,8 +1,8 @@
 //! A connection's reply queue: keeps replies in command order, and applies backpressure.
 //!
-//! A client may pipeline any number of commands without reading a reply. Each pending reply is therefore counted and
-//! weighed by its memory use, which is estimated while its result is outstanding. At the limit the connection stops
-//! reading commands, TCP flow control blocks the client, and the accepted commands are answered.
+//! A client may pipeline any number of commands without reading a reply, so the queue limits both the number of pending
+//! replies and their memory use. The size of an outstanding result is estimated. At either limit the connection stops
+//! reading, and TCP flow control blocks the client while the accepted commands are answered.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -29,12 +29,12 @@ const INITIAL_ESTIMATE: usize = 64 << 10;
 
 /// The pending replies, in command order.
 pub(super) struct Replies {
-    /// Number of the first pending reply.
+    /// Sequence number of the first pending reply.
     first: Cell<u64>,
     waiting: RefCell<VecDeque<Slot>>,
     /// Length of the prefix that is ready to be written.
     known: Cell<usize>,
-    /// Total weight of the pending replies.
+    /// Estimated memory use of the pending replies.
     bytes: Cell<usize>,
     /// Estimated size of the next answer: a decaying maximum of recent ones.
     estimate: Cell<usize>,
@@ -65,7 +65,7 @@ impl Replies {
         Self { first, waiting, known, bytes, estimate: Cell::new(INITIAL_ESTIMATE) }
     }
 
-    /// Accepts the answer to this command. Returns true if it is the first in the queue, and so can be written.
+    /// Stores the answer to command `number`. Returns true if that command is at the head of the queue.
     pub fn answered(&self, number: u64, answer: &mut Answered<Bundle>, client: &mut Client) -> bool {
         let index = number.wrapping_sub(self.first.get()) as usize;
         let mut waiting = self.waiting.borrow_mut();
@@ -90,7 +90,7 @@ impl Replies {
         index == 0
     }
 
-    /// Resolves the replies that waited only for earlier commands.
+    /// Extends the ready prefix up to the next unanswered command.
     fn advance(&self, waiting: &mut VecDeque<Slot>, client: &mut Client) {
         while let Some(slot) = waiting.get_mut(self.known.get()) {
             let reply = match std::mem::replace(&mut slot.state, State::Open(Format::Plain)) {

@@ -35,7 +35,7 @@ pub(super) fn config(words: &[&[u8]], _: &mut Client) -> Result<Effect, String> 
     }
 }
 
-/// COMMAND, COMMAND COUNT, COMMAND INFO name ..., COMMAND LIST, COMMAND DOCS name ...
+/// `COMMAND [COUNT | LIST | INFO name ... | DOCS name ...]`.
 pub(super) fn command(words: &[&[u8]], _: &mut Client) -> Result<Effect, String> {
     let Some(what) = words.get(1) else {
         return Ok(Effect::Reply(Reply::Array(COMMANDS.iter().map(row).collect())));

@@ -8,7 +8,7 @@ use super::client::Client;
 use super::commands::Effect;
 use super::reply::Reply;
 
-/// Per-command overhead counted toward a transaction's size limit: an upper bound on the encoding's overhead.
+/// Upper bound on a command's encoding overhead, which counts toward the transaction's size limit.
 const COMMAND_BYTES: usize = 16;
 
 /// The commands since MULTI.
@@ -17,12 +17,12 @@ pub(super) struct Transaction {
     operations: Vec<Op<Update, Query>>,
     replies: Vec<Queued>,
     bytes: usize,
-    /// A command was rejected, so EXEC will execute none.
+    /// Whether a command was rejected, in which case `EXEC` discards the transaction.
     pub is_aborted: bool,
 }
 
 impl Transaction {
-    /// Queues a command. An invalid argument becomes its reply at EXEC, as in Redis.
+    /// Queues a command. As in Redis, an invalid argument is reported only in the reply to `EXEC`.
     pub fn queue(&mut self, words: &[&[u8]], effect: Effect) -> Result<Effect, String> {
         self.bytes += COMMAND_BYTES + words[1..].iter().map(|word| word.len() + 3).sum::<usize>();
         if self.bytes > MAX_OPERATION_BYTES {

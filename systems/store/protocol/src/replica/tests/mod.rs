@@ -1,4 +1,4 @@
-//! A test harness of single replicas and of small groups whose messages the test delivers.
+//! Test harness for single replicas and small groups. Each test controls message delivery.
 
 mod consensus;
 mod disk;
@@ -49,7 +49,6 @@ fn config(ack: Ack) -> Config {
     }
 }
 
-/// Returns a freshly booted replica.
 fn replica(number: u32, ack: Ack) -> Replica {
     let others: Vec<PeerId> = (1..=3).filter(|&other| other != u64::from(number)).map(PeerId).collect();
     let config = config(ack);
@@ -136,7 +135,7 @@ fn label_of(effects: &Effects) -> Timestamp {
     label.clone()
 }
 
-/// Returns the number of updates that the only answer shows.
+/// Returns the number of entries in the only answer.
 fn shown(effects: &Effects) -> usize {
     match &answers(effects)[..] {
         [(Reply { result: Ok(Some(Answer::Entries(entries))), .. }, _)] => entries.len(),
@@ -171,7 +170,6 @@ fn gossip_round(replicas: &mut [Replica]) -> Effects {
     rest
 }
 
-/// Makes this replica the primary.
 fn make_primary(replicas: &mut [Replica], index: usize) {
     advance_time(replicas, Duration::from_secs(3));
     let effects = replicas[index].activate(|state, cx| {

@@ -1,4 +1,4 @@
-//! The log's support for non-causal orders: forced records and retired incarnations.
+//! Tests of how the log handles forced records and retired incarnations.
 
 use std::sync::Arc;
 

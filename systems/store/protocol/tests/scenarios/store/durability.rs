@@ -1,4 +1,4 @@
-//! Stores whose replicas are shut down, and whose disks are rolled back, truncated, corrupted or full.
+//! Durability across shutdowns and disk faults: rollback, truncation, corruption and a full disk.
 
 use rumormill_core::plan::{DiskFate, DiskFault, Fault, Peers};
 use rumormill_core::{Outcome, Rng, Value};
@@ -8,14 +8,14 @@ use rumormill_test_kit::world::one;
 use super::cells::Cells;
 use super::world::{World, check, millis};
 
-/// A store with forced updates whose clients are busy for about ten seconds.
+/// Returns a scenario with about ten seconds of load, including forced updates.
 fn busy(ack: &str) -> World {
     let world = World::new().with("ack", Value::Text(ack.into())).with("calls", Value::Count(60));
     let world = world.with("delta", Value::Span(millis(20_000))).with("council_timeout", Value::Span(millis(400)));
     world.with("forced", Value::Number(0.1)).with("think", Value::Span(millis(120)))
 }
 
-/// One replica's disk suffers a fault, and the replica restarts.
+/// Returns a scenario in which one replica suffers a disk fault and restarts.
 fn damaged(seed: u64) -> World {
     let mut rng = Rng::new(seed ^ 0xda3a);
     let peers = one(1 + rng.below(3) as u32);
@@ -59,7 +59,7 @@ fn a_graceful_shutdown_loses_no_updates_with_memory_acks() {
     );
 }
 
-/// Updates after the newest copy are lost, but the replicas must agree on the rest.
+/// Updates made after the latest disk backup are lost, but the replicas must agree on the rest.
 #[test]
 fn replicas_that_were_all_rolled_back_to_different_points_converge() {
     for seed in 1..=scaled(6, 300) {

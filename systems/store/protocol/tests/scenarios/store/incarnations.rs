@@ -1,5 +1,5 @@
-//! Stores whose replicas go through hundreds of incarnations: the members agree on the updates lost with each, its
-//! vector-clock entry is pruned everywhere, and the properties hold throughout.
+//! Runs with hundreds of incarnations. The members must agree on which updates each incarnation lost, prune its
+//! vector-clock entry, and satisfy the properties throughout.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use super::cells::Cells;
 
 const REPLICAS: u32 = 3;
 
-/// The number of crashes. In a full run, more incarnations accept updates than fit into a vector clock.
+/// Returns the number of crashes. A full run has enough to overflow a vector clock that is never pruned.
 fn crashes() -> usize {
     scaled(MAX_SLOTS / 2, 2 * MAX_SLOTS)
 }
@@ -54,7 +54,7 @@ fn replica(simulation: &Simulation<Store<Cells>>, peer: u32) -> &Replica<Cells> 
     }
 }
 
-/// Crashes replicas one at a time, each after all have recovered. Returns the most entries that a timestamp had.
+/// Crashes replicas one at a time, waiting for recovery in between. Returns the peak vector-clock size.
 fn crash(simulation: &mut Simulation<Store<Cells>>, seed: u64, disk: DiskFate) -> usize {
     let (mut rng, mut most) = (Rng::new(seed ^ 0x11_7e5), 0);
     for crash_number in 0..crashes() {

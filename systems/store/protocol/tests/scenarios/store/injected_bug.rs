@@ -13,11 +13,11 @@ type Update = <KeyValue as Application>::Update;
 type Query = <KeyValue as Application>::Query;
 type Answer = <KeyValue as Application>::Answer;
 
-/// Whether a removal that arrives after newer updates is lost. Otherwise it is applied as though it were the newest.
-/// A type parameter would compile the whole store once more; only one test uses this.
+/// Selects the bug: a late removal is dropped if set, and otherwise applied as though it were the newest update. A type
+/// parameter would instantiate the whole store again, and only one test uses this.
 pub static LOSES: AtomicBool = AtomicBool::new(false);
 
-/// A store with one of these bugs.
+/// A key-value store with the bug that `LOSES` selects.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Buggy {
     store: KeyValue,

@@ -58,7 +58,7 @@ fn all_properties_hold_under_all_faults_and_a_lost_disk() {
     check(up_to(100), world);
 }
 
-/// Asserts that the scenario passes without a bug, and that one of each bug's properties finds it within 100 seeds.
+/// Asserts that the bug-free scenario passes, and that each bug violates one of its listed properties within 100 seeds.
 fn are_caught(bugs: &[(&str, &[&str])], world: impl Fn(u64) -> World + Sync) {
     check(up_to(100), &world);
     for (bug, by) in bugs {
@@ -229,7 +229,7 @@ fn a_dead_member_is_evicted_and_another_takes_its_place() {
     check(up_to(60), world);
 }
 
-/// Runs a key-value store in which one of these calls is typed at a front end every second.
+/// Runs a key-value store and submits `calls` to a front end as typed requests, one per second.
 fn typed(world: World, calls: &[&str]) -> Simulation<Store<KeyValue>> {
     let mut simulation = world.simulation(1);
     simulation.run_for(millis(10));

@@ -1,4 +1,4 @@
-//! A simulated store with every kind of fault, whose properties are checked at the end.
+//! Builds simulated store scenarios with faults, and checks their properties.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -31,7 +31,7 @@ pub const fn seconds(count: u64) -> Duration {
 }
 
 impl World {
-    /// Creates three replicas and two front ends, each with three clients that migrate occasionally, without faults.
+    /// Creates a fault-free scenario: three replicas, and two front ends with three migrating clients each.
     pub fn new() -> Self {
         let latency = Latency::Uniform { min: millis(1), max: millis(30) };
         let plan = Plan { network: Network { latency, conditions: Conditions::default() }, ..Plan::default() };

@@ -1,5 +1,5 @@
 //! A client that calls replicas directly, as a front end would: one call at a time, retried at another replica after a
-//! timeout. It tracks what it has seen and detects an answer that shows less.
+//! timeout. It tracks the updates that it has seen in order to detect non-monotonic reads.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,7 +18,7 @@ const KEYS: u64 = 5;
 pub struct Client {
     session: SessionId,
     label: Timestamp,
-    /// The greatest HLC time that it has used or seen.
+    /// The greatest HLC time that the client has used or seen.
     time: u64,
     replicas: u32,
     todo: u32,
@@ -26,11 +26,11 @@ pub struct Client {
     queries: u64,
     /// The call in flight, and the number of attempts so far.
     open: Option<(Call<Ledger>, u32)>,
-    /// The updates that it has seen, with their keys, and its label when it first saw each.
+    /// The client's label when it first saw each update, by key and HLC timestamp.
     seen: BTreeMap<(u8, HlcTimestamp), Timestamp>,
     /// The observed updates whose labels a replica has reported as lost.
     pub lost: BTreeSet<HlcTimestamp>,
-    /// Its acknowledged updates.
+    /// The client's acknowledged updates.
     pub acknowledged: Vec<CallId>,
     /// Number of updates whose outcome is unknown.
     pub unknown: u64,

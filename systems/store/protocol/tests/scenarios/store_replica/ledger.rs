@@ -1,5 +1,4 @@
-//! A test application that detects replica errors: each key keeps the call ids of all its updates and the value of the
-//! one with the greatest HLC timestamp.
+//! A test application that detects replica bugs. Each key is a last-writer-wins register that records its updates.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Application, CallId, Changed, HlcTimestamp, PartError};
 
-/// The keys, and the observed anomalies, which are not part of the replicated state.
+/// The replicated key-value state, plus a local record of anomalies.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Ledger {
     pages: BTreeMap<u8, Page>,

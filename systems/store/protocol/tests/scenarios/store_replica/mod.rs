@@ -121,7 +121,6 @@ impl Launch for Peer {
     }
 }
 
-/// The parameters of a run.
 #[derive(Clone, Debug)]
 struct Case {
     seed: u64,
@@ -168,7 +167,7 @@ fn config(case: &Case) -> World {
     World { store, calls: 60 }
 }
 
-/// Plans an unreliable network and a nemesis, which end by 20 s, and permanent clock skew.
+/// Plans network faults and a nemesis for the first 20 s. Clock skew, if enabled, is permanent.
 fn plan(case: &Case) -> Plan {
     let mut rng = Rng::new(case.seed);
     let mut plan = Plan::default();
@@ -205,7 +204,6 @@ struct Run {
     case: Case,
 }
 
-/// Simulates a case to its end.
 fn run(case: &Case) -> Run {
     let settings = Settings {
         topology: Topology::Full,
@@ -294,7 +292,6 @@ impl Run {
         Ok(())
     }
 
-    /// Returns the total number of acknowledged updates.
     fn acknowledged(&self) -> usize {
         self.clients().map(|client| client.acknowledged.len()).sum()
     }

@@ -72,7 +72,7 @@ pub(super) fn which(title: &str, found: &[(Movie, Average)], total: u32, is_prom
     text
 }
 
-/// Finds the one movie that `text` names: by `#` and an id, or by a title with or without its year.
+/// Resolves `text` to a single movie. It is either `#ID` or a title with an optional year.
 pub(super) fn movie(servers: &mut dyn Servers, text: &str) -> Result<(Movie, Average), ActionError> {
     let unknown = || ActionError::Unknown(text.to_string());
     let query = match text.strip_prefix('#') {
@@ -152,7 +152,6 @@ fn outcome(action: Action, movie: &Movie, user: UserId, answer: Answer) -> Resul
     })
 }
 
-/// Returns the name of a server's state.
 pub(super) fn state(service: Service) -> &'static str {
     match service {
         Service::Online => "online",
@@ -161,7 +160,6 @@ pub(super) fn state(service: Service) -> &'static str {
     }
 }
 
-/// Parses the name of a server's state.
 pub(super) fn service(text: &str) -> Option<Service> {
     [Service::Online, Service::Offline, Service::Overloaded]
         .into_iter()

@@ -99,7 +99,7 @@ fn import(
     Ok(())
 }
 
-/// Retries a call for as long as all servers are busy. This is for imports, where no user waits for a single answer.
+/// Retries a call while all servers are busy. Only imports use this; interactive calls report the failure.
 fn retry_while_busy(mut call: impl FnMut() -> Result<Answer, ServersError>) -> Result<Answer, ServersError> {
     loop {
         match call() {

@@ -41,7 +41,7 @@ enum PromptKind {
     Number,
 }
 
-/// The reason why a prompt got no input.
+/// Why a prompt returned no input.
 enum PromptError {
     /// Ctrl-C cancels the current action.
     Cancelled,
@@ -94,7 +94,7 @@ impl Shell {
         }
     }
 
-    /// Reads a line that is not blank.
+    /// Reads a non-blank line, using the completion and history for `kind`.
     fn ask(&mut self, prompt: &str, kind: PromptKind) -> Result<String, PromptError> {
         if let Some(completion) = self.editor.helper_mut() {
             completion.kind = kind;

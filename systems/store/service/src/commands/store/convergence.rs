@@ -130,8 +130,7 @@ mod tests {
 
     use super::*;
 
-    /// Starts a mock front end that sends these responses in turn and then repeats the last. `None` drops the
-    /// connection.
+    /// Starts a mock front end that sends `answers` in turn and then repeats the last. `None` drops the connection.
     fn front(answers: Vec<Option<Value>>) -> SocketAddr {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
@@ -149,7 +148,7 @@ mod tests {
         address
     }
 
-    /// Builds a response from each replica's count of executed updates from replica 1. `None` means unreachable.
+    /// Builds a response from how many of replica 1's updates each replica has executed. `None` means unreachable.
     fn statuses(executed: &[Option<u64>]) -> Option<Value> {
         let held = executed.iter().flatten().max();
         let replica = |(executed, number): (&Option<u64>, u32)| match executed {

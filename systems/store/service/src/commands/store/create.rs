@@ -52,7 +52,7 @@ fn resume(file: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Clust
     Ok(cluster)
 }
 
-/// Reassigns node addresses whose ports another program has taken. No node is running, so all will read the change.
+/// Reassigns ports that another program has taken. This is safe because no node has started yet.
 fn reassign_node_ports(cluster: &mut Cluster, ports: &mut Ports) -> anyhow::Result<()> {
     let Cluster { replicas, front_ends, spares, .. } = cluster;
     for place in [replicas, front_ends, spares].into_iter().flatten() {
@@ -129,8 +129,7 @@ fn create(folder: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Clu
     lay_out(folder, counts, [args.http, args.redis], settings, ports)
 }
 
-/// Creates the folders and keys of the given numbers of replicas, front ends and spares. The first front end gets
-/// `first_addresses` for HTTP and Redis.
+/// Creates a folder and a key for each node. The first front end gets `first_addresses` for HTTP and Redis.
 pub(super) fn lay_out(
     folder: &Path,
     [count, front_end_count, spare_count]: [u32; 3],

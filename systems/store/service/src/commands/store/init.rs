@@ -1,4 +1,4 @@
-//! `rumormill store init`: creates a store for several hosts, as one folder for each.
+//! `rumormill store init`: creates a multi-host store, with one folder per host.
 
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _};
 use std::path::Path;
@@ -12,7 +12,7 @@ use serde_json::json;
 use super::args::InitArgs;
 use crate::{CLUSTER_FILE, Cluster, DISK_FORMAT, MAX_PLACES, Place, Settings};
 
-/// A host as the user named it, and its address.
+/// A host name as given on the command line, and its resolved address.
 type Host<'a> = (&'a str, IpAddr);
 
 pub(super) fn init(args: &InitArgs) -> CommandResult {

@@ -15,7 +15,6 @@ use rumormill_cli::{CommandResult, Exit, Failure, output};
 /// A change that takes longer than this prints a progress note.
 const PROGRESS_NOTE_AFTER: Duration = Duration::from_secs(2);
 
-/// The type of a membership change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verb {
     Add,
@@ -83,7 +82,7 @@ pub(super) fn status(args: &StatusArgs) -> CommandResult {
     let Some(rows) = response["replicas"].as_array().cloned() else {
         return Err(Failure::Run(anyhow!("{} is not a store's front end", server.url())));
     };
-    // A front end of an older version has no such route.
+    // Older front ends lack this route.
     response["contents"] = server.get("/v1/contents").unwrap_or_default();
     if args.json.json {
         output::json(&response);

@@ -1,4 +1,4 @@
-//! Reserves ports for a store's processes, including while they start or are down.
+//! Reserves ports for a store's processes. A reservation holds even while its process is starting or down.
 //!
 //! An ephemeral port would not do: once it is released, the operating system may assign it again, to this store or to
 //! any program's connection.
@@ -9,10 +9,10 @@ use std::ops::Range;
 
 use anyhow::Context as _;
 
-/// Below the ephemeral ports, which start at 32,768 on Linux and at 49,152 elsewhere.
+/// The candidate ports. They lie below the ephemeral range, which starts at 32,768 on Linux and 49,152 elsewhere.
 const RANGE: Range<u16> = 21_000..32_000;
 
-/// A store's port reservations. Stores use even ports, and reserve port `p` by holding UDP port `p + 1` until drop.
+/// A store's port reservations, released on drop. An even port `p` is reserved by binding UDP port `p + 1`.
 pub(super) struct Ports {
     /// The port at which the search starts.
     first: u16,
@@ -42,7 +42,7 @@ impl Ports {
         Ok(address)
     }
 
-    /// Reserves a port that this store already has.
+    /// Reserves a port that is already assigned to this store.
     pub(super) fn keep(&mut self, address: SocketAddr) {
         self.claims.extend(claim(address.port()));
     }

@@ -11,7 +11,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use super::args::{OneArgs, ReplicaArgs, ServeArgs};
 use rumormill_cli::{CommandResult, Exit, Failure, output, parent, token};
 
-/// Runs the nodes whose folders are on this host. Its copy of the cluster file records whether they have run before.
+/// Runs the nodes whose folders are on this host. The local cluster file records whether they have run before.
 pub(super) fn serve(args: &ServeArgs) -> CommandResult {
     let (file, dir) = (args.dir.join(CLUSTER_FILE), args.dir.display());
     if !file.exists() {
@@ -54,8 +54,8 @@ fn run(args: &OneArgs, node_numbers: (Option<u32>, &[u32]), on_start: OnStart<'_
         token::protect(&folder)?;
         super::up::warn_if_exposed(cluster.front_ends.iter().filter(|place| node_numbers.1.contains(&place.number)));
     }
-    // One thread, because two would only pass the same work back and forth. No `LocalSet`, whose tasks wake each other
-    // through the operating system.
+    // Use a single thread: two would only pass the same work back and forth. Avoid `LocalSet`, because its tasks wake
+    // each other through the operating system.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build_local(LocalOptions::default());
     let done = runtime.map_err(Failure::run)?.block_on(run_nodes(&cluster, &folder, node_numbers, args, on_start));
     match done {

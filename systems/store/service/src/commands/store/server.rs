@@ -19,7 +19,7 @@ const TIMEOUT: Duration = Duration::from_secs(180);
 pub(super) struct Server(client::Server);
 
 impl Server {
-    /// Finds the front end that the arguments name, or that of the only store on this machine.
+    /// Finds the front end given by `--server`. Defaults to the only store running on this machine.
     ///
     /// # Errors
     /// If the address is invalid, or if none is given and there is not exactly one store.
@@ -49,7 +49,7 @@ impl Server {
         Ok(self.0.parsed(self.download(path)?)?)
     }
 
-    /// Requests a file of any length, and returns the response unless it is an error.
+    /// Sends a GET request and returns the response with its body unread, so that it can be streamed.
     pub(super) fn download(&self, path: &str) -> Result<Response<Body>, Failure> {
         self.successful(self.0.agent.get(format!("{}{path}", self.url())).call())
     }
@@ -59,7 +59,7 @@ impl Server {
         Ok(self.0.parsed(self.successful(request.send(body.to_string()))?)?)
     }
 
-    /// Returns a successful response. A refusal with status 400 or 404 counts as an error in the user's input.
+    /// Maps an unsuccessful response to a `Failure`. Statuses 400 and 404 count as input errors.
     fn successful(&self, response: Result<Response<Body>, ureq::Error>) -> Result<Response<Body>, Failure> {
         let response = response.map_err(|error| Failure::Run(anyhow!("{} does not respond: {error}", self.url())))?;
         let is_input = matches!(response.status().as_u16(), 400 | 404);

@@ -10,7 +10,7 @@ use zip::ZipArchive;
 use super::rows::{self, EachRating};
 use super::{DataError, MOVIES, RATINGS};
 
-/// The file names used by, in order: ml-latest, 20m, 25m and 32m; 1m and 10m; 100k; Kaggle's copy of 20m.
+/// File names by MovieLens edition: ml-latest, 20m, 25m and 32m; 1m and 10m; 100k; Kaggle's copy of 20m.
 const LAYOUTS: [[&str; 2]; 4] =
     [[MOVIES, RATINGS], ["movies.dat", "ratings.dat"], ["u.item", "u.data"], ["movie.csv", "rating.csv"]];
 

@@ -1,4 +1,4 @@
-//! Reads movies and ratings in any layout of MovieLens, from a folder or a zip archive.
+//! Reads any edition of the MovieLens data set from a folder or a zip archive.
 //!
 //! A title may end with its year in parentheses; genres are separated by `|`. Errors name the file and line.
 
@@ -16,17 +16,17 @@ use rumormill_store_protocol::apps::ratings::{Movie, MovieId, Row, UserId};
 
 pub(crate) use spool::Spool;
 
-/// The name of the catalogue's file.
+/// The name of the catalogue file.
 pub const MOVIES: &str = "movies.csv";
-/// The name of the ratings' file.
+/// The name of the ratings file.
 pub const RATINGS: &str = "ratings.csv";
 
 /// A catalogue and its ratings.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Data {
-    /// The movies, in the order of the file.
+    /// The movies, in file order.
     pub movies: Vec<Movie>,
-    /// The ratings, in the order of the file.
+    /// The ratings, in file order.
     pub ratings: Vec<Row>,
 }
 
@@ -35,9 +35,9 @@ pub struct Data {
 pub struct Summary {
     /// Number of movies.
     pub movies: usize,
-    /// Movies whose year is not known.
+    /// Number of movies without a year.
     pub without_year: usize,
-    /// Movies without a rating.
+    /// Number of movies without a rating.
     pub unrated: usize,
     /// Number of ratings.
     pub ratings: usize,
@@ -47,14 +47,14 @@ pub struct Summary {
     pub strangers: usize,
 }
 
-/// The reason why the data cannot be read.
+/// Why a data set cannot be read.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum DataError {
     /// A file cannot be opened or read.
     #[error("{file}: {error}; name a folder or a zip archive with {MOVIES} and {RATINGS}, as MovieLens has them")]
     File {
-        /// Its path.
+        /// The file's path.
         file: String,
         /// The underlying error.
         error: io::Error,
@@ -84,7 +84,7 @@ pub enum DataError {
 }
 
 impl Data {
-    /// Reads a folder or a zip archive into memory. `progress` gets the bytes read so far, and their total.
+    /// Reads a folder or a zip archive into memory. `progress` receives the bytes read so far and the total size.
     ///
     /// # Errors
     /// When a file is missing or a line is invalid.

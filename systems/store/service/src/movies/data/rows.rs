@@ -72,7 +72,6 @@ pub(super) fn ratings(reader: impl Read, file: &str, each: EachRating<'_>) -> Re
     })
 }
 
-/// A row that is being parsed.
 struct Line<'a> {
     file: &'a str,
     row: &'a rumormill_table::Row,
@@ -112,8 +111,8 @@ fn short(text: &str) -> String {
     escaped.chars().take(60).chain(escaped.chars().nth(60).map(|_| '…')).collect()
 }
 
-/// Passes the cells in `columns` of each row to `each`. The last column is optional. Without a header, the columns are
-/// in this order.
+/// Calls `each` with every row's cells for `columns`, the last of which is optional. A file without a header must list
+/// the columns in that order.
 fn read<const N: usize>(
     reader: impl Read,
     file: &str,
@@ -134,7 +133,7 @@ fn read<const N: usize>(
     let (mut named, mut column, mut header, mut titles) = (0, columns[0][0], String::new(), 0);
     let (indices, width) = loop {
         let row = table.next_row().map_err(failed)?.filter(|_| titles <= TITLE_ROWS_MAX);
-        // Under a header that lacks a column, the order of the columns is unknown.
+        // Fail if data follows an incomplete header, because the column order is then unknown.
         let Some(row) = row.filter(|row| header.is_empty() || !is_data(row)) else {
             return Err(DataError::Column { file: file.into(), column, found: short(&header) });
         };

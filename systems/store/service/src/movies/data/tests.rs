@@ -127,7 +127,7 @@ fn reading_a_folder_reports_progress() {
     assert_eq!(last.0, last.1);
 }
 
-/// The MovieLens data cannot be redistributed, so this test runs only if a copy lies beside the checkout.
+/// The MovieLens data cannot be redistributed, so this test runs only if a copy exists next to the checkout.
 #[test]
 fn all_of_movielens_is_read_and_averages_are_exact() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared/data/movielens-latest-small");
@@ -185,7 +185,7 @@ fn a_generated_data_set_imports_with_exact_averages() {
     assert!(matches!(state.query(&Query::Find("Twin (1996)".into())), Answer::Movies { total: 2, .. }));
 }
 
-/// Imports the data, and checks that every movie has its exact average and is found by its title.
+/// Imports the data, and checks each movie's average and its lookup by title.
 fn imported_exactly(data: &Data) -> Ratings {
     let state = imported(data);
     let mut sums: BTreeMap<MovieId, Average> = BTreeMap::new();
