@@ -59,7 +59,7 @@ fn a_recorded_run_is_checked_against_trace_properties() {
 }
 
 #[test]
-fn a_property_is_selected_by_name_or_label_and_json_has_its_name() {
+fn properties_are_selected_by_name_or_label_but_reported_by_name() {
     for (name, label) in [
         ("journals_differ", "state_machine_safety"),
         ("committed_for_good", "one_entry_per_index"),

@@ -37,7 +37,7 @@ fn an_unknown_parameter_is_named() {
 }
 
 #[test]
-fn too_few_and_too_many_peers_are_refused_with_the_limit() {
+fn out_of_range_peer_counts_are_rejected() {
     flood(&["--peers", "0"]).expect(2).expect_stderr(&["peers", "1"]);
     flood(&["--peers", "1000000000"]).expect(2).expect_stderr(&["peers", "1000000000"]);
     flood(&["--peers", "100000", "--as", "processes"]).expect(2).expect_stderr(&["peers"]);
@@ -103,7 +103,7 @@ fn a_broken_experiment_is_listed_not_hidden() {
 
 /// A file in place of the folder makes the write fail even for root.
 #[test]
-fn a_folder_that_cannot_be_written_is_named_before_anything_runs() {
+fn an_unwritable_record_folder_is_reported_without_partial_output() {
     let folder = folder();
     fs::write(folder.path().join("file"), "").unwrap();
     let output = run(folder.path(), ["run", "flood", "--record", "file/runs"]);

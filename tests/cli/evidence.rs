@@ -43,7 +43,7 @@ fn a_passing_search_reports_operations_time_handlers_and_faults() {
 }
 
 #[test]
-fn a_search_that_exercised_nothing_is_inconclusive_unless_that_is_allowed() {
+fn a_vacuous_search_is_inconclusive_unless_its_gap_is_allowed() {
     let register = |handler: &str| format!("{REGISTER}def on_request(self, cx, call):\n    {handler}");
     let early = |start: &str| format!("def on_start(self, cx): {start}; cx.done()");
     let begun = "def on_start(self, cx): cx.begin_operation(1, 'get a'); cx.set_timer(1)\n\
@@ -95,7 +95,7 @@ fn sharded_and_lab_searches_report_inconclusive_results() {
 }
 
 #[test]
-fn code_that_would_never_run_is_refused() {
+fn coroutines_generators_and_always_truthy_properties_are_rejected() {
     let check = |body: &str| format!("{TIMER}@always_each\n{body}");
     let cases = [
         ("async def on_request(self, cx, call): pass".into(), "p.py:4: on_request is a coroutine"),
@@ -119,7 +119,7 @@ fn code_that_would_never_run_is_refused() {
 }
 
 #[test]
-fn a_misspelled_handler_is_named() {
+fn a_misspelled_handler_gets_a_suggestion() {
     let output = explore(&format!("{REGISTER}def on_call(self, cx, call): pass"), CLIENTS, &[]).expect(2);
     let output =
         output.expect_stderr(&["p.py:7: on_call is not a handler", "did you mean on_request?", "on_request(self, cx"]);

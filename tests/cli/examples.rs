@@ -64,7 +64,7 @@ fn folder_sync_loses_no_edit_unless_a_bug_is_injected() {
 }
 
 #[test]
-fn folder_sync_survives_housekeeping_unless_a_bug_is_injected() {
+fn injected_folder_sync_housekeeping_bugs_are_found() {
     for (event, bug, property) in [
         ("ignore", "trusts-absence", "no_edit_is_lost"),
         ("mount", "trusts-absence", "no_edit_is_lost"),
@@ -93,7 +93,7 @@ fn overlays_have_their_known_diameters() {
 }
 
 #[test]
-fn greedy_routes_are_longer_when_the_long_links_are_too_short() {
+fn greedy_routes_are_longer_with_exponent_6_than_with_exponent_2() {
     let hops = swept("small-world --peers=400 --routes=1 --sweep exponent=2,6", "hops per 100 routes");
     assert!(hops[0] < 0.75 * hops[1], "{hops:?}");
 }

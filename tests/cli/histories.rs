@@ -78,7 +78,7 @@ fn consistency_models_decide_which_anomalies_count() {
 }
 
 #[test]
-fn options_of_another_model_are_refused() {
+fn options_that_do_not_fit_the_model_are_rejected() {
     let check =
         |arguments: &str| run(folder().path(), ["check", "h.edn", "-m"].into_iter().chain(arguments.split(' ')));
     check("set --initial 0").expect(2).expect_stderr(&["--initial"]);
@@ -88,7 +88,7 @@ fn options_of_another_model_are_refused() {
 }
 
 #[test]
-fn every_test_of_a_store_is_checked() {
+fn every_test_in_a_jepsen_store_directory_is_checked() {
     let folder = folder();
     let history = |value| format!("0 :invoke :write 1\n0 :ok :write 1\n0 :invoke :read nil\n0 :ok :read {value}\n");
     for (file, text) in [

@@ -131,7 +131,7 @@ fn a_misbehaving_node_is_reported_with_the_offending_output() {
 }
 
 #[test]
-fn a_node_that_no_broadcast_reaches_fails_even_without_a_client() {
+fn missed_broadcasts_are_detected_on_nodes_with_or_without_clients() {
     let code = "\
 if b['type'] == 'read': reply(m, messages=seen); continue
 seen.append(b['message'])
@@ -144,7 +144,7 @@ if b['type'] == 'broadcast': [send(to, type='gossip', message=b['message']) for 
 }
 
 #[test]
-fn echo_requires_every_reply_from_a_node_that_is_up() {
+fn a_missing_echo_is_an_anomaly_unless_the_node_is_down() {
     for code in [11, 13] {
         let results =
             scripted("-w echo", &format!("reply(m, type='error', code={code}) if n == 1 else {ECHO}")).expect(1).json();
@@ -185,7 +185,7 @@ else: reply(m, offsets={})";
 }
 
 #[test]
-fn a_failed_final_read_is_repeated() {
+fn a_failed_final_read_is_retried() {
     // Only n0 has a client, so n1's first message is its final read. The nodes share the count through a file.
     let code = "\
 if me == 'n1' and n == 0: reply(m, type='error', code=11)
@@ -262,7 +262,7 @@ fn rate_zero_starts_nodes_without_client_requests() {
 }
 
 #[test]
-fn a_linked_script_and_jepsens_flags_work() {
+fn a_symlinked_binary_and_jepsen_flags_are_accepted() {
     let folder = folder();
     let path = |name| folder.path().join(name);
     fs::create_dir(path("real")).unwrap();
@@ -281,7 +281,7 @@ fn a_linked_script_and_jepsens_flags_work() {
 }
 
 #[test]
-fn serve_listens_on_the_given_port() {
+fn serve_reports_that_its_port_is_in_use() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let port = taken.local_addr().unwrap().port();
     let flags = format!("maelstrom serve --no-open --host localhost --port {port}");
@@ -289,7 +289,7 @@ fn serve_listens_on_the_given_port() {
 }
 
 #[test]
-fn bad_arguments_exit_as_in_maelstrom() {
+fn invalid_arguments_exit_with_maelstroms_code_254() {
     let folder = folder();
     fs::write(folder.path().join("plain"), "").unwrap();
     for (flags, word) in [

@@ -38,7 +38,7 @@ fn results_are_available_as_json() {
 }
 
 #[test]
-fn a_folder_of_data_is_read() {
+fn the_data_option_reads_and_validates_a_folder() {
     let folder = folder();
     fs::write(folder.path().join("movies.csv"), "movieId,title,genres\n5,Alien (1979),Horror\n").unwrap();
     fs::write(folder.path().join("ratings.csv"), "userId,movieId,rating,timestamp\n1,5,4,9\n2,5,3,9\n").unwrap();
@@ -68,7 +68,7 @@ fn invalid_input_and_failed_operations_have_different_exit_codes() {
 }
 
 #[test]
-fn overloaded_servers_are_counted() {
+fn repeat_counts_the_calls_that_find_all_servers_busy() {
     let arguments = ["--overload", "0.2", "--seed", "1", "--repeat", "2000", "average", "#1", "--json"];
     let report = movies(&arguments).expect(0).json();
     assert_eq!(report["calls"], 2000);
@@ -95,7 +95,7 @@ fn searches_ignore_accents_and_printed_titles_are_sanitized() {
 }
 
 #[test]
-fn a_choice_selects_from_the_list_shown() {
+fn an_ambiguous_title_is_resolved_only_by_a_listed_choice() {
     let folder = data("2,Jumanji (1995)\n838,Emma (1996)\n26958,Emma (1996)\n", "1,26958,3\n");
     fs::write(folder.path().join("keys"), "average\nEmma (1996)\n3\n#2\n2\n").unwrap();
     let mut command = crate::support::rumormill(folder.path());

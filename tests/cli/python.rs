@@ -198,7 +198,7 @@ fn the_lab_rewinds_branches_and_saves_a_python_run() {
 }
 
 #[test]
-fn only_a_file_on_disk_can_name_a_program() {
+fn recorded_runs_and_lab_requests_cannot_start_arbitrary_programs() {
     let (author, reader) = (folder(), folder());
     write(author.path(), &format!("open('started', 'w')\n{COUNTER}"), "");
     let (program, marker) = (author.path().join("experiments/p.py"), author.path().join("experiments/started"));

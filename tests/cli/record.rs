@@ -58,7 +58,7 @@ fn a_run_is_shown_and_replayed_to_the_same_digest() {
 }
 
 #[test]
-fn a_replay_with_another_digest_fails() {
+fn replay_fails_on_a_digest_mismatch() {
     let folder = folder();
     let (run_folder, report) = recorded(folder.path());
     let path = run_folder.join("run.json");

@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_label_fits() {
+    fn a_token_with_the_longest_label_round_trips() {
         let slot = |place| Slot { replica: PeerId(u64::MAX - place), incarnation: u32::MAX };
         let label = (0..MAX_SLOTS as u64).map(|place| (slot(place), u64::MAX)).collect();
         let token = Token { label, time: u64::MAX };

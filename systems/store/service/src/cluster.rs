@@ -375,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn spares_have_the_last_numbers_and_are_found_as_replicas() {
+    fn spares_are_numbered_last_and_can_be_looked_up_as_replicas() {
         let cluster = |spares| cluster(Settings::default(), spares);
         let with = cluster(vec![place(5), place(6)]).unwrap();
         assert_eq!((with.config(true).spares, with.members().len()), (2, 6));

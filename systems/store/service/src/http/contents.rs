@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn replicas_diverge_only_if_equal_updates_give_different_data() {
+    fn divergence_is_reported_only_for_equal_updates_with_different_digests() {
         let of = |count: Option<u64>, digest| Contents {
             held: Timestamp::new(),
             executed: count.map(|count| [(Slot::FORCED, count)].into_iter().collect()),

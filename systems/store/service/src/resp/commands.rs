@@ -267,7 +267,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn commands_are_found_by_their_names() {
+    fn command_lookup_is_case_insensitive() {
         assert!(COMMANDS.is_sorted_by_key(|command| command.name));
         for command in COMMANDS {
             assert_eq!(find(command.name.to_uppercase().as_bytes()).unwrap().name, command.name);

@@ -11,7 +11,7 @@ fn forced(number: u64, mut prev: Timestamp, call: CallId) -> Record<Ledger> {
 }
 
 #[test]
-fn forced_records_are_executed_in_order_and_truncated_like_others() {
+fn forced_records_are_executed_in_order_and_then_truncated() {
     let mut replicas = three(Ack::Fsync);
     let cause = label_of(&replicas[0].message(FRONT, calls(&Timestamp::new(), vec![update(id(1, 1), 100)])));
     let records = [forced(1, cause, id(1, 2)), forced(2, Timestamp::new(), id(2, 1))];

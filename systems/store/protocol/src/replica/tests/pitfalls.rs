@@ -107,7 +107,7 @@ fn calls_leave_the_call_table_only_after_the_deduplication_window() {
 }
 
 #[test]
-fn the_calls_of_a_session_are_processed_in_order() {
+fn calls_within_a_session_are_processed_in_order() {
     let mut replica = replica(1, Ack::Fsync);
     let read_of_missing = clock(&[(2, 1)]);
     let chain = vec![

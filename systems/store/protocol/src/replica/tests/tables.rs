@@ -14,7 +14,7 @@ fn entry(slot: Slot, number: u64) -> Entry<Ledger> {
 }
 
 #[test]
-fn a_stream_has_no_gaps_and_only_its_executed_and_replicated_prefix_is_truncated() {
+fn the_log_rejects_gaps_and_truncates_only_executed_and_replicated_records() {
     let mut log = Log::default();
     assert_eq!(log.fits(slot(1), 2), Err(AppendError::Gap));
     (1..=5).for_each(|number| log.append(entry(slot(1), number)));

@@ -40,7 +40,7 @@ fn f_plus_1_acks_tolerate_any_single_disk_fault() {
 }
 
 #[test]
-fn a_rolled_back_replica_that_continues_its_incarnation_is_caught() {
+fn reusing_an_incarnation_after_a_disk_rollback_is_caught() {
     let world = |seed| damaged(5 * seed + 3).with_bug("reused-incarnation");
     assert!((1..=100).any(|seed| world(seed).simulation::<Cells>(seed).run().outcome != Outcome::Completed));
 }

@@ -96,7 +96,7 @@ fn check(seed: u64) -> [usize; 2] {
 }
 
 #[test]
-fn transactions_are_atomic_conditions_are_exact_and_expiry_converges() {
+fn transactions_conditional_writes_and_expiry_match_a_sequential_execution() {
     let outcomes: Vec<[usize; 2]> = up_to(300).map(check).collect();
     for outcome in 0..2 {
         assert!(outcomes.iter().map(|counts| counts[outcome]).sum::<usize>() > 3 * outcomes.len(), "{outcomes:?}");

@@ -129,7 +129,7 @@ fn reading_a_folder_reports_progress() {
 
 /// The MovieLens data cannot be redistributed, so this test runs only if a copy exists next to the checkout.
 #[test]
-fn all_of_movielens_is_read_and_averages_are_exact() {
+fn ml_latest_small_imports_with_exact_averages() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared/data/movielens-latest-small");
     if !folder.exists() {
         return rumormill_test_kit::skip("MovieLens' ml-latest-small is not in ../shared/data/movielens-latest-small");
