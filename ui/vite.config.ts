@@ -5,7 +5,7 @@ import { defineConfig } from "vitest/config";
 const env = loadEnv("", ".", "RUMORMILL_");
 const lab = env["RUMORMILL_LAB"] ?? "http://127.0.0.1:7117";
 const token = env["RUMORMILL_TOKEN"];
-// The lab rejects cross-origin requests, so proxied requests carry its own origin.
+// The lab rejects cross-origin requests, so the proxy sets `Origin` to the lab's address.
 const headers = { origin: lab, ...(token ? { authorization: `Bearer ${token}` } : {}) };
 
 export default defineConfig({

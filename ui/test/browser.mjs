@@ -18,7 +18,7 @@ const FLAGS = [
 /** In order of preference; the headless shell needs about half as much CPU time. */
 const PROGRAMS = ["chromium-headless-shell", "chromium"];
 
-/** Launches the browser that CHROMIUM names, or else one from PATH. */
+/** Launches `$CHROMIUM` if it is set, and otherwise a Chromium found on `PATH`. */
 export async function openBrowser() {
   const folders = process.env.PATH.split(delimiter);
   const onPath = PROGRAMS.flatMap((program) => folders.map((folder) => join(folder, program)));

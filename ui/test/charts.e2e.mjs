@@ -1,5 +1,4 @@
-// Joining an external network of statecharts: the thermostat example with its two rooms. The lab
-// must show each chart's current state and the messages between the charts.
+// Joins the thermostat example's statechart network, and checks the states and messages that the lab shows.
 
 import { spawn } from "node:child_process";
 import { readFile } from "node:fs/promises";

@@ -1,6 +1,6 @@
 // Runs the browser tests, several files at once, and adds up their results.
 //
-// Usage: node test/e2e.mjs [NAME...]    for example: node test/e2e.mjs time break
+// Usage: node test/e2e.mjs [NAME...]    for example: node test/e2e.mjs time graph
 //
 // RUMORMILL_BIN   the binary under test (required); each file starts its own lab with it
 // RUMORMILL_FULL  1 adds repeats: more themes, viewports and samples, and very large runs
@@ -45,7 +45,7 @@ function killGroup(child) {
 process.on("exit", () => running.forEach(killGroup));
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => process.exit(130));
 
-/** Runs one file and prints its output in one piece. */
+/** Runs one test file, buffering its output so that parallel tests do not interleave. */
 async function run(name) {
   const start = Date.now();
   const stdio = ["ignore", "pipe", "pipe"];
@@ -61,7 +61,7 @@ async function run(name) {
   const [code, signal] = await once(child, "close");
   clearTimeout(timer);
   running.delete(child);
-  // A file that crashes or times out prints no counts, and is one failure.
+  // A file that crashes or times out prints no totals and counts as one failure.
   const [line = "", ...counts] = /^(\d+) passed, (\d+) failed, (\d+) skipped\n/m.exec(output) ?? [];
   const [passed = 0, failed = 1, skipped = 0] = counts.map(Number);
   const report = line

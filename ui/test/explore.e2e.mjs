@@ -1,5 +1,4 @@
-// Seed exploration and sweeps: the outcome grid, the shrunk failure and the points of a sweep,
-// checked against the command line.
+// Checks seed exploration, shrinking and sweeps against the same runs on the command line.
 
 import { execFile } from "node:child_process";
 import { openRun, post } from "./runs.mjs";

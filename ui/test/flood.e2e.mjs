@@ -1,5 +1,4 @@
-// The basic workflow: configure a flood, run it as real processes, watch its messages, and see it
-// complete with all targets met.
+// Tests the basic workflow: configure a flood, run it as real processes, and watch it meet all targets.
 
 import { full } from "./sandbox.mjs";
 import { finish, holds, id, skip } from "./steps.mjs";
@@ -27,7 +26,7 @@ async function form(lab) {
   await holds("Run is enabled again", () => lab.ready());
 }
 
-/** Ten real processes: links and labels update until all targets are met. */
+/** With ten real processes, links and labels update until all targets are met. */
 async function processes(lab) {
   await lab.click("mode-processes");
   await lab.run();

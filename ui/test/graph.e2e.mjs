@@ -1,5 +1,4 @@
-// The graph view, checked against the trace: layouts, links, search, paths, lasso, groups,
-// partitions, and the cells that aggregate large runs.
+// Checks the graph view against the trace: layouts, links, search, paths, lasso, groups, partitions and cells.
 
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,5 +1,4 @@
-// Interactions other than faults: branching with other parameters, sending a request to a peer, and
-// viewing an unrecorded run. The results are compared with run.json and the trace.
+// Checks branches with changed parameters, requests to peers and unrecorded runs against run.json and the trace.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";

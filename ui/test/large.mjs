@@ -1,5 +1,5 @@
-// Very large graphs, for full runs only: input keeps working with 10,000 peers and 100,000 links. Latencies
-// are printed, not asserted. The links come from a real run and are replayed in the lab's frame format.
+// Checks that input still works with 10,000 peers and 100,000 links. Runs only with `RUMORMILL_FULL=1`. Latencies are
+// printed, not asserted. The links come from a real run and are replayed in the lab's frame format.
 
 import { eventsOf, make } from "./oracle.mjs";
 import { flush, holds } from "./steps.mjs";

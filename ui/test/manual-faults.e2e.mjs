@@ -1,5 +1,4 @@
-// Manual fault injection into simulated and real peers and links, branching, and saving a run as an
-// experiment. The results are compared with run.json and the recordings.
+// Checks manual fault injection, branching and saving a run as an experiment against run.json and the recordings.
 
 import { execFileSync } from "node:child_process";
 import { readFileSync, rmSync } from "node:fs";

@@ -1,5 +1,4 @@
-// The page's display of network conditions, checked against the trace: link age after a seek, the
-// sides of a random partition, cut and degraded links, and message latencies.
+// Checks link fading, partition sides, cut and degraded links, and message latencies against the trace.
 
 import { messages, record } from "./oracle.mjs";
 import { cursorOf, cursorWhen } from "./runs.mjs";
@@ -46,7 +45,7 @@ const QUIET = `experiment(
 
 const CUT = "partitioned";
 
-/** Loads a view of a run and waits until the cursor is at the time that the query names, if any. */
+/** Loads a view of a run and waits for the cursor to reach the query's `t`, if any. */
 async function open(lab, run, view, query) {
   await lab.load(`#/run/${run.id}/${view}?${query}`);
   const wanted = new URLSearchParams(query).get("t");
@@ -91,7 +90,7 @@ function lastOf(trace, t) {
   return last;
 }
 
-/** Returns how strongly a link is drawn near its sender: its pixels' greatest contrast with the background. */
+/** Returns a link's peak contrast with the background, sampled near its sender. */
 async function strength(page, from, to) {
   const [a, b] = [await locate(page, from), await locate(page, to)];
   const paper = await page.evaluate(() => {
@@ -142,7 +141,7 @@ async function fades(lab, run) {
   }
 }
 
-/** Each peer's background has the tint of its partition side, and messages stay within one tint. */
+/** Each peer's background is tinted by partition side, and no delivered message crosses sides. */
 async function tints(lab, run) {
   const { page } = lab;
   await open(lab, run, "graph", "t=2.9");

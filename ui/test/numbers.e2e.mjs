@@ -1,4 +1,4 @@
-// The counts, colours and links of the page, compared with the recording.
+// Checks the page's counts, colours and links against the recording.
 
 import { simulate } from "./oracle.mjs";
 import { cursorOf, runInAddress } from "./runs.mjs";
@@ -35,7 +35,7 @@ async function doneCount(lab) {
   });
 }
 
-/** The counts in a list of the inspector, by peer. */
+/** Returns the `[peer, message count]` rows of the inspector's list with this title. */
 const partners = (page, title) =>
   page
     .locator(".partners", { hasText: title })

@@ -1,5 +1,5 @@
-// The expected values of the browser tests, computed from a run's CSV export. The code is naive and
-// independent of the lab's own index, so that the two are unlikely to share a bug.
+// Test oracle: computes expected values from a run's CSV export. It is naive and independent of the lab's index, so the
+// two are unlikely to share a bug.
 
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
@@ -43,13 +43,13 @@ function parseCsv(text) {
   });
 }
 
-/** The events of a recorded run, as the command line exports them. */
+/** Returns a recorded run's events, as exported by the command line. */
 export function eventsOf(run) {
   const args = ["export", run, "--runs", runs, "--format", "csv"];
   return parseCsv(execFileSync(bin, args, { maxBuffer: 1 << 30, encoding: "utf8" }));
 }
 
-/** Simulates an experiment on the command line, into the lab's directory; returns the run's id. */
+/** Simulates an experiment on the command line, records it in the lab's directory, and returns the run's id. */
 export function make(experiment, ...args) {
   const options = ["run", experiment, "--record", runs, "--json", ...args];
   return basename(JSON.parse(execFileSync(bin, options, { encoding: "utf8", stdio: "pipe" })).run);
@@ -103,10 +103,7 @@ export function messages(events) {
   return events.filter((e) => e.kind === "sent").map((sent) => [sent, ends.get(sent.id) ?? null]);
 }
 
-/**
- * Returns an event's causal past or future, including the event itself, by following causes and each
- * peer's program order.
- */
+/** Returns an event and its causal past or future, following causes and each peer's program order. */
 export function cone(events, id, direction) {
   const known = byId(events);
   const atPeer = new Map();
@@ -141,9 +138,7 @@ export function cone(events, id, direction) {
   return seen;
 }
 
-/**
- * Returns an event's causal chain, starting at the last timer set by another timer. Assumes a run without operations.
- */
+/** Returns an event's causal chain since the last timer set by a timer. Assumes that the run has no operations. */
 export function path(events, id) {
   const known = byId(events);
   const out = [];

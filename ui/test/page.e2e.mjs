@@ -1,5 +1,4 @@
-// The frame of the page: theme, panels, pointer and keyboard, a broken experiment, communities of an
-// external program, and a lab that restarts.
+// Tests the page shell: theme, panels, input, a broken experiment, an external program's communities and lab restarts.
 
 import { connect } from "node:net";
 import { cursorOf, press, runInAddress, seekTo, startEndless } from "./runs.mjs";

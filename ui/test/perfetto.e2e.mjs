@@ -21,7 +21,7 @@ const EXPERIMENT = `experiment(
 )
 `;
 
-/** A check that is evaluated once, without waiting. */
+/** Evaluates a check once, without retrying. */
 const check = (what, of) => holds(what, of, 0);
 
 await finish(async () => {

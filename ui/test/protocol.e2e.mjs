@@ -1,4 +1,4 @@
-// The views that protocols publish, reached in a few clicks from a fresh page and checked against the trace.
+// Checks the views that protocols publish against the trace. Each must be a few clicks from a fresh page.
 
 import { cpSync } from "node:fs";
 import { join } from "node:path";
@@ -14,7 +14,7 @@ const EXAMPLES = fileURLToPath(new URL("../../examples/python/", import.meta.url
 const notes = (trace, name, t = Infinity) =>
   trace.filter((e) => e.kind === "note" && e.name === name && e.t <= t);
 
-/** The fields of each peer's latest note of this name. */
+/** Maps each peer to the fields of its latest `name` note at time `t`. */
 const latest = (trace, name, t) =>
   new Map(notes(trace, name, t).map((e) => [e.peer, e.text.split("\t")]));
 
@@ -37,8 +37,8 @@ const termOf = (row) => Number(/term (\d+)/.exec(row.role)[1]);
 /** Isolates the Raft leader of a live run in three clicks: the experiment, the leader and the Isolate button. */
 async function raft(lab) {
   const { page } = lab;
-  // The experiment's own faults begin after 2 s, and would race with the clicks on a busy machine.
-  // So the run starts slowly and without them; a nemesis replaces the partition.
+  // The experiment's faults begin after 2 s and would race with the clicks on a busy machine. Start the run slowly and
+  // without them; setting `nemesis` replaces the partition.
   const values = { crashes: 0, lose_disk: false, nemesis: "1ms" };
   await page.route("**/api/runs", (route) => {
     const order = route.request().postDataJSON();

@@ -1,12 +1,11 @@
-// The replicas view of a simulated store: its bars are compared with the recording at the end and at
-// earlier times, and a manual update is followed from replica to replica.
+// Checks a simulated store's replicas view against the recording, and follows a manual update across replicas.
 
 import { simulate, startRun } from "./oracle.mjs";
 import { addExperiment, full } from "./sandbox.mjs";
 import { finish, holds, id } from "./steps.mjs";
 import { visit } from "./visit.mjs";
 
-/** A store without clients whose replicas gossip only on request, so that no check races against gossip. */
+/** A store with no clients and effectively no periodic gossip, so that no check races with gossip. */
 const MANUAL = `experiment(
     title = "Manual gossip",
     about = "Three replicas and two front ends.",

@@ -1,5 +1,4 @@
-// Overlay links, ring positions and the hops of a lookup, checked against the recording at the end
-// and at earlier times.
+// Checks overlay links, ring positions and lookup hops against the recording, at the end and at earlier times.
 
 import { byId, simulate } from "./oracle.mjs";
 import { finish, holds, id } from "./steps.mjs";

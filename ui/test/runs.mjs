@@ -34,14 +34,11 @@ async function start(lab, name, source, { peers, mode = "sim" }) {
 export const startEndless = (lab, mode) =>
   start(lab, "endless", flood("Endless", 10_000, "200ms", ""), { peers: 4, mode });
 
-/**
- * Starts a flood whose last peer is paused by the first fault of its plan. It cannot complete before
- * `release`, so a test can act on a live run without racing against its end.
- */
+/** Starts a flood with its last peer paused. The run stays live until `release`, so tests cannot race its end. */
 export const startHeld = (lab, peers) =>
   start(lab, "held", flood("Held", 3, "20ms", 'at("1ms", pause(peers(p.peers)))'), { peers });
 
-/** Resumes the paused peer of `startHeld`. */
+/** Resumes the peer that `startHeld` paused. */
 export async function release(lab, peer) {
   await setDetails(lab.page, { peer: String(peer), link: null });
   await until(async () => (await lab.attribute("inspector", "status")) === "paused");
@@ -109,7 +106,7 @@ export function cursorWhen(page, condition) {
   });
 }
 
-/** The page writes an idle cursor to the URL after 250 ms; this waits until it has. */
+/** Waits out the 250 ms debounce before the page writes the cursor to the URL. */
 export const addressSettled = (page) => flush(page, 260);
 
 /** Counts the events up to time `t`, at the lab's nanosecond resolution. */

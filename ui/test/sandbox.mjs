@@ -89,10 +89,7 @@ export async function startLab({ port = 0, args = [] } = {}) {
   return { url, lines, stop, kill };
 }
 
-/**
- * A server that resets every connection, as a stand-in for a service that is down. Unlike a closed
- * port, its port cannot belong to another program.
- */
+/** Mocks a dead service by resetting every connection. A closed port could be taken by another program. */
 export async function deadServer() {
   const dead = { connections: 0 };
   const server = createServer((socket) => {

@@ -1,5 +1,4 @@
-// Setting up runs: the gallery, starting explorations and sweeps, choosing runs to compare, and
-// copying a link.
+// Tests the gallery, starting explorations and sweeps, choosing runs to compare, and copying a link.
 
 import { ask, openRun } from "./runs.mjs";
 import { finish, holds, id } from "./steps.mjs";

@@ -383,7 +383,7 @@ async function marksFaults(lab, run) {
   });
 }
 
-/** The page alone shows which peer received the message last, by which path, and after how long. */
+/** A user can find out from the page which peer received the message last, by which path, and how long it took. */
 async function lastDelivery(lab, run) {
   const last = run.trace.findLast((e) => e.kind === "done");
   const chain = path(run.trace, last.id);

@@ -21,7 +21,7 @@ function counts(trace, t) {
   return of;
 }
 
-/** Counts the transitions: the state that a peer exits and the one it enters in the same activation. */
+/** Counts each transition, defined as a state exit and a state entry in the same activation. */
 function transitions(trace) {
   const of = new Map();
   const left = new Map();

@@ -29,7 +29,7 @@ function fail(message) {
   console.log(`FAILED  ${message.trimEnd().replaceAll("\n", "\n        ")}`);
 }
 
-/** One check: passes as soon as `condition` is truthy. With `wait_ms` 0 it is evaluated once. */
+/** Runs a check that passes as soon as `condition` is truthy. If `wait_ms` is 0, it is evaluated only once. */
 export async function holds(what, condition, wait_ms = WAIT_MS) {
   try {
     await until(condition, counts.failed ? Math.min(wait_ms, WAIT_AFTER_FAILURE_MS) : wait_ms);
@@ -46,7 +46,6 @@ export function skip(what, reason) {
   console.log(`SKIPPED ${what}: ${reason}`);
 }
 
-/** The selector for a test id. */
 export const id = (name) => `[data-testid="${name}"]`;
 
 /**
@@ -130,7 +129,7 @@ export class Lab {
   }
 }
 
-/** The bounding box of an element, once it is visible; a redraw may replace it briefly. */
+/** Returns an element's bounding box, retrying while the element is hidden or being re-rendered. */
 export function boxOf(locator) {
   return until(async () => {
     const box = await locator.boundingBox();

@@ -1,5 +1,4 @@
-// The status view of a store of real servers: discovery, progress bars, service modes, killed
-// replicas, membership changes, and a restart of the whole store.
+// Tests the status view of a real store: discovery, progress, service modes, crashes, membership and a full restart.
 
 import { spawn } from "node:child_process";
 import { join } from "node:path";
@@ -81,7 +80,7 @@ const spares = (lab) =>
     .locator(".spares > .store-row")
     .evaluateAll((rows) => rows.map(({ dataset, textContent }) => [dataset.testid, textContent]));
 
-/** Returns the expected rows for the front end's report. */
+/** Converts the front end's report to the rows that the page should show. */
 function expectedRows(replicas) {
   const slot = (line) => `${line.replica ?? "F"}.${line.incarnation}`;
   const lines = replicas.flatMap(({ lines }) => lines).filter(({ held }) => held > 0);
@@ -290,7 +289,7 @@ async function hiddenPage(lab) {
       document.dispatchEvent(new Event("visibilitychange"));
     }, hidden);
   await hide(true);
-  // The page polls once a second: let a pending poll pass, then watch for more than a period.
+  // The page polls once a second. Let any pending poll finish, then watch for longer than one interval.
   await flush(lab.page, 1100);
   lab.page.on("request", count);
   await flush(lab.page, 1500);

@@ -1,5 +1,4 @@
-// Playback: the cursor's position, the page's contents at that position and the inspected state,
-// each checked against the recording.
+// Checks playback against the recording: the cursor, the page's contents at the cursor, and the inspected state.
 
 import { path } from "./oracle.mjs";
 import {

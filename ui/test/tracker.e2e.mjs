@@ -1,5 +1,4 @@
-// The status view of a tracker: discovery, nodes that register, announce links, become suspect and
-// are removed, and a restart of the tracker.
+// Tests the tracker view: discovery, registration, link announcements, suspicion, removal and a tracker restart.
 
 import { spawn } from "node:child_process";
 import { connect } from "node:net";

@@ -1,4 +1,4 @@
-// A run with a violated property: the page's lists and marks, checked against run.json and the trace.
+// Checks how the page lists and marks a property violation, against run.json and the trace.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -13,7 +13,7 @@ use crate::failures::{self, Failure};
 pub const PROFILE: &str = "suite";
 
 /// A shell script that runs a command with stderr merged into stdout, then writes its CPU time to stderr. Steps run
-/// concurrently, so this process's own total for its children cannot be attributed to one step.
+/// concurrently, so xtask's total child CPU time cannot be attributed to one step.
 const TIMED: &str = r#""$@" 2>&1; status=$?; times >&2; exit $status"#;
 
 /// The root of the checkout.
@@ -26,12 +26,12 @@ pub fn target() -> PathBuf {
     root().join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
 }
 
-/// The cargo that runs this program.
+/// Returns a command for the same `cargo` that launched xtask.
 pub fn cargo() -> Command {
     Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
 }
 
-/// npm, in the page's directory.
+/// Returns an `npm` command that runs in `ui/`.
 pub fn npm() -> Command {
     let mut npm = Command::new("npm");
     npm.current_dir(root().join("ui"));
@@ -47,12 +47,11 @@ pub fn find(program: &str) -> Option<PathBuf> {
 /// Runs the programs of one step.
 #[derive(Default)]
 pub struct Runner {
-    /// The output of a background step, held back so that it does not interleave with the compiler's.
-    /// With `None`, output is printed at once.
+    /// Buffers a background step's output so that it does not interleave with the compiler's. `None` prints at once.
     pub buffer: Option<String>,
     /// User and system time of the programs so far, including the descendants that they waited for.
     pub cpu: Duration,
-    /// The failures in the output of the programs that failed.
+    /// The failures extracted from the programs' output.
     pub failures: Vec<Failure>,
 }
 
@@ -66,7 +65,7 @@ impl Runner {
         }
     }
 
-    /// Runs a program to completion; its failure is an error.
+    /// Runs a program to completion and returns an error if it fails.
     pub fn run(&mut self, command: &mut Command) -> Result<()> {
         ensure!(self.read(command, |_| {})?, "`{}` failed", display(command));
         Ok(())

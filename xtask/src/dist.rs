@@ -1,4 +1,4 @@
-//! Builds the files of a release, a Python wheel and an archive, and checks that they work without Rust.
+//! Builds the release artifacts (a Python wheel and an archive) and checks that they work without Rust.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -18,7 +18,7 @@ const MATURIN: &str = "maturin==1.17.1";
 /// Shells, and the file names under which they look for completions.
 const COMPLETIONS: [(&str, &str); 3] = [("bash", "rumormill.bash"), ("fish", "rumormill.fish"), ("zsh", "_rumormill")];
 
-/// Builds the files into `target/dist`, and checks them. An existing release build is reused.
+/// Builds the artifacts into `target/dist` and checks them. An existing release build is reused.
 pub fn build(runner: &mut Runner) -> Result<()> {
     let out = target().join("dist");
     if out.exists() {
@@ -60,7 +60,7 @@ fn archive(runner: &mut Runner, binary: &Path, out: &Path) -> Result<PathBuf> {
     Ok(archive)
 }
 
-/// The third-party crates in the binary, each with its licence and its repository. MPL-2.0 requires naming the source.
+/// Lists the binary's third-party crates with their licences and repositories. MPL-2.0 requires naming the source.
 fn dependencies() -> Result<String> {
     let mut tree = cargo();
     tree.args(["tree", "--locked", "--package=rumormill", "--edges=normal,no-proc-macro", "--prefix=none"]);
@@ -95,7 +95,7 @@ fn check(runner: &mut Runner, scratch: &Path, wheel: &Path, archive: &Path) -> R
     runner.run(Command::new(scratch.join("rumormill")).args(["run", "flood"]).current_dir(scratch))
 }
 
-/// The standard output of a program that must succeed.
+/// Runs a program and returns its standard output, or an error if it fails.
 fn output(command: &mut Command) -> Result<String> {
     let output = command.stderr(Stdio::inherit()).output().with_context(|| format!("cannot start {command:?}"))?;
     ensure!(output.status.success(), "{command:?} failed");

@@ -38,7 +38,7 @@ pub struct Failure {
 }
 
 impl Failure {
-    /// The first line of `text` is the title, and the others are the message.
+    /// Takes the first line of `text` as the title and the rest as the message.
     pub fn from_text(text: &str) -> Self {
         let mut lines = text.lines();
         Self::new(lines.next().unwrap_or_default(), lines)
@@ -73,13 +73,13 @@ impl Failure {
 struct Format {
     /// Returns the title if a line begins a failure.
     title: fn(&str) -> Option<&str>,
-    /// Whether a line is past the message of the last failure.
+    /// Returns whether a line ends the current failure's message.
     is_end: fn(&str) -> bool,
 }
 
-/// The first format that finds a failure applies, because the message of a test may quote another tool's output.
+/// Only the first matching format is used, because a test's message may quote another tool's output.
 const FORMATS: [Format; 6] = [
-    // nextest. A failed test has a status line when it ends, and again with its output after the summary.
+    // nextest. It prints a failed test's status line twice: when the test ends, and with its output after the summary.
     Format {
         title: |line| {
             let (status, seconds, name) = nextest_status(line)?;

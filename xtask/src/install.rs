@@ -164,7 +164,7 @@ fn node_packages(runner: &mut Runner) -> Result<()> {
     fs::write(&marker, lock).with_context(|| format!("cannot write {}", marker.display()))
 }
 
-/// The Debian packages that these tests need and that the system lacks.
+/// Returns the required Debian packages that are not installed.
 fn missing_packages(needs: Needs) -> Vec<&'static str> {
     let lacks = |program| find(program).is_none();
     let lacks_cluster = |path| needs.rust && has_namespaces() && !Path::new(path).exists();
@@ -190,7 +190,7 @@ fn missing_packages(needs: Needs) -> Vec<&'static str> {
     .collect()
 }
 
-/// Whether tests can create network namespaces. If not, the Slurm and sshd tests are skipped, and neither is installed.
+/// Whether tests can create network namespaces. If not, Slurm and sshd are neither installed nor tested.
 fn has_namespaces() -> bool {
     Command::new("unshare").args(["--net", "true"]).output().is_ok_and(|output| output.status.success())
 }

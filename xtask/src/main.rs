@@ -61,7 +61,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// Runs the task that the arguments name. Returns whether its checks passed.
+/// Runs the requested task and returns whether its checks passed.
 fn run(mut arguments: impl Iterator<Item = String>) -> Result<bool> {
     match arguments.next().as_deref() {
         Some("test") => test(arguments),

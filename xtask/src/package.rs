@@ -67,7 +67,7 @@ fn from_registry(runner: &mut Runner, scratch: &Path) -> Result<()> {
     test_crate(runner, &scratch.join("gossip"))
 }
 
-/// Cargo in a directory outside the checkout.
+/// Returns a `cargo` command that runs in `directory`, outside the checkout.
 fn cargo_in(directory: &Path) -> Command {
     let mut cargo = cargo();
     cargo.current_dir(directory).env_remove("CARGO_TARGET_DIR").env("CARGO_PROFILE_DEV_DEBUG", "false");

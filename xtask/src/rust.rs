@@ -13,8 +13,8 @@ use crate::install::{miros_python, path_with_python, redis_clients_folder, tool_
 use crate::steps::set_full;
 use crate::tally::{Tally, nextest_status};
 
-/// Every step selects the same packages, so that features resolve identically and nothing is compiled twice.
-/// The benches are excluded because the libraries that they compare with enable other features of shared dependencies.
+/// Every step selects the same packages, so that features resolve identically and nothing is compiled twice. The
+/// benches are excluded because their baseline libraries enable extra features of shared dependencies.
 const PACKAGES: [&str; 3] = ["--workspace", "--exclude", "rumormill-benches"];
 
 /// How many of the slowest tests are listed.

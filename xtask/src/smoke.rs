@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 
 use crate::command::Runner;
 
-/// Checks the installation from `source` in a temporary directory, which is kept if the check fails.
+/// Runs `check` in a temporary directory named after `source`. The directory is kept if the check fails.
 pub fn in_scratch(source: &str, check: impl FnOnce(&Path) -> Result<()>) -> Result<()> {
     let scratch = std::env::temp_dir().join(format!("rumormill-{source}-{}", std::process::id()));
     fs::create_dir(&scratch).with_context(|| format!("cannot create {}", scratch.display()))?;

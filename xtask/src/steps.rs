@@ -79,7 +79,7 @@ impl Step {
         }
     }
 
-    /// The step with which this one runs concurrently, if both are planned. That step's output is printed first.
+    /// The foreground step that this one runs alongside, if both are planned. The host's output is printed first.
     fn host(self) -> Option<Self> {
         match self {
             Self::Install | Self::Page | Self::Dist => Some(Self::Build),
@@ -170,7 +170,7 @@ impl Plan {
         Outcome { step, tally, wall: start.elapsed(), runner }
     }
 
-    /// The dependencies of the planned steps; all of them for `--only install`.
+    /// Returns what the planned steps need installed. `--only install` installs everything.
     fn needs(&self) -> Needs {
         let has = |step| self.steps.contains(&step) || self.steps == [Step::Install];
         let browser = has(Step::Browser);

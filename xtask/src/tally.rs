@@ -9,12 +9,12 @@ pub struct Tally {
     pub failed: u64,
     /// Tests that are ignored or could not run.
     pub skipped: u64,
-    /// The name and reason of each skipped test that the runner named.
+    /// The name and reason of each skipped test, where the runner reports them.
     pub skips: Vec<String>,
 }
 
 impl Tally {
-    /// Reads one line of libtest, nextest, pytest, vitest or the browser test runner.
+    /// Parses one line of output from libtest, nextest, pytest, vitest or the browser test runner.
     pub fn read(&mut self, line: &str) {
         let line = strip_colors(line);
         if let Some(skip) = skip(&line) {
@@ -25,7 +25,7 @@ impl Tally {
         for pair in words.windows(2) {
             match (pair[0].parse::<u64>(), pair[1]) {
                 (Ok(count), "passed") => self.passed += count,
-                // nextest also reports "timed out" and "exec failed", and pytest errors outside a test's body.
+                // nextest also reports "timed out" and "exec failed". pytest reports "errors" outside a test's body.
                 (Ok(count), "failed" | "timed" | "exec" | "error" | "errors") => self.failed += count,
                 (Ok(count), "skipped" | "ignored" | "todo") => self.skipped += count,
                 _ => {}
@@ -33,8 +33,7 @@ impl Tally {
         }
     }
 
-    /// Reclassifies the tests that returned early, which their runner counted as passed. `report` has lines of the
-    /// form `name<TAB>reason`; a test that reported several times counts once.
+    /// Moves tests that returned early from `passed` to `skipped`, once each. `report` has `name<TAB>reason` lines.
     pub fn reclassify(&mut self, report: &str) {
         let mut tests: Vec<(&str, &str)> = report.lines().filter_map(|line| line.split_once('\t')).collect();
         tests.sort_unstable();
@@ -57,7 +56,7 @@ fn summary(line: &str) -> Option<&str> {
     line.strip_prefix("test result:").or_else(vitest).or_else(nextest).or_else(pytest).or_else(browser)
 }
 
-/// The test that a line reports as skipped.
+/// Returns the test's name and the reason, if the line reports a skip.
 fn skip(line: &str) -> Option<String> {
     let nextest = || nextest_status(line).filter(|(status, ..)| *status == "SKIP").map(|(.., name)| name);
     let libtest = || Some(line.strip_prefix("test ")?.split_once(" ... ignored")?.0);

@@ -63,10 +63,7 @@ export function useCharts(model: RunModel): ChartsAt {
   return now;
 }
 
-/**
- * Combines the counts at one time with the states and transitions of the whole run. Those not reached yet get
- * a count of zero, so that the layout is stable while the cursor moves.
- */
+/** Applies `at`'s counts to the whole run's charts. Unreached states stay, so seeking keeps the layout stable. */
 export function merged(whole: Charts, at: Charts): Charts {
   const charts = whole.charts.map((chart) => {
     const then = at.charts.find((c) => c.name === chart.name);

@@ -1,5 +1,4 @@
-// Briefly highlights transitions as they occur. A transition is an exit and an entry by the same peer at the same
-// time.
+// Briefly highlights transitions as they occur. A transition is a simultaneous exit and entry by one peer.
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { LogLine } from "../api/types";

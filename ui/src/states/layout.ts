@@ -36,7 +36,7 @@ export interface Layout {
   paths: Path[];
 }
 
-/** One arrow per pair of states, which can have several triggers. */
+/** All transitions from one state to another, drawn as one arrow. */
 export interface ChartArrow {
   from: string;
   to: string;

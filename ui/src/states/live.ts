@@ -1,5 +1,4 @@
-// Brings statecharts up to date. The lab's response comes from the recording, which lags by a second or more, so newer
-// events are applied from the live log.
+// Updates statecharts from the live log, because the lab serves them from a recording that lags by a second or more.
 
 import type { Chart, Charts } from "../api/trace";
 import { type Entry, isGap } from "../model/log-buffer";

@@ -1,5 +1,4 @@
-// The statechart view, derived from the state entries and exits that peers report. It shows the number of peers in
-// each state at the cursor and highlights the selected peer's states.
+// The statechart view: shows how many peers are in each state at the cursor, based on reported entries and exits.
 
 import type { RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -125,7 +124,7 @@ function scaleIn(tile: HTMLElement | null, layout: Layout): number {
   return Math.min(1, tile.clientWidth / layout.width, tile.clientHeight / layout.height);
 }
 
-/** Returns the parts of a chart that affect its layout, which excludes the counts. */
+/** Returns the parts of a chart that affect its layout. Counts are excluded. */
 function shapeOf(chart: Chart) {
   return {
     states: chart.states.map(({ name, parent }) => [name, parent]),

@@ -3,7 +3,7 @@
 /** Width in viewBox units, which are stretched to the available space. */
 export const WIDE = 600;
 
-/** Returns one path with a column per value. A value of `most` gets the height `high`. */
+/** Returns an SVG path with one bar per value, scaled so that `most` has height `high`. */
 export function columns(values: readonly number[], most: number, high: number): string {
   const wide = WIDE / Math.max(1, values.length);
   let path = "";

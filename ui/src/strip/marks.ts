@@ -4,7 +4,7 @@ import type { Mark, MarkKind } from "../api/recording";
 import { plural, quoted } from "../text/format";
 import { describeViolation } from "../text/sentences";
 
-/** Marker kinds by priority, which orders markers at the same position. */
+/** Marker kinds in descending priority, used to order coincident markers. */
 export const MARK_KINDS: readonly MarkKind[] = [
   "violated",
   "fault",
@@ -90,7 +90,6 @@ function beside(groups: MarkGroup[], wide: number): MarkGroup[] {
   return sorted.reverse();
 }
 
-/** Describes a marker. */
 export function markSentence(mark: Mark): string {
   const who = mark.peer > 0 ? `peer ${mark.peer}` : "";
   const what = mark.text || mark.name;

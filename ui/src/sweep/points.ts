@@ -22,7 +22,7 @@ export function measureName(name: string): string {
   return (what && unit ? `${what}, ${unit}` : name).replaceAll("_", " ");
 }
 
-/** Returns the points' x values. If any is not numeric, all are numbered in order. */
+/** Returns the points' x values, or their 1-based positions if any value is not numeric. */
 export function xValues(of: Sweep): { x: number[]; named: boolean } {
   const numbers = of.points.map((point) => Number(point.value));
   const named = of.points.some(

@@ -112,7 +112,7 @@ export function formatParameter(value: unknown): string {
   return text.length > 160 ? `${text.slice(0, 160)}…` : text;
 }
 
-/** Builds a clause about some peers, choosing the plural or singular form of the verb. */
+/** Builds a clause with `peers` as its subject and a verb that agrees in number. */
 function clause(peers: Peers, [several, one]: [string, string], rest = ""): string {
   const isOne =
     typeof peers === "object" &&
@@ -180,7 +180,7 @@ export function describeFault(fault: Fault): string {
   if ("join" in fault) return clause(fault.join.peers, ["join", "joins"]);
   if ("request" in fault)
     return clause(fault.request.peers, ["receive", "receives"], ` request: ${fault.request.text}`);
-  // The lab replaces adaptive faults by concrete ones, but another program's recording may have them.
+  // The lab replaces adaptive faults with concrete ones, but another program's recording may still contain them.
   if (!("set" in fault)) return Object.keys(fault).join();
   return Object.entries(fault.set.parameters)
     .map(([name, value]) => `${name} is now ${formatResolved(value)}`)

@@ -26,7 +26,7 @@ function plain(size: number): string {
   return Number.isInteger(size) ? String(size) : significant(size);
 }
 
-/** A count: 999, 1.20 k, 34.0 M. */
+/** Formats a count: 999, 1.20 k, 34.0 M. */
 export function count(value: number): string {
   const [digits, prefix] = scaled(value);
   return prefix ? `${digits} ${prefix}` : digits;
@@ -35,24 +35,24 @@ export function count(value: number): string {
 // Created once, because building a formatter per number would dominate the rendering time.
 const GROUPED = new Intl.NumberFormat("en-US", { maximumFractionDigits: 3 });
 
-/** An exact count with thousands separators: 1,000,000. */
+/** Formats an exact count with thousands separators: 1,000,000. */
 export function exact(value: number): string {
   return GROUPED.format(value);
 }
 
-/** Bytes: 512 B, 1.20 kB. */
+/** Formats a size in bytes: 512 B, 1.20 kB. */
 export function bytes(value: number): string {
   const [digits, prefix] = scaled(value);
   return `${digits} ${prefix}B`;
 }
 
-/** A rate: 1.20 k/s. */
+/** Formats a rate: 1.20 k/s. */
 export function rate(value: number): string {
   const [digits, prefix] = scaled(value);
   return `${digits}${prefix ? ` ${prefix}` : ""}/s`;
 }
 
-/** A duration: 420 µs, 12.3 ms, 0.420 s, 73.1 s, 2 min 03 s, 1 h 02 min. */
+/** Formats a duration: 420 µs, 12.3 ms, 0.420 s, 73.1 s, 2 min 03 s, 1 h 02 min. */
 export function span(seconds: number): string {
   if (seconds === 0) return "0 s";
   // 0.9999 ms would round to 1000 of the smaller unit.
@@ -65,7 +65,7 @@ export function span(seconds: number): string {
   return `${Math.floor(whole / 3600)} h ${two(Math.floor((whole % 3600) / 60))} min`;
 }
 
-/** The fixed-width run clock in the header: 00:07.3. */
+/** Formats a time for the header's fixed-width clock: 00:07.3. */
 export function clock(seconds: number): string {
   const tenths = Math.floor(seconds * 10 + 1e-6);
   const two = (n: number) => String(n).padStart(2, "0");
@@ -75,12 +75,12 @@ export function clock(seconds: number): string {
   return `${hours ? `${hours}:` : ""}${two(minutes)}:${two(Math.floor(rest / 10))}.${rest % 10}`;
 }
 
-/** A log timestamp: seconds with six decimals, so that columns align. */
+/** Formats a log timestamp as seconds with six decimals, so that columns align. */
 export function formatLogTime(seconds: number): string {
   return seconds.toFixed(6);
 }
 
-/** A percentage, rounded down so that 100 % means complete. */
+/** Formats a percentage, rounding down so that 100 % means complete. */
 export function percent(share: number): string {
   const rounded = Math.floor(share * 1000 + 1e-9) / 10;
   return `${share >= 1 ? 100 : rounded >= 10 ? Math.floor(rounded) : rounded} %`;
@@ -96,7 +96,7 @@ export function outOf(part: number, total: number, noun: string): string {
   return part === 0 && total === 0 ? `no ${noun}s` : `${exact(part)} of ${plural(total, noun)}`;
 }
 
-/** Quotes a protocol-supplied name for use in a sentence. The name can be any text, so it cannot serve as a noun. */
+/** Quotes a protocol-supplied name, which can be arbitrary text, for use in a sentence. */
 export function quoted(name: string): string {
   return name.trim() === "" ? "(unnamed)" : `"${name}"`;
 }

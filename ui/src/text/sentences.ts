@@ -23,12 +23,12 @@ export function metText({ met, peers }: TargetCount): string {
   return `${outOf(met, peers, "peer")} met it`;
 }
 
-/** The error for a peer number or name that the run does not have. */
+/** Returns the error message for an unknown peer number or name. */
 export function noPeerSentence(wanted: string | number, peers: number): string {
   return `There is no peer ${wanted}: this run has ${peers === 0 ? "no peers yet" : plural(peers, "peer")}.`;
 }
 
-/** The size of a causal past or future, which excludes the event itself but includes its peer. */
+/** Describes the size of a causal cone. The counts exclude the selected event but include its peer. */
 export function describeCone(events: number, peers: number): string {
   return events === 0 ? "empty" : `${plural(events, "event")} on ${plural(peers, "peer")}`;
 }
@@ -78,7 +78,7 @@ export function errorSentence(error: FieldError): string {
   return `${position.join(", ")}: ${message}`;
 }
 
-/** Returns a run's title: "flood · seed 42 · 10 processes". */
+/** Returns a run's title: "seed 42 · 10 peers · simulated". */
 export function runTitle(run: Run): string {
   // Remote programs have no seed.
   if (isNetwork(run)) return plural(run.peers, "chart");

@@ -1,4 +1,4 @@
-// The four steps of the tour of the flood experiment, each with its anchor and completion condition.
+// The tour's four steps, which walk through the flood experiment.
 
 import type { RunModel } from "../model/run";
 import { inPast } from "../state/cursor";

@@ -1,4 +1,4 @@
-// Builds a log event for tests, with defaults for all other fields.
+// Builds a log event for tests, filling in omitted fields with defaults.
 
 import type { LogLine } from "../../src/api/types";
 

@@ -103,7 +103,7 @@ describe("cells", () => {
     expect(expandedCells(viewportOf(400))).toEqual([0, 1, 40, 41]);
     const near = expandedCells(viewportOf(120));
     expect(near).toHaveLength(16);
-    // The centre of the viewport is in the third row, in the fourth cell.
+    // The viewport's centre is in row 3, column 4.
     expect(near).toContain(83);
     expect(near).not.toContain(0);
   });

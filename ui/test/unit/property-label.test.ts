@@ -1,4 +1,4 @@
-// The page shows properties under the same labels as the terminal.
+// Tests that the page and the terminal use the same property labels.
 
 import { expect, it } from "vitest";
 import source from "../../../crates/core/src/property.rs?raw";

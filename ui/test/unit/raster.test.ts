@@ -6,7 +6,7 @@ import { pack, Raster } from "../../src/graph/paint/raster";
 const PAPER = pack("#ffffff");
 const INK = pack("#000000");
 
-// Node has no ImageData. This stub provides all that the raster needs.
+// Node has no `ImageData`, so stub the parts that `Raster` uses.
 beforeAll(() => {
   globalThis.ImageData ??= class {
     data: Uint8ClampedArray;

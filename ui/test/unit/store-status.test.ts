@@ -184,7 +184,7 @@ describe("a store's status", () => {
     expect(detailText(row(history, 2), 1000, null)).toBe("6 updates behind");
     history.record(2000, [replica(1), has(10)]);
     expect(row(history, 2).state).toBe("online");
-    // Counters from before its removal are discarded, so their drop is not taken for a restart.
+    // Removal discards the replica's counters, so the lower values are not mistaken for a restart.
     history.record(3000, [replica(1, { lines: [line(1, 20)] }), spare(2)]);
     history.record(4000, [replica(1, { lines: [line(1, 20)] }), has(20, { executed: 1 })]);
     expect([row(history, 2).state, row(history, 2).restartedAt]).toEqual(["online", null]);

@@ -17,7 +17,7 @@ export function graphedCommunities({
   return isNetwork(run) ? [] : communities;
 }
 
-/** Returns the network's current problem, if any. A rejected message counts only while no peer has appeared. */
+/** Returns the network's current problem, if any. Rejected messages are ignored once a peer has appeared. */
 export function networkProblem(model: RunModel): string | null {
   if (!isNetwork(model.run)) return null;
   const last = (...names: string[]) =>

@@ -1,5 +1,4 @@
-// A replica's progress in one update stream. Executed updates are solid, received ones are hatched, and those that
-// only other replicas have are empty.
+// A replica's progress bar for one update stream: solid if executed, hatched if only received, empty if missing.
 
 import { exact } from "../../text/format";
 import type { Cell } from "./model";

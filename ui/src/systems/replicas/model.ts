@@ -26,7 +26,7 @@ export interface Row {
   peer: number;
   /** One cell per stream, in the same order. */
   cells: Cell[];
-  /** Number of updates in its log and of sessions in its call table, or null if not reported. */
+  /** Sizes of the update log and the call table, or null if not reported. */
   log: number | null;
   calls: number | null;
   /** The last reported service state. */

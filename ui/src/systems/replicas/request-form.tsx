@@ -1,5 +1,4 @@
-// The request form below the replicas: sends a call to a front end or a command to a replica, and lists the latest
-// responses.
+// A form that sends a call to a front end or a command to a replica, and lists the latest responses.
 
 import { useState } from "preact/hooks";
 import { parseRequest } from "../../inspector/fault-forms";

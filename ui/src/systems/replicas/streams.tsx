@@ -5,9 +5,7 @@ import { ReplicaBar } from "./bar";
 import type { Cell, Row, UpdateStream } from "./model";
 import { cellSentence, streamName, streamTitle } from "./text";
 
-/**
- * Maximum number of stream columns; more leave no room for the bars. Disk losses and membership changes add streams.
- */
+/** More columns would leave no room for the bars. Disk losses and membership changes add streams. */
 const COLUMNS_MAX = 5;
 
 /** Returns the number of table columns that the streams occupy. */

@@ -1,4 +1,4 @@
-// API for the services (stores and trackers) that the lab knows on this machine.
+// API for the local services (stores and trackers) known to the lab.
 
 import { post, request } from "../../api/client";
 

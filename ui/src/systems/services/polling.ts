@@ -41,7 +41,7 @@ const NOTHING: PolledService<never> = {
   problem: null,
 };
 
-/** The polled state, plus a function that polls immediately, for use after an action on the service. */
+/** The polled state. Call `refresh` after acting on the service to poll immediately. */
 export type ServiceHandle<Now> = PolledService<Now> & { refresh: () => void };
 
 /** Polls the service at an address. `source` must not change between renders. */

@@ -21,11 +21,11 @@ export interface ReplicaStatus {
   reached: boolean;
   /** True for a member, false for a spare, null if no replica could be queried. */
   member: boolean | null;
-  /** Rejects calls because it is not a member or has no state. */
+  /** Whether the replica rejects calls because it is not a member or has no state. */
   fenced: boolean;
-  /** Rejects calls because it may have been evicted. */
+  /** Whether the replica rejects calls because it may have been evicted. */
   out_of_touch: boolean;
-  /** Briefly rejects calls during a barrier across all replicas. */
+  /** Whether the replica is briefly rejecting calls during a global barrier. */
   stopped: boolean;
   /** Response time. */
   after_ms: number | null;

@@ -40,7 +40,7 @@ export type DisplayStatus =
 export interface StoreRow extends Row {
   reached: boolean;
   state: DisplayStatus;
-  /** Whether the replica rejects calls because it lacks a member's state. */
+  /** Whether the replica rejects calls because it is not a member or has no state. */
   fenced: boolean;
   /** Number of updates that the replica must still execute to reach its catch-up target. */
   behind: number;
@@ -58,7 +58,7 @@ export interface StoreState {
   at: number;
   streams: UpdateStream[];
   rows: StoreRow[];
-  /** The primary for forced updates according to most replicas, or null if none reports one. */
+  /** The primary that the most replicas report, or null if none reports one. It orders forced updates. */
   primary: number | null;
 }
 
@@ -203,7 +203,7 @@ function streamsOf(status: readonly StreamStatus[]): UpdateStream[] {
   return [...streams.values()].sort(compareStreams);
 }
 
-/** Returns the number of updates of a catch-up target that a replica has not executed. */
+/** Returns how many updates a replica must still execute to reach `goal`. */
 function remainingUpdates(status: ReplicaStatus, goal: ReadonlyMap<string, number>): number {
   const executed = new Map(status.lines.map((stream) => [streamKey(stream), stream.executed]));
   let sum = 0;

@@ -51,7 +51,7 @@ function changeSentence({ peer, state }: StoreRow): string {
   return `Replica ${peer} is ${state === "spare" ? "a spare" : (LABELS[state] ?? state)}.`;
 }
 
-/** Names the members that have never reported, which the summary omits. */
+/** Names the members that have never reported and are therefore missing from the summary. */
 export function unknownSentence(members: readonly StoreRow[]): string {
   const silent = members.filter((row) => row.silent).map(({ peer }) => peer);
   if (silent.length === 0) return "";

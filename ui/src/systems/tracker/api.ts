@@ -29,7 +29,7 @@ export interface MembershipEvent {
   ago_s: number;
   node: string;
   event: NodeEvent;
-  /** The reporting node, if it was a different one. */
+  /** The reporter, unless the event came from the node itself. */
   by: string | null;
 }
 

@@ -33,7 +33,7 @@ export class OverlayGraphModel {
     this.model.apply({ type: "frame", t: 0, peers, ...isNew });
   }
 
-  /** Resets the model with the current nodes and links, because it cannot remove individual links. */
+  /** Rebuilds the model from the current nodes and links, because `RunModel` cannot remove a link. */
   private reset({ nodes, links }: OverlayState): Partial<Frame> {
     const names = { communities: ["overlay"], kinds: ["link"], targets: ["life"] };
     const run = { ...RUN, peers: nodes.length };

@@ -4,7 +4,7 @@ import { separate } from "../../graph/layout/clusters";
 import { scale } from "../../graph/layout/mds";
 import { circle } from "../../graph/layout/ring";
 
-/** With more nodes, all-pairs shortest paths are too slow to compute every second, so the ring layout is used. */
+/** Larger overlays use the ring layout, because all-pairs shortest paths are too slow to compute every second. */
 const NODES_MAX = 160;
 /** Distance to an unreachable node, as a multiple of the longest shortest path. */
 const UNREACHED = 1.5;
@@ -13,11 +13,11 @@ const SLIM = 0.7;
 const STRETCH_MAX = 6;
 /** Extent of the layout, as a fraction of the available half-width. */
 const REACH = 0.9;
-/** Node separation: the upper limit, and the factor that is divided by the square root of the node count. */
+/** Nodes are kept `min(APART, APART_MANY / sqrt(count))` apart. */
 const APART = 0.25;
 const APART_MANY = 1.2;
 
-/** Returns positions (x, y, ...) from 0 to 1 for nodes with the given [from, to, cost] links. */
+/** Returns node positions (x, y, ...) in the unit square. Each link is `[from, to, cost]`. */
 export function overlayLayout(
   count: number,
   links: readonly [number, number, number][],

@@ -77,7 +77,7 @@ export function arranged(status: OverlayStatus): OverlayState {
   return { ...status, nodes, links };
 }
 
-/** Shortens addresses to fit a disc: to the port on a single host, or to part of the host if ports are equal. */
+/** Returns a function that shortens an address to its port if all hosts match, or its host part if all ports do. */
 export function shortener(names: readonly string[]): (name: string) => string {
   const split = (name: string): [string, string] => {
     const at = name.lastIndexOf(":");

@@ -14,7 +14,6 @@ const EVENT_LABELS: Record<NodeEvent, string> = {
   GONE: "removed after a timeout",
 };
 
-/** Describes a membership event. */
 export function describeMembershipEvent({
   event,
   by,
