@@ -30,7 +30,7 @@ async function doneCount(lab) {
       return (await lab.text("run-done")).startsWith(`${expected}/6 done`);
     });
   }
-  await holds("only the real target has a mark", async () => {
+  await holds("the target marker is at the last progress event", async () => {
     return (await lab.number("mark-target", "t")) === last;
   });
 }

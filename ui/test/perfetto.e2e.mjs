@@ -33,7 +33,7 @@ await finish(async () => {
   const engine = await openTrace(new Uint8Array(bytes));
   const rows = (sql) => ask(engine, sql);
 
-  await check("Perfetto reads an export without an error or a loss", async () => {
+  await check("Perfetto reads an export without errors or data loss", async () => {
     const actual = await rows(
       "select name, value from stats where severity in ('error', 'data_loss') and value > 0",
     );

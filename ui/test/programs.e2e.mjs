@@ -32,7 +32,7 @@ async function launched(lab) {
       return (await lab.attribute("inspector", "status")) === status;
     });
   }
-  await holds("the programs end together", ends(lab, "completed"));
+  await holds("the run of launched programs completes", ends(lab, "completed"));
   await holds("all peers meet the target", () =>
     lab.is("run-outcome", /4 of 4 peers met target "messages"/),
   );
@@ -57,7 +57,7 @@ async function python(lab) {
   await lab.load("#/experiment/snake");
   await lab.run();
   await holds("the new Python project completes", ends(lab, "completed"));
-  await holds("its peers are drawn", async () => {
+  await holds("the Python project's 20 peers are drawn", async () => {
     return (await lab.number("graph-canvas", "peers")) === 20;
   });
   await setDetails(lab.page, { peer: "7" });

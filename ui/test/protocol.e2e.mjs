@@ -60,7 +60,7 @@ async function raft(lab) {
   await once("another peer becomes leader in a later term", termOf(leader) > termOf(old));
   const [oldLog, newLog] = [old, leader].map((of) => rows.find((row) => row.peer === of.peer));
   await once(
-    "the diverging entries have the old term, and a later one",
+    "the old leader's divergent entry has its own term, and the new leader's has a later one",
     oldLog.diverging[0] === String(termOf(old)) && Number(newLog.diverging[0]) > termOf(old),
   );
   await once("the divergent entries are uncommitted", oldLog.commit < Number(/\d+/.exec(diverge)));

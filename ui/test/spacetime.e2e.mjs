@@ -296,7 +296,7 @@ async function longRun(lab, run) {
   const { trace } = run;
   await diagram.open();
   await holds(
-    "a long run is drawn as counts",
+    "a long run is drawn as histograms",
     async () => (await diagram.data("detail")) === "false",
   );
   const sent = trace.filter((e) => e.kind === "sent").length;
@@ -348,7 +348,7 @@ async function longRun(lab, run) {
   );
   await lab.page.press(id("rows-input"), "Enter");
   await holds(
-    "rows can be chosen, in any order",
+    "the chosen rows appear in the order entered",
     async () => String(await diagram.rows()) === `${a},${b}`,
   );
   await holds("the chosen rows are in the URL", async () => lab.page.url().includes(`rows=${a}`));

@@ -75,7 +75,7 @@ async function scrub(lab, events) {
   await holds("the timeline describes the playback position", () =>
     lab.is("band", /^past[\d.]+ .*s of [\d.]+ s.*event [\d,]+ of [\d,]+/),
   );
-  await holds("the last event is named", async () => {
+  await holds("the timeline shows the event at the cursor", async () => {
     return (await lab.attribute("cursor-event", "event")) === events[n - 1].id;
   });
   await holds("the URL has the time", async () => /[?&]t=[\d.]+/.test(page.url()));
@@ -253,7 +253,7 @@ async function event(lab, events) {
   if (await lab.seen("go-there")) await lab.click("go-there");
   const n = events.findIndex((e) => e.id === one.id) + 1;
   await holds(
-    "the 'Go there' button seeks to just after the event",
+    "the 'Go to event' button seeks to just after the event",
     async () => (await cursorOf(page)).n === n,
   );
   await press(page, "Escape");
@@ -270,7 +270,7 @@ async function lastDelivery(lab) {
   const events = await recordingOf(page);
   const last = events.filter((e) => e.kind === "progress" && e.value === e.goal).at(-1);
   await page.locator(id("mark-target")).click();
-  await holds("the target's mark selects the last peer to receive the message", async () => {
+  await holds("the target's marker seeks to when the last peer met the target", async () => {
     return (await lab.attribute("cursor-event", "event")) === last.id;
   });
   await lab.click("cursor-event");

@@ -155,7 +155,7 @@ describe("sweeps", () => {
   });
 });
 
-it("format metric names with their units", () => {
+it("formats metric names with their units", () => {
   const names = ["messages_sent", "cost_us", "efficiency_per_min", "min", "width_kbit"];
   const labels = ["messages sent", "cost, µs", "efficiency, per minute", "min", "width, kbit/s"];
   expect(names.map(measureName)).toEqual(labels);

@@ -77,7 +77,7 @@ describe("faults", () => {
     );
   });
 
-  it("show resolved parameters in readable form", () => {
+  it("format resolved parameters with their units and totals", () => {
     const runs: [number, number][] = [
       [1, 1],
       [0, 39],
@@ -169,7 +169,7 @@ describe("the state tree", () => {
     expect(lines.map((l) => l.path).slice(0, 4)).toEqual(["round", "known", "far", "far.0"]);
   });
 
-  it("does not mark a field as changed when only a prefix of its name matches", () => {
+  it("does not mark a field whose name merely starts with a changed path", () => {
     const { lines } = treeLines(state("b"), null, ["rou"], new Map());
     expect(lines.some((l) => l.changed)).toBe(false);
   });

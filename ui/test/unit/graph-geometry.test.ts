@@ -167,7 +167,7 @@ it("sorts peers by a column, breaking ties by number", () => {
   expect([...sorted(model, { by: "peer", down: true })]).toEqual([4, 3, 2, 1]);
 });
 
-it("ranks a peer's partners", () => {
+it("ranks a peer's partners by message count", () => {
   const model: RunModel = modelOf(4, [
     [1, 2, 0, 1],
     [1, 3, 0, 1],

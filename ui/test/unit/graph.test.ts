@@ -155,7 +155,7 @@ describe("partitions", () => {
     expect(sidesOf(["all"], 3)?.counts).toEqual([3]);
   });
 
-  it("use the listed peers of a random group, and are unknown without that list", () => {
+  it("have sides for a random group only if its peers are listed", () => {
     const drawn = { count: 2, draw: 1 };
     expect(sidesOf([{ random: drawn }], 6)).toBeNull();
     const sides = sidesOf([{ random: { ...drawn, peers: [2, 5] } }], 6);
@@ -208,7 +208,7 @@ describe("groups", () => {
     ]);
   });
 
-  it("merge the links between them", () => {
+  it("merge parallel links and omit internal ones", () => {
     const model = modelOf(4, [
       [1, 3, 0, 1],
       [2, 4, 0, 2],
@@ -289,7 +289,7 @@ describe("hit testing", () => {
     expect(nearest(index, [-0.3, 0], (i) => (i === 0 ? 1 : 0.1))).toBe(0);
   });
 
-  it("finds a link near its line or curve", () => {
+  it("hits a link only near its line or curve", () => {
     const model = modelOf(2, [[1, 2, 0, 1]]);
     const scene = new Scene(model, unitsOf(model, null, null, []), null);
     scene.coords = Float32Array.from([-1, 0, 1, 0]);

@@ -8,7 +8,7 @@ import { line } from "./log-line";
 const names = (entries: readonly object[]) =>
   entries.map((e) => ("gap" in e ? `+${e.gap}` : (e as { id: string }).id));
 
-it("appends the live events after the last event in both lists", () => {
+it("appends only the live events that follow the last shared event", () => {
   const found = ["1", "2", "3"].map((id) => line({ id, t: Number(id) }));
   const live = [{ gap: 4 }, line({ id: "3", t: 3 }), { gap: 2 }, line({ id: "9", t: 9 })];
   expect(names(join(found, live))).toEqual(["1", "2", "3", "+2", "9"]);

@@ -99,7 +99,7 @@ describe("cells", () => {
     expect(expandedCells(viewportOf(100))).toEqual([]);
   });
 
-  it("expand when visible, up to the sixteen nearest the centre", () => {
+  it("expand when large and visible, limited to the sixteen nearest the centre", () => {
     expect(expandedCells(viewportOf(400))).toEqual([0, 1, 40, 41]);
     const near = expandedCells(viewportOf(120));
     expect(near).toHaveLength(16);

@@ -8,20 +8,20 @@ import { PROPERTY_LABELS } from "../../src/text/property-label";
 import { describeViolation } from "../../src/text/sentences";
 import { line } from "./log-line";
 
-it("the page has the same property labels as the SDK", () => {
+it("uses the same property labels as the SDK", () => {
   const table = /const LABELS.*?\n\];/s.exec(source)?.[0] ?? "";
   const pairs = [...table.matchAll(/\("(\w+)", "(\w+)"\)/g)].map((match) => match.slice(1));
   expect([...PROPERTY_LABELS]).toEqual(pairs);
 });
 
-it("only a violation is shown under its property's label", () => {
+it("applies property labels to violations but not to notes", () => {
   const event = { name: "journals_differ", text: "index 3" };
   expect(describe(line({ ...event, kind: "violated" }))).toBe("state_machine_safety · index 3");
   expect(describe(line({ ...event, kind: "note" }))).toBe("journals_differ · index 3");
   expect(describeViolation(event.name)).toBe('property "state_machine_safety" violated');
 });
 
-it("the log's filter finds a violation by its property's name or label", () => {
+it("finds a violation in the log by its property's name or label", () => {
   const event = line({ kind: "violated", name: "journals_differ" });
   const isFound = (text: string) => matches(event, { kind: "", peer: "", text });
   expect(["journals", "machine_safety", "eventual"].map(isFound)).toEqual([true, true, false]);

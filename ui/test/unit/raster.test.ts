@@ -60,7 +60,7 @@ describe("a tapered line", () => {
 describe("a sprite", () => {
   const sprite = { side: 2, pixels: Int32Array.from([INK, INK, INK, 0]) };
 
-  it("is drawn centred on the given point, keeping transparent pixels", () => {
+  it("is centred on the given point and skips its transparent pixels", () => {
     const dark = drawn((r) => r.blit(sprite, 5, 5));
     expect(dark(4, 4)).toBeCloseTo(1, 1);
     expect(dark(5, 4)).toBeCloseTo(1, 1);

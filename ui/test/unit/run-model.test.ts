@@ -29,7 +29,7 @@ function frame(more: Partial<Frame>): Frame {
 }
 
 describe("the peer table", () => {
-  it("keeps the newest row of each peer and counts them", () => {
+  it("keeps each peer's latest row and counts peers by status", () => {
     const model = new RunModel(run);
     model.apply(hello());
     model.apply(
@@ -50,7 +50,7 @@ describe("the peer table", () => {
     expect(model.done).toBe(0);
   });
 
-  it("ignores peers that the run does not have", () => {
+  it("ignores out-of-range peer numbers", () => {
     const model = new RunModel(run);
     model.apply(hello());
     model.apply(
@@ -192,7 +192,7 @@ describe("the run model", () => {
     expect(model.present).toMatchObject({ ...end, messages: messages(40) });
   });
 
-  it("sums groups when there are too many peers", () => {
+  it("sums the groups' done counts in an aggregated run", () => {
     const model = new RunModel(run);
     model.apply(hello({ aggregated: true, peers: 100_000, run: { ...run, peers: 100_000 } }));
     model.apply(
@@ -209,7 +209,7 @@ describe("the run model", () => {
   });
 });
 
-it("puts consecutive peers into groups of one size, as the lab does", () => {
+it("splits consecutive peers into fixed-size groups, as the lab does", () => {
   const groups = new Groups(100_000);
   expect(groups.each).toBe(98);
   expect(groups.of(1)).toBe(0);

@@ -91,7 +91,7 @@ describe("event ids", () => {
 });
 
 describe("scenes", () => {
-  it("give each peer its row and each message its ends", () => {
+  it("map each peer to a row and each message to a pair of rows", () => {
     expect(scene.rowOf.get(1)).toBe(1);
     expect(scene.arrows.map((a) => [a.fromRow, a.toRow, a.kind, a.outcome])).toEqual([
       [0, 1, 1, "delivered"],
@@ -117,7 +117,7 @@ describe("scenes", () => {
     ]);
   });
 
-  it("aggregate events into columns when there are too many", () => {
+  it("look up and estimate event counts in aggregated columns", () => {
     const dense = sceneOf(
       {
         ...{ from: 0, to: 4, total: 9, peers: [1], hidden_peers: 2, quiet_peers: 1, messages: [] },
@@ -185,7 +185,7 @@ describe("causal cones", () => {
     expect(sides).toEqual(["past", "future", "beside"]);
   });
 
-  it("take precedence over the highlight of a selected link", () => {
+  it("are replaced by the link highlight when only a link is selected", () => {
     const sides = scene.arrows.map((arrow) => sideOf({ cones: null, link: [1, 2] }, arrow));
     expect(sides).toEqual(["link", "link", "beside"]);
   });

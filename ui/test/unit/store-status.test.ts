@@ -105,7 +105,7 @@ describe("a store's status", () => {
     expect(detailText(row(history, 2), 13_000, null)).toBe("last seen 13 s ago");
   });
 
-  it("marks a replica that was never reached", () => {
+  it("shows a replica that has never responded as never seen", () => {
     const history = new StoreHistory();
     history.record(0, [replica(1), lost(2)]);
     expect(row(history, 2).silent).toBe(true);
@@ -157,7 +157,7 @@ describe("a store's status", () => {
     expect(row(history, 1).now?.queries).toBeNull();
   });
 
-  it("adds and removes replicas", () => {
+  it("tracks the replicas listed in the latest poll", () => {
     const history = new StoreHistory();
     history.record(0, [replica(3), replica(1)]);
     expect(now(history).rows.map(({ peer }) => peer)).toEqual([1, 3]);

@@ -191,7 +191,7 @@ describe("optional values", () => {
     ]);
   });
 
-  it("end an error with exactly one full stop, with a fallback for an empty error", () => {
+  it("end an error with one full stop and replace an empty one", () => {
     const failed = (error: string) =>
       outcomeSentence({ ...modelOf(1, []).run, outcome: "failed", error });
     expect(failed("Disk full.")).toBe("Failed after 0 s: Disk full.");

@@ -16,7 +16,7 @@ describe("the seek throttle", () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
-  it("sends one request at a time, ending with the newest", () => {
+  it("keeps one request in flight and queues only the newest", () => {
     const sent: number[] = [];
     let settled = 0;
     const throttle = new RequestThrottle<number>(
@@ -105,7 +105,7 @@ describe("timeline lanes", () => {
 });
 
 describe("timeline markers", () => {
-  it("merge when they have the same kind and position", () => {
+  it("merge when they are of one kind and close together", () => {
     const marks = [
       mark({ t: 5, kind: "crash" }),
       mark({ t: 1 }),
