@@ -25,17 +25,15 @@ pub struct Settings {
     /// The parameters from which the protocol's configuration is built. [`Simulation`](crate::Simulation) needs them
     /// only if the plan changes some ([`Fault::Set`](rumormill_core::plan::Fault::Set)).
     pub parameters: Parameters,
-    /// The number of threads, each with one shard of the peers. At most one for each peer is used. The result is the
-    /// same for any number.
+    /// The number of threads, capped at one per peer. Each runs one shard. It does not affect the result.
     pub threads: u32,
-    /// The virtual time at which the run ends at the latest.
+    /// The maximum duration of the run in virtual time.
     pub time_limit: Duration,
     /// The condition that ends the run.
     pub stop: StopRule,
     /// The name of the protocol's default community in a trace.
     pub community: &'static str,
-    /// Encodes and decodes every message and delivers the decoded copy, which exposes codec bugs. This is slower and
-    /// meant for tests.
+    /// Whether to round-trip every message through its codec, to expose codec bugs. Slower, and meant for tests.
     pub check_codec: bool,
 }
 
@@ -72,8 +70,7 @@ pub enum StopRule {
 }
 
 impl Settings {
-    /// Returns the settings for this many peers in a random graph of degree 8, with the default network, no faults, one
-    /// thread and a time limit of one minute.
+    /// Returns the default settings: a random graph of degree 8, no faults, one thread and a one-minute time limit.
     #[must_use]
     pub fn new(seed: u64, peers: u32) -> Self {
         Self {

@@ -103,7 +103,7 @@ pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
     pub(crate) failure: Option<String>,
     /// Whether a handler's panic ends the run instead of unwinding.
     pub(crate) catches_panics: bool,
-    /// The short timers that each peer has set in one millisecond, and that millisecond.
+    /// The number of short timers that each peer has set in the millisecond `short_timers_at`.
     short_timers: Sparse<u32>,
     short_timers_at: u64,
     /// Captures states and messages during a replay.
@@ -117,8 +117,8 @@ pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
     director_due: Option<u64>,
     pub(crate) coverage: Option<Box<coverage::CoverageRecorder<P>>>,
     pub(crate) activity: Option<Box<activity::ActivityRecorder>>,
-    /// If set: the random losses, delays and duplicates so far, as faults that each affect one message. With a
-    /// constant latency, all time in transit beyond it counts as a delay.
+    /// If set, collects random losses, delays and duplicates as per-message faults. If a base latency is given, any
+    /// transit time beyond it counts as a delay.
     pub(crate) itemized: Option<(Vec<Timed>, Option<std::time::Duration>)>,
 }
 

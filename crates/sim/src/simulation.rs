@@ -19,8 +19,7 @@ pub(crate) mod save;
 
 pub use save::{LoadError, SaveError};
 
-/// A protocol that can be simulated on several threads. It is implemented automatically for every [`Launch`] whose
-/// types can move between threads.
+/// A protocol that can be simulated. Implemented automatically for every [`Launch`] with thread-safe types.
 pub trait Simulate: Launch<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static {}
 
 impl<P: Launch<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static> Simulate for P {}
@@ -62,7 +61,7 @@ impl<P: Simulate> Simulation<P> {
         Ok(Self { backend: Backend::Erased(machine::unrecorded(Config::new::<P>(config), settings)), sink: Unrecorded })
     }
 
-    /// Like [`Simulation::new`], on an engine that is compiled for `P`: for runs of up to millions of peers.
+    /// Like [`Simulation::new`], but specializes the engine for `P`. Intended for runs with up to millions of peers.
     ///
     /// The run and its digest are the same. States and small messages are stored inline and calls are static, which
     /// saves time and memory, but the calling crate compiles its own copy of the engine.
@@ -102,8 +101,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
         Ok(Self { backend: Backend::Erased(machine::recorded(Config::new::<P>(config), settings)), sink })
     }
 
-    /// Like [`Simulation::recorded`], on an engine that is compiled for `P`: see [`Simulation::monomorphized`]. The
-    /// trace is the same.
+    /// Like [`Simulation::recorded`], with the same trace, but on the engine of [`Simulation::monomorphized`].
     ///
     /// # Errors
     /// When the settings are invalid; the error names the field.
@@ -139,9 +137,8 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
         self.backend.control().status().now
     }
 
-    /// Applies a fault now and returns its time. A run whose plan has the fault at that time, after all other faults of
-    /// that time, is identical. The time is [`Simulation::now`], or one nanosecond later if a peer had an event at
-    /// exactly that time.
+    /// Applies a fault and returns its time: [`Simulation::now`], or 1 ns later if a peer had an event at exactly that
+    /// time. Appending the fault to the plan with that time reproduces the run.
     ///
     /// # Errors
     /// When the fault is invalid (the error names the field), or the run has ended.
@@ -149,8 +146,8 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
         self.backend.control_mut().inject(fault)
     }
 
-    /// Returns the plan with the faults that were injected, and with the decisions so far in place of its
-    /// [adaptive](Fault::is_adaptive) faults. A run of that plan is identical up to now, and then only recovers.
+    /// Returns the plan, including injected faults, with [adaptive](Fault::is_adaptive) faults replaced by those
+    /// generated so far. It reproduces the run up to now, after which the nemesis only heals its faults.
     #[must_use]
     pub fn concrete_plan(&self) -> Plan {
         self.backend.control().concrete_plan()
@@ -194,8 +191,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
         Snapshot { backend: self.backend.duplicate() }
     }
 
-    /// Restores an earlier or later snapshot. Event ids continue from the snapshot, so a sink that has received later
-    /// events sees ids again.
+    /// Restores an earlier or later snapshot. Event ids continue from the snapshot, so the sink may see duplicate ids.
     pub fn restore(&mut self, snapshot: &Snapshot<P>)
     where
         P: Clone,
@@ -228,8 +224,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     }
 }
 
-/// The state of a run at one time. It can be continued any number of times, and different faults or requests give
-/// different branches.
+/// The state of a run at one time. It can be branched any number of times, with different faults or requests.
 pub struct Snapshot<P: Protocol> {
     backend: Backend<P>,
 }

@@ -1,4 +1,4 @@
-//! Tests a protocol from `cargo test`: [`check_seeds`] runs many seeds, and [`replay`] a saved counterexample.
+//! Helpers for `cargo test`: [`check_seeds`] runs many seeds, and [`replay`] reruns a saved counterexample.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -12,11 +12,10 @@ use crate::{Report, Settings, Simulate};
 
 /// Simulates `P` once for each seed and checks all of its [`properties`](rumormill_core::Launch::properties).
 ///
-/// `settings` describes the run of a seed. Its `seed` field is always set to that seed, and the protocol's
-/// configuration is built from its `parameters`, to which `peers` is added if it is missing. Seeds run in parallel. A
-/// run passes if every property holds, every message survives its codec, and it completes. Some seeds
-/// run twice, to detect [nondeterminism](crate::determinism). A failing run is shrunk and explained. For guidance, a time
-/// budget or a saved file, use [`Search`].
+/// `settings` maps a seed to its settings. The `seed` field is overwritten, and the protocol is configured from
+/// `parameters`, with `peers` added if missing. A run passes if it completes, every property holds and every message
+/// round-trips through its codec. Seeds run in parallel, some twice to detect [nondeterminism](crate::determinism). A
+/// failing run is shrunk and explained. Use [`Search`] for coverage guidance, a time budget or saved counterexamples.
 ///
 /// ```no_run
 /// use rumormill_core::Duration;
@@ -37,8 +36,8 @@ use crate::{Report, Settings, Simulate};
 /// ```
 ///
 /// # Errors
-/// When a seed fails, the range is empty, the protocol has no properties, or the runs
-/// [showed nothing](crate::search::Gap). The error names the lowest failing seed.
+/// When a seed fails, the range is empty, the protocol has no properties, or the search is
+/// [inconclusive](crate::search::Gap). The error names the lowest failing seed.
 pub fn check_seeds<P: Simulate>(
     seeds: RangeInclusive<u64>,
     settings: impl Fn(u64) -> Settings + Sync,
@@ -46,8 +45,8 @@ pub fn check_seeds<P: Simulate>(
     Search::of(Subject::new(P::properties()), seeds, settings).guided(false).check()
 }
 
-/// Runs a counterexample that a [`Search`] or `rumormill explore` saved as JSON, and checks the properties of `P`. Under
-/// `cargo test`, a relative path starts in the crate's folder.
+/// Replays a JSON counterexample saved by a [`Search`] or `rumormill explore`, and checks the properties of `P`. Under
+/// `cargo test`, paths are relative to the crate root.
 ///
 /// The file lists faults by time, so after a change to the protocol's timing they may no longer provoke the old bug.
 ///
@@ -66,7 +65,7 @@ pub fn replay<P: Simulate>(file: impl AsRef<Path>) -> Result<Report, Failure> {
 pub struct Summary {
     /// Seeds that passed.
     pub seeds: u64,
-    /// Branches from those seeds that passed.
+    /// Branches that passed.
     pub branches: u64,
     /// Activations in seeds and branches: starts, messages, timers and requests.
     pub events: u64,
@@ -86,8 +85,8 @@ pub struct Summary {
     pub properties: Vec<&'static str>,
     /// The names of the properties that held only vacuously: no run exercised them.
     pub vacuous: Vec<&'static str>,
-    /// The distinct pairs of consecutive steps at a peer. A step is its state, the kinds of message that it received and
-    /// sent, and whether it wrote.
+    /// The number of distinct pairs of consecutive steps at a peer. A step consists of the peer's state, the kinds of
+    /// message received and sent, and whether it wrote to disk.
     pub message_orders: u64,
     /// The number of distinct values of each abstract state.
     pub states: Vec<(&'static str, u64)>,
@@ -127,7 +126,7 @@ impl Summary {
         text
     }
 
-    /// The counts that add up over runs.
+    /// Returns the counters that are summed across runs.
     pub(crate) fn totals(&mut self) -> [&mut u64; 8] {
         let Self { seeds, branches, events, sent, dropped, crashes, faults_planned, faults_applied, .. } = self;
         [seeds, branches, events, sent, dropped, crashes, faults_planned, faults_applied]
@@ -157,7 +156,7 @@ impl fmt::Display for Summary {
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Failure {
-    /// The range of seeds is empty, or the time budget ended before the first run did.
+    /// The range of seeds is empty, or the time budget expired before any run finished.
     #[error("nothing was checked: no seed was run; pass a range such as 1..=100, and time for it")]
     NoSeeds,
     /// The protocol has no properties.

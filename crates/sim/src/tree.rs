@@ -1,4 +1,4 @@
-//! A state as a tree for display, and the differences between two trees.
+//! Represents a state as a tree for display, and diffs two trees.
 
 mod encode;
 

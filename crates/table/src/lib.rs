@@ -1,8 +1,8 @@
 //! Reads delimited text tables, as written by hand or by spreadsheets, row by row and in bounded memory.
 //!
 //! The encoding is UTF-8, UTF-16 or Windows-1252, with or without a byte-order mark. The separator is detected from the
-//! first lines. Quoting follows RFC 4180. Unlike with the `csv` crate, a quote that is never closed is an error, and
-//! `::` and runs of spaces can separate cells.
+//! first lines. Quoting follows RFC 4180. Unlike the `csv` crate, this reader rejects unclosed quotes and accepts `::`
+//! and runs of spaces as separators.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod lines;
@@ -34,7 +34,7 @@ pub enum Error {
     /// The text is not a table.
     #[error("line {line}: expected {expected}, found {found}")]
     Line {
-        /// The line's number, from 1.
+        /// The 1-based line number.
         line: u64,
         /// A description of the expected input.
         expected: &'static str,
@@ -48,8 +48,7 @@ pub enum Error {
 pub struct Row {
     /// The 1-based number of the line on which the row begins.
     pub line: u64,
-    /// Whether the line begins with `#`, other than a spreadsheet error such as `#N/A`. The caller may still treat it
-    /// as data.
+    /// Whether the line starts with `#`, excluding spreadsheet errors like `#N/A`. Callers may still treat it as data.
     pub is_comment: bool,
     text: String,
     ends: Vec<usize>,
@@ -75,7 +74,7 @@ impl Row {
     }
 }
 
-/// A table that is being read.
+/// A streaming table reader.
 pub struct Table<'a> {
     lines: Lines<'a>,
     sample: VecDeque<(u64, String)>,

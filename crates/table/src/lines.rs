@@ -68,7 +68,7 @@ impl<'a> Lines<'a> {
     }
 }
 
-/// Reads a whole text file in any encoding that a table may have. Its lines then end with LF.
+/// Reads a whole text file in any supported encoding, and normalizes its line endings to LF.
 ///
 /// # Errors
 /// When reading fails, or the file is not text.

@@ -17,7 +17,7 @@ pub struct Notation {
     has_decimal_comma: bool,
 }
 
-/// The characters other than points and commas that group digits.
+/// Thousands separators other than `.` and `,`.
 const GROUPING: [char; 6] = [' ', '\u{a0}', '\u{202f}', '\u{2009}', '\'', '’'];
 
 impl Notation {

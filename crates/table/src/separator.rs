@@ -13,7 +13,6 @@ pub(crate) enum Separator {
     Spaces,
 }
 
-/// The result of splitting a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Split {
     Whole,
@@ -34,7 +33,7 @@ pub(crate) fn is_rule(line: &str) -> bool {
 }
 
 impl Separator {
-    /// Returns the separator that an Excel first line such as `sep=;` declares.
+    /// Parses an Excel separator declaration such as `sep=;`.
     pub(crate) fn declared(line: &str) -> Option<Self> {
         let declared = line.trim_matches('"').strip_prefix("sep=")?;
         CANDIDATES.into_iter().find(|candidate| *candidate == declared).map(Self::Text)

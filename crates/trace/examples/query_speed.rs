@@ -1,5 +1,4 @@
-//! Measures query latency on a recorded run:
-//! `cargo run --release -p rumormill-trace --example query_speed -- RUN_FOLDER`.
+//! Measures query latency: `cargo run --release -p rumormill-trace --example query_speed -- RUN_FOLDER`.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 use std::path::PathBuf;

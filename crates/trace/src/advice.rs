@@ -2,7 +2,6 @@
 
 use std::io::{Error, ErrorKind};
 
-/// Returns the remedy to suggest for an I/O error.
 pub(crate) fn remedy(error: &Error) -> &'static str {
     match error.kind() {
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded | ErrorKind::FileTooLarge => {

@@ -145,7 +145,7 @@ impl Batch {
         (start as u32, self.text.len() as u32)
     }
 
-    /// Stores the start of a body and returns its range.
+    /// Stores a body, truncated to `BODY_BYTES_MAX`, and returns its range.
     pub(crate) fn keep_body(&mut self, body: &[u8]) -> (u32, u32) {
         let start = self.bodies.len();
         self.bodies.extend_from_slice(&body[..body.len().min(BODY_BYTES_MAX)]);
@@ -238,7 +238,7 @@ impl Names {
     /// The size of the address cache. Programs have a few dozen static names, and the search is linear.
     const ADDRESSES_MAX: usize = 24;
 
-    /// The number that stands for a missing name.
+    /// The sentinel for a missing name.
     pub(crate) const NONE: u32 = u32::MAX;
 
     #[expect(clippy::ptr_arg, reason = "it distinguishes borrowed from owned names")]

@@ -14,8 +14,7 @@ use crate::segment::{Projection, ReadError, SegmentReader};
 /// the limit allows, their events are returned in segment order.
 const OPEN_MAX: usize = 16;
 
-/// An iterator over a run's events: see [`Run::events`](crate::Run::events). A corrupt segment yields one error, and
-/// reading continues with the others.
+/// The iterator behind [`Run::events`](crate::Run::events). A corrupt segment yields one error and is then skipped.
 pub struct Events {
     segments: Arc<[Segment]>,
     projection: Projection,
@@ -37,7 +36,7 @@ pub struct EventPosition {
     count: u64,
     /// The sort key of the last segment that had been opened.
     opened: Option<(Instant, u32)>,
-    /// The partly read segments, at most [`OPEN_MAX`]: each one's number and the count of events read from it.
+    /// (segment number, events read) for each partly read segment, at most [`OPEN_MAX`].
     open: Vec<(u32, u64)>,
 }
 

@@ -21,7 +21,7 @@ pub fn fuzz_read(bytes: &[u8]) {
     }
 }
 
-/// Parses `bytes` as a search pattern, and checks that a valid one survives formatting and parsing again.
+/// Parses `bytes` as a search pattern, and checks that a valid pattern round-trips through `Display`.
 ///
 /// # Panics
 /// When that check fails.

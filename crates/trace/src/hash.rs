@@ -3,8 +3,7 @@
 use std::collections::HashMap;
 use std::hash::{BuildHasher, Hasher, RandomState};
 
-/// A map keyed by peer or event ids. The ids come from untrusted files, so the hash has a random key against collision
-/// attacks.
+/// A map keyed by peer or event ids. They come from untrusted files, so the hash is randomly keyed to prevent HashDoS.
 pub(crate) type FastMap<K, V> = HashMap<K, V, Keyed>;
 
 /// Builds hashers with one random key.

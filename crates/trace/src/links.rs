@@ -27,7 +27,7 @@ pub struct Link {
 }
 
 impl Link {
-    /// Returns the number of messages. It also works for runs that record only deliveries.
+    /// Returns the number of messages, falling back to deliveries plus drops if sends were not recorded.
     #[must_use]
     pub fn messages(&self) -> u64 {
         self.sent.max(self.delivered + self.dropped)

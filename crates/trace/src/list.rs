@@ -28,7 +28,7 @@ impl Listed {
     }
 }
 
-/// Lists the runs in a folder, newest first. A missing folder has none.
+/// Lists the runs in a folder, newest first. Returns an empty list if the folder is missing.
 #[must_use]
 pub fn list(runs: &Path) -> Vec<Listed> {
     folders(runs).into_iter().map(|(name, folder)| Listed::read(name, folder)).collect()
@@ -52,7 +52,7 @@ fn by_age(name: &str, folder: &Path) -> (String, Option<SystemTime>, usize, Stri
     (name.get(..20).unwrap_or(name).into(), created, name.len(), name.into())
 }
 
-/// An error in deleting a run.
+/// Why a run could not be deleted.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum DeleteError {

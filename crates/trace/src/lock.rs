@@ -5,7 +5,6 @@ use std::fs::{File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The lock that is held while a run is recorded.
 #[derive(Debug)]
 pub(crate) struct Lock {
     // The lock lasts as long as the file is open.

@@ -22,13 +22,13 @@ pub struct Operation {
     pub id: u64,
     /// A description of the request.
     pub text: String,
-    /// Its key's position on the ring, from 0 to 1.
+    /// The position of the operation's key on the ring, from 0 to 1.
     pub key: Option<f32>,
-    /// The invocation.
+    /// The id and time of the invocation event.
     pub invoked: (EventId, Instant),
     /// The causal ancestor of the operation's messages.
     pub root: EventId,
-    /// The completion, if there was one.
+    /// The id and time of the completion event, if any.
     pub completed: Option<(EventId, Instant)>,
     /// The result, or why it failed.
     pub result: String,

@@ -4,9 +4,8 @@ use rumormill_core::PeerId;
 
 use crate::hash::FastMap;
 
-/// Values by peer number. Peers are numbered from 1, so most values are stored in a vector. The vector grows only in
-/// proportion to its use and higher numbers go to a hash map, so a huge number in a file cannot force a large
-/// allocation.
+/// Values by peer number, mostly in a vector. The vector grows only in proportion to its use, and higher numbers spill
+/// into a hash map, so a huge peer number in a file cannot force a large allocation.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PeerTable<T> {
     dense: Vec<T>,

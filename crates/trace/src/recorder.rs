@@ -50,7 +50,7 @@ pub enum RecordError {
     TooLarge {
         /// The file.
         path: PathBuf,
-        /// The size that it would have.
+        /// The size of the encoded file.
         bytes: u64,
     },
 }
@@ -81,13 +81,13 @@ impl Recorder {
     /// start time, state, build and machine.
     ///
     /// # Errors
-    /// When a folder or file cannot be created. No run folder is left behind then.
+    /// When a folder or file cannot be created. In that case no run folder is left behind.
     pub fn create(runs: &Path, file: RunFile) -> Result<Self, RecordError> {
         let waits = file.mode == Mode::Sim;
         Self::create_with(runs, file, waits)
     }
 
-    /// Like [`Recorder::create`], but in any mode the run waits for the recorder, so that no event is dropped.
+    /// Like [`Recorder::create`], but applies backpressure in every mode, so that no event is dropped.
     ///
     /// # Errors
     /// As [`Recorder::create`].
@@ -158,8 +158,7 @@ impl Recorder {
         }
     }
 
-    /// Rewrites `run.json` with the current plan while the run is in progress. A failure is ignored here; `finish`
-    /// reports it if it persists.
+    /// Rewrites `run.json` with the current plan. Errors are ignored here; `finish` reports them if they persist.
     pub fn describe(&mut self, file: &RunFile) {
         self.file.plan.clone_from(&file.plan);
         self.file.by_hand = file.by_hand;
@@ -172,12 +171,11 @@ impl Recorder {
         self.queue.lock().dropped
     }
 
-    /// Closes the last segment, writes `report.html`, and rewrites `run.json` with the outcome, which it also returns.
-    /// The name and start time are kept, and the events that the recorder dropped are added to `trace_dropped`.
+    /// Closes the last segment, writes `report.html`, then writes and returns the final `run.json`. The name and start
+    /// time are kept, and the events that the recorder dropped are added to `trace_dropped`.
     ///
     /// # Errors
-    /// When a file cannot be written, or an earlier write failed. Even then, `run.json` marks the run as ended if
-    /// possible.
+    /// When this or an earlier write fails. `run.json` still marks the run as ended, if possible.
     pub fn finish(mut self, file: RunFile) -> Result<RunFile, RecordError> {
         let Written { mut aggregates, evicted_events } = self.close().unwrap_or_default();
         let (dropped, error) = {

@@ -29,16 +29,15 @@ pub struct Subject {
 
 type Configure = dyn Fn(&Parameters) -> Result<Config, ParameterError> + Send + Sync;
 
-/// The purpose of a run.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
     /// A search run, which records coverage.
     Search,
     /// A run that only checks properties.
     Check,
-    /// Like `Check`, with the sampled properties too.
+    /// Like `Check`, but also checks the sampled properties.
     Audit,
-    /// Like `Audit`, with its whole trace.
+    /// Like `Audit`, but also records the full trace.
     Record,
 }
 
@@ -61,8 +60,7 @@ impl Subject {
         }
     }
 
-    /// Replaces [`Launch::config`](rumormill_core::Launch::config), and the list of the protocol's properties. `P` must be
-    /// the subject's protocol.
+    /// Overrides `Launch::config` and the protocol's property list. `P` must be the subject's protocol.
     #[must_use]
     pub fn configured_by<P: Simulate>(
         self,

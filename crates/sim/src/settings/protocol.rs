@@ -20,7 +20,7 @@ impl Settings {
         })
     }
 
-    /// Like [`Settings::validate_for`], with the run's configuration at hand.
+    /// Like [`Settings::validate_for`], but uses an existing configuration.
     ///
     /// # Errors
     /// The first invalid value, with the path of its field.
@@ -56,7 +56,7 @@ impl Validators<'_> {
         })
     }
 
-    /// Validates faults in time order. Returns the parameters after all of them.
+    /// Validates faults in time order, and returns the parameters with all changes applied.
     pub(crate) fn check<'a>(
         self,
         parameters: &Parameters,

@@ -1,4 +1,4 @@
-//! Counts what happens in one run of a search: handler calls, operations and faults.
+//! Counts the handler calls, operations and faults in one run of a search.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! Announces activations in advance, so that an out-of-process protocol can handle a batch in one round trip.
 //!
-//! No message arrives in the bucket in which it was sent. So until the next fault, only a peer's own events can affect
-//! it, and its first event in the rest of the bucket is certain.
+//! No message arrives in the bucket in which it was sent. Until the next fault, only a peer's own events can affect it,
+//! so its next event in the open bucket is known in advance.
 
 use std::collections::BTreeSet;
 
@@ -44,7 +44,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         count.max(1)
     }
 
-    /// Announces the first starts of a batch of peers, whose disks are empty.
+    /// Announces the initial `on_start` for a batch of peers with empty disks.
     pub(super) fn announce_starts(&mut self, time: u64, first: usize) {
         for index in (first..self.cells.len()).take(BATCH) {
             let meta = self.cells[index].meta;

@@ -184,7 +184,7 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
     }
 
     fn halt(&mut self, why: std::fmt::Arguments<'_>) {
-        // Only the path for activations that wrote checks for a halt, which keeps the check off the fast path.
+        // Halts are handled on the disk-write path, which keeps the check off the fast path.
         self.wrote = true;
         self.observed(Kind::Crashed, String::new(), text_of_arguments(why));
     }

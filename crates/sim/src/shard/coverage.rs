@@ -18,10 +18,10 @@ use crate::peers::Sparse;
 /// The maximum number of distinct values that one run records.
 const HITS_MAX: usize = 1 << 16;
 
-/// The first time in a run at which a coverage item had a value.
+/// The first time that a run reached a given value of a coverage item.
 #[derive(Clone, Copy)]
 pub(crate) struct Hit {
-    /// 0 for message orders, and otherwise the item's position in the protocol's list, from 1.
+    /// The item's 1-based position in the protocol's coverage list, or 0 for message orders.
     pub(crate) item: usize,
     /// A hash of the item and its value.
     pub(crate) key: u64,
@@ -45,7 +45,7 @@ impl<P: Protocol> CoverageRecorder<P> {
         Self { items, last: vec![(0, 0); peers as usize], seen: Sparse::default(), hits: Vec::new() }
     }
 
-    /// A recorder for a branch, which has covered nothing yet.
+    /// Returns a recorder for a branch, with no hits yet.
     pub(crate) fn fork(&self) -> Self {
         Self { last: self.last.clone(), ..Self::new(Arc::clone(&self.items), 0) }
     }
@@ -75,7 +75,8 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 _ => {}
             }
         }
-        // A step is what a peer received and did. Timers that do nothing visible are not steps.
+        // A step hashes the peer's state, input, output and whether it wrote. Timers with no visible effect are
+        // skipped.
         if wrote || !input.is_empty() || !output.is_empty() {
             let step = hash(&(*state, input, output, wrote));
             record(0, step ^ std::mem::replace(previous, step).rotate_left(1));

@@ -1,4 +1,4 @@
-//! Connects a shard to its director and its coverage recorder. Both exist only in runs of one shard.
+//! Connects a shard to its director, which exists only in single-shard runs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -52,7 +52,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
     }
 
-    /// Reports the writes, states and points of the activation whose effects are in the buffer.
+    /// Signals the current activation's writes, state changes and reached points to the director.
     pub(super) fn signal_activation(&mut self, time: u64, peer: u32, wrote: bool) {
         if !wrote && !self.effects.iter().any(|effect| matches!(effect, Effect::Observe(_))) {
             return;

@@ -1,6 +1,6 @@
 //! Ends a run whose protocol panics, keeps virtual time from advancing, or sends messages without bound.
 //!
-//! The run ends with its current window. Until then the peer is crashed, or its further timers or messages are discarded.
+//! The run ends after the current window. Meanwhile the peer is crashed, or its new timers or messages are discarded.
 
 use super::activate::Trigger;
 use super::{CauseOf, Shard};
@@ -13,7 +13,7 @@ use crate::recording::{Recording, text_of};
 pub(super) const SHORT_TIMER: u64 = 1_000;
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
-    /// Crashes a peer whose handler has panicked, without the handler's effects.
+    /// Crashes a peer whose handler panicked, and discards the handler's effects.
     #[cold]
     pub(super) fn panicked(&mut self, trigger: &Trigger<CauseOf<P, F>>, why: String) {
         self.effects.clear();

@@ -45,7 +45,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
     }
 
-    /// Handles a message for a peer that a fault affects.
+    /// Handles a message whose receiver is down, paused, slow or subject to interception.
     #[cold]
     fn arrive(&mut self, time: u64, event: EventOf<P, F>) {
         let index = event.to.wrapping_sub(self.first) as usize;

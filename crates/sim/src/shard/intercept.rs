@@ -1,4 +1,4 @@
-//! Drops, delays, duplicates and holds chosen messages as they arrive, and drops those that a NAT does not let in.
+//! Applies intercept rules (drop, delay, duplicate, hold) and NAT filtering to arriving messages.
 
 use rumormill_core::plan::{Fault, Intercept, Messages};
 use rumormill_core::{Wire, time::nanos};
@@ -15,7 +15,6 @@ use crate::peers::INTERCEPTED;
 pub(crate) struct Intercepts<E> {
     /// The timeline indices of the faults in effect. The first one that selects a message applies.
     pub(crate) rules: Vec<u32>,
-    /// The messages that wait for a release.
     pub(crate) held: Vec<E>,
 }
 
@@ -43,7 +42,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         intercepts.held.drain(..).for_each(|event| self.calendar.push(time, event));
     }
 
-    /// Returns the message if it is delivered now.
+    /// Applies cuts, NATs and intercept rules to an arriving message. Returns it if it should be delivered now.
     pub(super) fn intercept(&mut self, time: u64, index: usize, event: EventOf<P, F>) -> Option<EventOf<P, F>> {
         let Input::Message(message) = &event.input else { return Some(event) };
         if event.from == event.to {

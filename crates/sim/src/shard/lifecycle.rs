@@ -55,7 +55,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
     }
 
-    /// Stops a peer gracefully: its last handler runs, and everything that waited for its disk is applied.
+    /// Stops a peer gracefully: runs `on_stop`, then flushes its pending writes and held effects.
     pub(super) fn shut_down(&mut self, trigger: Trigger<CauseOf<P, F>>) {
         let Trigger { time, index, .. } = trigger;
         if self.cells[index].meta.is(UP) {

@@ -1,5 +1,4 @@
-//! Captures data during a replay: the watched peer's state before its last activation, and the message of the event
-//! that is sought.
+//! Captures the watched peer's state and the sought event's message during a replay.
 
 use rumormill_core::Wire;
 use rumormill_core::trace::{Event, Kind};
@@ -9,7 +8,6 @@ use crate::event::Layout;
 use crate::machine::Simulable;
 use crate::recording::Recording;
 
-/// The data captured for the watched peer and the sought event.
 pub(crate) struct Probe<P> {
     /// The watched peer's index, or `None` if this shard has no watched peer.
     pub(crate) index: Option<usize>,
@@ -27,7 +25,7 @@ pub(crate) struct Probe<P> {
 pub struct Body {
     /// The encoded message.
     pub bytes: Vec<u8>,
-    /// The complete message as text, one field on each line.
+    /// The complete message, pretty-printed.
     pub text: String,
 }
 

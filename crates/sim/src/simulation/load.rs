@@ -100,7 +100,7 @@ fn settings(head: &Head, threads: u32) -> Result<Settings, LoadError> {
     Ok(settings)
 }
 
-/// Validates all requests and parameter changes, and returns the parameters after those already applied.
+/// Validates all requests and parameter changes, and returns the parameters in effect when the run was saved.
 fn parameters(head: &Head, protocol: Validators<'_>) -> Result<Parameters, LoadError> {
     let mut timeline: Vec<&(u64, Fault, bool)> = head.timeline.iter().collect();
     timeline.sort_by_key(|(at, ..)| *at);

@@ -23,10 +23,10 @@ use crate::shard::{HeldEffect, Shard, Tally};
 /// The format version, which is the first byte of a saved run.
 pub(super) const VERSION: u8 = 4;
 
-/// The last version that does not end with the fault states of the disks.
+/// The last format version without disk fault states.
 pub(super) const WITHOUT_DISK_FAULTS: u8 = 2;
 
-/// The last version that does not end with [`Pending`].
+/// The last format version without [`Pending`].
 pub(super) const WITHOUT_PENDING: u8 = 3;
 
 /// The sentinel time that marks a held message in the saved event list.
@@ -101,7 +101,7 @@ pub(crate) struct Head {
     pub(super) pending: Pending,
 }
 
-/// By peer: the writes that no effect waits for, and the timeline indices of the faults that intercept its messages.
+/// Each peer's write-behind queue and active intercept rules (as timeline indices).
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Pending {
     pub(super) writes: BTreeMap<u32, Behind>,
@@ -151,14 +151,14 @@ pub(crate) type BodyOf<'a, P> = Body<&'a P, &'a <P as Protocol>::Message, &'a <P
 pub(super) type BodyRead<P> = Body<P, <P as Protocol>::Message, <P as Protocol>::Timer, Durable>;
 
 impl Head {
-    /// The version byte and the head. The body follows them.
+    /// Encodes the version byte and the head. The caller appends the body.
     pub(super) fn encode(&self) -> Result<Vec<u8>, postcard::Error> {
         postcard::to_extend(self, vec![VERSION])
     }
 }
 
 impl<S, M, T, D> Body<S, M, T, D> {
-    /// Converts states, messages and timers: between their concrete and their erased types.
+    /// Converts states, messages and timers between their concrete and erased types.
     pub(crate) fn map<R, N, U>(self, state: fn(S) -> R, message: fn(M) -> N, timer: fn(T) -> U) -> Body<R, N, U, D> {
         let event = |(to, from, input): StoredEvent<M, T>| (to, from, input.map(message, timer));
         let held = |held| match held {
@@ -190,7 +190,6 @@ impl<S, M, T, D> Body<S, M, T, D> {
     }
 }
 
-/// The parts of a saved run.
 pub(crate) fn parts<P: Simulable, F: Layout<P>>(engine: &Engine<P, F>) -> (Head, BodyOf<'_, P>) {
     let mut body = BodyOf::<P> { states: Vec::new(), events: Vec::new(), disks: Vec::new(), backlogs: Vec::new() };
     for shard in &engine.shards {

@@ -7,7 +7,6 @@ use super::Tree;
 /// The maximum number of items shown of one list or map.
 const ITEMS_MAX: usize = 100;
 
-/// The maximum number of nodes in one tree.
 const NODES_MAX: usize = 4_000;
 
 const DEPTH_MAX: usize = 24;
@@ -48,7 +47,7 @@ struct Seen {
     byte: Option<u8>,
 }
 
-/// A type-erased value. It keeps the code that handles a value from being compiled for each of hundreds of types.
+/// A type-erased `Serialize` value, which avoids monomorphizing `Compound::add` for hundreds of types.
 trait Show {
     fn show(&self, encoder: Encoder<'_>) -> Result<Tree, EncodeError>;
 }

@@ -26,7 +26,7 @@ fn settings(seed: u64, disk: Disk, fate: DiskFate) -> Settings {
     settings
 }
 
-/// Returns the numbers of acknowledged writes that the server lost, and of unacknowledged writes that it kept.
+/// Returns how many acknowledged writes the server lost, and how many unacknowledged writes it kept.
 fn lost_and_kept(order: Order, settings: Settings) -> (usize, usize) {
     let mut simulation = Simulation::<Ledger>::new(order, settings).unwrap();
     simulation.run_until(Instant::from_nanos(79_000_000));

@@ -10,7 +10,7 @@ use rumormill_sim::{Report, Settings, Simulation};
 use crate::gossip::{AskAll, Gossip, config};
 use crate::snapshots::slow_disk;
 
-/// Every kind of fault, a slow disk, a parameter change, a planned request and the codec check.
+/// Returns settings with many kinds of faults, a slow disk, a parameter change, a request and the codec check.
 fn hostile(seed: u64, threads: u32) -> Settings {
     let parameters = |values: &[(&str, u64)]| {
         Parameters(values.iter().map(|&(name, value)| (name.to_string(), Value::Count(value))).collect())

@@ -17,8 +17,7 @@ fn checked(settings: Settings, property: Property<Beacon>) -> (Report, Vec<Event
     (simulation.run(), simulation.into_sink())
 }
 
-/// Returns a run's only violation and the event that exposed it. Checks that the thread count, recording and pausing
-/// do not change the result.
+/// Returns a run's only violation and its event. Asserts that threads, recording and pausing do not affect them.
 fn violation(property: &Property<Beacon>) -> (Violation, Event) {
     let (report, trace) = checked(settings(), property.clone());
     assert_eq!((report.outcome, report.violations.len()), (Outcome::Violated, 1), "{report:?}");

@@ -12,7 +12,7 @@ use rumormill_sim::{Checks, Settings, Simulation};
 
 use crate::beacon::Beat;
 
-/// Each peer persists its count of consecutive restarts at a lucky time (1 in 8). Reaching `LIMIT` is a violation.
+/// Counts consecutive restarts on disk, but a restart resets the count 7 times in 8. Reaching `LIMIT` is a violation.
 #[derive(Clone)]
 struct Ladder<const LIMIT: u8>(u8);
 

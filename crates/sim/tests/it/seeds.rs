@@ -151,7 +151,7 @@ fn a_run_that_does_not_complete_fails() {
 
 #[test]
 fn a_timer_loop_and_a_message_storm_are_violations() {
-    // Nothing is left to shrink.
+    // Start from minimal settings, so that there is nothing to shrink.
     let mut plan = Plan::default();
     plan.network.latency = rumormill_core::plan::Latency::Constant(ms(10));
     for (bug, expected) in [("loop", "no_livelock was violated at 0ns on peer 1"), ("storm", "no_storm was violated")] {

@@ -19,7 +19,7 @@ struct Step {
     kind: Kind,
     name: u32,
     other: Option<PeerId>,
-    /// Neither the id nor the time is compared. They serve to look the event up and to order differences.
+    /// The id and time are not compared. They are used to look up the event and to order differences.
     id: EventId,
     time: Instant,
 }

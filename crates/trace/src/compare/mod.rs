@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::{Mode, Run};
 
-/// Maximum number of events that are reported before the difference.
+/// Maximum number of matching events shown as context before a difference.
 const BEFORE_MAX: usize = 5;
 
 /// The result of comparing two runs.

@@ -22,8 +22,7 @@ pub(crate) use escape::{csv, xml};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Format {
-    /// Chrome's trace events as JSON: a track for each peer, an arrow for each message. Opens in
-    /// <https://ui.perfetto.dev>.
+    /// Chrome trace events (JSON) for <https://ui.perfetto.dev>, with a track per peer and an arrow per message.
     Perfetto,
     /// A log with vector clocks for ShiViz. The first line is the regular expression that parses it.
     Shiviz,
@@ -100,8 +99,8 @@ pub struct Exported {
     pub notes: Vec<String>,
 }
 
-/// Writes the run in this format. The export streams, so memory does not grow with the number of events, but only with
-/// the number of links for graphs, and with the number of messages for ShiViz.
+/// Streams the run to `out` in the given format. Memory use is independent of the number of events, but grows with the
+/// number of links for graph formats, and with the number of messages for ShiViz.
 ///
 /// # Errors
 /// When `out` cannot be written. Unreadable parts of the run are skipped and noted.

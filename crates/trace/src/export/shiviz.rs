@@ -1,6 +1,5 @@
-//! Exports a log with vector clocks for ShiViz (Beschastnikh, Wang, Brun, Ernst: Debugging distributed systems, CACM
-//! 2016). The first line is the regular expression that parses the log; the second is reserved for an execution
-//! delimiter.
+//! Exports a vector-clock log for ShiViz (Beschastnikh et al., "Debugging distributed systems", CACM 2016). The first
+//! line is the regular expression that parses the log; the second is reserved for an execution delimiter.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io::{self, Write};

@@ -28,7 +28,6 @@ impl Direction {
     }
 }
 
-/// The statistics of one kind of message.
 #[derive(Clone, Debug)]
 pub(super) struct MessageKind {
     pub(super) name: String,

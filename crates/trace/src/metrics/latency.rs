@@ -26,12 +26,11 @@ const BARS: usize = 40;
 /// If the latencies span more than this factor, the bars have a logarithmic scale.
 const WIDE: f64 = 50.0;
 
-/// The messages in flight.
 #[derive(Clone, Debug, Default)]
 pub(super) struct InFlight {
     /// For each sender, the messages sent at one instant. In a large run this holds most messages and avoids hashing.
     bursts: PeerTable<Burst>,
-    /// The other messages.
+    /// The send times of messages that are not part of a burst.
     sent: FastMap<EventId, Instant>,
     /// Deliveries whose send has not been reported yet.
     early: FastMap<EventId, Instant>,
@@ -44,7 +43,7 @@ pub(super) struct InFlight {
 struct Burst {
     at: Instant,
     first: EventId,
-    /// A bit mask over the events from `first` on, set for each message in flight.
+    /// Bit `i` is set if the message with id `first + i` is in flight.
     in_flight: u32,
 }
 
@@ -55,7 +54,7 @@ impl Burst {
 }
 
 impl InFlight {
-    /// Records a send. Returns the arrival time if that was reported first.
+    /// Records a send. Returns the arrival time if the arrival was reported before the send.
     pub(super) fn record_send(&mut self, sent: EventId, at: Instant) -> Option<Instant> {
         if !self.early.is_empty()
             && let Some(arrived) = self.early.remove(&sent)

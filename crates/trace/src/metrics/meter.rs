@@ -37,7 +37,7 @@ pub struct Meter {
     pub(super) in_flight: TrackId,
     pub(super) peers: Peers,
     pub(super) targets: Vec<Target>,
-    /// The number of tracked pairs of a peer and a target.
+    /// The number of tracked (peer, target) pairs.
     tracked: usize,
     pub(super) untracked: u64,
     pub(super) lost: Vec<(String, TrackId)>,
@@ -50,7 +50,7 @@ pub struct Meter {
 #[derive(Clone, Debug)]
 pub(super) struct Gauge {
     pub(super) name: String,
-    /// The latest reading of each process, keyed by the peer that stands for it.
+    /// The latest reading of each process, keyed by its representative peer.
     readings: HashMap<PeerId, u64>,
     pub(super) sum: TrackId,
     pub(super) most: TrackId,

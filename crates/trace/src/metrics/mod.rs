@@ -19,8 +19,7 @@ use crate::scan::Scan;
 /// The default number of columns of [`Metrics`]: about one for each pixel of a plot.
 pub const COLUMNS_USUAL: usize = 600;
 
-/// The time series of a run. Time is divided into buckets of equal width (columns), and each series has one value for
-/// each.
+/// The time series of a run. Each series has one value per column, which is a fixed-width time bucket.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Metrics {
@@ -58,7 +57,7 @@ pub struct Series {
     pub values: Vec<Option<f64>>,
     /// The largest value.
     pub peak: Option<f64>,
-    /// The mean of the values that are known.
+    /// The mean, ignoring missing values.
     pub mean: Option<f64>,
 }
 

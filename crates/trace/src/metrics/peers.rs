@@ -7,7 +7,7 @@ use super::tracks::{Fold, TrackId, Tracks};
 use crate::done::Done;
 use crate::peer_table::PeerTable;
 
-/// Maximum number of tracked peers, and of tracked pairs of a peer and a target.
+/// Maximum number of tracked peers, and of tracked (peer, target) pairs.
 pub(super) const PEERS_MAX: usize = 2_000_000;
 
 /// Counts the peers that are up and those that are done.
@@ -66,7 +66,7 @@ impl Peers {
         self.states.touch(peer);
     }
 
-    /// Returns whether the peer is tracked.
+    /// Applies `change` to a peer's state. Returns false if there is no room to track the peer.
     fn update(
         &mut self,
         tracks: &mut Tracks,

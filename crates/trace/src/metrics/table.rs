@@ -6,8 +6,7 @@ use super::Metrics;
 use crate::export::csv;
 
 impl Metrics {
-    /// Formats the series as CSV (RFC 4180): a header with names and units, then one row for each time bucket, which
-    /// begins with the bucket's start time. Missing values are empty.
+    /// Formats the series as CSV (RFC 4180), one row per time bucket, keyed by its start. Missing values are empty.
     #[must_use]
     pub fn to_csv(&self) -> String {
         let mut table = String::new();

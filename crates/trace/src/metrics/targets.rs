@@ -38,7 +38,7 @@ struct Progress {
 pub(super) enum Moved {
     /// The peer was already tracked.
     Known { was_met: bool },
-    /// The peer is tracked from now on.
+    /// The peer is newly tracked.
     New,
     /// There is no room to track the peer.
     Untracked,

@@ -1,5 +1,4 @@
-//! Time series in bounded memory. Time is divided into equal buckets (columns), whose width doubles when the run
-//! outgrows them.
+//! Time series in bounded memory: the width of the time buckets (columns) doubles whenever the run outgrows them.
 
 use rumormill_core::Instant;
 

@@ -22,7 +22,6 @@ pub(super) struct Step {
     pub(super) cause: Option<EventId>,
 }
 
-/// An iterator over events in reverse time order.
 pub(super) struct Backwards<'a> {
     until: Instant,
     /// The unread segments, sorted by the time of their last event.

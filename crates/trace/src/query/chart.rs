@@ -92,8 +92,7 @@ impl Run {
     }
 }
 
-/// Incrementally builds the charts of a run that is being recorded. Each segment is read once, and may be deleted
-/// afterwards.
+/// Incrementally builds the charts of a live run. Each segment is read once and may be deleted afterwards.
 ///
 /// A request or fault that is recorded in a later segment than its transition may be missing from the triggers.
 /// [`Run::charts`] on the finished run does not have this limitation.
@@ -119,8 +118,7 @@ impl ChartsSoFar {
 }
 
 impl Charts {
-    /// Merges a published chart whose peers report only their innermost states, and marks those states' ancestors as
-    /// active.
+    /// Merges a published chart and activates the ancestors of each reported state (peers report only leaf states).
     pub fn complete(&mut self, published: &chart::Chart) {
         let index = self.charts.iter().position(|seen| seen.name == published.name).unwrap_or_else(|| {
             self.charts.push(SeenChart { name: published.name.to_string(), ..SeenChart::default() });

@@ -13,7 +13,7 @@ use super::{count, each};
 use crate::segment::Projection;
 use crate::{Operations, Run};
 
-/// Maximum number of events in a causal chain. A longer one keeps its last events.
+/// Maximum number of events in a causal chain. Longer chains lose their oldest events.
 pub const PATH_MAX: usize = 500;
 
 /// Maximum number of scans. Simultaneous events may be recorded out of causal order, so the scan repeats until it
@@ -43,8 +43,7 @@ pub struct Cone {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Frontier {
-    /// Each peer with events in the cone, and the sequence number of its last event in the past or its first in the
-    /// future. The cone's own event is included.
+    /// (peer, sequence number) of each peer's last event in a past cone, or first in a future cone, including the apex.
     pub peers: Vec<(u32, u64)>,
     /// The number of events in the cone, excluding the event itself.
     pub events: u64,

@@ -14,8 +14,8 @@ use crate::segment::{Projection, SegmentReader};
 /// Maximum number of ids in one lookup.
 pub const FIND_MAX: usize = 1000;
 
-/// The range of event sequence numbers in a segment, for each bucket of peers. Sequence numbers grow with time, so most
-/// fall within the range of only one segment.
+/// A min/max index of a segment's sequence numbers, per bucket of peers. Sequence numbers grow with time, so most
+/// lookups match only one segment.
 #[derive(Debug)]
 pub(crate) struct SegmentIndex([(u64, u64); BUCKETS]);
 
@@ -52,7 +52,7 @@ impl Segment {
 }
 
 impl Run {
-    /// Returns the events with the first [`FIND_MAX`] of these ids, in the order of the ids.
+    /// Looks up events by id and returns them in the order of `ids`. Only the first [`FIND_MAX`] ids are used.
     #[must_use]
     pub fn find(&self, ids: &[EventId]) -> Vec<Event> {
         let ids = &ids[..ids.len().min(FIND_MAX)];

@@ -65,7 +65,7 @@ const RENAMED: &[(&str, &str)] = &[
     ("taken", "publish_ack"),
 ];
 
-/// Returns the current labels for which the name in `part` is a former label.
+/// Maps the name in `part`, if it is a former label, to its current labels.
 pub(super) fn renamed(part: &Part) -> Vec<&'static str> {
     RENAMED.iter().filter(|(former, _)| part.name.as_deref() == Some(*former)).map(|&(_, current)| current).collect()
 }

@@ -77,8 +77,7 @@ fn ends(event: &EventRef<'_>) -> Option<(u32, u32)> {
     Some(if is_at_receiver { (other, peer) } else { (peer, other) })
 }
 
-/// The messages of one direction. Real processes may report a delivery before its send, so pairing happens after all
-/// events are read.
+/// The messages in one direction. They are paired at the end, as real processes may report a delivery before its send.
 #[derive(Default)]
 struct Direction {
     counts: LinkTimes,

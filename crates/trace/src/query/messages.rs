@@ -14,7 +14,7 @@ use crate::hash::FastMap;
 pub struct Message {
     /// Its `Sent` event.
     pub sent: EventId,
-    /// Its delivery or drop, or `None` if it is in flight or its end was not recorded.
+    /// Its delivery or drop event, or `None` if neither was recorded.
     pub end: Option<EventId>,
     /// The sender's number.
     pub from: u32,
@@ -32,8 +32,7 @@ pub struct Message {
     pub bytes: u64,
 }
 
-/// Pairs the sends and ends of messages in a stream of events. It keeps a uniform sample, selected by a hash of the
-/// send's id, so that both ends of a message are in it or neither.
+/// Pairs each send with its delivery or drop. Samples uniformly by a hash of the send's id, so pairs are never split.
 pub(super) struct Messages<'a> {
     rows: &'a Rows,
     sample_max: usize,
@@ -42,7 +41,7 @@ pub(super) struct Messages<'a> {
     all: Vec<Message>,
     /// The index in `all` for each send.
     indices: FastMap<EventId, usize>,
-    /// The number of sent messages without a known end.
+    /// The number of sampled messages still in flight.
     open: usize,
 }
 

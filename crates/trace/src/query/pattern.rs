@@ -69,7 +69,7 @@ pub struct Part {
 #[error("{why}")]
 #[non_exhaustive]
 pub struct PatternError {
-    /// The position in characters, from 1.
+    /// The 1-based position in characters.
     pub column: u32,
     /// A description of the error.
     pub why: String,
@@ -110,8 +110,7 @@ impl Pattern {
 }
 
 impl Part {
-    /// Whether the event matches. It may have one of the `renamed` labels instead of the name.
-    /// A violation also matches its property's label.
+    /// Whether the event matches. The name also matches any label in `renamed`, and a violated property's label.
     pub(super) fn matches(&self, event: &EventRef<'_>, renamed: &[&str]) -> bool {
         let is = |peer: u64, wanted: u32| peer == u64::from(wanted);
         let is_label = |name: &str| event.kind == Kind::Violated && label(event.name) == name;

@@ -33,7 +33,7 @@ pub struct SearchQuery {
     pub to: Option<Instant>,
     /// Restricts the search to events with this direct cause.
     pub cause: Option<EventId>,
-    /// The pagination cursor: only results after the one whose first event has this id are returned.
+    /// The pagination cursor: the `next` value of the previous page.
     pub after: Option<EventId>,
     /// The maximum number of results, from 1 to [`RESULTS_MAX`].
     pub limit: usize,
@@ -221,7 +221,7 @@ impl<'a> Search<'a> {
         self.emit_resolved();
     }
 
-    /// Resolves the pending matches whose time window has ended as not followed.
+    /// Marks pending matches as `NotFollowed` once their `within` deadline has passed.
     fn expire(&mut self, now: Instant) {
         let Some(within) = self.follow.and_then(|follow| follow.within) else { return };
         let within = nanos(within);
@@ -245,7 +245,7 @@ impl<'a> Search<'a> {
         self.emit_resolved();
     }
 
-    /// Emits the results that no unresolved match precedes.
+    /// Emits the resolved prefix of `waiting`.
     fn emit_resolved(&mut self) {
         let is_absent = self.follow.is_some_and(|follow| follow.is_absent);
         while let Some(first) = self.waiting.pop_front_if(|first| !matches!(first.resolution, Resolution::Open)) {

@@ -1,5 +1,4 @@
-//! The data of a space-time diagram for some peers and a time range: individual events and messages when there are few,
-//! otherwise their density.
+//! Queries for space-time diagrams: individual events and messages when there are few, otherwise their density.
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::ControlFlow;
@@ -67,7 +66,7 @@ pub struct Spacetime {
     pub from: Instant,
     /// The end of the time range, inclusive.
     pub to: Instant,
-    /// The number of events of the requested kinds in the range, at the peers shown or run-wide.
+    /// The number of selected events in the range that are run-wide or belong to a peer shown.
     pub total: u64,
     /// Like `total`, but including the peers that are not shown.
     pub total_all: u64,
@@ -181,7 +180,7 @@ struct Counts {
 impl Counts {
     fn of(run: &Run, scope: Scope) -> Self {
         let (mut events, mut of_run, mut highest) = (PerPeer::default(), 0, 0);
-        // The key has the lower peer number in its high half, and the higher number in its low half.
+        // Keyed by `lower << 32 | higher` peer number.
         let mut pairs: FastMap<u64, u64> = FastMap::default();
         each(run, Projection::MESSAGES, scope.from, |event| {
             if event.time > scope.to {

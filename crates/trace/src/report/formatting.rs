@@ -38,7 +38,7 @@ fn scaled(number: f64, unit: &str, scales: &[(f64, &str)]) -> String {
     format!("{} {prefix}{unit}", trimmed(number / scale)).trim_end().into()
 }
 
-/// Formats a number with three significant digits and no trailing zeros.
+/// Formats a number with up to three significant digits, at most two decimals and no trailing zeros.
 fn trimmed(number: f64) -> String {
     let decimals = if number >= 100.0 {
         0

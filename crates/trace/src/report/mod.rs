@@ -61,7 +61,7 @@ impl Aggregates {
     }
 }
 
-/// Renders the report for a run with this outcome. `run` provides the events for the diagrams of violations.
+/// Renders the report. `run` provides the events for the violation diagrams.
 pub(crate) fn page(file: &RunFile, aggregates: &mut Aggregates, damage: &[String], run: Option<&Run>) -> String {
     let mut summary = aggregates.tally.summary();
     summary.notes.splice(0..0, damage.iter().cloned());
@@ -84,7 +84,7 @@ impl Display for Page<'_> {
         let title = if self.file.title.is_empty() { &self.file.experiment } else { &self.file.title };
         write!(f, "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n")?;
         writeln!(f, "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">")?;
-        // The policy forbids scripts, whatever a peer put in its messages.
+        // The policy blocks scripts, because the page includes untrusted message text.
         let policy = "default-src 'none'; style-src 'unsafe-inline'";
         writeln!(f, "<meta http-equiv=\"Content-Security-Policy\" content=\"{policy}\">")?;
         let style = concat!(include_str!("style.css"), include_str!("failure.css"));

@@ -133,7 +133,7 @@ fn the_ancestors_of_an_active_state_are_active() {
     assert_eq!(now(&charts.charts[0]), [("red", 0), ("green", 1), ("on", 1), ("loop", 0)]);
     let states: Vec<&str> = charts.peers[&1].iter().map(|(_, state)| state.as_str()).collect();
     assert_eq!(states, ["on", "green"]);
-    // A chart that no peer follows has only its published contents.
+    // A chart that no peer uses contains only its published states.
     charts.complete(&chart::Chart::new("other", "green").state("green"));
     assert_eq!(now(&charts.charts[1]), [("green", 0)]);
 }

@@ -50,7 +50,7 @@ proptest! {
         for (from, to) in [(1, 2), (3, 3), (6, 5)] {
             let [there, back] = run.link_times(from, to, until);
             for (reported, from, to) in [(&there, from, to), (&back, to, from)] {
-                // For messages to the sender itself, both directions are the same.
+                // For loopback messages, both directions are the same link.
                 if from == to && std::ptr::eq(reported, &back) {
                     continue;
                 }

@@ -1,5 +1,5 @@
-//! Draws a violation: its operations as bars, and below them its peers and messages. As in Porcupine's visualizer, the
-//! horizontal axis keeps the order of events and not their distance, so short and long operations are both readable.
+//! Draws a violation: its operations as bars, above its peers and messages. As in Porcupine's visualizer, the x-axis
+//! shows event order rather than elapsed time, so short and long operations are both readable.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};

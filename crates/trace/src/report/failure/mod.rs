@@ -26,7 +26,7 @@ pub struct Explanation {
     pub event: Option<EventId>,
     /// The peers involved.
     pub peers: Vec<u64>,
-    /// A section of HTML without scripts, in which every text is escaped. Marks have their event in `data-event`.
+    /// An HTML section with no scripts and all text escaped. Each mark has its event id in `data-event`.
     pub html: String,
 }
 

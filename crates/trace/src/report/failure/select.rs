@@ -13,13 +13,13 @@ const OPERATIONS_MAX: usize = 12;
 const MESSAGES_MAX: usize = 120;
 const PEERS_MAX: usize = 12;
 
-/// Maximum number of recent faults, of role changes and of lost messages that are shown.
+/// Maximum number of recent events shown in each category: faults, role changes and lost messages.
 const RECENT_MAX: usize = 12;
 
 /// Maximum number of steps shown from the end of a causal chain.
 const STEPS_MAX: usize = 12;
 
-/// In a trace with more events, only the violation's own causal chain is computed, because each takes several scans.
+/// Above this many events, only the violation's own causal chain is computed, because each chain takes several scans.
 const SHORT_TRACE: u64 = 1_000_000;
 
 /// The parts of a trace that explain a violation.
