@@ -63,7 +63,7 @@ fn a_server_that_does_not_persist_loses_acknowledged_writes() {
 }
 
 #[test]
-fn a_lost_disk_is_empty() {
+fn losing_the_disk_loses_all_writes() {
     let (lost, kept) = lost_and_kept(Order::WriteFirst, settings(1, disk(1, 0.5), DiskFate::Lost));
     assert!(lost > 30 && kept == 0);
 }
@@ -87,7 +87,7 @@ fn acknowledgements_wait_for_the_disk() {
 }
 
 #[test]
-fn a_peer_with_too_slow_a_disk_runs_out_of_memory() {
+fn a_peer_crashes_when_its_disk_queue_overflows() {
     let mut settings = settings(1, disk(400_000, 0.0), DiskFate::Kept);
     settings.plan.faults.clear();
     settings.time_limit = Duration::from_secs(40);

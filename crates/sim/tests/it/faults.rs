@@ -19,7 +19,7 @@ fn heard(simulation: &rumormill_sim::Simulation<Beacon>, to: u32, from: u64) -> 
 }
 
 #[test]
-fn without_faults_everything_arrives_on_time() {
+fn without_faults_every_message_arrives_on_time() {
     let simulation = run(settings());
     assert_eq!(heard(&simulation, 1, 4), ALL);
     assert_eq!(simulation.state(1).unwrap().heard[0].0, millis(110));

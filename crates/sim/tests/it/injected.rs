@@ -159,7 +159,7 @@ fn a_request_reaches_live_peers_and_is_the_cause_of_their_sends() {
 }
 
 #[test]
-fn a_parameter_change_applies_from_its_time_on() {
+fn a_parameter_change_takes_effect_when_injected() {
     for many in [1, 4] {
         let (_, events, _) = run_with_injections(&base(3, 2), &[(500_000_000, fanout(many))]);
         let asks = |timer: &Event| {

@@ -79,7 +79,7 @@ fn the_time_limit_is_inclusive() {
 }
 
 #[test]
-fn an_unfinished_run_reports_the_outcome_stopped() {
+fn an_unfinished_run_is_reported_as_stopped() {
     let mut simulation = Simulation::<Beacon>::new((), settings()).unwrap();
     assert_eq!(simulation.run_for(Duration::from_millis(300)), None);
     let (report, status) = (simulation.report(), simulation.status());

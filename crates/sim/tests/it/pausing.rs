@@ -19,7 +19,7 @@ fn at(nanos: u64) -> Instant {
 }
 
 #[test]
-fn a_paused_run_has_processed_exactly_the_events_up_to_that_time() {
+fn run_until_processes_exactly_the_events_up_to_the_given_time() {
     let new = |settings: &Settings| {
         Simulation::<Gossip, _>::recorded(config(settings), settings.clone(), Vec::new()).unwrap()
     };
@@ -53,7 +53,7 @@ fn a_paused_run_has_processed_exactly_the_events_up_to_that_time() {
 }
 
 #[test]
-fn a_run_saved_within_a_window_continues_identically() {
+fn a_run_saved_at_an_arbitrary_time_continues_identically() {
     let settings = slow_disk(9, 1);
     let report = Simulation::<Gossip>::new(config(&settings), settings.clone()).unwrap().run();
     let mut rng = Rng::new(2);

@@ -156,7 +156,7 @@ fn a_trigger_fires_once_at_its_nth_occurrence() {
 }
 
 #[test]
-fn a_write_is_durable_at_before_send_but_not_at_after_write() {
+fn a_write_survives_a_before_send_crash_but_not_an_after_write_crash() {
     let at = |trigger| {
         kept_and_acknowledged(&script([(1, crash_when(trigger, 1)), (10, ask(1, "persist")), (99, restart())]))
     };

@@ -198,7 +198,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn peers_and_operations_are_parsed_from_a_violations_text() {
+    fn peers_and_operations_are_parsed_from_the_violation_message() {
         assert!(
             named_peers("peers 1, 2 and 4 lead term 7; peer 9: 3 entries; peer 5's log")
                 .into_iter()
