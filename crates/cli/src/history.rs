@@ -165,7 +165,7 @@ fn timeline_name(file: &Path) -> String {
     file.file_stem().filter(|stem| *stem != "-").map_or("history".into(), |stem| stem.display().to_string())
 }
 
-/// Checks one history. Returns the history, the exit code and, if `is_json`, the report; otherwise prints the report.
+/// Checks one history, and returns it with the exit code. The report is returned if `is_json`, and printed otherwise.
 fn check_file(
     args: &HistoryArgs,
     is_json: bool,
@@ -207,7 +207,7 @@ fn account(history: &History) -> Option<String> {
     ))
 }
 
-/// Writes the timeline if there is a witness, and returns its path. A failure to write it does not hide the verdict.
+/// Writes the timeline if there is a witness, and returns its path. A write error only prints a note.
 pub(crate) fn write_timeline(path: PathBuf, title: &str, history: &History, analysis: &Analysis) -> Option<PathBuf> {
     analysis.anomalies.iter().find(|anomaly| !anomaly.operations.is_empty())?;
     let written = rumormill_fs::replace(&path, timeline(title, history, analysis));

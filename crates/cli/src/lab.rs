@@ -1,4 +1,4 @@
-//! The builder of a lab binary with the user's own protocols.
+//! Builds a custom lab binary that includes the user's protocols.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -22,8 +22,7 @@ pub struct Lab {
 }
 
 impl Lab {
-    /// Adds a protocol under the name that experiments use for it. Its state must be `Clone` and `Serialize`, so that
-    /// the lab can rewind a simulation and display the state field by field.
+    /// Registers a protocol as `name`. The lab needs `Clone` to rewind a simulation and `Serialize` to display state.
     #[must_use]
     pub fn protocol<P: Simulate + Clone + Serialize>(self, name: &'static str) -> Self {
         Self { registry: self.registry.protocol::<P>(name), ..self }
@@ -48,7 +47,7 @@ impl Lab {
         Self { gallery: self.gallery.with_folder(folder), ..self }
     }
 
-    /// Adds experiments embedded in the binary: their names, and their sources from `include_str!`.
+    /// Adds experiments embedded in the binary, as `(name, source)` pairs. Load the sources with `include_str!`.
     #[must_use]
     pub fn embedded(self, files: &[Embedded]) -> Self {
         Self { gallery: self.gallery.with_embedded(files), ..self }

@@ -1,4 +1,4 @@
-//! The command line of the workbench, and the interface by which a system extends it.
+//! The workbench's command-line interface and its extension points for systems.
 //!
 //! The workbench depends on no system. A system's crate [registers](register) its [`Protocols`], [`Experiments`],
 //! [`Command`]s, [`Reproduction`](reproduce::Reproduction)s and [`StatusView`]s with every program that links it:
@@ -66,9 +66,9 @@ pub use rumormill_lab_server::server::status::StatusView;
 pub use rumormill_run::Protocols;
 pub use serve::NetworkSource;
 
-/// Registers a part of a system when the program starts.
+/// Registers a system's protocols, experiments, commands or other extensions at program startup.
 ///
-/// In the calling crate's own unit tests it registers nothing, so that they do not compile the whole system again.
+/// Does nothing in the calling crate's unit tests, to avoid compiling the whole system a second time.
 #[macro_export]
 macro_rules! register {
     ($part:expr) => {

@@ -1,4 +1,4 @@
-//! Shared steps of commands that run a server in the foreground, such as `ring node` and `overlay node`.
+//! Helpers for commands that run a server in the foreground, such as `ring node` and `overlay node`.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
@@ -28,7 +28,7 @@ pub fn runtime() -> Result<Runtime, Failure> {
     Builder::new_current_thread().enable_all().build().map_err(Failure::run)
 }
 
-/// Installs the handler for Ctrl-C and SIGTERM, which notifies the returned value once.
+/// Installs the Ctrl-C and SIGTERM handler. The returned `Notify` fires on the first signal.
 #[must_use]
 pub fn shutdown_signal() -> Arc<Notify> {
     let signal = Arc::new(Notify::new());
@@ -37,7 +37,7 @@ pub fn shutdown_signal() -> Arc<Notify> {
     signal
 }
 
-/// The addresses on which to try to listen, in order: the one from `--listen`, or else the `default_ports` on loopback.
+/// Returns the addresses to try binding, in order: `--listen` if given, otherwise `default_ports` on loopback.
 /// An unspecified address such as 0.0.0.0 is an error without `--advertise`.
 pub fn listen_addresses(
     listen: Option<SocketAddr>,

@@ -98,7 +98,7 @@ pub(crate) fn with_suggestions(mut failure: Failure, command: &str) -> Failure {
     failure
 }
 
-/// Returns the option that an unknown parameter most likely misspells.
+/// Suggests the option whose name is closest to an unknown parameter.
 fn suggest_option(parameter: &str) -> Option<String> {
     let commands = [RunArgs::command(), ExploreArgs::command()];
     let options = commands.iter().flat_map(Command::get_arguments).filter_map(clap::Arg::get_long);

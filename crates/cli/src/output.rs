@@ -140,7 +140,6 @@ pub fn seconds(seconds: f64) -> String {
     }
 }
 
-/// Formats a number with three significant digits.
 fn three_digits(number: f64) -> String {
     let decimals = if number >= 100.0 {
         0

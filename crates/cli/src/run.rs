@@ -131,7 +131,7 @@ impl Run for RunArgs {
         let mut resolved = workbench.resolve(order)?;
         print_notes(&resolved.experiment, &resolved.order.values);
         resolved.order.record = record(&self, &resolved, &context.folders);
-        // One thread passes all events to the recorder, so further threads would only wait for it.
+        // Recording is serialized through one thread, so more threads would not help.
         let threads = if resolved.order.record.is_some() { 1 } else { threads_for(resolved.setup.peers) };
         resolved.order.threads = self.choice.threads.unwrap_or(threads);
         if self.watch {

@@ -1,4 +1,4 @@
-//! Prints the progress and the result of a search, local or in shards.
+//! Prints the progress and result of a local or sharded search.
 
 use rumormill_core::property::{label, labels};
 use rumormill_run::{Cause, Failure, Found, Step, TRIES_MAX};
@@ -80,7 +80,7 @@ fn counterexample(failure: &Failure, found: &Found, has_several: bool) {
     }
 }
 
-/// Returns the name under which this program was started. A user's lab is not called `rumormill`.
+/// Returns the shell-quoted `argv[0]`, because a user's own binary may not be named `rumormill`.
 pub(crate) fn program() -> String {
     shell_word(&std::env::args_os().next().unwrap_or_else(|| "rumormill".into()).to_string_lossy())
 }

@@ -1,7 +1,6 @@
 //! Parses human-readable byte sizes.
 
-/// Parses the size limit of a recording, such as `500MB`. The minimum is one megabyte, because a smaller recording
-/// would hold little but segment preambles.
+/// Parses a recording's size limit, such as `500MB`. Rejects less than 1 MB, where segment preambles would dominate.
 pub fn recording(text: &str) -> Result<u64, String> {
     let (number, factor) = [("GB", 1e9), ("MB", 1e6), ("", 1.0)]
         .into_iter()

@@ -7,21 +7,21 @@ use rustix::io::Errno;
 use rustix::process::{Pid, test_kill_process};
 use tempfile::TempDir;
 
-/// Creates a temporary directory that is removed on drop. `of` describes its contents.
+/// Creates a temporary directory that is removed on drop. `of` is a label included in its name.
 pub fn folder(of: &str) -> io::Result<TempDir> {
     in_place(&std::env::temp_dir(), of)
 }
 
 /// A data directory: either named by the user or temporary.
 pub enum Folder {
-    /// Named by the user, and kept.
+    /// A user-specified directory, which is never removed.
     Named(PathBuf),
-    /// Removed on drop.
+    /// A temporary directory, removed on drop.
     Temporary(TempDir),
 }
 
 impl Folder {
-    /// Uses the `named` directory, or creates a temporary one whose contents `of` describes.
+    /// Uses the `named` directory if given, or creates a temporary one labelled `of`.
     pub fn of(named: Option<&Path>, of: &str) -> io::Result<Self> {
         named.map_or_else(|| folder(of).map(Self::Temporary), |named| Ok(Self::Named(named.into())))
     }

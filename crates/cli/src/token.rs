@@ -1,4 +1,4 @@
-//! The access token of a command: clients send it, and servers require it.
+//! The process-wide access token, which client commands send and server commands require.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};

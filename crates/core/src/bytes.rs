@@ -39,7 +39,7 @@ impl Ord for Bytes {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
         let (Repr::Short(left, _), Repr::Short(right, _)) = (&self.0, &other.0) else { return self[..].cmp(other) };
-        // The two words overlap. That is harmless: the second is compared only if the first ones are equal.
+        // The two words overlap, which is harmless: the shared bytes are equal whenever the second word decides.
         let words = |bytes: &[u8; SHORT]| {
             (bytes.first_chunk().copied().map(u128::from_be_bytes), bytes.last_chunk().copied().map(u64::from_be_bytes))
         };

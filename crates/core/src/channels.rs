@@ -9,14 +9,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Context, PeerId, Protocol, Wire};
 
-/// The maximum number of messages in a channel that are retransmitted at once, or buffered after a gap.
+/// The per-channel limit on messages retransmitted at once or buffered out of order.
 const WINDOW: usize = 256;
 
 /// A message with its sequence number, or an acknowledgement.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Packet<M> {
     epoch: u64,
-    /// In an acknowledgement, the number of messages that were delivered.
+    /// The sequence number. Acknowledgements are cumulative and carry the next expected number.
     sequence: u64,
     message: Option<M>,
 }
@@ -45,9 +45,9 @@ impl<M: Wire> Wire for Packet<M> {
     }
 }
 
-/// One peer's ends of its channels. Each message is delivered once, and in the order of sending.
+/// One peer's channel endpoints. Messages are delivered exactly once, in FIFO order.
 ///
-/// The state is volatile. After a restart all peers must therefore change to new channels, with a later epoch.
+/// The state is volatile, so after any peer restarts, all peers must switch to new channels with a higher epoch.
 #[derive(Clone, Debug, Serialize)]
 pub struct Channels<M> {
     epoch: u64,
@@ -124,8 +124,7 @@ impl<M: Wire> Channels<M> {
         ready
     }
 
-    /// Resends the messages that have been unacknowledged since the previous call. Call it at an interval above the
-    /// round-trip time.
+    /// Resends messages sent before the previous call and still unacknowledged. Call it at most once per round trip.
     pub fn retransmit<P: Protocol<Message = Packet<M>>>(&mut self, cx: &mut Context<'_, P>) {
         for (&to, channel) in &mut self.peers {
             let overdue = (channel.acknowledged..channel.overdue).zip(&channel.unacknowledged);

@@ -1,5 +1,4 @@
-//! The statechart descriptor that a protocol publishes, so that its states can be drawn before any peer has entered
-//! them. The trace records which states the peers enter and leave.
+//! A protocol's statechart descriptor, which lets the lab draw states that do not yet appear in the trace.
 
 use std::borrow::Cow;
 
@@ -28,14 +27,14 @@ pub struct State {
     /// The orthogonal region of the parent that contains this state, if any. All regions of a state are active at once.
     #[serde(default)]
     pub region: Option<Cow<'static, str>>,
-    /// The initial substates: one direct substate, and one for each region. Without a direct one, a peer that enters
-    /// this state stays in it.
+    /// The initial substates: at most one direct substate, plus one per region. Without a direct substate, entry stops
+    /// at this state.
     #[serde(default)]
     pub initial: Vec<Cow<'static, str>>,
     /// Whether this is a final state of its parent.
     #[serde(default)]
     pub is_final: bool,
-    /// The triggers of internal transitions, which the state handles without being left.
+    /// The triggers of internal transitions, which do not exit the state.
     #[serde(default)]
     pub hooks: Vec<Cow<'static, str>>,
 }

@@ -23,8 +23,7 @@ pub trait Stacks<Inner: Protocol>: Protocol {
 impl<P: Protocol> Context<'_, P> {
     /// Activates `Inner` within this activation and returns its indications for the outer protocol to handle.
     ///
-    /// For example, a handler of the outer protocol writes `for indication in cx.embed(|cx| self.inner.on_message(cx,
-    /// from, message)) { .. }`.
+    /// Typical use: `for indication in cx.embed(|cx| self.inner.on_message(cx, from, message)) { .. }`.
     pub fn embed<Inner>(&mut self, activate: impl FnOnce(&mut Context<'_, Inner>)) -> Vec<Inner::Indication>
     where
         Inner: Protocol,

@@ -74,7 +74,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.host.peer_number(id)
     }
 
-    /// Returns the ids of the peers with these numbers, leaving out numbers that no peer has.
+    /// Returns the ids of the peers with these numbers, skipping unknown numbers.
     #[must_use]
     pub fn peer_ids(&self, numbers: impl IntoIterator<Item = u32>) -> Vec<PeerId> {
         numbers.into_iter().filter_map(|number| self.peer_id(number)).collect()
@@ -133,8 +133,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.effects.persist(key, None);
     }
 
-    /// Writes a value under `key` on this peer's disk, or removes the key for `None`. Like [`Context::persist`] and
-    /// [`Context::forget`], but without copying.
+    /// Like [`Context::persist`], or [`Context::forget`] if `value` is `None`, but takes ownership to avoid a copy.
     pub fn write(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) {
         self.effects.write(key, value);
     }
@@ -157,7 +156,7 @@ impl<'a, P: Protocol> Context<'a, P> {
     }
 
     /// In [`Protocol::on_start`]: returns whether the disk was restored from a copy or has lost durable writes. The
-    /// runtime reports this once, and cannot notice every rollback: a virtual machine's snapshot leaves no sign.
+    /// runtime reports this once. Some rollbacks, such as restoring a VM snapshot, are undetectable.
     #[must_use]
     pub fn is_rolled_back(&self) -> bool {
         self.host.is_rolled_back(self.me)
@@ -183,7 +182,7 @@ impl<'a, P: Protocol> Context<'a, P> {
     }
 
     /// In [`Protocol::on_start`]: [halts](Context::halt) a real server if its configuration selects an injected `bug`.
-    /// Tests and experiments, also with real processes, are not affected.
+    /// Tests and experiments are unaffected, even when they use real processes.
     pub fn refuse_bug_on_server(&mut self, bug: Option<impl fmt::Debug>) {
         if let Some(bug) = bug.filter(|_| self.host.is_server()) {
             self.halt(format_args!(
@@ -204,14 +203,13 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.host.verify(author, bytes, signature)
     }
 
-    /// Returns this peer's public key, with which peers that do not know it can verify its signatures.
+    /// Returns this peer's public key. Any peer can pass it to `verify_key` to check this peer's signatures.
     #[must_use]
     pub fn public_key(&self) -> [u8; 32] {
         self.host.public_key(self.me)
     }
 
-    /// Returns the public key of another peer. The peers of a run know each other's, unless they are
-    /// lock-step children.
+    /// Returns another peer's public key. All peers in a run know each other's keys, except lock-step child processes.
     #[must_use]
     pub fn public_key_of(&self, peer: PeerId) -> Option<[u8; 32]> {
         self.host.public_key_of(peer)
@@ -236,8 +234,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.effects.done();
     }
 
-    /// Returns whether the run is recorded, so that work that only serves the trace can be skipped. Nothing else may
-    /// depend on it.
+    /// Returns whether the run is recorded. Use it only to skip trace-only work; behavior must not depend on it.
     #[inline]
     #[must_use]
     pub fn is_recording(&self) -> bool {
@@ -302,8 +299,8 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
-    /// Records the complete set of peers to which this peer now has the relation `name`, most important first; it may
-    /// be empty. The lab draws relations as overlay links at any time of the run. A peer starts without relations.
+    /// Replaces this peer's outgoing links in the relation `name` with `peers`, most important first. The set starts
+    /// empty and may be cleared. The lab draws relations as overlay links at any point in the run.
     ///
     /// Call this when the set changes. Use a few short singular names, such as `successor` or `finger`.
     #[inline]

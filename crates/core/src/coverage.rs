@@ -61,7 +61,7 @@ impl<P: Protocol> Coverage<P> {
     }
 
     /// An abstract state of a pair of peers, such as which has the longer log, computed for the activated peer and each
-    /// other peer. Unlike with a global state, the number of values does not grow with the number of peers.
+    /// other peer. Unlike a global state, it has the same number of possible values at any cluster size.
     #[must_use]
     pub fn pairs<S: Hash>(name: &'static str, relation: impl Fn(&P, &P) -> S + Send + Sync + 'static) -> Self {
         let probe = Probe::States(Arc::new(move |peer, world, report| {
@@ -78,7 +78,7 @@ impl<P: Protocol> Coverage<P> {
     }
 }
 
-/// Hashes a value with a fixed function.
+/// Hashes a value deterministically.
 #[inline]
 pub fn hash(value: &(impl Hash + ?Sized)) -> u64 {
     struct Fixed(u64);

@@ -27,10 +27,9 @@ use adapter::{
 pub use adapter::{Erase, Local, Sendable, Threading};
 pub use checks::{coverage, property};
 
-/// A protocol as a runtime sees it. Implemented for every [`Launch`] and for [`Dynamic`].
+/// The runtime's interface to a protocol. Implemented for every [`Launch`] and for [`Dynamic`].
 ///
-/// These are the static items of [`Launch`] and [`Wire`] with the run's configuration as an extra argument, through
-/// which an erased protocol finds its concrete type.
+/// Mirrors the static items of [`Launch`] and [`Wire`], adding a `config` argument that carries the concrete type.
 pub trait Hosted: Protocol {
     /// See [`Launch::init`].
     fn new_peer(config: &Self::Config, init: Init) -> Self;
@@ -103,8 +102,7 @@ impl<P: Launch> Hosted for P {
 
 /// The state of one peer of any protocol. `T` says whether the erased values can move between threads.
 ///
-/// All erased values of a run must come from the same protocol: its handlers and the `downcast_ref` methods panic on
-/// a value of another one.
+/// All erased values in a run must come from one protocol; otherwise the handlers and `downcast_ref` panic.
 pub struct Dynamic<T: Threading = Sendable>(Box<T::State>);
 
 /// The configuration of a [`Dynamic`] protocol.

@@ -26,8 +26,7 @@ pub trait Effects<P: Protocol> {
         self.persist(&key, value.as_deref());
     }
 
-    /// Like [`Effects::write`], but later effects do not wait: other peers may observe them even if a crash loses this
-    /// write.
+    /// Like [`Effects::write`], but later effects do not wait, so they may be visible even if a crash loses this write.
     fn write_behind(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) {
         self.write(key, value);
     }
@@ -86,7 +85,7 @@ pub enum Observation<'a> {
         /// The current value.
         value: u64,
     },
-    /// The complete, possibly empty, set of peers to which the peer now has a relation.
+    /// Replaces the peer's outgoing links in a relation. The set may be empty.
     Related {
         /// The relation's name, for example `successor`.
         name: &'a str,

@@ -1,4 +1,4 @@
-//! Escaping of text for terminals, and for the formats to which charts and runs are exported.
+//! Text escaping for terminals and export formats.
 
 use std::fmt::{self, Display, Write};
 

@@ -11,7 +11,7 @@ pub enum Evidence {
     Seen,
     /// The run had no such events, so the property holds vacuously.
     Absent,
-    /// The clients' history lacks these operations, such as "a successful read". If that is so in every run, the search is
+    /// The client history lacks these operations, such as "a successful read". If every run lacks them, the search is
     /// inconclusive.
     NeedsOperations(&'static str),
 }
@@ -33,7 +33,7 @@ impl Evidence {
     }
 }
 
-/// A kind of evidence that all runs of a search lacked. It makes the search inconclusive unless it is allowed.
+/// Evidence missing from every run of a search. Unless explicitly allowed, a gap makes the search inconclusive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -42,7 +42,7 @@ pub enum Gap {
     NoClients,
     /// No operation succeeded, or none of a kind that a history property needs.
     NoSuccess,
-    /// The runs ended at time zero with timers or messages pending, or never got beyond the peers' starts.
+    /// The runs ended at time zero with timers or messages pending, or nothing happened after `on_start`.
     Idle,
     /// None of the protocol's properties had anything to check.
     NoEvidence,

@@ -11,7 +11,7 @@ use crate::coverage::Coverage;
 use crate::property::Property;
 use crate::{PeerId, Protocol, Rng};
 
-/// A protocol that an experiment can start, because it builds its configuration and its peers from parameters.
+/// A protocol that an experiment can launch: it builds its configuration and peers from parameters.
 pub trait Launch: Protocol {
     /// Builds the configuration shared by all peers.
     ///
@@ -25,7 +25,7 @@ pub trait Launch: Protocol {
         const { panic!("implement Launch::peer or Launch::init") }
     }
 
-    /// Like [`Launch::peer`], for a state that needs its id or randomness from the start. Runtimes call only this.
+    /// Like [`Launch::peer`], but also provides the peer's id and an RNG. Runtimes call only this method.
     #[inline]
     fn init(config: &Self::Config, init: Init) -> Self {
         Self::peer(config, init.seat)
@@ -44,8 +44,7 @@ pub trait Launch: Protocol {
         None
     }
 
-    /// Returns the statechart whose states the peers enter and exit ([`Context::enter`](crate::Context::enter)), so
-    /// that the whole chart can be drawn.
+    /// Returns the statechart to draw. Peers report their states with [`Context::enter`](crate::Context::enter).
     #[must_use]
     fn chart() -> Option<Chart> {
         None
@@ -63,7 +62,7 @@ pub trait Launch: Protocol {
         Vec::new()
     }
 
-    // The remaining methods serve a protocol in another process, which is reachable only through its configuration.
+    // The remaining methods support out-of-process protocols, which are reachable only through their configuration.
 
     /// Like [`Launch::config`], when the parameters of a run change.
     #[doc(hidden)]
@@ -87,14 +86,14 @@ pub trait Launch: Protocol {
         false
     }
 
-    /// Tells a peer its next activation ahead of time, so that it can be computed in a batch with those of others.
+    /// Announces a peer's next activation in advance, so that the activations of several peers can be batched.
     #[doc(hidden)]
     fn announce(&mut self, config: &Self::Config, next: Announcement<'_, Self>) {
         let _ = (config, next);
     }
 }
 
-/// An activation that is certain to be a peer's next.
+/// Advance notice of a peer's next activation.
 #[doc(hidden)]
 pub struct Announcement<'a, P: Protocol> {
     pub now: crate::Instant,
@@ -118,7 +117,7 @@ pub struct Init {
     pub seat: Seat,
     /// The peer's id.
     pub me: PeerId,
-    /// Random numbers, different for each peer and each restart.
+    /// An RNG seeded differently for each peer and incarnation.
     pub rng: Rng,
 }
 
@@ -167,7 +166,7 @@ pub enum Value {
     PerPeer(#[serde(with = "runs_of_equals")] Arc<[u64]>),
 }
 
-/// Formats the value as an experiment writes it. Per-peer values are shown as their sum.
+/// Formats the value in experiment-file syntax. Per-peer values are shown as their sum.
 impl std::fmt::Display for Value {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
@@ -204,7 +203,7 @@ pub enum ParameterError {
     Range {
         /// The parameter's name.
         name: String,
-        /// The allowed values.
+        /// Why the value was rejected.
         why: String,
     },
 }
@@ -302,7 +301,7 @@ impl Parameters {
     }
 }
 
-/// Run-length encodes per-peer values as (value, count), because those of a million peers are mostly equal.
+/// Run-length encodes per-peer values as (value, count), because most peers in a large run share one value.
 mod runs_of_equals {
     use std::sync::Arc;
 

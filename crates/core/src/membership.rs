@@ -1,8 +1,7 @@
 //! A tracker's membership table and failure detector, independent of the member type and the transport.
 //!
-//! A member is alive when it registers and whenever it is heard from. A failure report from another member never
-//! removes it; it only causes an earlier probe. A member is declared dead when it has been silent for too long and does
-//! not answer a probe.
+//! Registering or sending any message marks a member alive. A failure report never removes a member; it only triggers
+//! an earlier probe. A member is declared dead after it exceeds the silence timeout and fails a probe.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -20,9 +19,9 @@ const REPORTERS_MAX: usize = 64;
 /// The timeouts and the size limit of a membership table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rules {
-    /// A member that is silent for longer is suspected, and is declared dead if it fails a probe.
+    /// The silence timeout, after which a member is suspected. It is declared dead if it then fails a probe.
     pub silence: Duration,
-    /// Replaces `silence` for a member that several others have reported as failed.
+    /// The silence timeout for a member reported as failed by two others (one, with fewer than four members).
     pub reported_silence: Duration,
     /// How long a departed member is remembered.
     pub remember: Duration,
@@ -55,7 +54,7 @@ pub enum Event {
     Register,
     /// The member announced its links.
     Update,
-    /// Another member reported that it has failed.
+    /// Another member reported this member as failed.
     Remove,
     /// The member answered a probe.
     ProbeOk,
@@ -129,7 +128,7 @@ impl<N: Ord + Clone, T: Default> MembershipTable<N, T> {
         Self { rules, ..self }
     }
 
-    /// Resumes after the tracker was unreachable: resets every member's silence to zero.
+    /// Restarts every member's silence timeout after a tracker outage.
     pub fn resume(&mut self, now: Instant) {
         self.members.values_mut().for_each(|member| member.last_alive = now);
     }

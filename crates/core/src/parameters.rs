@@ -34,8 +34,7 @@ const RENAMED: &[(&str, &str)] = &[
     ("write", "write_quorum"),
 ];
 
-/// Returns the name under which a run has a parameter: the former one if it comes from an older experiment file or
-/// recording, and otherwise `name`.
+/// Returns the parameter's former name if an older experiment or recording still uses it, and `name` otherwise.
 #[must_use]
 pub fn declared_name<'a>(parameters: &Parameters, name: &'a str) -> &'a str {
     let has = |name: &str| parameters.0.contains_key(name);
@@ -50,8 +49,8 @@ pub fn current_name(name: &str, is_declared: impl Fn(&str) -> bool) -> Option<&'
     found.filter(|_| !is_declared(name)).map(|&(_, current)| current)
 }
 
-/// Moves each value that is given under a former name to the declared parameter. If both names have a value, both stay,
-/// so that the former one is rejected instead of one value being ignored.
+/// Renames keys from former parameter names to current ones. If both are present, keeps both, so that validation
+/// rejects the former name instead of silently dropping a value.
 #[must_use]
 pub fn with_current_names<T: Clone>(
     values: &BTreeMap<String, T>,

@@ -84,8 +84,7 @@ impl Default for Latency {
 pub struct Matrix {
     /// The number of sites.
     pub sites: u32,
-    /// `sites * sites` round-trip times in microseconds, in row-major order. The diagonal applies to two peers at the
-    /// same site.
+    /// `sites * sites` round-trip times in microseconds, in row-major order. The diagonal applies within a site.
     pub round_trip_us: Vec<u32>,
 }
 
@@ -115,8 +114,7 @@ pub struct Conditions {
     pub delay: Duration,
     /// The link's capacity in bits per second, or `None` for no limit. Excess messages queue.
     pub bandwidth: Option<u64>,
-    /// A peer's total upload capacity over all its links in bits per second, or `None` for no limit. Excess messages
-    /// queue.
+    /// A peer's total upload capacity in bits per second, or `None` for no limit. Excess messages queue.
     pub upload: Option<u64>,
 }
 
@@ -156,8 +154,7 @@ pub enum Fault {
         /// The groups. A peer that is in several belongs to the first.
         groups: Vec<Peers>,
     },
-    /// An asymmetric partition: drops messages from `from` to `to`, but not in the other direction. Adds to earlier
-    /// cuts.
+    /// Drops messages from `from` to `to`: an asymmetric partition, unless `both` is set. Cuts accumulate.
     Cut {
         /// The senders.
         from: Peers,
@@ -201,7 +198,7 @@ pub enum Fault {
         /// The affected peers.
         peers: Peers,
     },
-    /// The peers process each message and timer as if it took `by`. Zero ends the slowdown.
+    /// The peers take `by` to process each message or timer. Zero ends the slowdown.
     Slow {
         /// The affected peers.
         peers: Peers,
@@ -264,9 +261,9 @@ pub enum Fault {
     When {
         /// The trigger.
         trigger: Trigger,
-        /// The peers at which the trigger counts.
+        /// The peers to watch for the trigger.
         peers: Peers,
-        /// The occurrence of the trigger that fires, counted from 1.
+        /// Which occurrence of the trigger injects the faults, counting from 1.
         nth: u32,
         /// The faults, timed relative to the trigger. [`Peers::Triggering`] names the peer at which it occurred.
         #[serde(deserialize_with = "targeting::nested")]
@@ -300,7 +297,7 @@ pub enum NatKind {
     Restricted,
     /// Like [`NatKind::Restricted`], but the source port must match too, which excludes senders behind a symmetric NAT.
     PortRestricted,
-    /// Like [`NatKind::PortRestricted`], with a separate port per destination, learned only by receiving from it.
+    /// Like [`NatKind::PortRestricted`], but uses a separate external port per destination, known only to that peer.
     Symmetric,
 }
 
@@ -336,16 +333,16 @@ pub enum DiskFault {
         /// Whether [`Context::is_rolled_back`](crate::Context::is_rolled_back) reports it at the next start.
         detected: bool,
     },
-    /// Undoes the last durable commits, as a truncated journal does. A commit is the writes of one activation. It is
-    /// always detected.
+    /// Undoes the last durable commits, like a truncated journal. Each commit holds one activation's writes. The loss
+    /// is always detected.
     LoseTail {
         /// The number of commits, 1 to [`LOST_COMMITS_MAX`].
         commits: u32,
     },
-    /// Cuts the value of one random record short. Bit flips are not modelled: a real node's checksums turn them into a
+    /// Truncates the value of one random record. Bit flips are not modelled: a real node's checksums turn them into a
     /// lost tail or a lost disk.
     Corrupt,
-    /// From now on, a write stops the peer and is not applied. Removals still succeed.
+    /// Fills the disk: any later write fails and halts the peer. Removals still succeed.
     Fill,
     /// Ends [`DiskFault::Fill`].
     Free,
@@ -505,7 +502,7 @@ impl Plan {
         self.with_fault(Duration::ZERO, Fault::Clients(clients))
     }
 
-    /// Returns whether a fault [is adaptive](Fault::is_adaptive).
+    /// Returns whether any fault [is adaptive](Fault::is_adaptive).
     #[must_use]
     pub fn is_adaptive(&self) -> bool {
         self.faults.iter().any(|timed| timed.fault.is_adaptive())

@@ -14,7 +14,7 @@ pub use crate::evidence::{Evidence, Gap};
 use crate::trace::{Event, EventId, Kind};
 use crate::{Instant, Protocol, Seat};
 
-/// The built-in properties whose released name is not the standard term, as (name, label).
+/// Maps the legacy names of built-in properties to the standard terms shown to users.
 const LABELS: [(&str, &str); 4] = [
     ("committed_for_good", "one_entry_per_index"),
     ("down_is_silent", "inactive_while_down"),
@@ -35,7 +35,7 @@ pub fn labels<S: AsRef<str>>(names: &[S]) -> String {
     names.iter().map(|name| label(name.as_ref())).collect::<Vec<_>>().join(", ")
 }
 
-/// Returns the name among `known` that `wanted` selects: `wanted` itself, or else the name that has this [`label`].
+/// Finds `wanted` in `known` by exact name, falling back to its [`label`].
 #[must_use]
 pub fn select<'a>(wanted: &str, known: &[&'a str]) -> Option<&'a str> {
     let names = || known.iter().copied();
@@ -44,7 +44,7 @@ pub fn select<'a>(wanted: &str, known: &[&'a str]) -> Option<&'a str> {
 
 /// A condition that must hold in every run.
 pub struct Property<P: Protocol> {
-    /// The name that experiments use: `a_name_like_this`.
+    /// The `snake_case` name by which experiments select the property.
     pub name: &'static str,
     /// A one-sentence description.
     pub about: &'static str,
@@ -115,7 +115,7 @@ pub trait Monitor {
     /// Called when the run has completed or reached its time limit.
     ///
     /// # Errors
-    /// A description of the violation that the end reveals.
+    /// A description of a violation found at the end of the run.
     fn end(&mut self) -> Result<(), String> {
         Ok(())
     }
@@ -131,8 +131,7 @@ pub trait Monitor {
         None
     }
 
-    /// Returns whether the events so far exercised the property. A monitor that has received no event of a kind that it
-    /// [reads](Monitor::reads) never counts as exercised.
+    /// Returns whether the property was exercised. Ignored if the monitor saw no event that it [reads](Monitor::reads).
     fn evidence(&self) -> Evidence {
         Evidence::Seen
     }
@@ -242,8 +241,7 @@ impl<P: Protocol> Property<P> {
         })
     }
 
-    /// A property of the trace, which can be checked in every mode and on recorded runs. `monitor` creates one monitor
-    /// for each run.
+    /// A trace property, checkable in every mode and on recorded runs. `monitor` is called once per run.
     #[must_use]
     pub fn on_trace<M: Monitor + Send + 'static>(
         name: &'static str,
@@ -254,7 +252,7 @@ impl<P: Protocol> Property<P> {
     }
 }
 
-/// Returns the check's explanation, or a default built from the property's description if that is empty.
+/// Returns `why`, or a default message built from the property's description if `why` is empty.
 fn message_or_default(why: String, otherwise: &str, about: &str) -> String {
     if why.is_empty() { format!("{otherwise}: {about}") } else { why }
 }

@@ -15,8 +15,7 @@ pub trait Protocol: Sized {
     type Config;
     /// The messages that peers exchange.
     type Message: Wire;
-    /// The payload of a timer. A timer fires once and cannot be cancelled; to ignore stale timers, include an epoch and
-    /// compare it.
+    /// A timer's payload. Timers fire once and cannot be cancelled; include an epoch to recognize stale ones.
     type Timer: Clone + Debug;
     /// A request from the layer above (Cachin, Guerraoui, Rodrigues, section 1.4).
     type Request: Debug;
@@ -31,13 +30,12 @@ pub trait Protocol: Sized {
     /// Called when a message arrives.
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Self::Message);
 
-    /// Called when a timer fires that this peer set since it last started.
+    /// Called when a timer fires. Timers do not survive a restart.
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Self::Timer) {
         let _ = (cx, timer);
     }
 
-    /// Called with a request from the layer above, a user or an experiment. A protocol whose requests are [`Never`]
-    /// can leave it out.
+    /// Called with a request from the layer above, a user or an experiment. Optional if `Request` is [`Never`].
     fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Self::Request) {
         let _ = (cx, request);
         const { assert!(size_of::<Option<Self::Request>>() == 0, "implement Protocol::on_request") }
@@ -48,8 +46,8 @@ pub trait Protocol: Sized {
         let _ = (cx, peer, link);
     }
 
-    /// Called last before a graceful shutdown, never before a crash. Its writes become durable; its messages may be
-    /// lost, and no reply arrives.
+    /// The last handler called in a graceful shutdown; a crash skips it. Its writes become durable, but its messages
+    /// may be lost and get no reply.
     fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
         let _ = cx;
     }

@@ -87,8 +87,7 @@ impl Rng {
         }
     }
 
-    /// Returns up to `count` distinct items in random order. Floyd's algorithm makes a small sample of many items
-    /// cheap.
+    /// Returns up to `count` distinct items in random order. Uses Floyd's algorithm, so small samples are cheap.
     pub fn sample<T: Copy>(&mut self, items: &[T], count: usize) -> smallvec::SmallVec<[T; 16]> {
         let count = count.min(items.len());
         let mut picked: smallvec::SmallVec<[usize; 16]> = smallvec::SmallVec::new();

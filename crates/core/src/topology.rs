@@ -25,8 +25,8 @@ pub enum Topology {
     },
     /// A grid, as square as the number of peers allows, with neighbors to the left, right, above and below.
     Grid,
-    /// A random graph in which every peer has exactly `degree` neighbors, or all others if there are fewer. If both the
-    /// degree and the number of peers are odd, no such graph exists, and one peer has one neighbor less.
+    /// A random graph in which every peer has `min(degree, peers - 1)` neighbors. If both the degree and the number of
+    /// peers are odd, no such graph exists, so one peer has one fewer.
     Regular {
         /// The number of neighbors of each peer, at least 2.
         degree: u32,
@@ -34,8 +34,7 @@ pub enum Topology {
 }
 
 impl Topology {
-    /// Writes the neighbors of peer `peerid` (1 to `peers`) to `neighbors`, in ascending order, without duplicates and
-    /// without the peer itself.
+    /// Fills `neighbors` with the sorted, distinct neighbors of `peerid`, excluding the peer itself.
     ///
     /// # Panics
     /// When `peerid` is not in 1 to `peers`.

@@ -84,22 +84,20 @@ pub fn related_peers(text: &str) -> impl Iterator<Item = PeerId> {
 #[serde(transparent)]
 pub struct EventId(pub u64);
 
-/// The name of a note that gives its peer's position in the protocol's layout: two numbers from 0 to 1, left to right
-/// and top to bottom.
+/// The note name for a peer's layout position. The text is `x y`, each from 0 to 1, with the origin at the top left.
 pub const POSITION: &str = "position";
 
-/// The name of a note that lists the ranges of a key ring that its peer owns: (start, end) pairs, each number from 0 to
-/// 1 clockwise from the top.
+/// The note name for the ring ranges a peer owns. The text is (start, end) pairs, from 0 to 1 clockwise from the top.
 pub const RANGES: &str = "ranges";
 
-/// The name of a note that gives its peer's display name, to be shown instead of its number.
+/// The note name for a peer's display name, which is shown instead of its number.
 pub const LABEL: &str = "label";
 
-/// The name of a note whose text is a point that its peer [reached](crate::Context::reach).
+/// The note name for a [reached](crate::Context::reach) point. The text is the point's name.
 pub const REACHED: &str = "reached";
 
-/// The name of a note that a client's operation [completed](crate::Context::complete). The value is the operation's id,
-/// and the text its whole result.
+/// The note name for a [completed](crate::Context::complete) client operation. The value is the operation's id, and the
+/// text is its full result.
 pub const COMPLETED: &str = "completed";
 
 /// The maximum number of ranges in one note.
@@ -165,15 +163,14 @@ pub enum Kind {
     Fault,
     /// A peer declared itself done.
     Done,
-    /// A property was violated. The name is the property's, the text is the explanation, and the cause is the event
-    /// that revealed the violation.
+    /// A property was violated. `name` is the property, `text` the explanation, and `cause` the event that revealed it.
     Violated,
     /// A sample of a metric, with its name and value. Protocols report their own metrics. Real processes report `cpu`
     /// (thousandths of a processor), `memory` (bytes) and `queue` (queued messages), with the process's peer in
     /// [`Event::other`].
     Measured,
-    /// A peer's current relation to other peers. The name is the relation's, the value is the number of peers, and the
-    /// text lists the numbers of the first [`RELATED_MAX`], separated by spaces.
+    /// A peer's current links in the relation `name`. `value` is the number of linked peers, and `text` lists the first
+    /// [`RELATED_MAX`] peer numbers, separated by spaces.
     Related,
 }
 

@@ -1,8 +1,7 @@
-//! What a protocol publishes for the lab's page: roles, logs, tables, operations, its requests and its default view.
+//! Lets a protocol publish roles, logs, tables, operations, example requests and a default view to the lab's page.
 //!
-//! Each call adds one named note to the trace, whose text is fields separated by tabs. Nothing is formatted unless the
-//! run is recorded, and nothing changes the run or its digest. Publish a value when it changes; a restart clears what
-//! the peer has published.
+//! Each call adds a named note of tab-separated fields to the trace. Formatting is skipped in unrecorded runs, and
+//! publishing never affects the run or its digest. Publish a value when it changes; a restart clears the peer's values.
 
 use std::fmt::{self, Display, Write};
 use std::ops::RangeInclusive;
@@ -11,23 +10,23 @@ use crate::effects::Observation;
 use crate::trace::LABEL;
 use crate::{Context, PeerId, Protocol};
 
-/// The name of a note with the fields: role, detail.
+/// The note name for a peer's role. Fields: role, detail.
 pub const ROLE: &str = "role";
-/// The name of a note with the fields: title, first index, commit index, then `COUNT TEXT` for each run of equal entries.
+/// The note name for a log. Fields: title, first index, commit index, then `COUNT TEXT` per run of equal entries.
 pub const LOG: &str = "log";
-/// The name of a note with the fields: title, column, value.
+/// The note name for a table cell. Fields: title, column, value.
 pub const CELL: &str = "cell";
-/// The name of a note with the fields: title, another peer's number, value.
+/// The note name for a matrix cell. Fields: title, the other peer's number, value.
 pub const MATRIX: &str = "matrix";
-/// The name of a note with the fields: description, and optionally a position on the key ring. Its value is the id.
+/// The note name for an invocation. The value is the operation's id. Fields: description, optional ring position.
 pub const INVOKED: &str = "invoked";
-/// The name of a note whose text is an operation's result. Its value is the id.
+/// The note name for a successful operation. The value is its id, and the text is its result.
 pub const RETURNED: &str = "returned";
-/// The name of a note whose text is why an operation failed. Its value is the id.
+/// The note name for a failed operation. The value is its id, and the text is the error.
 pub const FAILED: &str = "failed";
-/// The name of a note with two fields for each request: an example, and what it does.
+/// The note name for the requests a peer accepts. Fields: an example and a description per request.
 pub const REQUESTS: &str = "requests";
-/// The name of a note whose text is the name of a [`View`].
+/// The note name for the default view. The text names a [`View`].
 pub const VIEW: &str = "view";
 
 /// The names of all notes that a protocol can publish.
@@ -39,7 +38,7 @@ pub const PEERS_MAX: u32 = 100;
 /// The maximum number of log entries in one note. Older entries are omitted.
 pub const ENTRIES_MAX: u64 = 128;
 
-/// The maximum number of characters of a name, role or cell, and of any other field.
+/// Field length limits in characters: `SHORT` for names, roles and cells, and `LONG` for operations.
 const SHORT: usize = 40;
 const LONG: usize = 200;
 
@@ -65,14 +64,14 @@ impl<P: Protocol> Context<'_, P> {
         self.publish(LABEL, 0, format_args!("{}", Field(name, SHORT)));
     }
 
-    /// Shows a role on this peer, which colours it, and a detail: `show_role("leader", format_args!("term {term}"))`.
-    /// Either may be empty.
+    /// Sets this peer's role, which determines its colour, and a detail, as in
+    /// `show_role("leader", format_args!("term {term}"))`. Either may be empty.
     pub fn show_role(&mut self, role: &str, detail: impl Display) {
         self.publish(ROLE, 0, format_args!("{}\t{}", Field(role, SHORT), Field(detail, SHORT)));
     }
 
-    /// Shows this peer's log beside those of the others. Entries with equal text get one colour, so a Raft log passes
-    /// each entry's term. The entries up to `committed` are drawn solid.
+    /// Shows this peer's log beside the other peers' logs. Equal entries share a colour, so Raft passes each entry's
+    /// term. Entries up to `committed` are drawn solid.
     ///
     /// The page keeps committed entries before `indices`, so compaction does not hide where logs diverged.
     pub fn show_log<T: Display + PartialEq>(
@@ -114,8 +113,8 @@ impl<P: Protocol> Context<'_, P> {
         }
     }
 
-    /// Begins an operation, which the page shows as a span with its messages. No other operation in progress at this
-    /// peer may have the same `id`. The calls of a [client](crate::plan::Clients) are shown without this.
+    /// Begins an operation, which the page shows as a span with its messages. `id` must be unique among this peer's
+    /// in-flight operations. [Client](crate::plan::Clients) calls are shown automatically.
     pub fn begin_operation(&mut self, id: u64, description: impl Display) {
         self.publish(INVOKED, id, format_args!("{}", Field(description, LONG)));
     }

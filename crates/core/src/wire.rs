@@ -14,8 +14,7 @@ pub trait Wire: Serialize + DeserializeOwned + Clone + std::fmt::Debug {
     /// The maximum size of an encoded message. Longer messages are rejected before they are decoded.
     const MAX_BYTES: usize = 64 * 1024;
 
-    /// Returns the name of this kind of message in traces and legends, for example `push`. At most seven kinds get
-    /// their own colours.
+    /// Returns the message kind shown in traces and legends, such as `push`. Only seven kinds get distinct colours.
     fn kind(&self) -> &'static str {
         "message"
     }
@@ -45,8 +44,8 @@ pub trait Wire: Serialize + DeserializeOwned + Clone + std::fmt::Debug {
     /// Appends the encoded message to `buffer`.
     fn encode(&self, buffer: &mut Vec<u8>) {
         if let Err(error) = postcard::serialize_with_flavor(self, Append(buffer)) {
-            // Postcard fails only for a sequence of unknown length (an iterator without a size hint). That is a bug in
-            // the message's `Serialize` implementation, which the first test that sends the message finds.
+            // Postcard fails only on a sequence of unknown length (an iterator without a size hint). That is a bug in
+            // the message's `Serialize` implementation, and any test that sends the message will catch it.
             unreachable!("message of unknown length: {error}")
         }
     }
@@ -76,7 +75,7 @@ pub fn variant_name(message: &impl Serialize) -> &'static str {
     serde_variant::to_variant_name(message).unwrap_or("message")
 }
 
-/// A postcard flavour that appends whole slices to a buffer. Postcard's own flavour for that copies byte by byte.
+/// A postcard flavour that appends whole slices to a buffer. The built-in equivalent copies byte by byte.
 struct Append<'a>(&'a mut Vec<u8>);
 
 impl Flavor for Append<'_> {

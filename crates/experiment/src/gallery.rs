@@ -8,7 +8,7 @@ use super::{Experiment, Problem, did_you_mean};
 /// Maximum number of files read from a directory.
 const FILES_MAX: usize = 500;
 
-/// Round-trip times between PlanetLab sites: the file that every experiment can read as `planetlab.csv`.
+/// Round-trip times between PlanetLab sites, available to every experiment as `planetlab.csv`.
 pub const PLANETLAB: &str = include_str!("../data/planetlab.csv");
 
 /// The embedded latency matrices, by the file name that experiments use.
@@ -89,7 +89,7 @@ impl Gallery {
     /// Loads an experiment by name, or by path if `name` ends in `.star`.
     ///
     /// # Errors
-    /// Fails if the file is broken, or if there is no such experiment, in which case it suggests a similar name.
+    /// Fails if the file is invalid or the name is unknown. For an unknown name, the error suggests a similar one.
     pub fn find(&self, name: &str) -> Result<Experiment, Problem> {
         if name.ends_with(".star") {
             return read_file(Path::new(name)).experiment;

@@ -47,7 +47,7 @@ pub struct Experiment {
     pub name: String,
     /// A short title.
     pub title: String,
-    /// A description of a sentence or two.
+    /// A one- or two-sentence description.
     pub about: String,
     /// The protocol's name in the registry, or that of its [program](Experiment::program).
     pub protocol: String,

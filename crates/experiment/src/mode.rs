@@ -12,7 +12,7 @@ use crate::Problem;
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Mode {
-    /// In the simulator: virtual time, every fault, up to millions of peers.
+    /// In the simulator, which uses virtual time and supports all faults and millions of peers.
     #[default]
     Sim,
     /// As processes on this machine: real sockets and disks.

@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 use super::Problem;
 use super::expression::Expression;
 
-/// Maximum value of a count, and of an expression for one peer.
+/// The maximum value of a count or a per-peer expression.
 pub const COUNT_MAX: u64 = 1_000_000_000;
 
 /// One parameter of an experiment.

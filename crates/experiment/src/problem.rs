@@ -28,7 +28,7 @@ impl Problem {
         Self { message: message.into(), ..Self::default() }
     }
 
-    /// Creates a problem with the value of a field.
+    /// Creates a problem that refers to a parameter or option.
     #[must_use]
     pub fn field(field: impl Into<String>, message: impl Into<String>) -> Self {
         Self { field: Some(field.into()), ..Self::new(message) }

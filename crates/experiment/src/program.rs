@@ -62,7 +62,7 @@ impl Experiment {
 }
 
 impl Written {
-    /// Sets `program` as the protocol of the written file, which is to be saved in `folder`.
+    /// Replaces the generated file's protocol with `program`. Paths are made relative to `folder`, its destination.
     #[must_use]
     pub fn naming(self, program: &Program, folder: &Path) -> Self {
         let words = program.command.iter().map(|word| quote(word)).collect::<Vec<_>>().join(", ");

@@ -18,7 +18,6 @@ pub type Values = BTreeMap<String, serde_json::Value>;
 /// Maximum size of a matrix file.
 const MATRIX_BYTES_MAX: u64 = 32 << 20;
 
-/// The degree of the default topology.
 const DEGREE: u32 = 8;
 
 /// A fully resolved experiment: everything that a run needs.
@@ -43,7 +42,7 @@ pub struct Setup {
 pub struct Stop {
     /// Whether the run ends as soon as every target is met and every peer is done.
     pub targets_met: bool,
-    /// The limit on the run's time.
+    /// The run's time limit.
     pub time_limit: Duration,
 }
 
@@ -53,7 +52,7 @@ pub struct Stop {
 pub struct Notes {
     /// The lines that the file printed.
     pub printed: Vec<String>,
-    /// Input that was accepted but looks wrong.
+    /// Warnings about accepted but suspicious input.
     pub warnings: Vec<String>,
     /// The names of the data files that the experiment read.
     pub files: Vec<String>,

@@ -1,4 +1,4 @@
-//! Writes an experiment file with the literal settings of a run, to save a counterexample.
+//! Saves a counterexample as an experiment file with the run's exact settings.
 
 use std::fmt::Write;
 use std::time::Duration;

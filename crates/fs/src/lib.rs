@@ -1,7 +1,7 @@
 //! Crash safety: atomic file replacement, and [child processes](process) that exit with their parent.
 //!
-//! Replacing writes a hidden temporary file, fsyncs it, renames it, and fsyncs its directory. A reader, and a crash at
-//! any moment, sees the old content or the new. A failed write leaves no temporary file.
+//! Replacement writes a hidden temporary file, fsyncs it, renames it, and fsyncs the directory. Readers see either the
+//! old content or the new, even after a crash. A failed write leaves no temporary file.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod process;
@@ -29,7 +29,7 @@ pub fn replace(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
     replace_with(path, Access::Default, |file| file.write_all(content.as_ref()))
 }
 
-/// Replaces or creates the file at `path` with what `write` writes, and returns its result.
+/// Replaces or creates the file at `path`, calling `write` to fill it. Returns the callback's result.
 ///
 /// # Errors
 /// When `write` fails, or the file or its directory cannot be written.
@@ -47,7 +47,7 @@ pub fn replace_with<T>(path: &Path, access: Access, write: impl FnOnce(&mut File
 /// Creates a directory and its missing ancestors, durably.
 ///
 /// # Errors
-/// When one of them cannot be created.
+/// When a directory cannot be created or synced.
 pub fn create_directories(path: &Path) -> io::Result<()> {
     let missing: Vec<&Path> = path.ancestors().take_while(|it| !it.as_os_str().is_empty() && !it.exists()).collect();
     std::fs::create_dir_all(path)?;

@@ -1,6 +1,6 @@
 //! Child processes that do not outlive this process, however it ends.
 //!
-//! A [`Watchdog`] can guard any program. Our own can call [`tie_to_parent`], which costs no process and no pipe.
+//! A [`Watchdog`] can guard any program. Our own programs can call [`tie_to_parent`], saving a process and a pipe.
 
 use std::io::{self, Write as _};
 use std::os::unix::process::CommandExt as _;
@@ -15,7 +15,7 @@ pub const GRACE_PERIOD: Duration = Duration::from_secs(3);
 
 /// A process that runs a command when this value is dropped or this process dies, unless it was disarmed.
 ///
-/// It is a shell, in a process group of its own, that waits for the end of its standard input.
+/// The watchdog is a shell in its own process group that waits for EOF on standard input.
 #[derive(Debug)]
 pub struct Watchdog(Child);
 
@@ -47,16 +47,16 @@ impl Drop for Watchdog {
 /// A child process that ends when this value is dropped or this process dies.
 #[derive(Debug)]
 pub struct Process {
-    /// The child, for its id and its pipes.
+    /// The child handle, which provides the pid and pipes.
     pub child: Child,
-    /// The watchdog that kills the child's group. It leads the group, whose id is thus reserved until it is reaped.
+    /// The watchdog that kills the child's group. As group leader, it keeps the group id reserved until it is reaped.
     leader: Option<Watchdog>,
     /// The watchdog that sends SIGTERM. It is disarmed when the child is reaped, because the pid may then be reused.
     terminator: Option<Watchdog>,
 }
 
 impl Process {
-    /// Starts a program in a new process group, which a terminal's Ctrl-C does not reach. SIGKILL ends the whole group.
+    /// Starts a program in a new process group, shielded from Ctrl-C. On drop, the whole group receives SIGKILL.
     ///
     /// # Errors
     /// When it cannot be started. The message names the program and a remedy.
@@ -73,7 +73,7 @@ impl Process {
         Ok(Self { child, leader: Some(leader), terminator: None })
     }
 
-    /// Starts a program that must clean up, in the process group that `command` selects. SIGTERM ends it.
+    /// Starts a program in the process group that `command` selects. On drop, it receives SIGTERM so it can clean up.
     ///
     /// # Errors
     /// When it cannot be started.
@@ -91,7 +91,7 @@ impl Process {
         Ok(Self { child: command.process_group(0).spawn()?, leader: None, terminator: None })
     }
 
-    /// Whether the program has not exited yet.
+    /// Whether the program is still running.
     pub fn is_running(&mut self) -> bool {
         let is_running = matches!(self.child.try_wait(), Ok(None));
         if let Some(terminator) = self.terminator.take_if(|_| !is_running) {
@@ -144,12 +144,12 @@ impl Drop for Process {
     }
 }
 
-/// Signals a child. It must not have been reaped, because another process may then have its id.
+/// Signals a child. The child must not have been reaped, or its pid may have been reused.
 pub fn send_signal(pid: u32, signal: Signal) {
     _ = i32::try_from(pid).ok().and_then(Pid::from_raw).map(|pid| kill_process(pid, signal));
 }
 
-/// Has the kernel kill this process, even if it is stopped, when the *thread* that started it exits (Linux only).
+/// Asks the kernel to kill this process, even if stopped, when the *thread* that spawned it exits (Linux only).
 ///
 /// # Errors
 /// When `parent` has already exited, or the kernel refuses.

@@ -17,7 +17,7 @@ const MAX_BYTES: usize = 8 << 10;
 /// Returns the token in `text`, without surrounding white space.
 ///
 /// # Errors
-/// When it is empty, too long, or would not fit an HTTP header. The message does not repeat it.
+/// When the token is empty, too long, or not valid in an HTTP header. The error never includes the token.
 pub fn parse(text: &str) -> io::Result<&str> {
     let token = text.trim_start_matches('\u{feff}').trim();
     if (1..=MAX_BYTES).contains(&token.len()) && token.bytes().all(|byte| byte.is_ascii_graphic()) {
@@ -40,7 +40,7 @@ pub fn read_file(path: &Path) -> io::Result<String> {
     read().map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
 }
 
-/// Loads the token of the service with this folder, if it has one.
+/// Loads the token from a service's folder, if there is one.
 ///
 /// # Errors
 /// As [`read_file`], except for a missing file.
@@ -51,7 +51,7 @@ pub fn load(folder: &Path) -> io::Result<Option<String>> {
     }
 }
 
-/// Sets the token of the service with this folder. Only its owner can read the file.
+/// Saves the token in a service's folder, in a file that only its owner can read.
 ///
 /// # Errors
 /// When the token is invalid, or the file cannot be written.

@@ -29,7 +29,7 @@ pub(super) fn find(path: &Path) -> anyhow::Result<Vec<PathBuf>> {
         if let Some(file) = NAMES.iter().map(|name| folder.join(name)).find(|file| file.is_file()) {
             found.push(file);
         } else if BINARY.iter().any(|name| folder.join(name).is_file()) {
-            // Reading this path reports that the history is missing.
+            // List the missing file anyway, so that the test is reported as unreadable rather than skipped.
             found.push(folder.join(NAMES[0]));
         } else {
             for entry in fs::read_dir(&folder).with_context(|| format!("cannot read {}", folder.display()))? {

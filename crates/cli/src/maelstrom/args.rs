@@ -248,8 +248,8 @@ fn program(bin: &Path) -> anyhow::Result<String> {
         "--bin: {0} is not executable; run chmod +x {0}",
         file.display()
     );
-    // Resolve links to a script, as Maelstrom does, so that it finds its sibling files. Keep a binary's path, because
-    // `python` locates its virtual environment through it.
+    // Resolve symlinks for scripts, as Maelstrom does, so that they find their sibling files. Leave binaries
+    // unresolved, because `python` locates its virtual environment from its own path.
     let mut start = [0; 2];
     let is_script = File::open(&file).and_then(|mut file| file.read_exact(&mut start)).is_ok() && start == *b"#!";
     Ok(if is_script { file.canonicalize() } else { std::path::absolute(file) }?.to_string_lossy().into())

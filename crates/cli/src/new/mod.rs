@@ -15,7 +15,7 @@ pub use source::Source;
 pub struct Options {
     /// The name of the crate, its protocol and its experiment.
     pub name: String,
-    /// The folder in which the crate's folder is created.
+    /// The parent folder of the new crate.
     pub parent: PathBuf,
     /// A checkout of Rumormill to depend on. Defaults to [`Source::of_this_program`].
     pub checkout: Option<PathBuf>,
@@ -85,10 +85,10 @@ pub fn create(options: &Options) -> Result<PathBuf, NewError> {
     create_from(&source, &options.name, &options.parent)
 }
 
-/// As [`create`], for a crate `name` in the folder `parent` that gets Rumormill from `source`.
+/// Like [`create`], but takes the source of the Rumormill dependency explicitly.
 ///
 /// # Errors
-/// As [`create`].
+/// Same as [`create`].
 pub fn create_from(source: &Source, name: &str, parent: &Path) -> Result<PathBuf, NewError> {
     instantiate(&TEMPLATE, &source.to_string(), name, parent)
 }

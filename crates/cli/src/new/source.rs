@@ -51,7 +51,7 @@ impl Source {
         installed().or_else(built_in).ok_or(NewError::UnknownSource)
     }
 
-    /// The argument of `pip install` for the Python package of the same source.
+    /// Returns the `pip install` argument that installs the Python package from this source.
     pub(super) fn python_package(&self) -> Option<String> {
         match self {
             Self::Path(package) => Some(package.ancestors().nth(2)?.join("python").display().to_string()),
@@ -74,7 +74,7 @@ impl fmt::Display for Source {
     }
 }
 
-/// Asks cargo where it installed this program from.
+/// Looks up this program's source with `cargo install --list`.
 fn installed() -> Option<Source> {
     let program = std::env::current_exe().ok()?;
     // Require `.crates.toml`, because `cargo install --list` would otherwise create it.
@@ -108,7 +108,6 @@ fn is_in_cargo_cache(checkout: &Path) -> bool {
     checkout.ancestors().nth(2).is_some_and(|folder| folder.ends_with("git/checkouts"))
 }
 
-/// Quotes the text as a TOML basic string.
 fn toml_string(text: &str) -> String {
     let escaped = text.chars().map(|c| match c {
         '"' | '\\' => format!("\\{c}"),

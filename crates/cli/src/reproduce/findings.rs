@@ -1,4 +1,4 @@
-//! The results of a reproduction: tables of our measurements and the paper's, and the claims that they test.
+//! A reproduction's results: tables that compare our measurements with the paper's, and the claims they test.
 
 use serde::Serialize;
 
@@ -17,8 +17,7 @@ impl Findings {
         self.tables.iter().flat_map(|table| &table.claims).all(|claim| claim.holds)
     }
 
-    /// Formats the tables as CSV (RFC 4180). Their columns may differ, so each line is one cell: table title, row
-    /// number, column and value.
+    /// Formats the tables as long-form CSV (RFC 4180), one line per cell, because their columns may differ.
     pub fn csv(&self) -> String {
         let mut csv = String::from("table,row,column,value\r\n");
         for table in &self.tables {

@@ -1,6 +1,6 @@
 //! `rumormill reproduce`: reproduces a published table or figure and compares the results with the paper's.
 //!
-//! A system [registers](crate::register) each [`Reproduction`]. It runs experiments with [`Session::measure`] and
+//! Systems [register](crate::register) [`Reproduction`]s. Each one runs experiments with [`Session::measure`] and
 //! returns [`Findings`]: tables, the claims that they test, and notes.
 
 mod findings;
@@ -54,7 +54,6 @@ struct Report<'a> {
     what: &'a Reproduction,
     seed: u64,
     quick: bool,
-    /// Whether every claim holds.
     holds: bool,
     #[serde(flatten)]
     findings: &'a Findings,

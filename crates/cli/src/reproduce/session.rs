@@ -25,7 +25,7 @@ pub enum Halt {
 /// Holds a reproduction's settings and executes its runs.
 pub struct Session<'a> {
     workbench: &'a Workbench,
-    /// The seed of every run.
+    /// The base seed, from which each run's seed is derived.
     pub seed: u64,
     /// Whether `--quick` asks for fewer and shorter runs.
     pub quick: bool,
@@ -57,8 +57,7 @@ impl<'a> Session<'a> {
         measured.into_iter().map(|measured| measured.map_err(Halt::Broken)).collect()
     }
 
-    /// Processes `jobs` in parallel on all cores and returns the results in the same order. `what` is the singular noun
-    /// for a job in the progress bar.
+    /// Runs `jobs` on all cores and returns their results in order. `what` is a singular noun for the progress bar.
     pub fn each<T: Send, R: Send>(
         &self,
         jobs: Vec<T>,
@@ -91,7 +90,6 @@ impl<'a> Session<'a> {
     }
 
     fn one<S: Sink + Send + 'static>(&self, experiment: &Experiment, order: Order, sink: S) -> anyhow::Result<S> {
-        // Requests number their seeds from 1, relative to the session's seed.
         let seed = self.seed.wrapping_add(order.seed.wrapping_sub(1));
         let order = Order { seed, record: None, threads: 1, ..order };
         let resolved = Resolved::of(experiment.clone(), order, &self.workbench.registry)?;

@@ -1,4 +1,4 @@
-//! Converts the properties and the coverage of a protocol to those of its erased form.
+//! Adapts a protocol's properties and coverage items to its type-erased form.
 
 use std::sync::Arc;
 

@@ -60,7 +60,7 @@ impl Launch for Probe {
     }
 }
 
-/// Logs the effects of `on_link`, and keeps the three kinds of write apart.
+/// Logs the effects of `on_link`, distinguishing the three kinds of write.
 struct Log(Vec<String>);
 
 impl<P: Protocol> Effects<P> for Log {

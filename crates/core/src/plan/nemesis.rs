@@ -52,7 +52,7 @@ impl Nemesis {
 pub enum FaultKind {
     /// Peers crash and restart.
     Crash,
-    /// Partitions, with or without the messages in flight.
+    /// Partitions, which may also drop messages already in flight.
     Partition,
     /// Peers pause and resume.
     Pause,

@@ -65,7 +65,7 @@ pub enum Trigger {
     Entered(String),
 }
 
-/// Reads the faults of [`Fault::When`]. No binary format stores them, and postcard would not bound their depth.
+/// Deserializes the faults of [`Fault::When`]. Rejects binary formats, because postcard has no depth limit.
 pub(super) fn nested<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Timed>, D::Error> {
     if !deserializer.is_human_readable() {
         return Err(serde::de::Error::custom("nested faults in a binary format"));

@@ -11,7 +11,7 @@ pub const REQUEST: &str = " asked: ";
 /// The maximum number of peers that are listed individually.
 const SHOWN: usize = 8;
 
-/// Formats a duration in the unit that needs few digits: `250 ms`, `1.5 s`.
+/// Formats a duration in a suitable unit: `250 ms`, `1.5 s`.
 #[must_use]
 pub fn span(span: Duration) -> String {
     let seconds = span.as_secs_f64();
@@ -33,7 +33,7 @@ pub fn trimmed(number: f64) -> String {
 }
 
 impl Fault {
-    /// Returns the name of this kind of fault, as experiments write it.
+    /// Returns the fault's name in experiment files.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {

@@ -3,7 +3,6 @@
 use super::parse::{Binary, Function, Node, Spanned, Unary};
 use super::{ExpressionError, Number};
 
-/// The variables and their values.
 #[derive(Debug)]
 pub(super) struct Scope {
     variables: Vec<(String, Number)>,

@@ -353,7 +353,7 @@ impl<'a> Parser<'a, '_> {
         }
     }
 
-    /// Reports a missing operand. The error points at the preceding token, which needs that operand.
+    /// Reports a missing operand at the preceding token.
     fn expected_expression(&self) -> ExpressionError {
         let token = self.peek();
         let Some(before) = self.position.checked_sub(1).map(|position| self.tokens[position]) else {

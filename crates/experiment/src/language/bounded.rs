@@ -14,7 +14,7 @@ use super::{data, durations, text};
 /// Maximum length of a string or list that an operation may produce.
 pub(super) const LENGTH_MAX: u64 = 10_000;
 
-/// Operators that become calls of the functions below, and of those in [`durations`].
+/// Maps each rewritten operator to its replacement function, defined below or in [`durations`].
 const OPERATORS: [(&str, &str); 14] = [
     ("+", "_plus"),
     ("*", "_times"),

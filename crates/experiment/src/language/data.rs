@@ -124,7 +124,7 @@ pub(crate) struct Data(pub(crate) Datum);
 const NUMBER: &str = "_number";
 
 thread_local! {
-    /// The data of the file that this thread evaluates.
+    /// The values created by the file being evaluated on this thread.
     static TABLE: RefCell<Vec<Datum>> = const { RefCell::new(Vec::new()) };
 }
 

@@ -55,8 +55,7 @@ fn equals<'v>(left: Value<'v>, right: Value<'v>) -> starlark::Result<bool> {
     nanos(left).zip(nanos(right)).map_or_else(|| left.equals(right), |(left, right)| Ok(left == right))
 }
 
-/// Calls a standard function such as `min` or `sorted`. If all values are durations and no `key` is given, they are
-/// compared as durations instead of as strings.
+/// Calls the standard `min`, `max` or `sorted`. Without a `key`, duration strings are compared by their length of time.
 fn ordering<'v>(
     name: &str,
     values: &[Value<'v>],

@@ -27,7 +27,7 @@ const HEAP_MAX: usize = 64 << 20;
 /// Maximum call depth.
 const CALLS_MAX: usize = 50;
 
-/// The stack size for the parser and the evaluator, which recurse up to the nesting depth that `precheck` allows.
+/// The evaluation thread's stack size: enough for the deepest nesting that `precheck` allows.
 const STACK_BYTES: usize = 64 << 20;
 
 type Parameters = BTreeMap<String, Resolved>;
@@ -218,7 +218,7 @@ fn read_as<'v, T>(
     read.map_err(|error| starlark::Error::new_native(anyhow::anyhow!("{name}: {error}")))
 }
 
-/// Converts a parameter value for the file: an expression becomes its sum over all peers, and a duration a string.
+/// Converts a parameter to Starlark. Per-peer values become their sum, and durations become strings.
 fn value_of<'v>(value: &Resolved, heap: Heap<'v>) -> Value<'v> {
     match value {
         Resolved::Count(count) => heap.alloc(*count),

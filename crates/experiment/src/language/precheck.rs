@@ -1,5 +1,5 @@
-//! Checks on the source text before parsing. The parser and the evaluator recurse with the nesting depth, and a few
-//! Starlark operations allocate before any limit is checked.
+//! Pre-parse checks. Deep nesting would overflow the stack of the parser or evaluator, and a few Starlark operations
+//! allocate before any limit is checked.
 
 use starlark_syntax::codemap::CodeMap;
 use starlark_syntax::dialect::Dialect;
@@ -12,8 +12,8 @@ use crate::Problem;
 /// Maximum size of an experiment file, in bytes.
 pub(super) const BYTES_MAX: usize = 64 << 10;
 
-/// Maximum number of tokens since the last comma or line end, summed over all open brackets. This is more than any
-/// experiment needs, and too few to overflow the stack.
+/// Maximum number of tokens since the last comma or newline, summed over all open brackets. The limit is high enough
+/// for any experiment and low enough to prevent stack overflow.
 const NESTING_MAX: usize = 600;
 
 /// Maximum number of `elif` branches per file; the parser nests each one inside the previous.

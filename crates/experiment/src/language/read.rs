@@ -20,7 +20,7 @@ const ENTRIES_MAX: usize = 1_000;
 /// Maximum number of value combinations in `explore`.
 const COMBINATIONS_MAX: usize = 64;
 
-/// Parameter names, each with several values.
+/// The alternative values to explore for each parameter.
 pub(crate) type Alternatives = Vec<(String, Vec<serde_json::Value>)>;
 
 /// Reads a peer selection: the result of a selection function, a peer number, or a list of numbers.
@@ -148,14 +148,13 @@ pub(super) fn faults(value: Value<'_>) -> anyhow::Result<Vec<Timed>> {
     Ok(faults)
 }
 
-/// Reads the optional default seed.
 pub(super) fn seed(value: Option<Value<'_>>) -> anyhow::Result<Option<u64>> {
     let Some(value) = value.filter(|value| !value.is_none()) else { return Ok(None) };
     let seed = u64::unpack_value(value).ok().flatten();
     seed.map(Some).ok_or_else(|| anyhow::anyhow!("seed must be a non-negative integer, not {}", describe(value)))
 }
 
-/// Reads `explore`: for each listed parameter, the values among which the seeds alternate.
+/// Reads `explore`, which lists the parameter values that successive seeds cycle through.
 pub(super) fn explore(value: Option<Value<'_>>, parameters: &[Parameter]) -> anyhow::Result<Alternatives> {
     let Some(value) = value.filter(|value| !value.is_none()) else { return Ok(Vec::new()) };
     let serde_json::Value::Object(table) = value.to_json_value()? else {

@@ -1,5 +1,5 @@
-//! Rewrites augmented assignments and the methods that grow a value into calls of [bounded](super::bounded) functions.
-//! Starlark has no way to replace them in a parsed file. Line numbers stay the same.
+//! Rewrites augmented assignments and value-growing methods into [bounded](super::bounded) function calls, preserving
+//! line numbers. This works on source text because the `starlark` crate cannot replace them in the AST.
 
 use std::ops::Range;
 

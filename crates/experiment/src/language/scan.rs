@@ -53,7 +53,7 @@ pub(super) fn scan(source: &str) -> Result<String, Problem> {
     Ok(out)
 }
 
-/// The text of a string up to its closing quote.
+/// Returns a string literal's contents up to its closing quote, or `None` if it is unterminated.
 fn body<'a>(text: &'a str, quote: &str) -> Option<&'a str> {
     let mut is_escaped = false;
     let end = text.char_indices().find(|&(at, c)| {
@@ -87,7 +87,7 @@ fn fields(mut text: &str) -> Result<(String, String), &'static str> {
             false
         });
         let (expression, after) = field.split_at(end.ok_or("a { in this f-string is not closed")?.0);
-        // `{x=}` also prints its own text.
+        // As in Python, `{x=}` prints the expression before its value.
         let value = expression.trim_end().strip_suffix('=').inspect(|_| template += expression).unwrap_or(expression);
         arguments += &format!(", ({value})");
         template.push('{');

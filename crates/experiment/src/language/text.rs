@@ -1,4 +1,4 @@
-//! Python's string formatting and string methods, with results of bounded length, and `print`.
+//! Length-bounded versions of Python's string formatting, string methods and `print`.
 
 use std::cell::RefCell;
 use std::fmt::{self, Write};
@@ -121,7 +121,7 @@ pub(super) fn percent(template: &str, values: Value<'_>) -> anyhow::Result<Strin
     bounded(out + rest)
 }
 
-/// Formats a value by a specification of the form `[[fill]align][+][0][width][.precision][type]`.
+/// Formats a value according to a spec of the form `[[fill]align][+][0][width][.precision][type]`.
 fn formatted(value: Value<'_>, spec: &str) -> anyhow::Result<String> {
     let (fill, align, rest) = match spec.char_indices().take(2).filter(|(_, c)| "<>^".contains(*c)).last() {
         Some((at, align)) => (spec[..at].chars().next(), Some(align), &spec[at + 1..]),

@@ -128,7 +128,7 @@ fn matrix(mut rows: Vec<Row>, header: &[&str]) -> Result<Grid, String> {
     Ok(Grid { sites, names, times })
 }
 
-/// Whether the first row numbers the columns.
+/// Whether the first row is a header of column numbers.
 fn has_numbered_header(rows: &[Row]) -> bool {
     let [header, rows @ ..] = rows else { return false };
     let Some(corner) = header.cells.len().checked_sub(rows.len()).filter(|corner| *corner <= 1 && rows.len() > 1)
@@ -152,7 +152,7 @@ fn has_numbered_header(rows: &[Row]) -> bool {
             is_sequence(columns)
         }
         [Cell::Empty] if inner(0, 0).is_some() => is_repeated,
-        // `0,1,2,3` could also be a site's latencies, unless they would grossly violate the triangle inequality.
+        // `0,1,2,3` could be a site's latencies. Treat it as a header if that grossly violates the triangle inequality.
         _ => {
             let is_detour = |from, to| inner(from, to).is_some_and(|time| time > 2.0 * (from + to + 2) as f64);
             is_repeated && is_sequence(columns) && (0..rows.len()).any(|from| (0..from).any(|to| is_detour(from, to)))

@@ -60,7 +60,7 @@ fn unlikely_unit(mut times: Vec<f64>) -> Option<String> {
 /// Formats a matrix so that [`read`] parses it back exactly. `names` may be empty.
 pub(crate) fn write(matrix: &Matrix, names: &[String]) -> String {
     let time = |&us: &u32| {
-        // `read` truncates to microseconds, so add half of one if floating-point error would round the value down.
+        // `read` truncates to microseconds, so add 0.5 µs if floating-point error would round the value down.
         let ms = f64::from(us) / 1e3;
         format!("{:?}", if (ms * 1e3) as u32 == us { ms } else { (f64::from(us) + 0.5) / 1e3 })
     };

@@ -1,4 +1,4 @@
-//! Tests of latency files in the formats that users commonly save.
+//! Tests of parsing latency files in common formats.
 
 use proptest::prelude::*;
 
