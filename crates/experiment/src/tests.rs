@@ -208,7 +208,7 @@ fn resource_limits_stop_runaway_files() {
 }
 
 #[test]
-fn a_matrix_is_read_only_from_the_experiments_directory() {
+fn a_matrix_outside_the_experiment_directory_is_rejected() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("rtt.csv"), "0,20\n20,0\n").unwrap();
     let read = |name: &str| {
@@ -296,7 +296,7 @@ fn durations_support_arithmetic_and_comparison() {
 }
 
 #[test]
-fn errors_in_rewritten_code_keep_their_line() {
+fn errors_in_rewritten_code_report_the_original_line() {
     for (source, expected) in [
         ("def f():\n    a = 1\n\tb = 2", "it.star:3:1: the indentation mixes tabs and spaces"),
         ("x = f'''a\n{1}'''\nx += ''.join(\n[])\ny = nothing", "it.star:5:5: "),
@@ -309,7 +309,7 @@ fn errors_in_rewritten_code_keep_their_line() {
 }
 
 #[test]
-fn a_function_without_a_return_is_an_error() {
+fn a_field_function_without_a_return_statement_is_an_error() {
     let with = |body: &str| read(&format!("def planned(p):\n  {body}\n{}", file("faults = planned")));
     assert!(with("x = [at('1s', heal())]").unwrap_err().contains("planned(p) returned None"));
     assert!(with("if p.peers > 99:\n    return [at('1s', heal())]").unwrap().faults.is_empty());

@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_written_in_their_units() {
+    fn cells_are_formatted_according_to_their_unit() {
         let written = |number: f64, unit| words(&Cell::Number(number), unit);
         assert_eq!(written(2.456, Unit::Number), "2.46");
         assert_eq!([3.123, -3.123, -0.01].map(|of| written(of, Unit::Deviation)), ["+3.1 %", "-3.1 %", "0.0 %"]);

@@ -66,7 +66,7 @@ fn errors_have_a_location_and_an_example() {
 }
 
 #[test]
-fn expressions_with_unbounded_cost_are_rejected() {
+fn oversized_and_invalid_computations_are_rejected() {
     let bombs = [
         "\"a\" * 10 ** 9",
         "10 ** 10 ** 9",
