@@ -1,5 +1,4 @@
-//! Session ids and call ids, which identify duplicates of an update, and the ordering and acknowledgement modes of
-//! calls.
+//! Session and call IDs for deduplication, and the ordering and acknowledgement modes of calls.
 
 use std::fmt;
 
@@ -13,8 +12,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 #[repr(Rust, packed(8))]
 pub struct SessionId(pub u128);
 
-/// Human-readable formats get a number. Binary formats get raw bytes, since a random varint is no shorter and is
-/// slower.
+/// Uses a number in human-readable formats and raw bytes otherwise: a random varint is slower and no shorter.
 impl Serialize for SessionId {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if serializer.is_human_readable() {

@@ -9,7 +9,7 @@ use rumormill_core::property::World;
 use super::retired_incarnations::RetiredIncarnations;
 use super::{CallId, Entry, Executed, HlcTimestamp, Op, Order, Replica, Slot, Store, Timestamp, Workload};
 
-/// Marks the session ids of the final reads from every replica. No client has such an id.
+/// The session ID bit that marks each replica's final reads. It is never set for a client.
 const SURVEY: u64 = 1 << 60;
 
 /// Returns the history of the clients' calls, the replicas' executions and their final states, together with each
@@ -42,8 +42,7 @@ pub(super) fn history<A: Workload>(world: &World<'_, Store<A>>) -> (SessionHisto
     (writer.history, writer.ids_in_trace)
 }
 
-/// Describes a failed call of a synthetic client, if there is one. Typed requests are ignored: a user may ask for
-/// something impossible, and sees the failure.
+/// Describes a failed call by a synthetic client, if any. Ignores manual requests, which may legitimately fail.
 pub(super) fn failure<A: Workload>(world: &World<'_, Store<A>>) -> Option<String> {
     world.all().find_map(|peer| {
         let Store::FrontEnd(front) = peer.state else { return None };
@@ -55,7 +54,6 @@ pub(super) fn failure<A: Workload>(world: &World<'_, Store<A>>) -> Option<String
     })
 }
 
-/// Builds a history.
 struct Writer<'a, A: Workload> {
     /// The front ends' history entries, sorted by session.
     entries: Vec<&'a Entry<A>>,
@@ -112,7 +110,7 @@ impl<'a, A: Workload> Writer<'a, A> {
         }
     }
 
-    /// Builds one of a call's operations. Further operations of the same call follow it at the call's return time.
+    /// Builds one history operation. If a call yields several, the later ones start at the call's return time.
     fn operation(&mut self, entry: &Entry<A>, id: OperationId, kind: Kind) -> Operation {
         let mut operation = Operation::new(id.session, id.number, kind, entry.invoked);
         if operation.is_update() {
@@ -164,7 +162,7 @@ impl<'a, A: Workload> Writer<'a, A> {
     }
 
     /// Drops the reads of keys that were used both as a register and as a counter or set, because the checkers model
-    /// each key as one type. Synthetic clients never mix types, but typed requests may.
+    /// each key as one type. Synthetic clients never mix types, but manual requests may.
     fn leave_out_mixed(&mut self) {
         let (mut written, mut changed) = (BTreeSet::new(), BTreeSet::new());
         for operation in &self.history.operations {

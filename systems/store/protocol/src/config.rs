@@ -19,8 +19,8 @@ pub struct Config {
     pub front_ends: u32,
     /// Number of replicas that are not members yet, which are numbered after the front ends.
     pub spares: u32,
-    /// Bootstrap deadline, on the replica's clock: a replica that boots with an empty disk before it bootstraps the
-    /// store. A later one has lost its disk.
+    /// Bootstrap deadline, in local time. A replica that starts with an empty disk before the deadline bootstraps the
+    /// store. After the deadline, an empty disk is treated as lost.
     #[doc(alias = "bootstrap")]
     pub founding: Instant,
     /// Mean interval between gossip rounds. Each interval is drawn from 0.5 to 1.5 times this.

@@ -9,7 +9,7 @@ use super::HlcTimestamp;
 pub enum Executed {
     /// The replica executed the update with this HLC timestamp.
     Call(HlcTimestamp),
-    /// The replica installed another's state, which includes these updates.
+    /// The replica installed a snapshot that includes these updates.
     State(Vec<HlcTimestamp>),
 }
 

@@ -7,10 +7,10 @@ use rumormill_core::{Launch, ParameterError, Parameters, PeerId, Seat};
 
 use super::{AdminCommand, ClientCall, Config, Order, Request, Service, SessionId, Store, Workload, properties};
 
-/// The session of the calls that are typed at a front end.
+/// The session for manual requests at a front end.
 const TYPED: SessionId = SessionId(0);
 
-/// Timeout of a typed call.
+/// The timeout of a manual request.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) const REPLICA_REQUESTS: &[(&str, &str)] = &[
@@ -38,9 +38,8 @@ impl<A: Workload> Launch for Store<A> {
         peer
     }
 
-    /// Replicas accept `online`, `offline`, `overloaded`, `gossip`, `add 6`, `remove 2` and `evict 2`. Front ends
-    /// accept the application's operations, such as `set x 5`, optionally after `forced` or `immediate`. Both accept
-    /// `status`.
+    /// Both roles accept `status`. Replicas accept `online`, `offline`, `overloaded`, `gossip`, `add 6`, `remove 2` and
+    /// `evict 2`. Front ends accept operations such as `set x 5`, optionally prefixed with `forced` or `immediate`.
     fn request(text: &str) -> Option<Request<A>> {
         let mut words = text.split_whitespace();
         let (first, second, third) = (words.next()?, words.next(), words.next());
@@ -69,7 +68,7 @@ fn peer_id(text: &str) -> Option<PeerId> {
     number.or_else(id).map(PeerId)
 }
 
-/// Parses a call typed at a front end.
+/// Parses a manual request to a front end.
 fn call<A: Workload>(text: &str) -> Option<Request<A>> {
     let text = text.trim();
     let (order, text) = match text.split_once(char::is_whitespace) {

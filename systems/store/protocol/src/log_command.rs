@@ -7,8 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Application, CallId, Slot, Timestamp};
 
-/// Identifies a barrier, during which all members stop: the term of the primary that runs it, and its number in that
-/// term.
+/// Identifies a barrier, during which all members stop accepting calls.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct BarrierId {
     /// The primary's term.
@@ -40,7 +39,7 @@ pub enum LogCommand<A: Application> {
     /// Barrier result: all members stopped and reported what they hold.
     #[doc(alias = "Barrier")]
     Round(Box<BarrierResult<A>>),
-    /// Barrier abort: no member stays stopped for this barrier or an earlier one.
+    /// Barrier abort: releases the members that stopped for this barrier or an earlier one.
     #[doc(alias = "AbortBarrier")]
     Over(BarrierId),
     /// Adds this peer to the store's members.
@@ -51,7 +50,7 @@ pub enum LogCommand<A: Application> {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct BarrierResult<A: Application> {
-    /// Barrier that this is the result of.
+    /// The barrier's ID.
     #[doc(alias = "barrier")]
     pub round: BarrierId,
     /// The merged replica timestamps of all members, which cover every existing update.
@@ -60,7 +59,7 @@ pub struct BarrierResult<A: Application> {
     pub time: u64,
     /// Immediate updates, ordered after everything in `held` and before all later updates.
     pub updates: Vec<Ordered<A>>,
-    /// Retired incarnations: their update streams no longer grow, and updates of theirs outside `held` are lost.
+    /// The incarnations that this barrier retires. Their streams end here, and any updates beyond `held` are lost.
     #[doc(alias = "retired")]
     pub ended: Vec<Slot>,
     /// Removed member, if the barrier removes one.

@@ -45,14 +45,13 @@ pub enum Message<A: Application> {
     /// Consensus, replica to replica: a Raft message of the group that agrees on [`LogCommand`]s.
     #[doc(alias = "Consensus")]
     Council(Box<raft::Message<LogCommand<A>>>),
-    /// Barrier request, primary to replica: accept no calls until the barrier is over, and report the replica
-    /// timestamp.
+    /// Barrier request, primary to replica: pause calls until the barrier ends, and report the replica timestamp.
     #[doc(alias = "BeginBarrier")]
     Stop(BarrierId),
     /// Barrier acknowledgement, replica to primary: the replica has stopped accepting calls.
     #[doc(alias = "BarrierAck")]
     Stopped {
-        /// Barrier that it stopped for.
+        /// The barrier being acknowledged.
         #[doc(alias = "barrier")]
         round: BarrierId,
         /// Incarnation of the replica.
@@ -172,8 +171,8 @@ pub struct Replies<A: Application> {
     pub time: u64,
     /// The replica's view of the membership, if the front end's is older.
     pub replicas: Option<Replicas>,
-    /// Retired incarnations that the calls' labels name but no longer need to: every member that accepts calls has
-    /// executed them.
+    /// Retired incarnations that the front end can drop from its labels, because every member that accepts calls has
+    /// executed all their updates.
     #[doc(alias = "retired")]
     pub ended: Vec<RetiredIncarnation>,
 }
@@ -195,7 +194,7 @@ pub struct Reply<A: Application> {
     pub id: CallId,
     /// Whether the call was an update.
     pub update: bool,
-    /// Index of the label that the caller has now seen. Meaningless if the call was refused.
+    /// Index into `Replies::labels` of the label to merge into the session. Meaningless if the call was refused.
     pub label: u32,
     /// The operation's result, if it was requested and the replica knows it, or the reason for the refusal.
     pub result: Result<Option<A::Answer>, Refusal>,
@@ -236,8 +235,7 @@ pub enum Refusal {
     /// The call depends on updates that no replica knows.
     #[error("the request depends on updates that no replica knows; is the session token from this store?")]
     Unknown,
-    /// Stale timestamp: an immediate call was ordered at this time, which is not before the update's. The caller must
-    /// retry with a later time.
+    /// Stale timestamp: an immediate call was ordered at this time, so the update must be retried with a later one.
     #[error("the request's timestamp precedes an immediate call that it follows; retry with a new timestamp")]
     Past(u64),
     /// The call needs a response from this replica, which is unresponsive.
@@ -288,7 +286,7 @@ pub struct Gossip<A: Application> {
     pub from: Slot,
     /// The updates that the receiver holds after accepting these records, provided that it held `since`.
     pub upto: Timestamp,
-    /// The updates that the sender assumes the receiver to hold.
+    /// The updates that the sender assumes the receiver already holds.
     pub since: Timestamp,
     /// The sender's replica timestamp.
     pub held: Timestamp,
@@ -300,7 +298,7 @@ pub struct Gossip<A: Application> {
     pub floor: u64,
     /// The greatest HLC time that the sender has seen.
     pub time: u64,
-    /// Whether the sender requests gossip in return at once.
+    /// Whether the receiver should gossip back immediately.
     pub answer: bool,
     /// The updates, in an order in which each can be executed.
     pub records: Vec<Arc<Packed<A>>>,

@@ -1,4 +1,4 @@
-//! Updates with their encoding, which is computed once: replicas keep it, and write and gossip it unchanged.
+//! Log records with a cached encoding, which replicas reuse for disk writes and gossip.
 
 use std::ops::Deref;
 

@@ -30,8 +30,8 @@ const GUARANTEES: [(&str, &str, Check); 11] = [
     ("convergence", "all replicas end in the same state", history::convergence),
 ];
 
-/// Returns all properties. They are checked at the end of a run against the front ends' histories, whose times come
-/// from the front ends' clocks, so `linearizable` is meaningful only without clock skew.
+/// Returns the properties, which are checked at the end of a run. Histories use the front ends' local clocks, so
+/// `linearizable` is meaningful only without clock skew.
 pub(super) fn properties<A: Workload>() -> Vec<Property<Store<A>>> {
     let promised = GUARANTEES.map(|(name, about, check)| {
         Property::eventually(name, about, move |world: &World<'_, Store<A>>| {

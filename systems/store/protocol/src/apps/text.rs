@@ -1,11 +1,11 @@
-//! A parser for typed operations: `set x 5`, `get x`, `rate 1 4.5`.
+//! A parser for text commands: `set x 5`, `get x`, `rate 1 4.5`.
 
 use super::bundle;
 use super::ratings::{Movie, MovieId, Score, UserId, rows};
 use super::{Bundle, Bytes, KeyValue, Ratings, kv, ratings};
 use crate::{Op, OpOf};
 
-/// The reason why a text is not a valid operation.
+/// Why a text command could not be parsed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum TextError {

@@ -57,7 +57,7 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// Checks that a call can be accepted, and returns its session's index and the size of its operation.
+    /// Admits a call, and returns its session's index and the operation's encoded size.
     fn admit(&mut self, cx: &mut Context<'_, Store<A>>, client_call: &ClientCall<A>) -> Result<(u32, usize), Failure> {
         let bytes = postcard::experimental::serialized_size(&client_call.op).unwrap_or(usize::MAX);
         if bytes > MAX_OPERATION_BYTES {
@@ -268,8 +268,7 @@ impl<A: Application> FrontEnd<A> {
         }
         let most = cx.config.retry_after.max(INITIAL_BACKOFF);
         let pause = INITIAL_BACKOFF.saturating_mul(1 << chain.rounds.min(20)).min(most);
-        // Every other round tries a peer outside the known membership, unless an unresponsive member caused the
-        // refusal.
+        // Every other round tries a non-member, unless the refusal was caused by an unresponsive member.
         let non_member =
             if chain.missing.is_none() && chain.rounds % 2 == 1 { self.routes.next_non_member() } else { None };
         chain.to = non_member.unwrap_or_else(|| Self::first_target(&mut self.routes, cx.now, order, has_timeout));
@@ -345,7 +344,7 @@ impl<A: Application> FrontEnd<A> {
 }
 
 impl<A: Application> Session<A> {
-    /// Returns a chain's unanswered calls for sending, with this label index.
+    /// Timestamps a chain's unanswered calls and returns them for sending. `label` indexes the message's labels.
     fn unanswered_calls(
         &mut self,
         chain: &Chain,
@@ -376,8 +375,8 @@ impl<A: Application> Session<A> {
         })
     }
 
-    /// Clears the times up to `fence` of a chain's unanswered calls, so that they get new ones when resent. This is
-    /// safe: all replicas had stopped, so none has accepted or will accept them with the old times.
+    /// Clears timestamps up to `fence` on a chain's unanswered calls, so that retries get new ones. This is safe
+    /// because all replicas stopped at the barrier, so none has accepted or will accept the old timestamps.
     fn forget_times(&mut self, chain: &Chain, fence: u64) {
         let open = self.calls.iter_mut().take(chain.len).filter(|call| call.outcome.is_none());
         open.filter(|call| call.time <= fence).for_each(|call| call.time = 0);

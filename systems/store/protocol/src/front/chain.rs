@@ -102,7 +102,7 @@ impl Chain {
         }
     }
 
-    /// Returns the index of the unanswered call in this chain that a reply is for. Replies usually arrive in order.
+    /// Returns the index of the unanswered call that matches `reply`. Replies usually arrive in order.
     pub fn find<A: Application>(&mut self, calls: &VecDeque<Waiting<A>>, reply: &Reply<A>) -> Option<usize> {
         let is_it = |index: &usize| {
             calls.get(*index).is_some_and(|call| {
@@ -114,8 +114,8 @@ impl Chain {
         Some(index)
     }
 
-    /// Returns the failure of a call that all replicas refused, or that timed out before then. The outcome of a query
-    /// does not matter, but an update may have been accepted.
+    /// Classifies the failure of a call that timed out or that all replicas refused. An update fails definitely only if
+    /// no replica can have accepted it.
     pub fn failure(&self, is_update: bool, is_refused: bool) -> Failure {
         let is_certain = is_refused && !self.may_be_accepted;
         match self.missing {

@@ -1,5 +1,4 @@
-//! A front end's call history, for the checkers. A call is on disk before it is sent, so a crash loses no call whose
-//! effects others may have observed.
+//! The call history for the checkers. Calls are persisted before they are sent, so a crash loses no observable call.
 
 use rumormill_check::history::OperationId;
 use rumormill_core::{Context, Instant};
@@ -39,7 +38,7 @@ impl<A: Application> Entry<A> {
         self.operation.session.wrapping_mul(100_000).wrapping_add(self.operation.number)
     }
 
-    /// Returns whether a synthetic client made the call, as opposed to a user who typed it.
+    /// Returns whether the call came from a synthetic client rather than a manual request.
     #[must_use]
     pub fn is_of_client(&self) -> bool {
         self.operation.session <= u64::from(u32::MAX)
@@ -73,7 +72,7 @@ impl<A: Application> Default for CallHistory<A> {
 impl<A: Application> CallHistory<A> {
     pub fn read(cx: &Context<'_, Store<A>>) -> Self {
         let mut entries = Vec::new();
-        // This front end wrote the entries in order. Undecodable data is not its own and is skipped.
+        // Keys sort in append order. Entries that cannot be decoded are skipped.
         cx.scan(PREFIX, |_, bytes| entries.extend(postcard::from_bytes(bytes).ok()));
         Self { entries }
     }
@@ -95,7 +94,6 @@ impl<A: Application> CallHistory<A> {
         Some(index)
     }
 
-    /// Records the completion of a call.
     fn end(&mut self, cx: &mut Context<'_, Store<A>>, index: u32, end: End<A>) {
         if let Some(entry) = self.entries.get_mut(index as usize) {
             match &end.result {

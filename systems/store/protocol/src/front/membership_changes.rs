@@ -14,11 +14,11 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// A membership change, which the first front end requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Change {
-    /// Time since that front end booted.
+    /// When to request the change, relative to that front end's boot.
     pub at: Duration,
     /// The type of change.
     pub verb: Verb,
-    /// Number of the affected peer.
+    /// The affected peer's number.
     pub peerid: u32,
 }
 

@@ -65,11 +65,11 @@ pub struct FrontEnd<A: Application> {
 pub enum Timer {
     /// Check for overdue calls. Only the timer with the latest number is valid.
     Retry(u32),
-    /// A synthetic client makes its next call, unless it has made another one since the timer was set.
+    /// Issue a synthetic client's next call. Ignored if the client has made a call since the timer was set.
     Think {
         /// Number of the client.
         client: u32,
-        /// Number of calls that it had made.
+        /// The client's call count when the timer was set.
         asked: u32,
     },
     /// Request the next membership change.

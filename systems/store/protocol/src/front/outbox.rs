@@ -18,7 +18,7 @@ const CALL_BYTES: usize = 64;
 /// Maximum encoded size of a vector-clock entry.
 const PART_BYTES: usize = 25;
 
-/// Number of recent labels that a new one is compared with. Equal labels tend to be consecutive.
+/// Number of recent labels searched for a duplicate. Equal labels tend to be consecutive.
 const RECENT: usize = 4;
 
 pub(super) struct Outbox<A: Application> {

@@ -40,8 +40,8 @@ impl Routes {
         self.all = all;
     }
 
-    /// Returns the next peer outside the known membership, round-robin. If no known member accepts calls, all of them
-    /// may have been removed, and such a peer may know their successors.
+    /// Returns the next peer outside the known membership, round-robin. This lets a front end find the current members
+    /// even if all those that it knows have been removed.
     pub fn next_non_member(&mut self) -> Option<PeerId> {
         let members = &self.known.members;
         let non_members: Vec<PeerId> = self.all.iter().copied().filter(|peer| !members.contains(peer)).collect();

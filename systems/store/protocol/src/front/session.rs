@@ -1,4 +1,4 @@
-//! A front end's sessions: the label of each and its queue of calls.
+//! A front end's sessions, each with a label and a queue of calls.
 
 use std::collections::VecDeque;
 
@@ -15,8 +15,7 @@ pub(super) const MAX_SESSIONS: usize = 1 << 17;
 /// Maximum number of pending calls per session. Further ones fail with [`Failure::Full`].
 pub(super) const MAX_SESSION_CALLS: usize = 1 << 13;
 
-/// The maximum number of acknowledgements of closed sessions that wait to be piggybacked on a message. Further ones are
-/// dropped: replicas forget the calls anyway, only later.
+/// Maximum number of queued acks from closed sessions. Dropping the excess only delays cleanup at the replicas.
 const MAX_CLOSED_ACKS: usize = 1 << 12;
 
 #[derive(Clone, Debug, Serialize)]
@@ -85,7 +84,6 @@ pub(super) struct Caller {
     pub entry: Option<u32>,
 }
 
-/// The origin of a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum Origin {
     /// The layer above, with this ticket.
@@ -185,7 +183,6 @@ pub(super) struct Sessions<A: Application> {
     slots: Vec<Option<Box<Session<A>>>>,
     free: Vec<u32>,
     by_handle: BySession<u32>,
-    /// The eviction queue.
     #[serde(rename = "line")]
     eviction_queue: VecDeque<u32>,
     /// The merged labels of evicted sessions, which a client that returns without a token may have seen.
@@ -258,7 +255,7 @@ impl<A: Application> Sessions<A> {
         self.slots.get_mut(index as usize)?.as_deref_mut()
     }
 
-    /// Returns the index and the session that replicas know by this id.
+    /// Looks up a session and its index by the ID that replicas use.
     pub fn known_as(&mut self, id: SessionId) -> Option<(u32, &mut Session<A>)> {
         let index = id.0 as u32;
         self.at(index).filter(|session| session.id == id).map(|session| (index, session))

@@ -1,5 +1,4 @@
-//! Synthetic clients. Each has a session and makes one call at a time, and some migrate to another front end with their
-//! token.
+//! Synthetic clients. Each makes one call at a time, and may migrate to another front end with its session token.
 //!
 //! A client models an external user: its front end may crash, but the client remembers what it has seen and returns
 //! with its token. Its state is therefore stored on the disk of its current front end.
@@ -21,7 +20,7 @@ use crate::{
     Token, numbers,
 };
 
-/// Name of the progress target: the synthetic clients' completed calls, out of all of them.
+/// The name of the progress target, which counts the synthetic clients' completed calls.
 pub(crate) const TARGET: &str = "answered";
 
 /// Key prefix of the clients on disk.
@@ -53,7 +52,7 @@ pub(super) struct Client {
     moves: u32,
     /// Number of calls made, at any front end.
     asked: u32,
-    /// Number of those that have completed.
+    /// Number of calls completed, at any front end.
     #[serde(rename = "over")]
     completed: u32,
     /// The value of `completed` when the client arrived here.
@@ -61,14 +60,13 @@ pub(super) struct Client {
     token: Token,
 }
 
-/// The location of a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Location {
-    /// At this front end.
+    /// Attached to this front end.
     Here,
     /// Migrating to another front end, which has not acknowledged it yet.
     Moving,
-    /// At another front end.
+    /// Migrated to another front end.
     Gone,
 }
 
@@ -78,7 +76,7 @@ impl<A: Application> Clients<A> {
         self.all.get(&client).map_or(0, |client| client.asked)
     }
 
-    /// Returns the number of calls completed here, and the total including those still to be made here.
+    /// Returns this front end's progress as (completed calls, completed plus remaining calls).
     fn progress(&self, load: &Load) -> (u64, u64) {
         let here = self.all.values().filter(|client| client.location != Location::Gone);
         let left: u64 = here.map(|client| u64::from(load.calls.saturating_sub(client.completed))).sum();
@@ -122,8 +120,8 @@ impl<A: Application> FrontEnd<A> {
             if client.completed < client.asked {
                 let call = OperationId { session: number.into(), number: client.asked.into() };
                 match clients.history.entries().iter().rfind(|entry| entry.operation == call) {
-                    // A torn write can keep a call's end in the history and lose the client's token. A call without an
-                    // end has an unknown outcome.
+                    // A torn write may persist the call's completion but not the client's token, so recover the label.
+                    // A call with no completion has an unknown outcome.
                     Some(entry) => entry.end.iter().for_each(|end| client.token.label.merge(&end.label)),
                     // A torn write can also keep the call count and lose the history entry. That call was never sent.
                     None => client.asked = client.completed,
@@ -292,7 +290,6 @@ impl<A: Application> FrontEnd<A> {
         cx.persist(&[PREFIX, &number.to_be_bytes()].concat(), &bytes);
     }
 
-    /// Reports the load's progress.
     fn report(&self, cx: &mut Context<'_, Store<A>>) {
         let (Some(clients), Some(load)) = (&self.clients, &cx.config.load) else { return };
         let (completed, all) = clients.progress(load);

@@ -11,14 +11,14 @@ use crate::{Application, CallId, HlcTimestamp, SessionId, Slot};
 /// Maximum number of unacknowledged answers cached per session. A retry of an older call gets a reply without a result.
 const MAX_ANSWERS: usize = 1024;
 
-/// Maximum number of sessions in the table. Calls of further sessions are refused until some expire, after δ.
+/// Maximum number of sessions in the table. New sessions are refused until old ones expire, which takes δ.
 pub(super) const MAX_SESSIONS: usize = 1 << 20;
 
 /// Maximum number of acknowledgements queued for the next gossip. Further ones are dropped; later ones supersede them.
 const MAX_PENDING_ACKS: usize = 4096;
 
-/// The executed updates of each session. A session's row is dropped once no duplicate can arrive: when all members
-/// accept only later updates, and have gossiped all earlier ones that they accepted.
+/// The executed updates of each session. A row is dropped once no duplicate can arrive: every member's low watermark
+/// has passed the row's newest update, and all earlier updates have been gossiped.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct CallTable<A: Application> {
@@ -44,11 +44,11 @@ pub(super) struct Session<A: Application> {
     executed: RangeSet,
     /// Acknowledged call number: updates up to it are not resent.
     finished: u64,
-    /// The answers to later updates, in execution order.
+    /// The cached answers of unacknowledged updates, in execution order.
     answers: VecDeque<CachedAnswer<A>>,
     /// The time of the newest executed update.
     newest: u64,
-    /// A call number, and a lower bound on the times of all updates with greater numbers. Used to close gaps.
+    /// A (call number, time) pair: gaps up to that number are closed once the low watermark passes that time.
     mark: (u64, u64),
 }
 
@@ -58,7 +58,7 @@ pub(super) struct Session<A: Application> {
 pub(super) struct CachedAnswer<A: Application> {
     number: u64,
     pub(super) answer: A::Answer,
-    /// Position of the update's record in the log, from which it may have been truncated.
+    /// The log position of the update's record. The record may since have been truncated.
     pub(super) at: (Slot, u64),
 }
 
@@ -171,8 +171,7 @@ impl<A: Application> CallTable<A> {
         }
     }
 
-    /// Applies a front end's acknowledgements: these calls will not be resent. If they came directly from the front end
-    /// (`from_front_end`), they are also queued for gossip.
+    /// Records that these calls will not be resent. If `from_front_end` is set, also queues the acks for gossip.
     pub(super) fn finish(&mut self, finished: &[CallId], from_front_end: bool) {
         for &CallId { session: id, number } in finished {
             let Some(session) = self.sessions.get_mut(id).filter(|session| session.finished < number) else {
@@ -198,8 +197,7 @@ impl<A: Application> CallTable<A> {
         pending_acks.after(None).map(|(session, &number)| CallId { session, number }).collect()
     }
 
-    /// Applies `low_watermark`: drops sessions that have no later update, and treats gaps among the other
-    /// sessions' earlier call numbers as calls that will never arrive.
+    /// Drops sessions with no update since `low_watermark`, and closes older gaps in the other sessions' call numbers.
     pub(super) fn compact(&mut self, low_watermark: u64) {
         debug_assert!(self.expiry.len() >= self.sessions.len(), "every row has an expiry time");
         while let Some(&(time, id)) = self.expiry.first().filter(|(time, _)| *time < low_watermark) {
@@ -229,7 +227,7 @@ impl<A: Application> CallTable<A> {
         }
     }
 
-    /// Removes one row from the set of changed rows and returns its encoding, which is `None` if it was dropped.
+    /// Pops a changed row. Its encoding is `None` if the row was deleted.
     pub(super) fn pop_changed(&mut self) -> Option<(SessionId, Option<Vec<u8>>)> {
         let id = self.changed.pop_first()?;
         Some((id, self.sessions.get(id).map(super::disk::encode)))

@@ -26,12 +26,11 @@ const PAUSE: Duration = Duration::from_millis(2);
 /// The number of slices of changes after which the slice size doubles.
 const SLICES_PER_DOUBLING: u32 = 16;
 
-/// The bytes that each log command counts toward the next checkpoint. Raft retains the commands until then, both on
-/// disk and in memory.
+/// Estimated size of a log command. Commands count toward a checkpoint because Raft retains them until then.
 const LOG_COMMAND_BYTES: u64 = 512;
 
-/// Number of newly retired incarnations that triggers a checkpoint. A restart replays the records of all of them,
-/// which should fit into one vector clock.
+/// Number of newly retired incarnations that triggers a checkpoint, so that those replayed at a restart fit into one
+/// vector clock.
 const RETIRED_MAX: u64 = 32;
 
 /// The progress of a checkpoint.
@@ -45,7 +44,6 @@ pub(super) enum Checkpoint {
     Changes(u32),
 }
 
-/// Returns the approximate size of a slice.
 fn slice_bytes(config: &Config) -> usize {
     (config.checkpoint_after / SLICES).clamp(1, SLICE_BYTES) as usize
 }

@@ -32,7 +32,7 @@ const LOG: &[u8] = b"log/";
 /// Key prefix of checkpoint slices. The generation and the slice's index follow it.
 const STATE: &[u8] = b"state/";
 
-/// Usual maximum size of a batch.
+/// Soft limit on the size of a batch.
 const USUAL_BYTES: usize = 256 << 10;
 
 /// Maximum number of batches deleted at once.
@@ -85,9 +85,9 @@ pub(super) struct Disk {
     open: Vec<u8>,
     /// Number of the open batch.
     batch: u64,
-    /// Number of its records that are still in the log.
+    /// Number of the open batch's records that have not been truncated from the log.
     fresh: u32,
-    /// The same count for each earlier batch.
+    /// Number of untruncated records in each earlier batch.
     left: BTreeMap<u64, u32>,
     /// Batches that can be deleted, because their records are in the checkpoint and have left the log.
     #[serde(rename = "spent")]
@@ -96,9 +96,9 @@ pub(super) struct Disk {
     pub(super) bytes: u64,
     /// The last checkpoint.
     pub(super) state: Slices,
-    /// Its membership version ([`Replicas::version`](crate::Replicas::version)).
+    /// The last checkpoint's membership version ([`Replicas::version`](crate::Replicas::version)).
     pub(super) members: u64,
-    /// Raft log index of its last applied command.
+    /// The Raft index of the last command in that checkpoint.
     #[serde(rename = "decree")]
     pub(super) applied_index: u64,
     /// The number of incarnations that had retired at the last checkpoint.
@@ -153,7 +153,7 @@ impl Disk {
         self.batch
     }
 
-    /// Records that one of this batch's records was truncated from the log.
+    /// Decrements the batch's count of live records after a log truncation.
     pub(super) fn collected(&mut self, batch: u64) {
         if batch == self.batch {
             self.fresh = self.fresh.saturating_sub(1);
@@ -162,7 +162,7 @@ impl Disk {
         }
     }
 
-    /// Records that one of this batch's records was restored to the log.
+    /// Increments the batch's count of live records during recovery.
     pub(super) fn kept(&mut self, batch: u64) {
         *self.left.entry(batch).or_default() += 1;
     }
@@ -313,7 +313,7 @@ pub(super) fn read<A: Application>(cx: &Context<'_, Store<A>>) -> Result<Option<
 }
 
 impl<A: Application> Image<A> {
-    /// Takes the write-tracking state with which the replica continues.
+    /// Moves the recovered `Disk` state out of the image.
     pub(super) fn disk(&mut self) -> Disk {
         std::mem::take(&mut self.disk)
     }

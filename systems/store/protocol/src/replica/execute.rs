@@ -164,8 +164,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Drops the vector-clock entries of fully executed retired incarnations whose updates no replica can request any
-    /// more.
+    /// Drops the vector-clock entries of retired incarnations whose updates are all executed and truncated.
     pub(super) fn prune_retired(&mut self) {
         if self.members.ended.is_empty() {
             return;

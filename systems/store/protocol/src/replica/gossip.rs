@@ -32,8 +32,7 @@ const RESEND_AFTER: Duration = Duration::from_millis(250);
 /// Maximum number of consecutive gossip rounds that are skipped because there is nothing new.
 const SILENT_ROUNDS: u32 = 10;
 
-/// A member that has been silent for this long (or for the skipped gossip rounds, if that is longer) is sent no updates
-/// until it responds.
+/// Minimum silence after which a member is considered unresponsive and is sent no updates until it responds.
 const UNRESPONSIVE_AFTER: Duration = Duration::from_secs(2);
 
 /// Returns the silence after which a member counts as unresponsive, given the gossip interval.
@@ -61,7 +60,7 @@ impl<A: Application> Replica<A> {
         cx.set_timer(after, crate::Timer::Replica(Timer::Gossip));
     }
 
-    /// Gossips to every member that lacks something or has not been sent anything for a while.
+    /// Gossips to every member that is out of date or due for a keepalive.
     pub(super) fn gossip_round(&mut self, cx: &mut Context<'_, Store<A>>) {
         let (now, every, low_watermark) = (cx.now, cx.config.gossip_every, self.low_watermarks.own());
         self.relay.sample(now, every * 2, self.log.held());
@@ -120,8 +119,7 @@ impl<A: Application> Replica<A> {
         self.send_gossip(cx, from, Some(have), GossipReason::Asked, Vec::new());
     }
 
-    /// Requests the updates that calls and records wait for: from each stream's owner, or from all members if the owner
-    /// is not one of the others.
+    /// Pulls missing dependencies from each stream's owner, or from all members if no other member owns the stream.
     pub(super) fn pull(&mut self, cx: &mut Context<'_, Store<A>>) {
         let to_resume = self.needed_to_resume();
         if self.waiting.is_empty() && to_resume.is_none() {
@@ -153,8 +151,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Sends the primary everything that this member holds and that is not yet in flight. More follows as it is
-    /// acknowledged.
+    /// Sends the primary all updates that it lacks, subject to the in-flight window.
     pub(super) fn send_all_to_primary(&mut self, cx: &mut Context<'_, Store<A>>, primary: PeerId) {
         self.send_gossip(cx, primary, None, GossipReason::Updates, Vec::new());
     }
@@ -334,8 +331,7 @@ impl<A: Application> Replica<A> {
     }
 }
 
-/// Selects the updates of other replicas that this one relays: those that it has held for a while. Until then their
-/// origin gossips them, and the receivers report that they hold them.
+/// Delays the relaying of other replicas' updates, which gives their origin time to deliver them first.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Relay {
     held: Timestamp,

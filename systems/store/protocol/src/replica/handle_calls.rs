@@ -69,7 +69,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Tells a front end which retired incarnations its labels no longer need to name.
+    /// Tells a front end which retired incarnations it can drop from its labels.
     fn report_retired(&mut self, front: PeerId, labels: &[Timestamp]) {
         let (ended, passed) = (&self.members.ended, self.executed_retirements());
         if ended.is_empty() {
@@ -110,7 +110,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Refuses the parked chains that began before this time, whose front ends have stopped waiting.
+    /// Refuses the parked chains older than `before`, because their front ends have stopped waiting.
     pub(super) fn expire(&mut self, cx: &mut Context<'_, Store<A>>, before: u64) {
         for number in self.parked.older_than(before) {
             let Some(Chain { front, calls, .. }) = self.parked.take(number) else { continue };
@@ -153,7 +153,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// The reason why this replica accepts no calls at present, if there is one.
+    /// Returns a refusal if this replica is not currently accepting calls.
     fn unavailability(&self, cx: &mut Context<'_, Store<A>>) -> Option<Refusal> {
         match self.service {
             _ if self.is_fenced() || self.is_tainted || self.is_lease_expired(cx) => Some(Refusal::Fenced),
@@ -322,7 +322,7 @@ impl<A: Application> Replica<A> {
         ts
     }
 
-    /// Answers a call whose record is logged but not executed. Only a stable one that needs no result is answered now.
+    /// Defers the answer to an unexecuted update, unless its record is stable and the caller needs no result.
     pub(super) fn answer_later(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -360,8 +360,7 @@ impl<A: Application> Replica<A> {
         (late && cx.config.flaw != Some(InjectedBug::DeltaTooShort)).then_some(Refusal::Late)
     }
 
-    /// Refuses an update whose time is not after the last barrier's, because it would appear to precede immediate calls
-    /// that it follows.
+    /// Refuses an update timestamped at or before the last barrier: it would sort before earlier immediate calls.
     fn fence_refusal(&self, time: u64) -> Option<Refusal> {
         let fence = self.consensus.cursor.fence;
         (time <= fence).then_some(Refusal::Past(fence))

@@ -10,7 +10,7 @@ use super::timestamp_table::Members;
 use super::{Replica, disk};
 use crate::{Application, InjectedBug, Store, Timestamp};
 
-/// A replica's low watermark rises in steps of δ divided by this, because each step is a disk write.
+/// Number of low watermark steps per δ. It is small because each step costs a disk write.
 const STEPS: u32 = 16;
 
 /// Low watermarks: the times before which no more updates will arrive.
@@ -23,7 +23,7 @@ const STEPS: u32 = 16;
 pub(super) struct LowWatermarks {
     /// This replica accepts no update before this time.
     own: u64,
-    /// A value of `own` for which all earlier updates that this replica accepted are executed.
+    /// The highest value of `own` below which every locally accepted update has been executed.
     #[serde(rename = "settled")]
     own_executed: u64,
     /// The next value of `own_executed`, and the updates that must be executed first.
@@ -56,8 +56,7 @@ impl LowWatermarks {
     }
 }
 
-/// Raises `low_watermark` to the `reported` watermark once the updates reported with it are executed. Until then the
-/// report waits in `next`.
+/// Raises `low_watermark` to the `reported` value once its updates are executed. A pending report waits in `next`.
 fn advance(
     low_watermark: &mut u64,
     next: &mut Option<(u64, Timestamp)>,
@@ -90,7 +89,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Raises this replica's low watermark to δ before its clock, if that is at least one step.
+    /// Raises this replica's low watermark towards `now - δ`, if it would advance by more than one step.
     pub(super) fn raise_low_watermark(&mut self, cx: &mut Context<'_, Store<A>>) {
         // Injected bug: calls are forgotten almost at once.
         let short = cx.config.flaw == Some(InjectedBug::DeltaTooShort);

@@ -1,11 +1,10 @@
 //! The replica: holds the log and the value, answers calls, and gossips.
 //!
 //! An accepted update ([`handle_calls`]) is appended to the replica's own stream in the [`log`] and written to disk
-//! ([`disk`], [`recovery`], and periodically a [`checkpoint`]). It is executed once its [`dependencies`] are
-//! ([`execute`]), and propagated by [`gossip`]. Records that all members hold are truncated from the log, and calls
-//! that can no longer be duplicated leave the [`call_table`] ([`low_watermark`]). A replica that gossip cannot bring up
-//! to date installs another's snapshot ([`snapshot_send`], [`snapshot_install`]). Decisions that no replica can make
-//! alone go through the [`consensus`] group.
+//! ([`disk`], [`recovery`], [`checkpoint`]). The replica executes it after its [`dependencies`] ([`execute`]) and
+//! spreads it by [`gossip`]. Records that all members hold are truncated, and the [`low_watermark`] expires entries of
+//! the [`call_table`]. A replica that is too far behind for gossip installs a snapshot ([`snapshot_send`],
+//! [`snapshot_install`]). Global decisions go through the [`consensus`] group.
 
 mod backup;
 mod call_table;
@@ -82,7 +81,7 @@ pub struct Replica<A: Application> {
     #[serde(rename = "saving")]
     active_checkpoint: Option<checkpoint::Checkpoint>,
     service: Service,
-    /// Whether the disk cannot be decoded. It is left untouched until another replica shows that it has a state.
+    /// Whether the disk cannot be decoded. It is left untouched until another replica has data to recover from.
     is_unreadable: bool,
     /// Whether the state includes updates that the members have agreed are lost, so that it must be replaced.
     is_tainted: bool,
@@ -105,7 +104,7 @@ pub struct Replica<A: Application> {
 pub enum Timer {
     /// Run a gossip round and other periodic work.
     Gossip,
-    /// Write the records that no answer waits for.
+    /// Flush buffered records to disk (`Ack::Memory` only).
     Flush,
     /// Checkpoint: write the next slice.
     #[doc(alias = "Checkpoint")]
@@ -203,7 +202,7 @@ impl<A: Application> Replica<A> {
         self.calls.len()
     }
 
-    /// Returns the service state that the replica was set to.
+    /// Returns whether the replica is set to online, offline or overloaded.
     #[must_use]
     pub fn service(&self) -> Service {
         self.service

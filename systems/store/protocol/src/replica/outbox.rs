@@ -14,7 +14,7 @@ const REPLIES_BYTES: usize = 1 << 20;
 /// Maximum number of answers in one message.
 const MAX_REPLIES: usize = 4096;
 
-/// Maximum size of one answer. It still fits into a message with its label and the preceding answers and labels.
+/// Maximum size of one answer, chosen so that it still fits into a partly filled message.
 const MAX_ANSWER_BYTES: usize = 2 << 20;
 
 /// Maximum encoded size of a vector-clock entry.
@@ -36,7 +36,7 @@ struct PendingReplies<A: Application> {
     bytes: usize,
     /// Index of the label that is set to the value timestamp when the message is sent.
     value: Option<u32>,
-    /// Indices of shared reply labels, by the index of the label that the updates arrived with.
+    /// Maps the index of each request label to the index of its shared reply label.
     shared: Vec<Option<u32>>,
     /// The membership, if the front end's is outdated.
     replicas: Option<Replicas>,
@@ -77,7 +77,7 @@ impl<A: Application> Default for PendingReplies<A> {
 }
 
 impl<A: Application> Outbox<A> {
-    /// Prepares for a new message with `count` calls, whose label indices are unrelated to those of the previous one.
+    /// Prepares for an incoming message with `count` calls. Label indices are per message, so sharing is reset.
     pub(super) fn next_calls(&mut self, front: PeerId, count: usize) {
         self.expected = count.min(MAX_REPLIES);
         if let Some(draft) = self.pending.get_mut(&front) {
@@ -95,8 +95,8 @@ impl<A: Application> Outbox<A> {
         self.pending.entry(front).or_default().ended.insert(ended.slot, ended);
     }
 
-    /// Adds an answer. If the result is too large for a message, a query is refused, while an update, which has taken
-    /// effect, is answered without it. Returns whether the outbox should be flushed.
+    /// Adds an answer and returns whether to flush the outbox. An oversized query result becomes a refusal. An
+    /// oversized update result is omitted instead, because the update has already taken effect.
     pub(super) fn answer(
         &mut self,
         front: PeerId,

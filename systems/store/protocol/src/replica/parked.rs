@@ -1,5 +1,4 @@
-//! Parked calls: chains whose next query depends on updates that are not executed here, and updates whose answers are
-//! not known yet.
+//! Parked calls: chains blocked on a query's dependencies, and updates whose answers are deferred.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -110,7 +109,6 @@ impl<A: Application> Parked<A> {
         }
     }
 
-    /// Drops all deferred answers.
     pub(super) fn clear_deferred(&mut self) {
         self.deferred.clear();
     }

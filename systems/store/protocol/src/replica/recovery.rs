@@ -1,8 +1,7 @@
 //! Persistence and crash recovery: writes accepted updates to disk and restores the replica from it at boot.
 //!
-//! A disk may be older than it looks: restored from a copy, or with a truncated journal. Every start therefore begins a
-//! new incarnation, so that no update number is used twice, and the updates that the disk lacks return by gossip or a
-//! snapshot.
+//! A disk may have been silently rolled back, by a restore or a truncated journal. Every start therefore begins a new
+//! incarnation, so that no update number is reused. Missing updates are recovered by gossip or from a snapshot.
 
 use rumormill_core::Context;
 use std::time::Duration;
@@ -114,7 +113,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Restarts empty after disk loss. No state is written until a snapshot arrives, so a reboot returns here.
+    /// Restarts empty after disk loss. No state is written until a snapshot arrives, so a reboot restarts recovery.
     pub(super) fn start_over(&mut self, cx: &mut Context<'_, Store<A>>) {
         disk::wipe(cx);
         disk::wipe_consensus(cx);
@@ -181,13 +180,12 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Handles the flush timer: writes the records that no answer waits for.
+    /// Writes the buffered records and rearms the flush timer.
     pub(super) fn flush(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.disk.write_behind(cx);
         cx.set_timer(FLUSH_EVERY, crate::Timer::Replica(Timer::Flush));
     }
 
-    /// Persists the current incarnation.
     pub(super) fn write_incarnation(&self, cx: &mut Context<'_, Store<A>>) {
         cx.persist(disk::INCARNATION, &disk::encode(&self.incarnation()));
     }

@@ -1,5 +1,4 @@
-//! Snapshot transfer, receiver side: catches up after disk loss, or when the missing updates have been truncated from
-//! every log.
+//! Snapshot transfer, receiver side: catches up after disk loss, or when log truncation rules out gossip.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -21,8 +20,8 @@ const RETRY_EVERY: Duration = Duration::from_millis(250);
 /// The number of unanswered requests after which another replica is asked.
 const MAX_UNANSWERED: u32 = 4;
 
-/// Limit on the snapshots rejected for lacking records that this replica has truncated from its log. At the limit, the
-/// replica assumes that no better source is reachable and accepts such a snapshot.
+/// Number of attempts after which a replica stops looking for a better source, and accepts a snapshot that lacks
+/// records it has already truncated.
 const MAX_REJECTED_SNAPSHOTS: u32 = 20;
 
 /// The state of a replica that is catching up from a snapshot, or has just installed one.
@@ -183,8 +182,7 @@ impl<A: Application> Replica<A> {
         if incoming.place == Place::End {
             self.request_chunk(cx);
             if is_outdated {
-                // During the transfer, this replica truncated records that the snapshot lacks. If it is still behind,
-                // the next gossip shows that.
+                // The snapshot lacks records truncated during the transfer. Gossip triggers a retry if one is needed.
                 self.recovery.take_if(|recovery| !recovery.fenced);
                 self.recovery.iter_mut().for_each(|recovery| recovery.incoming = None);
             } else {
@@ -227,8 +225,7 @@ impl<A: Application> Replica<A> {
         }
         self.advance_retired();
         if self.log.held().get(self.own_slot) < old.held().get(self.own_slot) {
-            // The new log lacks sequence numbers that this replica has already used, so it must not continue its
-            // stream.
+            // The new log lacks sequence numbers that this replica has used, so it must start a new stream.
             self.begin_incarnation(cx);
         }
         self.answer_ready(cx);
@@ -255,7 +252,7 @@ impl<A: Application> Replica<A> {
         let is_admitted = is_in_group && self.is_member();
         let Some(recovery) = self.recovery.as_ref().filter(|recovery| !recovery.fenced || is_admitted) else { return };
         let others = self.members.others().len();
-        // A write quorum that included this replica has `quorum - 1` of the others, so this many must intersect it.
+        // A write quorum with this replica contains `quorum - 1` others, so any `needed` members intersect it.
         let needed = match write_quorum(cx.config.ack) {
             1 => 1,
             quorum => (others + 2).saturating_sub(quorum),

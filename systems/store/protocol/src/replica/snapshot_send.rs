@@ -15,8 +15,8 @@ use crate::{Application, Content, Head, Message, Packed, Place, Slot, SnapshotCh
 /// The approximate maximum size of a snapshot chunk.
 const CHUNK_BYTES: usize = 512 << 10;
 
-/// Time for which a snapshot is kept after the last chunk request. There is only one at a time: meanwhile, other
-/// requesters get no answer and try another replica.
+/// How long a snapshot is kept after the last chunk request. A replica serves one snapshot at a time and ignores other
+/// requesters, which then try another replica.
 const KEPT_FOR: Duration = Duration::from_secs(5);
 
 /// A snapshot that is being sent: this replica's state at one moment.
@@ -86,7 +86,7 @@ impl<A: Application> Replica<A> {
         self.outgoing_snapshot.take_if(|outgoing| now.since(outgoing.asked_at) >= KEPT_FOR);
     }
 
-    /// Takes a snapshot of the current state, to be sent to this replica.
+    /// Takes a snapshot of the current state for replica `to`.
     fn take_snapshot(&self, to: PeerId, snapshot: u64, now: Instant) -> OutgoingSnapshot<A> {
         let head = Head {
             value: self.value_timestamp.clone(),

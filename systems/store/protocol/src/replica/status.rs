@@ -39,10 +39,10 @@ pub(super) struct Measured {
 /// round, so a quiet store is traced exactly and a busy one does not flood its trace.
 const MAX_REPORTS_PER_ROUND: u32 = 16;
 
-/// Name of the progress target: of the updates that this replica holds, those that are executed and known to all.
+/// The name of the progress target, which counts the updates that are executed here and held by all members.
 const TARGET: &str = "spread";
 
-/// Formats a slot with the replica's peer number, which users know. Falls back to the peer id.
+/// Formats a slot with the replica's user-facing peer number, or with its peer ID if it has no number.
 fn by_number<A: Application>(cx: &Context<'_, Store<A>>, seat: Seat, slot: Slot) -> String {
     let index = numbers(cx, seat, u32::MAX).iter().position(|&peer| peer == slot.replica);
     match index {

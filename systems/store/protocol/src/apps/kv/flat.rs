@@ -1,5 +1,4 @@
-//! Deserializes the lists in transactions, batches and their answers, and refuses such a list inside another: deep
-//! nesting would overflow the stack.
+//! Deserializers that reject nested transactions, batches and answer lists, which could overflow the stack.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -11,7 +10,7 @@ use serde::{Deserialize, Deserializer};
 use super::{Answer, Query, Update};
 use crate::Op;
 
-/// The positions of the variants that hold a list.
+/// The serde indices of the recursive variants.
 const TRANSACTION: u32 = 12;
 const BATCH: u32 = 19;
 const EACH: u32 = 9;

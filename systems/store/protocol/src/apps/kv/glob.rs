@@ -1,8 +1,7 @@
 //! Redis-style glob patterns for keys.
 
 /// Returns whether the pattern matches the whole text. `*` matches any bytes, `?` one byte, `[a-z]` a byte in the class
-/// and `[^a-z]` one outside it; `\` escapes the next byte. Takes at most time proportional to the product of the
-/// lengths.
+/// and `[^a-z]` one outside it; `\` escapes the next byte. Runs in `O(pattern.len() * text.len())`.
 pub(super) fn matches(pattern: &[u8], text: &[u8]) -> bool {
     let (mut rest, mut at) = (pattern, 0);
     // The backtracking point: the pattern after the last star, and the position in the text where its match ends.

@@ -1,6 +1,6 @@
 //! The hash index of a [`Table`](super::table::Table): a set-associative cache from a key's hash to candidate rows.
 
-/// Number of entries per set, which fill one CPU cache line. A key whose set is full is not indexed.
+/// The associativity, chosen so that a set fills one cache line. A key whose set is full is not indexed.
 const WAYS: usize = 8;
 
 /// A key's hash and the number of its row.

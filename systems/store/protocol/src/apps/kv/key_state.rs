@@ -44,7 +44,7 @@ impl KeyState {
         compaction::oldest(&self.entry).into_iter().chain(deadline).min()
     }
 
-    /// Applies a write to cells. `may_remove` tells whether it can leave the key empty.
+    /// Applies a write to the key's cells. Set `may_remove` if the write can leave the key empty.
     #[inline]
     pub(super) fn write<T>(
         &mut self,
@@ -101,7 +101,7 @@ impl KeyState {
         expiry.write_deadline(&self.entry, hlc, deadline);
     }
 
-    /// Compacts the writes of the deadline before `low_watermark`, and deletes what expired before it.
+    /// Compacts the deadline writes before `low_watermark`, and deletes any value that had expired by then.
     pub(super) fn compact_expiry(&mut self, hashed_key: &HashedKey, low_watermark: u64, changed: &mut Changed) {
         let Some(expiry) = &mut self.expiry else { return };
         if expiry.is_compact() && self.entry.later.is_none() && !has_passed(expiry.deadline, low_watermark) {
@@ -112,8 +112,8 @@ impl KeyState {
         while let Some((hlc, _)) = expiry.writes.pop_before(low_watermark) {
             note(hlc);
         }
-        // Cells are compacted one by one, so their state before `low_watermark` cannot be replayed. The deadline
-        // applies after the watermark.
+        // Cells are compacted one by one, so history before `low_watermark` cannot be replayed. Reinsert the surviving
+        // deadline at the watermark.
         if replayed.deadline.is_some() {
             expiry.writes.insert(first_timestamp_at(low_watermark), replayed.deadline);
             note(first_timestamp_at(low_watermark));

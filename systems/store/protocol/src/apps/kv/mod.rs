@@ -8,26 +8,24 @@
 //!   increments count, unless a SET or DEL with a greater timestamp follows them.
 //! - When a key is written as two kinds concurrently, SET and DEL always take effect. Any other write takes effect only
 //!   if the key is of its kind at its position in the order.
-//! - An update that arrives after later ones is refused, or takes effect, as it would have at its position.
+//! - A late update succeeds or fails as if it had arrived in timestamp order.
 //!
-//! **Answers.** An update that is ordered after all others that touched its keys at this replica is answered as Redis
-//! would answer it. An update that is ordered between others is answered by its effect on the visible state: an
-//! increment returns the number now visible (0 if there is none); HSET and SADD, how many fields or members became
-//! visible; HDEL, SREM and DEL, how many ceased to be visible; and the answer is `WRONGTYPE` if the key is now of
-//! another kind. An answer describes one replica at one moment: an answered update may lose its effect when an older
-//! one arrives. Clients that cannot accept this use forced or immediate calls.
+//! **Answers.** An update that is the newest on its keys at this replica gets the same answer as in Redis. An
+//! out-of-order update reports its effect on the visible state: an increment returns the current number (0 if there is
+//! none), HSET and SADD count the fields or members that appeared, and HDEL, SREM and DEL count those that disappeared.
+//! The answer is `WRONGTYPE` if the key now has another kind. An answer reflects one replica at one moment: an older
+//! update that arrives later may undo the effect. Use forced or immediate calls to avoid this.
 //!
 //! **Expiry.** A deadline that passes acts as a deletion at that time in the order, so `EXPIRE` and `PERSIST` converge
-//! like any other update. Queries are answered for a time ([`Application::query_at`]).
+//! like any other update. Queries are evaluated at a given time ([`Application::query_at`]).
 //!
-//! **Conditional updates** and [`Update::Clear`] are decided once, on the state that they find. They converge only if
+//! **Conditional updates** and [`Update::Clear`] are evaluated once, against the current state. They converge only if
 //! every replica executes them in timestamp order, so front ends make them immediate ([`Application::least_order`]).
 //!
 //! **Cost.** A key that was not written recently holds only its value. Until compaction ([`Application::settle`])
 //! establishes that no older update can arrive, a string write keeps its timestamp, a deletion keeps a tombstone with
 //! its timestamp, and each increment or write to a hash or set keeps 48 bytes. Writes take logarithmic time in any
-//! order. The exception is a key that was recently written as two kinds and had something removed: writes to it replay
-//! its recent writes.
+//! order, unless the key has uncompacted writes of two kinds and a removal, which forces a replay.
 
 mod cell;
 mod compaction;
@@ -80,7 +78,7 @@ pub struct KeyValue {
     size: usize,
     /// The keys that have a deadline, earliest first.
     deadlines: BTreeSet<(u64, HashedKey)>,
-    /// Compaction queue: the keys with uncompacted writes, each once, with the time of the oldest.
+    /// The compaction queue: one item per key with uncompacted writes, with the time of its oldest write.
     due: VecDeque<(u64, HashedKey)>,
 }
 

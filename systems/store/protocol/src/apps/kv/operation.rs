@@ -79,8 +79,8 @@ pub enum Update {
     Persist(Bytes),
     /// Deletes all keys (FLUSHDB). Answer: [`Answer::Ok`].
     Clear,
-    /// Executes operations as one update (MULTI, EXEC). One that fails does not undo the others. None may be a
-    /// transaction or a batch. Answer: [`Answer::Each`].
+    /// Executes operations as one update (MULTI, EXEC). A failed operation does not roll back the others. Nested
+    /// transactions and batches are not allowed. Answer: [`Answer::Each`].
     Transaction(#[serde(deserialize_with = "flat::steps")] Vec<Op<Self, Query>>),
 }
 
@@ -207,7 +207,7 @@ pub enum Query {
     /// The milliseconds until a key expires (PTTL). Answer: [`Answer::Number`], which is -1 if the key has no deadline
     /// and -2 if it does not exist.
     TimeToLive(Bytes),
-    /// Several queries on one state. None may be a batch. Answer: [`Answer::Each`].
+    /// Evaluates several queries against the same state. Batches cannot be nested. Answer: [`Answer::Each`].
     Batch(#[serde(deserialize_with = "flat::queries")] Vec<Self>),
 }
 
@@ -285,7 +285,7 @@ pub enum Error {
     /// The sum would overflow a 64-bit integer.
     #[error("ERR increment or decrement would overflow")]
     Overflow,
-    /// An answer inside a transaction or a batch was left out. The transaction's writes were applied.
+    /// The answer was omitted because its transaction or batch exceeded the size limit. Any writes were applied.
     #[error("ERR the replies of a transaction exceed 1 MiB; its writes were applied, so read the rest separately")]
     TooLarge,
 }

@@ -1,4 +1,4 @@
-//! The options of the updates that set a key's time to live or have a condition.
+//! Expiry options and conditions for `SET` and `EXPIRE`.
 
 use serde::{Deserialize, Serialize};
 

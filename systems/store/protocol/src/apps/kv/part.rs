@@ -1,8 +1,8 @@
 //! The parts of the state: the units of disk writes and snapshots.
 //!
-//! A key has one part for its string and the time when it was last set or deleted, one for each field or member, and
-//! one for each time bucket of writes to any of these. A counter that is incremented a million times before compaction
-//! therefore rewrites little each time, and no part grows large. The writes of its deadline follow in the same buckets.
+//! A key has one part for its string and last SET or DEL, one per field or member, and one per time bucket of each
+//! cell's writes. Bucketing keeps parts small and cheap to rewrite, even for a counter that is incremented a million
+//! times before compaction. Deadline writes are bucketed the same way.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +14,7 @@ use super::{HashedKey, Kind};
 use crate::apps::{Bytes, decode_part};
 use crate::{HlcTimestamp, PartError};
 
-/// A time bucket spans 2²⁶ ns, or 67 ms. At 300,000 writes per second, its part has half a megabyte.
+/// A time bucket spans 2²⁶ ns, or 67 ms. At 300,000 writes per second, one part is about 500 kB.
 const SPAN_BITS: u32 = 26;
 
 /// Returns the time bucket of a write.
@@ -153,7 +153,7 @@ impl KeyState {
         writes.take_while(|(hlc, _)| hlc.time < to).collect()
     }
 
-    /// The part after this one, or the first.
+    /// Returns the part that follows `after`, or the first part if `after` is `None`.
     pub(super) fn next_part(
         &self,
         after: Option<(Option<&Register>, Option<u64>)>,
@@ -231,7 +231,7 @@ impl Entry {
         bytes.ok()
     }
 
-    /// Returns the part after this one, or the first.
+    /// Returns the part that follows `after`, or the first part if `after` is `None`.
     fn next_part(&self, after: Option<(&Register, Option<u64>)>) -> Option<(Register, Option<u64>)> {
         let first = after.map_or(&Register::Text, |(register, _)| register);
         let text = (*first == Register::Text).then_some((&Register::Text, &self.text));

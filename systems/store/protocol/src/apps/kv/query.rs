@@ -94,7 +94,7 @@ impl KeyValue {
         self.entries.get(&HashedKey::of(key.clone()))
     }
 
-    /// The key, if it exists and is of this kind.
+    /// Returns the key's entry if it exists, or `Error::WrongType` if it has another kind.
     fn entry(&self, now: u64, key: &Bytes, kind: Kind) -> Result<Option<&Entry>, Error> {
         match self.state(key).and_then(|state| state.at(now)) {
             Some(entry) if entry.kind != kind => Err(Error::WrongType),

@@ -1,6 +1,6 @@
-//! Cursor-based scans of the keys, of a hash and of a set.
+//! Cursor-based scans: SCAN, HSCAN and SSCAN.
 //!
-//! A cursor is a position in the order of a hash of the names, so it is valid at every replica.
+//! Names are visited in hash order and a cursor is a hash value, so it is valid at every replica.
 
 use std::collections::BinaryHeap;
 
@@ -8,11 +8,11 @@ use super::entry::{Entry, Register};
 use super::{Answer, HashedKey, KeyValue, Kind, MAX_SCAN, glob};
 use crate::apps::Bytes;
 
-/// A page ends before the item that would take it past this many bytes.
+/// Soft limit on the size of a page, in bytes.
 const PAGE_BYTES: usize = 1 << 20;
 
-/// Fields and members are stored in the order of their names, so a page costs a pass over all of them. A scan therefore
-/// takes about this many pages, unless they would exceed [`PAGE_BYTES`].
+/// Target number of pages in a collection scan, subject to [`PAGE_BYTES`]. It is small because fields and members are
+/// stored in name order, so every page requires a full pass.
 const PAGES: usize = 32;
 
 /// An item that a scan visits: its position, and the name and value to return if it is selected.
@@ -48,14 +48,14 @@ pub(super) fn scan_collection(entry: Option<&Entry>, cursor: u64, pattern: Optio
     page(std::iter::from_fn(|| rest.pop().map(|item| item.0)), pattern, count)
 }
 
-/// The first `count` of these items, which are in the order of their positions.
+/// Builds a page from about `count` items. `items` must be sorted by position.
 fn page<'a>(items: impl Iterator<Item = Item<'a>>, pattern: Option<&Bytes>, count: usize) -> Answer {
     let (mut keys, mut last, mut bytes) = (Vec::new(), None, 0);
     for (visited, (position, item)) in items.enumerate() {
         let item = item.filter(|(name, _)| pattern.is_none_or(|pattern| glob::matches(pattern, name)));
         let item = item.into_iter().flat_map(|(name, value)| std::iter::once(name).chain(value));
         bytes += item.clone().map(|bytes| bytes.len() + 4).sum::<usize>();
-        // Items with the same position are on one page.
+        // Never split items with the same hash across pages.
         if (visited >= count || bytes > PAGE_BYTES) && last.is_some_and(|last| last != position) {
             return Answer::Page { cursor: position, keys };
         }

@@ -62,7 +62,7 @@ impl<K: Key, V: Default> Table<K, V> {
         });
     }
 
-    /// Retains the values for which `keeps`, which may modify them, returns true.
+    /// Retains the values for which `keeps` returns true. The predicate may modify them.
     pub(super) fn retain(&mut self, mut keeps: impl FnMut(&mut V) -> bool) {
         let all = self.0.iter_mut().flat_map(|rows| rows.chunks.iter_mut().flatten());
         let gone: Vec<K> = all.filter_map(|(key, value)| (!keeps(value)).then(|| key.clone())).collect();

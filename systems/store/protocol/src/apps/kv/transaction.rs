@@ -30,7 +30,7 @@ impl KeyValue {
     }
 }
 
-/// The bytes left for answers; `None` after one did not fit.
+/// The remaining bytes for answers, or `None` once an answer has exceeded the budget.
 struct Budget(Option<usize>);
 
 impl Budget {

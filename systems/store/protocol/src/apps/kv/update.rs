@@ -25,7 +25,7 @@ impl Update {
         }
     }
 
-    /// Whether its effect depends on the state in a way that cannot be corrected when an older update arrives.
+    /// Whether the update is conditional or a clear. Neither can be corrected when an older update arrives.
     pub(super) fn needs_total_order(&self) -> bool {
         match self {
             Self::Put(put) => put.is_conditional(),
@@ -125,7 +125,7 @@ impl KeyValue {
     ) -> Answer {
         let (old, new) = (self.deadline(hlc.time, key), new.resolve(hlc.time));
         let is_set = old.is_some_and(|old| only.holds(old, new));
-        // An older write may still create the key.
+        // Record an unconditional deadline even for a missing key, because an older write may still create it.
         if is_set || only == ExpireIf::default() {
             let hashed_key = HashedKey::of(key.clone());
             self.with(&hashed_key, |state| state.expire(&hashed_key, hlc, Some(new), changed));
@@ -176,7 +176,7 @@ impl KeyValue {
                     continue;
                 }
                 let before = entry.cell_mut(&register).seen.is_some();
-                // The check of the key's kind below detects a failure.
+                // A type error is detected by the kind check below.
                 let _ = entry.write(hlc, &register, action, value);
                 let after = entry.seen(&register).is_some();
                 let expected = (action == Action::Remove, action != Action::Remove);

@@ -69,7 +69,6 @@ fn member(rng: &mut Rng, session: SessionId, nth: u64) -> Bytes {
     Bytes::from(format!("{}.{}", { session.0 }, nth / SAME))
 }
 
-/// Returns the name of the key with this number.
 fn name(number: u32) -> Bytes {
     let kind = match number % 5 {
         3 => "counter",

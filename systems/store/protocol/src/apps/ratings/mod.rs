@@ -1,13 +1,12 @@
-//! Movie ratings: a catalogue, and the stars that users gave.
+//! The movie ratings application: a catalogue of movies and each user's star ratings.
 //!
 //! Movies are identified by id, because titles repeat, some have no year, and some movies have no ratings.
 //!
 //! **Convergence.** The state is that of all updates executed in HLC timestamp order. A user's latest rating or
-//! deletion wins. Imported rows apply only where the user has done neither in this store, and among them the row with
-//! the latest time in the data wins, whenever it was imported. Data can therefore be imported repeatedly without
-//! overwriting users' later changes or restoring their deletions. A rating is refused if its movie was not in the
-//! catalogue at its position in the order; an imported rating waits for the movie. Of two catalogue rows for one movie,
-//! the later import wins.
+//! deletion wins. An imported rating applies only if the user has neither rated the movie nor deleted a rating, so
+//! repeated imports never undo a user's changes. Among imported ratings, the highest `Row::time` wins. A user's rating
+//! is refused if it precedes the movie's first import, whereas an imported rating becomes visible once the movie
+//! exists. If a movie is imported twice, the later import wins.
 //!
 //! **Answers** describe the state of one replica at one moment; see [`kv`](super::kv).
 //!
@@ -50,7 +49,7 @@ pub struct Ratings {
     titles: Titles,
     /// Counts of the visible movies and ratings.
     counts: Counts,
-    /// Compaction queue: the movies and ratings with uncompacted timestamps, each once, with the time of one of them.
+    /// The compaction queue: one item per movie or rating, with the time of one of its uncompacted timestamps.
     due: VecDeque<(u64, Due)>,
 }
 
@@ -74,7 +73,7 @@ struct Listed {
 /// A user's rating of a movie.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct Rating {
-    /// The imported rating, with its time in the data. Between rows with equal times, the higher score wins.
+    /// The imported rating and its `Row::time`. Ties go to the higher score.
     imported: Option<(u64, Score)>,
     /// The user's latest change in this store.
     own: Option<Own>,

@@ -115,7 +115,7 @@ pub struct Row {
     pub movie: MovieId,
     /// The rating.
     pub score: Score,
-    /// Its Unix time in the data, in seconds. Of two rows for the same user and movie, the later one wins.
+    /// When the rating was given, in Unix seconds. For the same user and movie, the latest row wins.
     pub time: u64,
 }
 
@@ -156,7 +156,7 @@ pub enum Query {
     /// Finds movies by title, with or without the year: exact matches, or else case-insensitive matches, or else titles
     /// that contain all these words. Answer: [`Answer::Movies`].
     Find(String),
-    /// One movie. Answer: [`Answer::Movies`] with it alone, or [`Answer::UnknownMovie`].
+    /// Looks up a movie by ID. Answer: [`Answer::Movies`] with one entry, or [`Answer::UnknownMovie`].
     Movie(MovieId),
     /// A user's rating of a movie. Answer: [`Answer::Rating`] or [`Answer::UnknownMovie`].
     View {
@@ -242,7 +242,7 @@ impl Average {
     /// Returns the mean in hundredths of a star, rounded half up, or `None` without ratings.
     #[must_use]
     pub fn hundredths(self) -> Option<u64> {
-        // The values may come from a peer, so they must not be able to overflow.
+        // Widen to `u128`, because values from a peer could overflow.
         let (sum, count) = (u128::from(self.sum), u128::from(self.count));
         (2 * sum + count).checked_div(2 * count).map(|mean| u64::try_from(mean).unwrap_or(u64::MAX))
     }

@@ -55,7 +55,7 @@ impl Ratings {
             if titles.len() >= most {
                 break;
             }
-            // Skip a movie's index entry without its year, and list identical titles once.
+            // Movies are indexed with and without the year. Keep only the full titles, and deduplicate them.
             let mut whole: Vec<String> =
                 ids.iter().filter_map(|id| self.movies.get(id)).map(|known| known.row.movie.to_string()).collect();
             whole.retain(|title| super::titles::folded(title) == *key);

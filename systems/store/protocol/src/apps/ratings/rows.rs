@@ -1,4 +1,4 @@
-//! Turns data rows into updates that are small enough for an import not to delay other calls.
+//! Splits an import into small updates, so that it does not delay other calls.
 
 use super::{Movie, Row, Update};
 
@@ -34,7 +34,7 @@ fn take<T>(
         taken.push(row);
     }
     if rows.peek().is_some() {
-        // Rows of the next type must not overtake the remaining ones.
+        // Use up the budget, so that no rating is sent before the remaining movies.
         *left = 0;
     }
     taken

@@ -62,7 +62,7 @@ fn words(text: &str) -> BTreeSet<String> {
     folded(text).split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).map(Into::into).collect()
 }
 
-/// A text in lower case and without accents, as it is typed on an English keyboard.
+/// Folds a text for searching: lowercases it, strips accents and transliterates letters such as `ß`.
 pub(super) fn folded(text: &str) -> String {
     if text.is_ascii() {
         return text.to_ascii_lowercase();

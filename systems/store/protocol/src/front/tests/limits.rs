@@ -1,4 +1,4 @@
-//! The front end's bounds and its behaviour at them.
+//! Tests of the front end's resource limits.
 
 use super::*;
 

@@ -1,12 +1,10 @@
 //! The global barrier, coordinator side, which the primary runs.
 //!
-//! Ladin et al. 1992, section 3. An immediate call is ordered after every call that was answered before it and before
-//! every call that is made after its answer. All members therefore stop, the primary collects the updates that they
-//! hold, and the consensus group commits that set together with the immediate updates. If a member does not respond,
-//! the barrier is aborted and its calls are refused: an operator has to evict that member.
+//! Ladin et al. 1992, section 3. Immediate calls must respect real-time order, so all members stop, the primary
+//! collects their updates, and the consensus group commits that set together with the immediate updates. If a member
+//! does not respond, the barrier is aborted and its calls are refused until the member recovers or is evicted.
 //!
-//! Other work that needs the complete set of updates uses the same barrier: retiring dead incarnations and removing
-//! members.
+//! Retiring dead incarnations and removing members also need the complete set of updates, and use the same barrier.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -52,7 +50,7 @@ pub(super) struct Coordinator<A: Application> {
     /// The last time that a barrier failed or was requested to retire incarnations.
     #[serde(rename = "ended_at")]
     last_attempt_at: Option<Instant>,
-    /// A barrier whose abort Raft refused, and which must be proposed again.
+    /// A barrier whose abort must be proposed again because Raft refused it.
     #[serde(rename = "over")]
     pending_abort: Option<BarrierId>,
 }
@@ -172,7 +170,7 @@ impl<A: Application> Coordinator<A> {
 }
 
 impl<A: Application> Replica<A> {
-    /// Handles a change of leader: this member, another one, or none yet.
+    /// Handles a leader change. `term` is `Some` only if this member is the new leader.
     pub(super) fn on_leader_change(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -245,8 +243,7 @@ impl<A: Application> Replica<A> {
         Ok(())
     }
 
-    /// Makes all possible progress: begins a barrier if there is work, and proposes the result of one for which all
-    /// members have stopped. Returns whether it did anything.
+    /// Begins a barrier if work is queued, or proposes its result once all have stopped. Returns `true` on progress.
     pub(in crate::replica) fn advance_barriers(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
         let Some(coordinator) = self.consensus.coordinator.as_deref() else { return false };
         match &coordinator.active {
@@ -378,8 +375,7 @@ impl<A: Application> Replica<A> {
         Some(raft::Request::Propose(LogCommand::Over(barrier)))
     }
 
-    /// Handles Raft refusing the abort too. It is proposed again at the next tick, because members stay stopped until
-    /// then.
+    /// Schedules a refused abort for the next tick, because members stay stopped until it commits.
     pub(super) fn on_abort_refused(&mut self, barrier: BarrierId) {
         if let Some(coordinator) = self.consensus.coordinator.as_deref_mut() {
             coordinator.pending_abort = coordinator.pending_abort.max(Some(barrier));

@@ -19,7 +19,7 @@ use crate::{Application, BarrierId, Calls, Indication, Message, Slot, Store, Tim
 /// Maximum number of calls that wait for the end of a barrier. Further ones are refused.
 const MAX_DELAYED: usize = 1 << 16;
 
-/// Maximum number of messages with such calls.
+/// Maximum number of messages queued during a barrier.
 const MAX_MESSAGES: usize = 1 << 10;
 
 /// The state of a member that has stopped for a barrier.
@@ -41,7 +41,7 @@ impl Stop {
     }
 }
 
-/// The state of the last barrier that a member keeps across a crash.
+/// The persistent state of the last barrier.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct PersistedBarrier {
     #[serde(rename = "round")]
@@ -146,7 +146,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Persists the barrier state that must survive a crash even though the checkpoint is older.
+    /// Persists the barrier state separately, because the last checkpoint may predate it.
     fn persist_barrier(&self, cx: &mut Context<'_, Store<A>>, barrier: BarrierId, is_over: bool) {
         let AppliedState { fence, fenced, .. } = self.consensus.cursor;
         cx.persist(disk::BARRIER, &disk::encode(&PersistedBarrier { barrier, is_over, fence, fenced }));
@@ -181,8 +181,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Releases this barrier and all earlier ones, once the updates of the last decided one are executed. That may be
-    /// an earlier barrier than the one that this member stopped for.
+    /// Releases `barrier` and all earlier ones. The member still executes the last decided barrier's updates first.
     pub(super) fn release_barriers(&mut self, barrier: BarrierId) {
         if let Some(stop) = self.consensus.stop.as_mut().filter(|stop| stop.barrier <= barrier) {
             stop.until.get_or_insert_with(|| self.consensus.cursor.found.clone());

@@ -3,8 +3,7 @@
 //!
 //! A member sends the primary its local time, and the primary echoes it. The lease starts at that time, not when the
 //! response arrives, so it has expired once the primary has not heard from the member for the lease duration, however
-//! slow the network is. Clocks need not agree, but must run at about the same rate: a margin of one quarter allows for
-//! drift.
+//! slow the network is. Clocks need not be synchronized, and a 25 % margin allows for drift.
 
 use rumormill_core::{Context, Instant, PeerId};
 

@@ -2,8 +2,7 @@
 //!
 //! A new member first joins the consensus group, so that it receives every log command. A log command then admits it to
 //! the store, after which no replica truncates records that it lacks. A departing member first leaves the store, in a
-//! barrier, and then the consensus group. A member that has lost its disk rejoins the consensus group as a new
-//! incarnation.
+//! barrier, and then the consensus group. After a disk loss, a member rejoins the group as a new incarnation.
 
 use rumormill_core::{Context, PeerId, Protocol as _};
 use serde::Serialize;
@@ -25,7 +24,7 @@ pub(super) struct Joining {
 }
 
 impl<A: Application> Replica<A> {
-    /// Starts a membership change. Only the primary can.
+    /// Starts a membership change. Fails unless this replica is the primary.
     pub(in crate::replica) fn change_members(
         &mut self,
         cx: &mut Context<'_, Store<A>>,

@@ -1,4 +1,4 @@
-//! The consensus group: a Raft group of all members that agrees on whatever cannot be done lazily.
+//! The consensus group: a Raft group of all members, which orders forced updates, barriers and membership changes.
 //!
 //! Its leader is the primary. [`forced`] orders forced updates. [`barrier_coordinator`] runs the global barriers that
 //! stop all members for immediate calls, for retiring incarnations and for removing members; [`barrier_participant`] is
@@ -72,8 +72,7 @@ pub(super) struct ConsensusGroup<A: Application> {
     join_requests: BTreeMap<PeerId, Member>,
     /// The start of this member's lease, on its own clock.
     leased_at: Option<Instant>,
-    /// Whether the group has included this peer's current incarnation. Earlier commands about the peer concerned a
-    /// previous one.
+    /// Whether this incarnation has joined the group. Until then, commands about this peer refer to an earlier one.
     counts: bool,
     /// Whether this peer has been removed, and discards its state at the end of the activation.
     leaving: bool,
@@ -131,7 +130,7 @@ impl<A: Application> ConsensusGroup<A> {
 }
 
 impl<A: Application> Replica<A> {
-    /// Boots this replica's member of the consensus group.
+    /// Starts this replica's Raft instance.
     pub(super) fn boot_consensus(&mut self, cx: &mut Context<'_, Store<A>>, mode: BootMode) {
         if mode != BootMode::Empty {
             self.boot_stopped(cx);
@@ -236,8 +235,7 @@ impl<A: Application> Replica<A> {
         self.reconcile(cx);
     }
 
-    /// Keeps the low watermark from passing the calls in log commands that some member has not applied, so that
-    /// duplicates of those calls are still recognized.
+    /// Caps the low watermark at the earliest queued or uncommitted call, so that its duplicates are still detected.
     fn limit_low_watermark(&mut self) {
         let raft = &self.consensus.raft;
         let open = (raft.commit() + 1..=raft.last_index()).filter_map(|index| match &raft.entry(index)?.payload {
@@ -297,7 +295,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Handles a notice that the Raft entries which this member lacks are compacted, by fetching the sender's snapshot.
+    /// Fetches the sender's snapshot, because the Raft entries that this member needs have been compacted.
     pub(crate) fn on_behind(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId) {
         if self.consensus.cursor.replicas.members.contains(&from) {
             self.fall_behind(cx, from);
@@ -306,7 +304,7 @@ impl<A: Application> Replica<A> {
     }
 }
 
-/// Snapshot metadata: how far a state has applied the log of the consensus group.
+/// Snapshot metadata: the snapshot's position in the Raft log.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SnapshotMetadata {
     /// The state produced by the applied log commands.

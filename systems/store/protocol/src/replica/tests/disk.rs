@@ -21,7 +21,7 @@ fn save(replica: &mut Replica) -> Effects {
     effects
 }
 
-/// However much of a checkpoint was written before a power cut, the disk is consistent and has every answered update.
+/// Every prefix of a checkpoint's writes leaves a consistent disk with all acknowledged updates.
 #[test]
 fn a_crash_between_any_two_checkpoint_writes_loses_nothing() {
     let mut replica = replica(1, Ack::Fsync);
@@ -59,7 +59,7 @@ fn a_crash_between_any_two_checkpoint_writes_loses_nothing() {
     }
 }
 
-/// One update arrives between every two slices.
+/// One update arrives before each slice is written.
 #[test]
 fn a_checkpoint_includes_updates_that_arrive_while_it_is_written() {
     let mut replica = replica(1, Ack::Fsync);
@@ -224,7 +224,7 @@ fn an_undecodable_disk_counts_as_lost() {
     }
 }
 
-/// Until its membership is committed, a barrier could be decided without its knowledge.
+/// Until the new incarnation is committed, a barrier could be decided without this replica.
 #[test]
 fn after_disk_loss_a_replica_refuses_calls_until_its_new_incarnation_is_committed() {
     let mut replicas = three(Ack::Fsync);

@@ -31,7 +31,7 @@ fn gossip_makes_replicas_converge_and_empties_their_logs() {
     assert!(said.len() <= 2, "a quiescent replica gossips at most a new low watermark: {said:?}");
 }
 
-/// Each message carries the timestamp of the prefix that it completes, and the next one continues from there.
+/// Each message's `since` equals the previous message's `upto`.
 #[test]
 fn gossip_batches_are_bounded_and_their_timestamps_match_their_records() {
     let mut replicas = three(Ack::Fsync);

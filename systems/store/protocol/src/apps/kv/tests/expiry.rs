@@ -1,4 +1,4 @@
-//! Expiry and transactions: every execution order gives the state of HLC timestamp order.
+//! Tests that expiry and transactions converge to the state of executing in HLC timestamp order.
 
 use std::collections::BTreeMap;
 
@@ -28,7 +28,7 @@ fn add(key: &str) -> Update {
     Update::Add { key: key.into(), by: 1 }
 }
 
-/// Updates of values from `base`, mixed with updates of the deadlines of `keys`, alone or in transactions.
+/// Generates value updates from `base` and deadline updates on `keys`, alone or in transactions.
 fn timed(base: BoxedStrategy<Update>, keys: &'static [&'static str]) -> impl Strategy<Value = Vec<Update>> {
     let key = move || prop::sample::select(keys);
     let span = || prop::sample::select(vec![-1, 10, 30, 45, 60, 100, 200, 5_000]);
@@ -42,7 +42,7 @@ fn timed(base: BoxedStrategy<Update>, keys: &'static [&'static str]) -> impl Str
     prop::collection::vec(prop_oneof![5 => one, 1 => transaction], 1..20)
 }
 
-/// Updates with their times, and an order of execution: random, or with a few late updates.
+/// Generates timestamped updates and an execution order that is either random or nearly sorted.
 fn cases() -> impl Strategy<Value = (Vec<(u64, Update)>, Vec<usize>)> {
     let set = (any::<bool>(), prop::sample::select(vec!["a", "b"])).prop_map(|(adds, member)| {
         let (key, members) = ("k".into(), vec![member.into()]);
@@ -66,7 +66,7 @@ fn cases() -> impl Strategy<Value = (Vec<(u64, Update)>, Vec<usize>)> {
     })
 }
 
-/// Compares values, deadlines and the count at the time `now` with the model of these updates.
+/// Checks the values, deadlines and key count at `now` against a model that has executed `updates`.
 fn check<'a>(
     state: &KeyValue,
     updates: impl Iterator<Item = &'a (u64, Update)>,

@@ -97,7 +97,7 @@ pub(super) struct Timed {
 }
 
 impl Timed {
-    /// Deletes the keys that have expired at this time in nanoseconds.
+    /// Deletes the keys that have expired by `time`, in nanoseconds.
     pub(super) fn advance(&mut self, time: u64) {
         self.model.0.retain(|key, _| self.deadlines.get(key).is_none_or(|deadline| *deadline > time / 1_000_000));
         self.deadlines.retain(|key, _| self.model.0.contains_key(key));
