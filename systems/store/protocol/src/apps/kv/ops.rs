@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_is_dropped_with_its_last_write() {
+    fn removing_all_writes_leaves_no_empty_lists() {
         let (mut ops, stamps) = (Ops::default(), (0..3 * MAX_LIST_LEN as u64).map(first_timestamp_at));
         stamps.clone().for_each(|hlc| ops.insert(hlc, Action::Add(1)));
         stamps.for_each(|hlc| ops.remove(hlc));

@@ -92,7 +92,7 @@ fn a_stopped_replica_delays_calls_until_the_barrier_ends_even_after_a_crash() {
 
 /// The next barrier may be aborted before this one's updates have arrived.
 #[test]
-fn a_replica_that_stops_again_still_executes_the_previous_barriers_updates() {
+fn an_aborted_barrier_does_not_release_a_replica_that_lacks_earlier_updates() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     let barrier = |number| BarrierId { term: 1, number };
@@ -358,7 +358,7 @@ fn an_update_that_depends_on_two_lost_incarnations_does_not_stop_the_store() {
 
 /// All members wait for a barrier's updates, so these must survive a crash even with memory acknowledgements.
 #[test]
-fn a_replica_writes_the_updates_that_it_reports_to_a_barrier() {
+fn updates_reported_to_a_barrier_survive_a_crash() {
     let mut replicas = three(Ack::Memory);
     make_primary(&mut replicas, 0);
     write(&mut replicas[1], 1);

@@ -210,7 +210,7 @@ fn hlc() -> HlcTimestamp {
 }
 
 #[test]
-fn an_undecodable_disk_counts_as_lost() {
+fn an_undecodable_disk_puts_the_replica_into_recovery() {
     let slice = [&b"state/"[..], &1_u64.to_be_bytes(), &0_u32.to_be_bytes()].concat();
     for key in [&b"meta"[..], b"life", b"log/abc", &slice, b"floor"] {
         let mut replica = replica(2, Ack::Fsync);

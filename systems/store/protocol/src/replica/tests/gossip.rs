@@ -50,7 +50,7 @@ fn gossip_batches_are_bounded_and_their_timestamps_match_their_records() {
 }
 
 #[test]
-fn the_updates_of_a_lost_message_are_pulled() {
+fn a_replica_pulls_the_updates_it_missed_when_gossip_is_lost() {
     let mut replicas = three(Ack::Fsync);
     fill(&mut replicas[0], 1);
     let lost = replicas[0].request(Request::Gossip);

@@ -157,7 +157,7 @@ fn a_late_persist_revokes_an_expiry() {
 }
 
 #[test]
-fn the_digest_covers_deadlines_and_ignores_when_keys_are_deleted() {
+fn the_digest_covers_deadlines_and_is_unaffected_by_compacting_expired_keys() {
     let with = |ms| {
         let mut state = KeyValue::default();
         at(&mut state, 1, &Update::Put(Box::new(put("n", ms))));
@@ -219,7 +219,7 @@ fn a_transaction_with_oversized_replies_still_applies_its_writes() {
 }
 
 #[test]
-fn nested_transactions_are_not_decoded() {
+fn decoding_rejects_nested_transactions_batches_and_answers() {
     fn check<T: crate::Operation>(leaf: T, list: fn(T) -> T) {
         let decode = |value: T| postcard::from_bytes::<T>(&postcard::to_stdvec(&value).unwrap()).ok();
         assert_eq!([list(list(leaf.clone())), list(leaf.clone())].map(decode), [None, Some(list(leaf))]);
@@ -230,7 +230,7 @@ fn nested_transactions_are_not_decoded() {
 }
 
 #[test]
-fn a_set_larger_than_an_answer_is_scanned_in_pages() {
+fn a_large_set_is_scanned_in_size_limited_pages() {
     let mut state = KeyValue::default();
     let mut members: Vec<Bytes> = (0..400).map(|nth| format!("{nth:05}").repeat(2_000).into()).collect();
     at(&mut state, 1, &Update::SetAdd { key: "s".into(), members: members.clone() });

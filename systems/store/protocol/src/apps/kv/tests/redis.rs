@@ -22,7 +22,7 @@ fn at(state: &mut KeyValue, time: u64, update: &Update) -> Answer {
 }
 
 #[test]
-fn errors_use_the_wording_of_redis() {
+fn error_messages_match_redis() {
     let mut state = KeyValue::default();
     at(&mut state, 1, &set("s", "abc"));
     assert_eq!(at(&mut state, 2, &add("s", 1)), Answer::Error(Error::NotAnInteger));
