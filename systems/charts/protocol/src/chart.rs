@@ -50,7 +50,7 @@ pub(crate) struct Node<D, P> {
     pub(crate) rules: Vec<(&'static str, Vec<Rule<D, P>>)>,
     /// The handler function for all other events.
     pub(crate) function: Option<Function<D, P, Id>>,
-    /// For each signal that this state or an ancestor has rules for: the innermost such state and the rules' index.
+    /// `(signal, state, index into its rules)` for the innermost state, this one or an ancestor, handling each signal.
     pub(crate) handlers: Vec<(&'static str, Id, usize)>,
 }
 
@@ -81,7 +81,7 @@ impl<D, P> Clone for Chart<D, P> {
     }
 }
 
-/// A builder that declares a chart.
+/// A builder for a `Chart`.
 pub struct Builder<D, P = ()> {
     name: &'static str,
     states: Vec<State<D, P>>,
@@ -122,8 +122,7 @@ impl<D, P> Chart<D, P> {
         self.ancestors(id).skip(1).any(|id| id == outer)
     }
 
-    /// Returns the sorted signals that any state has a rule for. Signals that only a [handler function](State::handle)
-    /// handles are not included.
+    /// Returns the signals that have a rule, sorted. [Handler functions](State::handle) are not considered.
     #[must_use]
     pub fn signals(&self) -> Vec<&'static str> {
         let regions = self.nodes.iter().flat_map(|node| &node.regions).flat_map(Self::signals);

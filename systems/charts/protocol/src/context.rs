@@ -10,7 +10,7 @@ use crate::event::Event;
 use crate::spy::Spy;
 use crate::timers::{TimerId, Timers};
 
-/// Maximum number of pending events, and separately of deferred events.
+/// The capacity of the pending event queue, and also of the deferred event queue.
 pub const QUEUE_MAX: usize = 500;
 
 /// An event or timer was rejected because its queue is full.
@@ -124,7 +124,7 @@ impl<D, P> Cx<'_, D, P> {
         self.timers.end(|other, _| other == id) > 0
     }
 
-    /// Cancels all timers for this signal, and returns their number.
+    /// Cancels all timers for this signal, and returns how many there were.
     pub fn cancel_all(&mut self, signal: &str) -> usize {
         self.timers.end(|_, event| event.signal == signal)
     }

@@ -28,7 +28,7 @@
 //! local transitions: a state is not exited when it contains the target. Python's miros has the same semantics, and a
 //! test compares the two line by line.
 //!
-//! Orthogonal regions, history states and final states, which that processor lacks, follow SCXML (W3C, 2015).
+//! Samek's processor has no orthogonal regions, history states or final states. These follow SCXML (W3C, 2015).
 //!
 //! A [`Peer`] is a machine that exchanges messages and runs on every protocol runtime. A [`Bus`] connects machines
 //! within one program. A [`Snapshot`] is a serializable machine state, and [`export`] draws charts.

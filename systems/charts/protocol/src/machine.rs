@@ -25,7 +25,7 @@ pub struct Machine<D, P = ()> {
 }
 
 impl<D, P> Machine<D, P> {
-    /// Starts a machine in the chart's initial state, with the chart's name.
+    /// Starts a machine in the chart's initial state, and names it after the chart.
     #[must_use]
     pub fn start(chart: &Chart<D, P>, data: D) -> Self {
         Self::named(chart, chart.name(), data)
@@ -123,7 +123,7 @@ impl<D, P> Machine<D, P> {
         std::mem::take(&mut self.queues.sent)
     }
 
-    /// Drains the recorded entries and exits, as (whether entered, state).
+    /// Drains the recorded state entries and exits, as `(is_entry, state)`.
     pub(crate) fn take_moves(&mut self) -> Vec<(bool, &'static str)> {
         std::mem::take(&mut self.spy.moves)
     }

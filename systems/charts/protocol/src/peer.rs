@@ -1,5 +1,4 @@
-//! A peer whose behavior is a statechart. It runs in the simulator or as a real process and communicates by
-//! publish/subscribe topics.
+//! Runs a statechart as a publish/subscribe peer, in the simulator or as a real process.
 
 use std::fmt::Debug;
 

@@ -1,5 +1,5 @@
-//! The event processor (Samek 2008, section 4.3). It probes states for information that a declared chart already has,
-//! so that the spy log matches that of processors whose states are functions.
+//! The event processor (Samek 2008, section 4.3). It logs the probes by which miros discovers the state hierarchy,
+//! although a declared chart needs none, so that the two spy logs match.
 //!
 //! A state may have orthogonal regions: nested machines that share its data and are active while the state is. An event
 //! is offered to every region first, and to the state itself only if no region handles it.

@@ -43,11 +43,11 @@ struct PendingTimer<P> {
     event: Event<P>,
 }
 
-/// The reason why a snapshot does not fit a chart.
+/// Why a snapshot is incompatible with a chart.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum SnapshotError {
-    /// The snapshot is of another chart.
+    /// The snapshot belongs to a different chart.
     #[error("the snapshot is of the chart \"{taken}\", and this is \"{chart}\"")]
     Chart {
         /// The name of the snapshot's chart.
@@ -120,7 +120,7 @@ impl<D, P> Machine<D, P> {
     /// Restores a machine from a snapshot, without running any entry action.
     ///
     /// # Errors
-    /// If the snapshot does not fit the chart.
+    /// If the snapshot is incompatible with the chart.
     pub fn restore(chart: &Chart<D, P>, snapshot: Snapshot<D, P>) -> Result<Self, SnapshotError> {
         if snapshot.chart != chart.name {
             return Err(SnapshotError::Chart { taken: snapshot.chart, chart: chart.name });

@@ -60,12 +60,11 @@ impl fmt::Display for Line {
 /// A machine's spy log and trace, which record only while `is_on` is set.
 #[derive(Clone, Debug)]
 pub(crate) struct Spy {
-    /// The machine's name.
     pub(crate) machine: Cow<'static, str>,
     pub(crate) is_on: bool,
     lines: VecDeque<Line>,
     steps: VecDeque<Step>,
-    /// Entries and exits as (whether entered, state), drained after each event. Records beyond `LINES_MAX` are dropped.
+    /// `(is_entry, state)` for each entry and exit, drained after each event. Records beyond `LINES_MAX` are dropped.
     pub(crate) moves: Vec<(bool, &'static str)>,
 }
 
@@ -74,7 +73,6 @@ impl Spy {
         Self { machine, is_on: true, lines: VecDeque::new(), steps: VecDeque::new(), moves: Vec::new() }
     }
 
-    /// Records a call of a state's handler.
     #[inline]
     #[expect(clippy::ptr_arg, reason = "a clone of a borrowed name costs nothing")]
     pub(crate) fn log_call(&mut self, signal: &Cow<'static, str>, state: &'static str) {
@@ -91,7 +89,6 @@ impl Spy {
         }
     }
 
-    /// Records a queue operation.
     #[inline]
     #[expect(clippy::ptr_arg, reason = "a clone of a borrowed name costs nothing")]
     pub(crate) fn log_queue_operation(&mut self, what: &'static str, signal: &Cow<'static, str>) {

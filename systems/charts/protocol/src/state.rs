@@ -94,8 +94,8 @@ impl<D, P> State<D, P> {
         self
     }
 
-    /// Sets a handler function, as in miros and in C, for the events to which no rule of [`on`](State::on) applies. The
-    /// function receives its declared `targets`, so that the chart's structure is known before it runs.
+    /// Sets a miros- or C-style handler function for events that match no [`on`](State::on) rule. Its possible
+    /// `targets` are declared up front and passed to it as handles, so the chart's structure is known before it runs.
     ///
     /// ```
     /// use rumormill_charts::{Answer, Chart, Cx, Event, Machine, State, To};

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::Event;
 use crate::context::{Full, QUEUE_MAX};
 
-/// The ID of a timer, by which it can be canceled.
+/// A handle for canceling a timer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct TimerId(pub(crate) u64);
 
@@ -52,7 +52,7 @@ impl<P> Timers<P> {
         Ok(id)
     }
 
-    /// Cancels all timers that match, and returns their number.
+    /// Cancels all matching timers, and returns how many there were.
     pub(crate) fn end(&mut self, which: impl Fn(TimerId, &Event<P>) -> bool) -> usize {
         let before = self.ahead.len();
         self.ahead.retain(|(_, id), timer| !which(*id, &timer.event));

@@ -1,5 +1,4 @@
-//! Topic matching: dot-separated routing keys and wildcard patterns, as in AMQP topic exchanges (AMQP 0-9-1, section
-//! 3.1.3.3).
+//! Matches dot-separated routing keys against wildcard patterns, as in AMQP 0-9-1, section 3.1.3.3.
 
 /// Whether a routing key matches a pattern. `*` matches exactly one word, and `#` matches zero or more words.
 ///

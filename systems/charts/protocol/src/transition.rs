@@ -42,7 +42,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         self.follow_initial(target);
     }
 
-    /// Takes a transition of `source`, starting from the innermost active state `from`.
+    /// Takes a transition declared on `source`, starting from the innermost active state `from`.
     pub(crate) fn follow(&mut self, from: Id, source: Id, target: Target) {
         // Exit before resolving the target, because this exit may record the history that the transition uses.
         self.exit_up_to(from, source);
@@ -181,7 +181,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         self.configuration.state = at;
     }
 
-    /// Exits the source and enters the target, except for a state that contains the other.
+    /// Exits `source` and enters `target`. If one is an ancestor of the other, it stays active (a local transition).
     fn go(&mut self, source: Id, target: Id) {
         if source == target {
             self.exit(source);

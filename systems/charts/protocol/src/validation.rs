@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::chart::{Chart, Id, STATES_MAX};
 
-/// The reason why a chart is invalid.
+/// Why a chart is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ChartError {
@@ -39,8 +39,8 @@ pub enum ChartError {
 }
 
 impl<D, P> Chart<D, P> {
-    /// The (state, signal) pairs for which a machine can rest in the state and ignore the signal. A guarded rule counts
-    /// as handling it. For a state with regions, the states are listed in which no region handles it.
+    /// Returns each `(state, signal)` pair where a machine resting in `state` would ignore `signal`. Guarded rules
+    /// count as handlers. With regions, it lists each region's states, unless some region always handles the signal.
     ///
     /// ```
     /// use rumormill_charts::{Chart, State};
@@ -118,7 +118,7 @@ impl<D, P> Chart<D, P> {
         self.nodes.iter().map(|node| node.name).chain(inner).collect()
     }
 
-    /// The rules of a state and its ancestors, with the signal that each handles.
+    /// Builds a state's dispatch table, which maps each signal to the innermost state that has rules for it.
     pub(crate) fn handlers(&self, id: Id) -> Vec<(&'static str, Id, usize)> {
         let mut handlers: Vec<(&'static str, Id, usize)> = Vec::new();
         for at in self.ancestors(id) {

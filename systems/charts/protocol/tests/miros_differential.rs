@@ -1,7 +1,6 @@
 //! Differential test against Python's miros: random charts produce identical spy logs and traces.
 //!
-//! `cargo xtask test` installs miros from PyPI into `target/miros`. If that fails, it reports the failure and this test
-//! is skipped.
+//! `cargo xtask test` installs miros from PyPI into `target/miros`. Without it, the comparison is skipped.
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::collections::BTreeSet;

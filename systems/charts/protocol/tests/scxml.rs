@@ -1,5 +1,5 @@
-//! SCXML conformance: the applicable tests of the W3C implementation report, rewritten for these charts under their
-//! original numbers, and the reason why each other test does not apply.
+//! SCXML conformance: ports of the applicable tests in the W3C implementation report, under their original numbers.
+//! `EXCLUDED` gives the reason for omitting each of the rest.
 //!
 //! Two behaviors follow Samek rather than SCXML. A transition's action runs before any state is exited, not between
 //! exit and entry. A state that contains the target is not exited unless the transition requests it.
@@ -64,7 +64,6 @@ fn note(cx: &mut Cx<'_, Log>, what: &str) {
     cx.data.push(what.into());
 }
 
-/// An action that logs its event.
 fn log_event(cx: &mut Cx<'_, Log>, event: &Event) {
     note(cx, &event.signal);
 }
@@ -84,7 +83,7 @@ fn region(name: &'static str, signal: &'static str) -> Chart<Log> {
     Chart::build(name).state(state(first).on(signal).go(last)).state(state(last).ends()).begin(first).unwrap()
 }
 
-/// Starts a machine and handles these events. Returns its log and final state.
+/// Starts a machine and handles `events`. Returns its log and the state that it ends up in.
 fn run(chart: &Chart<Log>, events: &[&'static str]) -> (Log, &'static str) {
     let mut machine = Machine::start(chart, Log::new());
     machine.run();

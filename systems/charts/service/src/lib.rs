@@ -1,5 +1,4 @@
-//! The commands for statecharts: `rumormill chart`, `snoop`, `lan` and `keygen`. Linking this crate registers them, and
-//! lets the lab join networks of statecharts.
+//! Registers `rumormill chart`, `snoop`, `lan` and `keygen`, and lets the lab join statechart networks.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod chart;

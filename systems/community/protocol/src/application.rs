@@ -1,4 +1,4 @@
-//! The interface of community applications, and the protocol that runs one together with its community.
+//! The `Application` trait, and the protocol that runs an application on top of its community.
 
 use std::collections::VecDeque;
 
@@ -8,13 +8,12 @@ use serde::Serialize;
 
 use crate::{Community, Config, Event, Member, Message, MessageType};
 
-/// The message types of a community, and what a member does with them.
+/// Defines a community's message types and how members handle them.
 pub trait Application {
     /// The message types.
     const TYPES: &'static [MessageType];
 
-    /// Called at each start, after [`Application::on_event`] has received an [`Event::Accepted`] for each stored active
-    /// record.
+    /// Called at each start, once the stored active records have been replayed as [`Event::Accepted`].
     fn on_start(&mut self, member: &mut Member<'_, '_>) {
         let _ = member;
     }

@@ -38,7 +38,7 @@ pub enum Master {
     Key(MemberKey),
     /// In a run: the peer with this number.
     Peer(u32),
-    /// The community with this id has no master, like those of IPv8. Only public types can be used.
+    /// No master, as in IPv8: the community is identified by this ID alone. Only public types can be used.
     None(CommunityId),
 }
 
@@ -70,7 +70,7 @@ impl Config {
     /// The default configuration: a step of one second, range-based synchronization, and puncturing.
     ///
     /// # Errors
-    /// When two types have the same id, or the policies of one contradict each other.
+    /// When two types have the same id, or a type has incompatible policies.
     pub fn new(types: &'static [MessageType], master: Master) -> Result<Self, ParameterError> {
         policy::validate(types).map_err(|why| ParameterError::Range { name: "types".into(), why })?;
         Ok(Self {
@@ -86,8 +86,7 @@ impl Config {
         })
     }
 
-    /// Reads a run's configuration from the optional parameters `step`, `sync`, `puncturing` and `bug`. Peer 1 is the
-    /// master.
+    /// Reads the optional run parameters `step`, `sync`, `puncturing` and `bug`. Peer 1 is the master.
     ///
     /// # Errors
     /// As [`Config::new`], and when a parameter is invalid.

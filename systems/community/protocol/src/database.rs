@@ -96,7 +96,7 @@ impl Database {
         &self.active
     }
 
-    /// Returns a member's record of this global time, and whether it is active.
+    /// Returns the record that `author` signed at global time `time`, and whether it is active.
     #[must_use]
     pub fn find(&self, author: MemberKey, time: u64) -> Option<(&Record, bool)> {
         self.records.get(self.by_author.get(&(author, time))?).map(|(record, is_active)| (record, *is_active))
@@ -133,7 +133,7 @@ impl Database {
         self.timeline.permits(record, &mut |_| {})
     }
 
-    /// The grants and settings on which a record's permission rests, oldest first.
+    /// Returns the chain of grants and settings that authorizes a record, oldest first.
     pub(crate) fn proof(&self, record: &Record) -> impl Iterator<Item = &Record> {
         let (mut keys, mut unvisited) = (BTreeSet::new(), vec![record]);
         while let Some(record) = unvisited.pop() {
@@ -142,7 +142,7 @@ impl Database {
         keys.into_iter().filter_map(|key| self.get(&key))
     }
 
-    /// A member's records of a type with these sequence numbers, active or not.
+    /// Returns a member's records of type `kind` with sequence numbers in `first..=last`, active or not.
     pub(crate) fn sequence(
         &self,
         member: MemberKey,
@@ -266,7 +266,7 @@ impl Database {
         self.changes.push((Change::Deleted, record));
     }
 
-    /// Returns the lowest-ranked winner of a slot that is full of active records, and the records ranked below it.
+    /// Returns a slot's lowest-ranked winner (`None` if the slot is not full), and the superseded records below it.
     fn ranking(&self, slot: Slot) -> (Option<Key>, impl Iterator<Item = Key>) {
         let mut keys: Vec<Key> = self.slots.range((slot, Key::MIN)..(slot, Key::MAX)).map(|(_, key)| *key).collect();
         let mut capacity = 1;

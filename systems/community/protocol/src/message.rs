@@ -82,7 +82,7 @@ pub struct Summary {
     pub time: u64,
     /// The fingerprint of its active records.
     pub fingerprint: Fingerprint,
-    /// A cookie that the receiver must echo in each request for records, so that a spoofed source address gets none.
+    /// A cookie that the receiver must echo when requesting records, to guard against source address spoofing.
     pub cookie: u64,
 }
 
@@ -91,7 +91,7 @@ pub struct Summary {
 pub enum Missing {
     /// The key with this hash.
     Member([u8; 20]),
-    /// A member's records of a type, from the first to the last sequence number.
+    /// A gap in a member's sequence numbers: `(author, type, [first, last])`.
     Sequence(MemberKey, u8, [u32; 2]),
     /// The grants that permit this record.
     Proof(Key),

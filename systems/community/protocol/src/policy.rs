@@ -45,8 +45,7 @@ pub enum Resolution {
     Public,
     /// The members that hold [`Permission::Permit`] at the message's global time.
     Linear,
-    /// Public or linear, as last set by [`Member::set_public`](crate::Member::set_public) before the message's global
-    /// time.
+    /// Public or linear, per the last [`Member::set_public`](crate::Member::set_public) before the message's time.
     Dynamic {
         /// Whether the type is public before the first setting.
         starts_public: bool,

@@ -1,4 +1,4 @@
-//! A record: one message of a member, as it is signed, sent and stored.
+//! A record: a member's message in the form in which it is signed, sent and stored.
 //!
 //! It is an IPv8 packet, with big-endian numbers:
 //! `00 02 | community id | type id | members | global time (8) | sequence number (4, if any) | payload | signatures`.
@@ -127,7 +127,7 @@ pub struct Draft<'a> {
 }
 
 impl Draft<'_> {
-    /// Returns the record's bytes with the first member's signature. A second signature is all zeros.
+    /// Encodes the record and signs it as the first member. A cosigner's signature is left zeroed.
     pub fn sign(self, community: CommunityId, sign: impl FnOnce(&[u8]) -> Signature) -> Vec<u8> {
         let mut bytes = header(community, self.kind.id);
         for &member in self.members {
@@ -195,7 +195,7 @@ impl Parser<'_> {
         }
         let body = self.body(kind, time, &rest[..length]).ok_or(ParseError::Drop(Dropped::Invalid))?;
         let payload = bytes.len() - rest.len()..bytes.len() - rest.len() + length;
-        // A grant applies to the other records of its global time, and a setting does not.
+        // A grant affects the other records with the same global time, but a setting does not.
         let rank = match body {
             Body::Grant { .. } => 0,
             Body::Settings { .. } => 2,
@@ -234,7 +234,7 @@ impl Parser<'_> {
         };
         let (one, other) = rest.split_at_checked(length.into())?;
         let (one, other) = (parse(one)?, parse(other)?);
-        // All proofs against a member have one key, so the first one suffices.
+        // All proofs against the same member share one key, so only the first is stored.
         let key = Key { time: 0, rank: 0, hash: *blake3::hash(&member.0).as_bytes() };
         (one.time() == other.time() && one.key() != other.key()).then(|| {
             let (bytes, author, body) = (bytes.into(), Some(member), Body::Proof([one, other]));

@@ -13,7 +13,7 @@ type Subject = (u8, Option<(MemberKey, Permission)>);
 pub(crate) struct Timeline {
     pub master: Option<MemberKey>,
     pub types: &'static [MessageType],
-    /// The injected bug: of entries with equal global time, the last to arrive decides.
+    /// Injected bug: among entries with the same global time, the last to arrive wins.
     pub has_no_tie_break: bool,
     /// Each entry's value and insertion order.
     entries: BTreeMap<(Subject, Key), (bool, u64)>,

@@ -1,4 +1,4 @@
-//! The walker's candidates: the peers that a member knows, and the choice of the next one to walk to.
+//! The random walk's candidate table, and the policy for choosing the next peer to visit.
 //!
 //! Time is counted in tenths of a step, so a wrong clock does no harm. With Dispersy's step of 5 s the lifetimes match
 //! Dispersy's 57.5 s and 27.5 s.
@@ -17,7 +17,7 @@ const LIFETIME: u64 = 115;
 const INTRO_LIFETIME: u64 = 55;
 const REVISIT_AFTER: u64 = 55;
 
-/// The maximum number of candidates. A new one replaces the stalest that has not answered a request.
+/// The maximum number of candidates. On overflow, the stalest unverified candidate is evicted.
 pub const CANDIDATES_MAX: usize = 256;
 
 /// A candidate's category: how the member last had contact with it.
@@ -50,7 +50,7 @@ impl Category {
 pub struct Candidate {
     /// Its last introduction request or response.
     last: Option<Box<Introduction>>,
-    /// The id of the request that it has yet to answer.
+    /// The ID of the outstanding request to this candidate.
     pending: Option<u16>,
     is_discovered: bool,
     walked: Option<u64>,
@@ -66,7 +66,7 @@ impl Candidate {
         self.last.as_ref().map(|last| last.member)
     }
 
-    /// Returns the last state of its database, unless it is a plain IPv8 peer.
+    /// Returns the candidate's latest database summary. A plain IPv8 peer sends none.
     #[must_use]
     pub fn summary(&self) -> Option<Summary> {
         self.last.as_ref()?.summary
@@ -87,7 +87,7 @@ impl Candidate {
 /// NAT traversal statistics.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub struct Reachability {
-    /// Whether a request has come from a peer with which this one had no contact.
+    /// Whether an introduction request has arrived from a peer without prior contact.
     pub is_connectable: bool,
     /// The number of first requests to introduced peers.
     pub first_requests: u64,

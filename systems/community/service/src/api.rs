@@ -140,7 +140,7 @@ struct Since {
     from: u64,
 }
 
-/// Returns the router, and collects the node's events for it.
+/// Builds the router, and spawns a task that buffers the node's events for `/v1/events`.
 pub(crate) fn router(node: Node<Board>, mut unread: mpsc::Receiver<Event>) -> Router {
     let (log, events) = watch::channel(VecDeque::new());
     tokio::spawn(async move {

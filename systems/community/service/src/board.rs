@@ -1,4 +1,4 @@
-//! The application of `rumormill community`: a message board, and its messages as JSON.
+//! The message board behind `rumormill community`, and the JSON form of its messages.
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};

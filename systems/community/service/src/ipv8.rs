@@ -1,8 +1,8 @@
 //! The wire format of IPv8, for IPv4 and Curve25519 keys.
 //!
-//! Introductions and punctures are IPv8's messages; a [`Summary`] travels in their extra bytes. A single record is
-//! already an IPv8 packet. All other messages have the id 200 and are encoded with postcard, and only members that have
-//! sent a summary get them.
+//! Introductions and punctures use IPv8's own messages, with a [`Summary`] in the extra bytes. A single record is
+//! already an IPv8 packet. All other messages are postcard-encoded under ID 200, and go only to members that have sent
+//! a summary.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -33,12 +33,12 @@ const PUBLIC: u8 = 0x80;
 const SYMMETRIC: u8 = 0xc0;
 const ADVICE: u8 = 0x01;
 
-/// The prefix of extra bytes that hold a summary.
+/// The magic bytes that mark a summary in IPv8's extra bytes.
 const SUMMARY: &[u8] = b"rmc1";
 
 const NO_ADDRESS: PeerId = PeerId(0);
 
-/// The codec of a node.
+/// Encodes and decodes a node's IPv8 datagrams.
 pub struct Ipv8 {
     lan_ip: Ipv4Addr,
 }
@@ -95,7 +95,7 @@ impl<A: Application> Codec<CommunityPeer<A>> for Ipv8 {
         decode(peer.community.id(), from, datagram).map_err(|why| peer.community.count(why)).ok()
     }
 
-    /// Only direct records are verified in batches, because no other member has to accept them.
+    /// Only direct records are batch-verified: they are never relayed, so members need not agree on their validity.
     fn batchable<'a>(&self, datagram: &'a [u8]) -> Option<(PeerKey, &'a [u8], Signature)> {
         let (signed, &signature) = datagram.split_last_chunk().filter(|_| datagram.len() <= Message::MAX_BYTES)?;
         let (&id, mut rest) = signed.get(22..)?.split_first()?;

@@ -1,5 +1,5 @@
-//! The community database on a real [`Node`], which speaks the wire format of IPv8. This crate also re-exports the protocol.
-//! Linking it registers the experiment, the commands and the NAT study with the workbench.
+//! Runs the community database on a real [`Node`] that speaks IPv8's wire format, and re-exports the protocol. Linking
+//! this crate registers the experiment, the commands and the NAT study with the workbench.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod api;

@@ -29,8 +29,7 @@ impl<A: Application> Deref for Node<A> {
 }
 
 impl<A: Application + Send + 'static> Node<A> {
-    /// Starts a member on its own thread. Read its events or drop the receiver: the member blocks while too many are
-    /// unread.
+    /// Starts a member on its own thread. Drain or drop the event receiver, because a full channel blocks the member.
     ///
     /// # Errors
     /// When the folder cannot be used or is in use, or the socket cannot be opened.
@@ -57,7 +56,7 @@ impl<A: Application + Send + 'static> Node<A> {
     }
 }
 
-/// The address at which the local network reaches a socket.
+/// Returns the IP to advertise: the bound one or, for a wildcard, the first non-loopback IPv4 address.
 pub(crate) fn own_ip(listen: SocketAddrV4) -> Ipv4Addr {
     if !listen.ip().is_unspecified() {
         return *listen.ip();

@@ -16,7 +16,7 @@ pub(super) struct Group<'a, 'b> {
     pub(super) region: Option<&'b str>,
 }
 
-/// An edge's endpoint, as (the sibling that contains it, the state itself). `None` is the group's initial pseudostate.
+/// An edge's endpoint, as `(enclosing sibling, state)`. `None` is the group's initial pseudostate.
 type End = Option<(usize, usize)>;
 
 /// An edge that is routed within a group.

@@ -82,7 +82,7 @@ impl Display for Mermaid<'_> {
     }
 }
 
-/// Returns a state's identifier: its name if that is safe, and otherwise one made from its number.
+/// Returns a state's Mermaid ID: its name if that is a valid identifier, otherwise `state_<number>`.
 fn id(name: &str, number: usize) -> String {
     let is_plain = name.starts_with(|c: char| c.is_ascii_alphabetic())
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')

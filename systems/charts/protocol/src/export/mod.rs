@@ -47,7 +47,7 @@ pub fn scxml(chart: &Chart) -> impl Display {
     scxml::Scxml(chart)
 }
 
-/// An error in laying out a chart.
+/// Why a chart could not be laid out.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the chart cannot be laid out: {0}")]
 pub struct SvgError(String);

@@ -78,7 +78,7 @@ impl Writer<'_, '_> {
         }
     }
 
-    /// Returns the name of a state's element.
+    /// Returns a state's XML tag name.
     fn kind(&self, number: usize) -> &'static str {
         let state = self.outline.state(number);
         let leads_on = || self.outline.chart.transitions.iter().any(|transition| transition.from == state.name);
@@ -96,8 +96,7 @@ impl Writer<'_, '_> {
         region.map_or_else(|| format!("{}.states", id(&self.outline.state(number).name)), id)
     }
 
-    /// Returns the ID of a region's initial state, or of a placeholder if it has none: SCXML requires an active
-    /// substate.
+    /// Returns the ID of a region's initial state, or a placeholder ID, since SCXML requires an active substate.
     fn initial_state(&self, number: usize, region: Option<&str>) -> String {
         let initial_state = self.outline.initial_state(number, region);
         let itself = || format!("{}.itself", id(&self.outline.state(number).name));
@@ -163,7 +162,7 @@ impl Writer<'_, '_> {
     }
 }
 
-/// Converts a name to an XML name, escaping other characters as SQL/XML does (ISO 9075-14).
+/// Converts a name to an XML name, escaping invalid characters as SQL/XML does (ISO 9075-14).
 fn id(name: &str) -> String {
     let mut id = String::new();
     for (at, c) in name.char_indices() {

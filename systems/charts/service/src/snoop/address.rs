@@ -13,7 +13,7 @@ use rumormill_cli::temp_dir;
 #[derive(Clone, Debug)]
 pub(super) enum Address {
     Broker(Box<Broker>),
-    /// Some of the programs that are connected by direct links.
+    /// Bootstrap contacts for a network of direct links.
     Programs(Vec<Contact>),
 }
 

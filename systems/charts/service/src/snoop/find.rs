@@ -18,7 +18,7 @@ pub(crate) enum Find {
     Mdns,
 }
 
-/// Discovers charts on the network of the local address `at`. Brokers are tried with the port and user of `like`.
+/// Searches the local network that `at` belongs to. Brokers are assumed to share `like`'s port and credentials.
 pub(super) async fn find(how: Find, at: Option<Ipv4Addr>, like: &Broker) -> Result<Address, Failure> {
     let at = at.unwrap_or_else(this_address);
     let (programs, brokers) = match how {

@@ -125,7 +125,6 @@ impl SnoopArgs {
     }
 }
 
-/// Prints a new key.
 pub(super) fn keygen(args: &JsonArgs) -> CommandResult {
     let key = Keys::generate();
     if args.json {
@@ -167,7 +166,7 @@ fn from_environment(networks: &[Network]) -> Result<Keys, Failure> {
     all.join(",").parse().map_err(Failure::input)
 }
 
-/// The outputs that are built from all received lines.
+/// The diagram, recording and counters accumulated from snoop events.
 struct Outputs {
     diagram: Diagram,
     recorder: Option<Recorder>,

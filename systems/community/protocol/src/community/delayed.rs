@@ -1,4 +1,4 @@
-//! The records that wait for a member's key, an earlier sequence number or a proof of permission.
+//! Buffers records that are waiting for a member's key, an earlier sequence number or a proof of permission.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -8,8 +8,8 @@ use crate::member::MemberId;
 use crate::sync::Key;
 use crate::{MemberKey, Record};
 
-/// Maximum numbers of records that wait for a key, and for any other dependency. On overflow the oldest record is
-/// evicted, and synchronization fetches it again.
+/// Buffer limits for records awaiting a key and for those awaiting any other dependency. On overflow, the oldest record
+/// is evicted and later refetched by synchronization.
 pub(super) const UNIDENTIFIED_MAX: usize = 128;
 pub(super) const RECORDS_MAX: usize = 384;
 
@@ -58,7 +58,7 @@ impl Delayed {
         oldest.flatten().and_then(|key| self.records.remove(&key)).is_some()
     }
 
-    /// Delays a record whose author's key is unknown. Returns whether another was evicted.
+    /// Delays a record whose author's key is unknown. Returns `true` if it is oversized or evicts another record.
     pub fn add_unidentified(&mut self, member: MemberId, bytes: &Bytes, step: u64) -> bool {
         if bytes.len() > BYTES_MAX {
             return true;
@@ -92,12 +92,12 @@ impl Delayed {
         later.any(|(wait, it)| *wait == Wait::Sequence(author, record.kind().id) && it.record.sequence() > Some(number))
     }
 
-    /// Whether this dependency may be requested now.
+    /// Rate-limits requests: returns `true` once per dependency and step, for up to `REQUESTS_MAX` dependencies.
     pub fn may_request(&mut self, wait: Wait) -> bool {
         self.requested.len() < REQUESTS_MAX && self.requested.insert(wait)
     }
 
-    /// Starts a step: drops the expired records and returns their number.
+    /// Starts a step: drops the expired records and returns their count.
     pub fn expire(&mut self, step: u64) -> usize {
         let before = self.count();
         self.requested.clear();

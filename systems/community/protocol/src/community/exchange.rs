@@ -10,7 +10,7 @@ use crate::{Introduction, Message, Missing, Record, Summary, SyncMethod};
 /// Maximum total size of the records in one message. A single record may exceed it.
 const DATAGRAM_BYTES: usize = 1400;
 
-/// The number of steps after which a session yields to another peer, and after which an unanswered session ends.
+/// Another peer may preempt a session after `SESSION_STEPS`. A session times out after `SILENT_STEPS` without a reply.
 const SESSION_STEPS: u64 = 60;
 const SILENT_STEPS: u64 = 3;
 
@@ -144,7 +144,7 @@ impl Community {
     }
 }
 
-/// Sends records up to the size limit of an answer, in as few messages as possible.
+/// Sends up to `ANSWER_BYTES` of records, in as few messages as possible.
 fn send_records<'a>(cx: &mut Cx<'_>, to: PeerId, records: impl Iterator<Item = &'a Record>) {
     let (mut batch, mut batch_bytes, mut total) = (Vec::<Bytes>::new(), 0, 0);
     for bytes in records.map(Record::bytes) {

@@ -1,4 +1,4 @@
-//! The community protocol at one member.
+//! One member's side of the community protocol.
 
 mod delayed;
 mod exchange;
@@ -24,7 +24,7 @@ const RECORDS: &[u8] = b"record/";
 const CLOCK: &[u8] = b"clock";
 const CANDIDATES: &[u8] = b"candidates";
 
-/// The maximum amount by which an accepted record's global time may be ahead.
+/// How far a record's global time may be ahead of the local clock (or the candidates' median) and still be accepted.
 const TIME_MARGIN: u64 = 10_000;
 
 /// The maximum number of steps for which a member with a rolled-back disk waits to recover its own records.
@@ -32,7 +32,7 @@ const RECOVERY_STEPS: u64 = 30;
 
 type Cx<'a> = Context<'a, Community>;
 
-/// The community protocol at one member. [`CommunityPeer`](crate::CommunityPeer) combines it with an application.
+/// One member's protocol state. [`CommunityPeer`](crate::CommunityPeer) combines it with an application.
 #[derive(Clone, Default)]
 pub struct Community {
     id: CommunityId,
@@ -58,7 +58,7 @@ pub struct Community {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Event {
-    /// A record became active: it is new, or a late authorize has redone it. Direct records cause only this event.
+    /// A record became active: it is new, or a late grant reinstated it. Direct records raise only this event.
     Accepted(Record),
     /// A record is no longer active: it was undone, revoked or superseded, or its author was blacklisted.
     Undone(Record),
@@ -202,7 +202,7 @@ impl Community {
 
     /// Returns how many introductions have shown that this member's global time is not behind the sender's.
     ///
-    /// A revocation undoes records with a later global time, so wait for this number to grow before publishing one.
+    /// A revocation undoes records with a later global time, so let this count grow before revoking a permission.
     #[must_use]
     pub fn clock_checks(&self) -> u64 {
         self.clock_checks
@@ -243,7 +243,7 @@ impl Community {
         *self.dropped.entry(why).or_default() += 1;
     }
 
-    /// Parses a record. Its author may be a member that the database knows, or `member`.
+    /// Parses a record, resolving its author's ID against the database and then against `member`.
     fn parse(&self, cx: &Cx<'_>, bytes: &[u8], member: Option<MemberKey>) -> Result<Record, ParseError> {
         let members = &|id: &_| self.database.member(id).or(member.filter(|member| member.id() == *id));
         Parser { community: self.id, types: cx.config.types, members }.parse(bytes)

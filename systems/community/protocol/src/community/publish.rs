@@ -8,7 +8,7 @@ use crate::policy::{self, Authentication, Destination, MessageType};
 use crate::record::{self, Draft, PAYLOAD_MAX, ParseError, TIME_MAX};
 use crate::{Body, Member, MemberKey, Message, Permission, Record};
 
-/// The number of global times that one disk write reserves for direct records, which are not stored.
+/// How many global times one disk write reserves, so that direct (unstored) records do not each need a write.
 const RESERVED_TIMES: u64 = 1024;
 
 /// Why a record was not created.
@@ -30,7 +30,7 @@ pub enum PublishError {
     /// A signer lacks the permission.
     #[error("this member lacks the permission; ask a member that may authorize, or wait for the grant to arrive")]
     NotPermitted,
-    /// The author has signed twice for one global time.
+    /// The author signed two records with the same global time.
     #[error("this member is blacklisted for signing two messages with one global time; it needs a new key")]
     Blacklisted,
     /// An equal or a newer record exists.
@@ -50,7 +50,7 @@ impl Member<'_, '_> {
     /// Creates a record, stores it unless its type is direct, and pushes it to candidates.
     ///
     /// # Errors
-    /// When the type or the payload is invalid, or the member may not create it. The same holds for the other methods.
+    /// When the type or payload is invalid, or the member lacks permission. The methods below fail likewise.
     pub fn publish(&mut self, kind: u8, payload: &[u8]) -> Published {
         let kind = self.declared(kind, "publish")?;
         self.issue(kind, payload)
@@ -64,8 +64,7 @@ impl Member<'_, '_> {
         Ok(record)
     }
 
-    /// Signs a double-member record and requests the signature of `second`, which runs at `peer`. The request may be
-    /// lost.
+    /// Signs a double-member record and asks member `second`, at `peer`, to countersign it. The request may be lost.
     pub fn request_signature(&mut self, kind: u8, payload: &[u8], peer: PeerId, second: MemberKey) -> Published {
         let kind = self.declared(kind, "request_signature")?;
         let record = self.community.create(self.cx, kind, &[self.community.key, second], payload)?;

@@ -1,4 +1,4 @@
-//! The checks of an incoming record, in order: format, replay, global time, signatures, and the database's rules.
+//! Validates incoming records, checking format, replay, global time, signatures and database rules, in that order.
 
 use rumormill_core::{Bytes, PeerId};
 
@@ -11,7 +11,7 @@ use crate::{MemberKey, Message, Missing, Record};
 /// The maximum number of authors with an anti-replay window. A new one evicts the least recently active.
 const WINDOWS_MAX: usize = 4096;
 
-/// The global times of a member's last direct records, like IPsec's anti-replay window.
+/// An IPsec-style anti-replay window over the global times of one member's direct records.
 #[derive(Clone, Copy, Default)]
 pub(super) struct ReplayWindow {
     highest: u64,
@@ -31,7 +31,7 @@ impl ReplayWindow {
 }
 
 impl Community {
-    /// Handles encoded records. Their author may be `member`, which the database does not know yet.
+    /// Handles encoded records. `member` supplies an author's key that the database does not have yet.
     pub(super) fn receive(&mut self, cx: &mut Cx<'_>, from: PeerId, records: &[Bytes], member: Option<MemberKey>) {
         let mut may_release = false;
         for bytes in records {

@@ -48,7 +48,7 @@ fn key(member: u64) -> MemberKey {
     MemberKey(TestHost::default().public_key(PeerId(member)))
 }
 
-/// A member of the community of member 1.
+/// Starts a peer in a community whose master is member 1.
 fn peer(member: u64) -> Peer {
     let config = Config::new(Log::TYPES, Master::Peer(1)).unwrap();
     let mut peer = TestPeer::new(CommunityPeer::default(), config, PeerId(member), &[]);
@@ -94,7 +94,7 @@ fn act<T>(peer: &mut Peer, action: impl FnOnce(&mut Member<'_, '_>) -> T) -> (T,
     (result.unwrap(), effects)
 }
 
-/// Delivers the messages that follow from one peer's effects, and returns them.
+/// Delivers messages, starting with those in `effects`, until none is in flight. Returns all of them.
 fn deliver_all(peers: &mut [Peer], from: usize, effects: Vec<EffectOf<CommunityPeer<Log>>>) -> Vec<Message> {
     let (mut queue, mut seen) = (std::collections::VecDeque::from([(peers[from].me, effects)]), Vec::new());
     while let Some((from, effects)) = queue.pop_front() {

@@ -51,8 +51,7 @@ impl Query {
             let previous = position.checked_sub(1).and_then(|previous| index.key(previous));
             index.key(position).zip(previous).map_or(otherwise, |(key, previous)| key.bound_after(previous))
         };
-        // Choose between the ranges left and right of the pivot: the one that spans more time is more likely to lack
-        // records.
+        // Pick the side of the pivot that spans more time, since the sparser range is likelier to be missing records.
         let [left, right] = starts.map(|start| [bound(start, Key::MIN), bound(start + CAPACITY, Key::MAX)]);
         let width = |[lower, upper]: [Key; 2]| upper.time.min(now).saturating_sub(lower.time);
         let range = if width(left) > width(right) { left } else { right };

@@ -1,4 +1,4 @@
-//! Measures a method of synchronization, without a network.
+//! Measures the cost of a synchronization method without a network.
 
 use rumormill_core::{Rng, Wire as _};
 

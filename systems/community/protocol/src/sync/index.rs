@@ -1,4 +1,4 @@
-//! An ordered set of keys that gives the fingerprint of any range.
+//! An ordered set of keys with efficient range fingerprints.
 
 use std::ops::Range;
 
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 /// The maximum number of keys in a chunk. A lookup visits every chunk's sum, and the keys of one chunk.
 const CHUNK: usize = 1024;
 
-/// A record's position in the total order: by global time, then by kind, then by hash.
+/// A record's position in the total order: by global time, then rank, then hash.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(from = "(u64, u8, Bytes)", into = "(u64, u8, Bytes)")]
 pub struct Key {
@@ -32,7 +32,7 @@ impl Key {
         Self { time, rank: Self::RANK, ..Self::MIN }
     }
 
-    /// The key with the shortest encoding that is above `previous` and not above this one.
+    /// Returns the separator key in `(previous, self]` with the shortest encoding.
     pub(super) fn bound_after(mut self, previous: Self) -> Self {
         let common = self.hash.iter().zip(previous.hash).take_while(|(one, other)| *one == other).count();
         let kept = if (self.time, self.rank) == (previous.time, previous.rank) { common + 1 } else { 0 };

@@ -17,11 +17,11 @@ pub use bloom::BloomFilter;
 pub use cost::{Cost, reconcile};
 pub use index::{Fingerprint, Index, Key};
 
-/// The number of parts of a split range, and the maximum number of keys in a query.
+/// The fan-out when splitting a range, and the maximum number of keys listed in a query.
 const PARTS: usize = 16;
 const LISTED_MAX: usize = 32;
 
-/// The maximum size of the records in the answer to a list of keys, and to a Bloom filter.
+/// Byte budgets for the records sent in reply to a range query and to a Bloom filter.
 pub(crate) const ANSWER_BYTES: usize = 24 << 10;
 const BLOOM_ANSWER_BYTES: usize = 5 << 10;
 
@@ -91,7 +91,7 @@ impl Query {
     }
 }
 
-/// One member's range-based pull from another. It works from old records to new ones, which depend on them.
+/// A range-based pull from one peer. It fetches the oldest records first, because newer ones depend on them.
 #[derive(Clone)]
 pub struct Session {
     queue: BTreeSet<[Key; 2]>,

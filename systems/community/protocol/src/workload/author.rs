@@ -1,7 +1,6 @@
-//! The synthetic workload: authors act at random, and then announce which records they have.
+//! The synthetic workload: authors act at random, then publish a digest of their records.
 //!
-//! A peer meets its target when the latest announcement of every honest author matches its own records, and every cheater
-//! is blacklisted.
+//! A peer meets its target once its records match every honest author's latest digest and all cheaters are blacklisted.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -54,7 +53,7 @@ fn stored(member: &Member<'_, '_>, key: &[u8]) -> Option<u64> {
     Some(u64::from_be_bytes(member.cx.stored(key)?.try_into().ok()?))
 }
 
-/// Whether a record is part of the workload, and not an announcement.
+/// Whether a record counts towards convergence. Digests and direct records do not.
 pub(super) fn is_compared(record: &Record) -> bool {
     record.kind().id != DIGEST.id && record.kind().is_stored()
 }
@@ -180,7 +179,7 @@ impl Workload {
     }
 }
 
-/// Sends up to four candidates one of two conflicting records with the same global time, plus an invalid record.
+/// Equivocates: each of up to four candidates gets one of two conflicting records, plus an invalid record.
 fn cheat(member: &mut Member<'_, '_>) {
     let (own, id) = (member.community.key(), member.community.id());
     if member.community.database().is_blacklisted(own) {

@@ -1,5 +1,4 @@
-//! The protocol of the experiment `community`: peers in several communities, with a random workload that covers every
-//! policy.
+//! The `community` experiment: overlapping communities under a random workload that covers every policy.
 
 mod author;
 mod properties;
@@ -27,7 +26,7 @@ pub struct Communities(pub Vec<Option<Peer>>);
 /// The configuration and the initial workload of each community.
 pub type Setup = Vec<(Config, Workload)>;
 
-/// A message within the community that has this index.
+/// A message tagged with its community's index.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Addressed(u8, Message);
 

@@ -1,4 +1,4 @@
-//! The commands that run a node, and the file that names its community.
+//! The commands that run a node, and its `community.json` membership file.
 
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4, ToSocketAddrs as _, UdpSocket};
 use std::path::Path;

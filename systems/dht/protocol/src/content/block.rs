@@ -100,7 +100,7 @@ pub struct Branch<'a> {
     hashes: &'a [u8],
 }
 
-/// Expects a root, of which only the hash is known.
+/// A root block's kind and length are unknown until it is fetched.
 impl From<Id> for Expected {
     fn from(root: Id) -> Self {
         Self { hash: root, kind: None, length: None }
@@ -209,7 +209,7 @@ pub(super) const fn is_full(children: usize) -> bool {
     children == CHILDREN_MAX
 }
 
-/// Returns a buffer that holds only a data block's tag, with capacity for the data.
+/// Starts a data block: returns a buffer holding the tag, with capacity for the data.
 pub(super) fn empty_data(kind: Kind) -> Vec<u8> {
     let mut block = Vec::with_capacity(1 + DATA_MAX);
     block.push(kind.data_tag());

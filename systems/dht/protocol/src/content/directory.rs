@@ -93,9 +93,8 @@ pub fn list(mut entries: Vec<Entry>) -> Result<Vec<u8>, Refused> {
 
 /// Parses a directory's entries incrementally. It buffers less than one entry.
 ///
-/// An entry's content is verified when it is read: [`Reader::new`](super::Reader::new) takes an entry. No directory
-/// can contain itself, but a few blocks can repeat one directory to any depth and number, so a caller that unpacks a
-/// directory must set limits.
+/// To read and verify an entry's content, pass it to [`Reader::new`](super::Reader::new). Cycles are impossible, but a
+/// few blocks can expand to an arbitrarily deep and wide tree, so callers must limit what they unpack.
 #[derive(Clone, Debug, Default)]
 pub struct Listing {
     rest: Vec<u8>,

@@ -16,7 +16,7 @@ fn bytes(length: usize) -> Vec<u8> {
     bytes
 }
 
-/// Builds a content by pushing chunks of `part` bytes.
+/// Builds a Merkle tree by pushing chunks of `part` bytes.
 fn store(kind: Kind, bytes: &[u8], part: usize) -> (Id, Store) {
     let mut builder = Builder::new(kind);
     let mut blocks: Vec<Built> = bytes.chunks(part).flat_map(|part| builder.push(part)).collect();

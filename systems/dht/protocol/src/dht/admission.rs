@@ -1,6 +1,6 @@
-//! Admission control for messages: rejects those that no correct peer sends, and rate-limits each peer's writes.
+//! Admission control: rejects messages that violate the protocol, and rate-limits each peer's writes.
 //!
-//! Peers are authorized where links are established, not here.
+//! Peer authorization happens at link setup, not here.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use super::message::Route;
 use super::range_digest::LISTED_KEYS_MAX;
 use super::{Message, VALUE_MAX, Write};
 
-/// The burst size, in seconds of the rate limit.
+/// The burst allowance, in seconds' worth of traffic at the rate limit.
 const BURST_SECONDS: u64 = 10;
 
 /// Maximum number of peers tracked. At the limit, peers with no usage are evicted; if there are none, writes from
@@ -23,7 +23,7 @@ const TRACKED_PEERS_MAX: usize = 4096;
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct RateLimits(BTreeMap<PeerId, RateLimit>);
 
-/// How much of its limit a peer had used at a given time.
+/// A leaky bucket, which held `used` bytes at time `at`.
 #[derive(Clone, Copy, Debug, Serialize)]
 struct RateLimit {
     used: u64,
@@ -31,7 +31,7 @@ struct RateLimit {
 }
 
 impl RateLimit {
-    /// Returns the usage at `now`, which drains by `bytes_per_second` bytes per second.
+    /// Returns the bucket's level at `now`, after draining at `bytes_per_second`.
     fn used_at(self, now: Instant, bytes_per_second: u64) -> u64 {
         let back = now.since(self.at).as_micros().saturating_mul(bytes_per_second.into()) / 1_000_000;
         self.used.saturating_sub(u64::try_from(back).unwrap_or(u64::MAX))

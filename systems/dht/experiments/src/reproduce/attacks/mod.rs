@@ -29,7 +29,7 @@ const EXPERIMENT: &str = include_str!("../../../reproduce/attacks.star");
 /// The fractions of nodes that attack.
 const SHARES: [f64; 4] = [0.1, 0.2, 0.3, 0.5];
 
-/// The name, attack, use of signatures and replication factor of each run. Each defence adds to the one before.
+/// `(name, attack, signed, replication factor)` for each run. The defences against an attack are cumulative.
 const DEFENCES: [(&str, &str, bool, u64); 5] = [
     ("forged: unsigned", "forge", false, 3),
     ("forged: signed", "forge", true, 3),
@@ -41,7 +41,7 @@ const DEFENCES: [(&str, &str, bool, u64); 5] = [
 /// The name of each eclipse run, and whether nodes verify omitted successors.
 const ECLIPSES: [(&str, bool); 2] = [("no defence", false), ("successors verified", true)];
 
-/// The rate limit per peer in bytes per second, in the run that has one.
+/// The per-peer limit for the rate-limited run, in bytes per second.
 const RATE_LIMIT: u64 = 1_000;
 
 const NOTES: [&str; 5] = [
@@ -103,7 +103,7 @@ fn reads_table(tallies: &[Tally]) -> Table {
     table
 }
 
-/// Tabulates the correct successors of honest nodes under an eclipse attack.
+/// Tabulates the accuracy of honest nodes' successor lists under an eclipse attack.
 fn eclipse_table(tallies: &[Tally]) -> Table {
     let mut columns = vec![("attackers", Unit::Number)];
     columns.extend(ECLIPSES.map(|(name, ..)| (name, Unit::Number)));

@@ -5,7 +5,6 @@ use serde_json::Value;
 
 use super::tally::Tally;
 
-/// The parameters of a hash table under attack.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Setting {
     pub(super) peers: u32,
@@ -38,7 +37,6 @@ impl Setting {
         }
     }
 
-    /// Returns the run request and its tally.
     pub(super) fn order_and_tally(&self) -> (Order, Tally) {
         let mut order = Order::new("attacks");
         let quorum = self.copies / 2 + 1;

@@ -15,7 +15,6 @@ pub(super) struct Tally {
     /// The number of successful reads; `right` counts the correct ones.
     answered: u64,
     right: u64,
-    /// The number of failed reads.
     failed: u64,
     /// The bytes that each node last reported as stored.
     kept: BTreeMap<u64, u64>,

@@ -3,13 +3,13 @@
 use super::{Lookup, Run, Setting, failure_rate, lookups, mean};
 use rumormill_cli::reproduce::{Cell, Table, Unit};
 
-/// Failures, and joins, per second. They span the range of figure 12 of Stoica et al., SIGCOMM 2001.
+/// Churn rates in failures (and joins) per second, spanning the range of figure 12 of Stoica et al., SIGCOMM 2001.
 const RATES: [f64; 4] = [0.01, 0.03, 0.05, 0.1];
 
 /// The paper's percentage of failed lookups at the highest rate, from memory.
 const PAPER: f64 = 6.0;
 
-/// The number of nodes, and each one's mean think time: five lookups per second in total, where the paper has one.
+/// The node count and mean think time. Together they give five lookups per second; the paper has one.
 const PEERS: u32 = 500;
 const THINK: &str = "100s";
 

@@ -23,7 +23,7 @@ pub(super) fn runs(overlay: &'static str, fault: &'static str, quick: bool) -> V
     SHARES.iter().flat_map(|&share| PATHS.map(|paths| of(share, paths))).collect()
 }
 
-/// Returns the table. `least` is the required fraction of correct lookups with eight paths and 20 % faulty nodes.
+/// Tabulates success rates. `least` is the minimum acceptable rate with eight paths and 20 % faulty nodes.
 pub(super) fn table(fault: &str, least: f64, measured: &[Run]) -> Table {
     let (title, named) = match fault {
         "liars" => ("Correct lookups among colluding liars, by number of disjoint paths", "liars"),

@@ -70,7 +70,7 @@ fn standard_error(runs: &[Run], what: impl Fn(&Lookup) -> f64) -> f64 {
     (squares / (means.len().max(2) - 1) as f64).sqrt()
 }
 
-/// Returns the quantile `part`, 0 to 1.
+/// Returns the `part` quantile (0.0 to 1.0), without interpolation.
 fn percentile(values: &mut [f64], part: f64) -> f64 {
     values.sort_unstable_by(f64::total_cmp);
     let place = (values.len() as f64 * part) as usize;

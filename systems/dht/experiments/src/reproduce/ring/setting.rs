@@ -28,13 +28,11 @@ impl Setting {
         self
     }
 
-    /// Sets the duration.
     pub(super) fn lasting(mut self, seconds: u64) -> Self {
         self.seconds = seconds;
         self
     }
 
-    /// Returns the run request and its tally.
     pub(super) fn order_and_tally(&self) -> (Order, Tally) {
         let mut order = Order::new("ring");
         order.values.insert("peers".into(), self.peers.into());

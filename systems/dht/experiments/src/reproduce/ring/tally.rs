@@ -18,11 +18,11 @@ pub(super) struct Tally {
     members: BTreeMap<Id, u64>,
     /// The lookups that returned a result, in order of completion.
     pub(super) lookups: Vec<Lookup>,
-    /// The number of lookups that returned none.
+    /// The number of failed lookups.
     pub(super) missed: u64,
     /// The number of messages sent.
     pub(super) sent: u64,
-    /// The share of the circle that each peer last reported as owned, in billionths.
+    /// The fraction of the ring that each peer last reported owning, in parts per billion.
     pub(super) shares: BTreeMap<u64, u64>,
 }
 
@@ -33,13 +33,11 @@ pub(super) struct Lookup {
     pub(super) timeouts: u64,
     /// Milliseconds until the owner was known.
     pub(super) took: f64,
-    /// Whether it found the key's successor. With Kademlia or liars, whether its result includes the nearest honest
-    /// node.
+    /// Whether it found the key's successor or, with Kademlia or liars, included the nearest honest node.
     pub(super) is_right: bool,
 }
 
 impl Tally {
-    /// Creates a tally for a run in which the peers up to `honest` are honest.
     pub(super) fn new(is_kademlia: bool, honest: u32, has_liars: bool) -> Self {
         let (members, lookups, shares) = (BTreeMap::new(), Vec::new(), BTreeMap::new());
         let is_any = is_kademlia || has_liars;
@@ -55,8 +53,8 @@ impl Tally {
         Node::new(PeerId(peer), 0).id()
     }
 
-    /// Returns the possible owners of a key. The trace has only its first 32 bits, so a node with the same prefix may
-    /// be on either side of it.
+    /// Returns a key's possible owners. The trace records only the key's first 32 bits, so a node with the same prefix
+    /// may lie on either side of the key.
     fn owners(&self, key: u32) -> Vec<u64> {
         let mut bytes = [0; 32];
         bytes[..4].copy_from_slice(&key.to_be_bytes());

@@ -24,7 +24,6 @@ pub(super) fn all(quick: bool) -> Vec<Setting> {
 }
 
 impl Setting {
-    /// Returns the run request and its tally.
     pub(super) fn order_and_tally(&self) -> (Order, Tally) {
         let mut order = Order::new("swarm");
         let mut set = |name: &str, value: u64| _ = order.values.insert(name.into(), value.into());
@@ -40,7 +39,7 @@ impl Setting {
         (self.mib << 20) as f64 * f64::from(self.downloaders)
     }
 
-    /// Returns the lower bound in seconds: the seed sends each byte once, and all peers send one copy per downloader.
+    /// Returns the lower bound in seconds: the larger of the seed's time for one copy and the swarm's time for all.
     pub(super) fn bound(&self) -> f64 {
         let all = self.source + u64::from(self.downloaders) * self.upload;
         let once = (self.mib << 23) as f64 / (self.source * 1_000_000) as f64;

@@ -1,4 +1,4 @@
-//! Collects each peer's completion time and upload volume.
+//! Collects each peer's completion time and the total traffic.
 
 use std::collections::BTreeMap;
 

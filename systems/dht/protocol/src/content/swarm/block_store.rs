@@ -1,4 +1,4 @@
-//! The on-disk block store: blocks keyed by hash, and a progress record for each content.
+//! The on-disk block store: blocks keyed by hash, and a progress record for each root.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,12 +8,12 @@ use super::Swarm;
 use crate::content::{Block, DATA_MAX, Expected, Kind};
 use crate::ring::Id;
 
-/// The stored state of a content.
+/// The persisted download state of one root.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Record {
     /// The content's kind and length, once it is complete.
     pub(super) complete: Option<(Kind, u64)>,
-    /// For a pending download, the source peers that the layer above named.
+    /// For a pending download, the providers supplied by the layer above.
     pub(super) wanted: Option<Vec<PeerId>>,
 }
 
@@ -34,7 +34,7 @@ pub(super) fn is_complete(cx: &Context<'_, Swarm>, root: Id) -> bool {
     cx.stored(&key(b'c', root)).is_some()
 }
 
-/// Marks a content as complete. Its blocks must already have been written.
+/// Marks `root` as complete. Its blocks must already have been written.
 pub(super) fn mark_complete(cx: &mut Context<'_, Swarm>, root: Id, kind: Kind, length: u64) {
     // Postcard fails only for types of unknown length.
     cx.write(key(b'c', root), postcard::to_stdvec(&(kind, length)).ok());
@@ -45,7 +45,7 @@ pub(super) fn set_wanted(cx: &mut Context<'_, Swarm>, root: Id, holders: Option<
     cx.write(key(b'w', root), holders.and_then(|holders| postcard::to_stdvec(holders).ok()));
 }
 
-/// Returns the records of all stored contents.
+/// Returns the records of all stored roots.
 pub(super) fn records(cx: &Context<'_, Swarm>) -> BTreeMap<Id, Record> {
     let mut records: BTreeMap<Id, Record> = BTreeMap::new();
     let root = |key: &[u8]| key[1..].try_into().ok().map(Id::from_bytes);
@@ -62,7 +62,7 @@ pub(super) fn records(cx: &Context<'_, Swarm>) -> BTreeMap<Id, Record> {
     records
 }
 
-/// Returns the hashes of a content's blocks that are reachable through the stored branches.
+/// Returns the hashes of all blocks reachable from `root` through stored branches.
 fn blocks(cx: &Context<'_, Swarm>, root: Id) -> BTreeSet<Id> {
     let (mut known, mut ahead) = (BTreeSet::new(), vec![Expected::from(root)]);
     while let Some(next) = ahead.pop() {
@@ -78,7 +78,7 @@ fn blocks(cx: &Context<'_, Swarm>, root: Id) -> BTreeSet<Id> {
     known
 }
 
-/// Removes the contents `roots`, except for blocks that they share with `others`.
+/// Deletes the trees under `roots`, except for blocks shared with `others`.
 pub(super) fn forget(cx: &mut Context<'_, Swarm>, roots: &[Id], others: impl Iterator<Item = Id>) {
     let mut own: BTreeSet<Id> = roots.iter().flat_map(|&root| blocks(cx, root)).collect();
     for other in others {

@@ -12,7 +12,7 @@ use rumormill_core::parameters::{count, declared_name, span};
 /// Configuration shared by all peers of a swarm. The defaults are those of Cohen 2003.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Unchoke slots: the number of neighbors that a peer uploads to at a time, per content; at least 1.
+    /// Unchoke slots: how many neighbors a peer uploads to at a time, per torrent. At least 1.
     #[doc(alias = "unchoke")]
     pub slots: u32,
     /// Rechoke interval: how often a peer reselects the neighbors that it uploads to.
@@ -21,7 +21,7 @@ pub struct Config {
     /// Optimistic unchoke interval.
     #[doc(alias = "optimistic_unchoke")]
     pub chance: Duration,
-    /// A peer's upload limit in bytes per second, over all contents.
+    /// A peer's upload limit in bytes per second, across all torrents.
     pub upload_limit: Option<NonZeroU64>,
     /// Injected bug, to show that the checks find it.
     #[doc(hidden)]

@@ -1,4 +1,4 @@
-//! Peers that may have a content and have not responded yet, with their retry schedule.
+//! The retry schedule for potential providers that have not responded yet.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

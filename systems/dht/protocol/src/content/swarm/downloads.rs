@@ -11,16 +11,15 @@ use super::{Indication, Swarm, Timer, block_store};
 use crate::content::{Expected, Kind, Listing, Reader};
 use crate::ring::Id;
 
-/// Maximum number of a directory's contents that are downloaded concurrently.
+/// Maximum number of a directory's entries that are downloaded concurrently.
 const CONCURRENT_CONTENTS_MAX: usize = 16;
 
-/// Maximum number of contents in a directory, counted recursively.
+/// Maximum number of distinct files and subdirectories under one root.
 const CONTENTS_MAX: usize = 1 << 20;
 
 /// Polling interval while waiting for a write to become durable.
 pub(super) const DURABILITY_POLL: Duration = Duration::from_millis(5);
 
-/// Interval between progress reports.
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The downloads that the layer above waits for, by root.
@@ -37,7 +36,7 @@ struct Bundle {
     providers: Vec<PeerId>,
     #[serde(skip)]
     known: BTreeSet<Id>,
-    /// The contents in progress.
+    /// The files and directories currently being fetched.
     now: BTreeSet<Id>,
     #[serde(skip)]
     queued: Vec<Id>,
@@ -48,7 +47,7 @@ struct Bundle {
 }
 
 impl Downloads {
-    /// Adds a peer that has part of `content` as a source of the enclosing downloads, as it may have the rest too.
+    /// Adds `peer` as a provider for every download now fetching `content`, since it may have the other files too.
     pub(super) fn add_holder_of(&mut self, content: Id, peer: PeerId) {
         for bundle in self.roots.values_mut().filter(|bundle| bundle.now.contains(&content)) {
             if bundle.providers.len() < super::PROVIDERS_MAX && !bundle.providers.contains(&peer) {
@@ -81,7 +80,7 @@ impl Swarm {
         }
     }
 
-    /// Starts or joins the exchange of one content.
+    /// Starts an exchange for `root`, or adds providers to the existing one.
     fn start_exchange(&mut self, cx: &mut Context<'_, Self>, root: Id, providers: &[PeerId]) {
         if let Some(exchange) = self.exchanges.get_mut(&root) {
             if exchange.is_complete() {
@@ -106,7 +105,7 @@ impl Swarm {
         Exchange::new(root, self.epochs, cx.config.behavior(self.seat))
     }
 
-    /// Advances the downloads that wait for a completed content, once it is durable.
+    /// Once `content` is durable, advances every download that was waiting for it.
     pub(super) fn on_content_complete(&mut self, cx: &mut Context<'_, Self>, content: Id) {
         let Some(&Stage::Complete { kind, length }) = self.exchanges.get(&content).map(|exchange| &exchange.stage)
         else {
@@ -126,7 +125,7 @@ impl Swarm {
         }
     }
 
-    /// Accounts for a completed content, queues its entries if it is a directory, and starts the next contents.
+    /// Marks `content` as done, queues its entries if it is a directory, and starts the next queued entries.
     fn advance_download(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -189,12 +188,12 @@ impl Swarm {
         waiting.map(|(&root, _)| root).collect()
     }
 
-    /// Stops exchanging a content and removes it, along with its entries that are being downloaded.
+    /// Stops exchanging `root` and deletes it, along with any of its entries that are still downloading.
     pub(super) fn forget(&mut self, cx: &mut Context<'_, Self>, root: Id) {
         self.forget_all(cx, root, BTreeSet::from([root]));
     }
 
-    /// Removes a content recursively, except for the contents below `others`.
+    /// Deletes `root` recursively, except for anything reachable from `others`.
     pub(super) fn forget_except(&mut self, cx: &mut Context<'_, Self>, root: Id, others: &[Id]) {
         let kept = self.within(cx, others);
         let mut gone = self.within(cx, &[root]);
@@ -228,7 +227,7 @@ impl Swarm {
 }
 
 impl Bundle {
-    /// Reads a stored directory and queues its unknown entries.
+    /// Reads a stored directory and queues the entries not seen before.
     fn list(&mut self, cx: &Context<'_, Swarm>, root: Id, length: u64) -> Result<(), ExchangeError> {
         let expected = Expected { hash: root, kind: Some(Kind::Directory), length: Some(length) };
         let (mut reader, mut listing) = (Reader::new(expected), Listing::default());

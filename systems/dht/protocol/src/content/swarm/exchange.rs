@@ -1,4 +1,4 @@
-//! The transfer of one content (a torrent) at one peer, with the neighbors that have or want it.
+//! One peer's side of a torrent: the transfer of a single file or directory listing.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -32,7 +32,7 @@ const SCAN_LOOKUPS_MAX: usize = 4_096;
 /// Maximum number of neighbors in one exchange. Further peers are told that the content is unknown.
 const NEIGHBORS_MAX: usize = 64;
 
-/// The state of one content at one peer.
+/// One peer's state for one torrent.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Exchange {
     pub(super) root: Id,
@@ -220,7 +220,6 @@ impl Exchange {
         at.into_iter().filter(|&peer| peer != me).for_each(|peer| self.send_handshake(cx, peer, false));
     }
 
-    /// Sends a handshake to each contact that is due.
     fn contact_due_peers(&mut self, cx: &mut Context<'_, Swarm>) {
         self.contacts.due(cx.now).into_iter().for_each(|peer| self.send_handshake(cx, peer, true));
     }
@@ -351,8 +350,7 @@ impl Exchange {
         self.fill_slots(cx);
     }
 
-    /// Handles a peer that is unreachable or lacks this content. A neighbor is retried later; other peers keep their
-    /// backoff.
+    /// Drops a peer that is unreachable or lacks the content. A neighbor is retried later; a contact keeps its backoff.
     pub(super) fn retry_later(&mut self, cx: &mut Context<'_, Swarm>, peer: PeerId) {
         if !self.is_complete() && self.neighbors.contains_key(&peer) {
             self.contacts.back_off(peer, cx.now);

@@ -1,4 +1,4 @@
-//! The index of a content's blocks, which a peer builds from the Merkle tree before it downloads data.
+//! A torrent's block index, which a peer builds from the Merkle tree before it downloads data.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use crate::ring::Id;
 /// A partial index: the data blocks discovered, and the branches still to be read.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Index {
-    /// The missing branches, each with whether it has been requested.
+    /// The missing branches, each with an `is_requested` flag.
     #[serde(skip)]
     missing: BTreeMap<Id, (Expected, bool)>,
     /// The missing branches that have not been looked up on disk yet.
@@ -29,7 +29,7 @@ pub(super) struct Index {
     length: u64,
 }
 
-/// The distinct data blocks of a multi-block content, numbered in hash order.
+/// The distinct data blocks of a multi-block torrent, numbered in hash order.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Catalog {
     #[serde(skip)]
@@ -44,7 +44,7 @@ pub(super) struct Catalog {
 pub(super) enum Found {
     /// More branches are missing.
     More,
-    /// The root is a data block, and so the whole content.
+    /// The content fits in a single data block, the root.
     Whole(Kind, u64),
     /// The index is complete.
     All(Catalog),
@@ -155,10 +155,7 @@ impl Catalog {
         self.hashes.binary_search(&hash).ok().map(|number| number as u32)
     }
 
-    /// Verifies that `bytes` are the block with this number.
-    ///
-    /// # Errors
-    /// If they are not.
+    /// Verifies `bytes` against the expected hash, kind and length of block `number`.
     pub(super) fn check(&self, number: u32, bytes: &[u8]) -> Result<(), Refused> {
         let hash = self.hash(number);
         let full = Expected { hash, kind: Some(self.kind), length: Some(DATA_MAX as u64) };

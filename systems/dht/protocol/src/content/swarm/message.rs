@@ -10,7 +10,7 @@ use super::{BLOCKS_MAX, OTHERS_MAX};
 use crate::content::BLOCK_MAX;
 use crate::ring::Id;
 
-/// A message between peers of a swarm, about one content. Any message may be lost or duplicated.
+/// A swarm message, which concerns a single torrent. Any message may be lost or duplicated.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
     /// Handshake: the sender wants or has the content.
@@ -67,7 +67,7 @@ pub enum Message {
     },
 }
 
-/// The blocks of a content that a peer has.
+/// Which of a torrent's blocks a peer has.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Held {
     /// No usable blocks: the peer is still building its index.

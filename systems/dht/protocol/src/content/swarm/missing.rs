@@ -75,7 +75,7 @@ impl Missing {
         }
     }
 
-    /// Counts a neighbor's blocks towards their availability. A seed is ignored, as it changes no relative rarity.
+    /// Counts a neighbor's blocks towards their availability. Seeds are ignored, since they do not affect the ranking.
     pub(super) fn add_provider(&mut self, held: &Held, rng: &mut Rng) {
         if let Held::Some(bits) = held {
             bits.iter().for_each(|number| self.picker.add_provider(number, rng));

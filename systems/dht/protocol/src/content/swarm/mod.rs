@@ -1,4 +1,4 @@
-//! A BitTorrent-style swarm: peers that have or want a content exchange its blocks.
+//! A BitTorrent-style swarm, in which peers exchange the blocks of files and directories.
 //!
 //! A downloader handshakes with peers that may have the content and learns of further peers from them. It fetches the
 //! Merkle tree's branches first, then data blocks from many peers in parallel, rarest first. Each block is verified on
@@ -8,13 +8,12 @@
 //! A peer that knows no others contacts the owners of the content's hash on a ring. These remember recent announcements
 //! and introduce the peers to each other (`rendezvous`).
 //!
-//! `Exchange` is one content at one peer: `index` and `missing` track its blocks, `rarest_first` selects the next
-//! block, `request_window` limits outstanding requests, `fetch` downloads, `choking` selects the peers to serve and
-//! `upload` sends to them. `downloads` traverses directories, and `block_store` is the disk layout.
+//! Each file or directory listing is a torrent, with its own `Exchange`. `index` and `missing` track its blocks,
+//! `rarest_first` picks the next one, `request_window` limits outstanding requests, `fetch` downloads, `choking` picks
+//! the peers to serve and `upload` serves them. `downloads` traverses directories; `block_store` is the disk layout.
 //!
-//! **Bounds.** Blocks per content: 2,097,152 (64 GiB); larger content can be stored as a directory of parts. Neighbors
-//! per content: 64, plus 256 contacts not yet reached. Blocks queued for upload: 4,096. Contents per directory:
-//! 1,048,576.
+//! **Bounds.** Blocks per torrent: 2,097,152 (64 GiB); store larger files as a directory of parts. Neighbors per
+//! torrent: 64, plus 256 pending contacts. Blocks queued for upload: 4,096. Torrents per directory: 1,048,576.
 
 mod bitfield;
 mod block_store;
@@ -55,16 +54,15 @@ use crate::ring::Id;
 use config::Behavior;
 use exchange::{Exchange, ExchangeError, Stage};
 
-/// Maximum number of distinct blocks in a content that a swarm can exchange.
+/// Maximum number of distinct blocks in a torrent.
 pub const BLOCKS_MAX: usize = 1 << 21;
 
 /// Maximum number of other peers named in a handshake.
 const OTHERS_MAX: usize = 16;
 
-/// Maximum number of source peers remembered per content.
+/// Maximum number of providers remembered per root.
 const PROVIDERS_MAX: usize = 64;
 
-/// Maximum number of banned peers.
 const BANNED_MAX: usize = 1_024;
 
 /// The name of the progress target, which counts the blocks of the experiment's file.
@@ -101,7 +99,7 @@ pub enum Timer {
         /// The epoch of the exchange that set the timer.
         epoch: u64,
     },
-    /// Checks whether a completed content has become durable.
+    /// Checks whether a completed torrent has become durable.
     Settled {
         /// The content's root.
         root: Id,
@@ -133,7 +131,7 @@ impl Swarm {
         self.example.is_right
     }
 
-    /// Restores the completed contents and pending downloads from the disk.
+    /// Restores completed torrents and pending downloads from disk.
     fn boot(&mut self, cx: &mut Context<'_, Self>) {
         for (root, record) in block_store::records(cx) {
             if let Some((kind, length)) = record.complete {

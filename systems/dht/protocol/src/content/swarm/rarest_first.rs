@@ -9,8 +9,8 @@ use serde::Serialize;
 /// Blocks that at least this many neighbors have count as equally common.
 const COMMON: usize = 30;
 
-/// The blocks of a content, sorted into classes by rarity: the rarest first, and those that need no request last.
-/// An update costs one swap for each class boundary that the block crosses.
+/// A torrent's blocks, bucketed into classes by availability: rarest first, stored or requested blocks last. An update
+/// costs one swap for each class boundary that the block crosses.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Picker {
     order: Vec<u32>,

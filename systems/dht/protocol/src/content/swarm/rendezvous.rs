@@ -1,5 +1,4 @@
-//! Peer discovery: a node acts as tracker for content that it does not hold, by remembering the peers that announced
-//! it.
+//! Peer discovery: a node acts as a tracker for torrents that it does not hold, recording who announced them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,10 +12,9 @@ use crate::ring::Id;
 /// An announcement expires after this time.
 const ANNOUNCEMENT_TTL: Duration = Duration::from_secs(90);
 
-/// Maximum number of contents tracked.
 const CONTENTS_MAX: usize = 4_096;
 
-/// For each content, the peers that announced it and when.
+/// The time of each peer's latest announcement, by root.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Rendezvous(BTreeMap<Id, BTreeMap<PeerId, Instant>>);
 

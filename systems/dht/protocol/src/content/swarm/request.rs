@@ -27,15 +27,15 @@ pub enum Request {
         /// The block's hash.
         hash: Id,
     },
-    /// Announces to the ring nodes that own a content's hash that this peer has or wants it. They reply with other such
-    /// peers. Repeat it within a minute, because announcements expire.
+    /// Announces this peer to the ring nodes that own `root`, which act as trackers and reply with other peers in the
+    /// swarm. Announcements expire, so repeat this at least once a minute.
     Meet {
         /// The content's root.
         root: Id,
         /// The owners of the hash.
         at: Vec<PeerId>,
     },
-    /// Stops downloading and seeding a content, recursively, and removes the blocks that no other content uses.
+    /// Stops downloading and seeding `root` and everything below it, and deletes the blocks that nothing else uses.
     Drop {
         /// The content's root.
         root: Id,

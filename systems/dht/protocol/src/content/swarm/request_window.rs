@@ -18,7 +18,7 @@ const UPPER_BOUND: f64 = WINDOW_MAX as f64;
 /// The target queuing delay.
 const TARGET: Duration = Duration::from_millis(200);
 
-/// The bounds of the timeout after which a request is repeated.
+/// The bounds of the retransmission timeout.
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 
@@ -85,8 +85,7 @@ impl Window {
 mod tests {
     use super::*;
 
-    /// Returns the steady-state window on a link with the round-trip time `round_trip` and the transmission time
-    /// `each`.
+    /// Returns the steady-state window on a link that takes `each` to transmit one block.
     fn steady_window(round_trip: Duration, each: Duration) -> usize {
         let mut window = Window::default();
         for arrived in 1..2_000 {

@@ -101,7 +101,7 @@ impl Net {
             .any(|(at, it)| *at == peer && matches!(it, Indication::Complete { root: it, .. } if *it == root))
     }
 
-    /// Reads a content from a peer's disk.
+    /// Reassembles the bytes under `root` from a peer's disk.
     fn read(&self, peer: u64, root: Id) -> Vec<u8> {
         let peer = &self.peers[peer as usize - 1];
         let (mut reader, mut bytes) = (Reader::new(root), Vec::new());
