@@ -161,7 +161,7 @@ fn run(chart: &Value, is_flat: bool) -> Value {
 }
 
 #[test]
-fn handler_functions_and_uninstrumented_machines_behave_like_rules() {
+fn behavior_is_unchanged_with_handler_functions_or_without_instrumentation() {
     for seed in 0..CHARTS {
         let chart = draw(&mut Rng::new(seed));
         let told = run(&chart, false);

@@ -245,7 +245,7 @@ fn w3c_403a_the_first_enabled_rule_of_the_innermost_state_wins() {
 }
 
 #[test]
-fn w3c_403b_an_event_that_no_region_handles_reaches_their_state_once() {
+fn w3c_403b_an_event_unhandled_by_all_regions_reaches_the_parent_once() {
     let p0 =
         State::new("p0").within("s0").region(region("a", "A")).region(region("b", "B")).on("event1").hook(log_event);
     let s0 = State::new("s0").initial("p0").on("event1").hook(never);
@@ -331,7 +331,7 @@ fn w3c_506_a_self_transition_exits_and_reenters_its_state() {
 }
 
 #[test]
-fn w3c_570_completion_events_of_regions_precede_that_of_their_state() {
+fn w3c_570_regions_complete_before_their_parent_state() {
     let p0 = State::new("p0").region(region("a", "A")).region(region("b", "B"));
     let p0 =
         p0.on("done.state.a").hook(log_event).on("done.state.b").hook(log_event).on("done.state.p0").hook(log_event);

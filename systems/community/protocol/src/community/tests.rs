@@ -193,7 +193,7 @@ fn sequence_gaps_delay_records_and_conflicts_keep_the_oldest() {
 }
 
 #[test]
-fn only_the_last_active_records_are_kept() {
+fn last_n_distribution_keeps_the_newest_active_records() {
     let mut peer = peer(9);
     assert_eq!(receive(&mut peer, [2, 4, 6, 1].map(|time| signed(2, time, LAST))), "+2 +4 +6 -2");
     assert_eq!(receive(&mut peer, [undo(2, 7, 2, LAST, 6), signed(2, 3, LAST), signed(3, 1, LAST)]), "+7 -6 +3 +1");
@@ -260,7 +260,7 @@ fn an_invalid_proof_blacklists_no_member() {
 }
 
 #[test]
-fn two_members_sign_one_record() {
+fn a_double_member_record_is_accepted_only_once_countersigned() {
     let mut peers = pair();
     let (half, effects) = act(&mut peers[0], |it| it.request_signature(DOUBLE.id, b"deal", PeerId(2), key(2)).unwrap());
     assert_eq!(receive(&mut peer(9), [half.bytes().into()]), "");

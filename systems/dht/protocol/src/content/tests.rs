@@ -61,7 +61,7 @@ fn content_of_any_length_round_trips() {
 }
 
 #[test]
-fn the_roots_of_known_contents_are_stable() {
+fn root_hashes_match_known_vectors() {
     let root = |length| root_of(&vec![b'a'; length]).to_string();
     assert_eq!(root(0), "2d3adedff11b61f14c886e35afa036736dcd87a74d27b5c1510225d0f592e213");
     assert_eq!(root(3), "fc0bb52cf451edeb98a27d19ac940c93741975549a5da78c17cb366f9e97286e");
@@ -91,7 +91,7 @@ fn a_root_with_a_wrong_length_is_rejected() {
 }
 
 #[test]
-fn reading_the_largest_content_uses_bounded_memory() {
+fn reading_a_near_maximum_size_file_uses_bounded_memory() {
     // All children are equal, so a few blocks describe nearly 2^64 bytes.
     let (mut child, mut blocks) = store(Kind::File, &bytes(DATA_MAX), DATA_MAX);
     let mut length = DATA_MAX as u64;

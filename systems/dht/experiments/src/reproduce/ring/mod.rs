@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_percentile_is_one_of_the_values() {
+    fn percentile_does_not_interpolate() {
         let mut values: Vec<f64> = (0..100).rev().map(f64::from).collect();
         assert_eq!([0.0, 0.01, 0.99, 1.0].map(|part| percentile(&mut values, part)), [0.0, 1.0, 99.0, 99.0]);
         assert_eq!(percentile(&mut [], 0.5), 0.0);
