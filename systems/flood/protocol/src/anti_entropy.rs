@@ -24,7 +24,7 @@ const BATCHES_MAX: usize = 8;
 pub struct Summary {
     /// The first author covered.
     pub low: PeerId,
-    /// The last author covered. The peer has nothing from a covered author without a bucket.
+    /// The last author covered. If an author in the range has no bucket, the peer has none of its messages.
     pub high: PeerId,
     /// Digest buckets, one per author, in ascending order of author.
     #[doc(alias = "buckets")]

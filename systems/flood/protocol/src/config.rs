@@ -79,7 +79,7 @@ fn optional<T>(
     if parameters.0.contains_key(name) { read(parameters, name).map(Some) } else { Ok(None) }
 }
 
-/// Parses `yes`, `no` or `auto`, which means `otherwise`.
+/// Parses `yes`, `no` or `auto`. Returns `otherwise` for `auto` or a missing parameter.
 fn switch(parameters: &Parameters, name: &str, otherwise: bool) -> Result<bool, ParameterError> {
     match parameters.0.get(name) {
         None => Ok(otherwise),

@@ -56,7 +56,7 @@ impl Held {
         self.of(id.author).is_some_and(|held| held.contains(id.number))
     }
 
-    /// Returns the largest number up to which all messages of `author` are held.
+    /// Returns the largest n such that messages 1 to n from `author` are all in the set.
     #[must_use]
     pub fn prefix(&self, author: PeerId) -> u32 {
         self.of(author).map_or(0, |held| held.prefix)

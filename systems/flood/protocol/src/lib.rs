@@ -1,5 +1,4 @@
-//! Flood: epidemic broadcast. Every peer creates its share of the messages, and every member eventually has all of
-//! them.
+//! Flood: epidemic broadcast. Each peer creates some of the messages, and every peer eventually receives them all.
 //!
 //! A peer pushes a message to a few neighbors when it first receives it (rumor mongering; Demers et al., PODC 1987,
 //! section 1.4), and once a second reconciles with one random neighbor (anti-entropy, section 1.3). All messages
@@ -34,7 +33,7 @@ pub const TARGET: &str = "messages";
 /// A member of a flood.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Flood {
-    /// This peer's number in the experiment, which its messages mention.
+    /// This peer's number in the experiment, included in the body of its messages.
     peerid: u32,
     /// The number of messages that this peer creates.
     share: u32,
@@ -67,7 +66,7 @@ pub enum Request {
 pub enum Indication {
     /// This peer has all messages.
     Complete,
-    /// A peer sent something that no correct peer sends.
+    /// A peer violated the protocol.
     Misbehaved {
         /// The sender.
         peer: PeerId,
@@ -272,7 +271,7 @@ impl Flood {
         }
     }
 
-    /// Reports the progress, and the completion once this peer has all messages.
+    /// Reports progress, and signals completion once this peer has all messages.
     fn report(&self, cx: &mut Context<'_, Self>) {
         let (held, total) = (self.held.len(), cx.config.total);
         cx.progress(TARGET, held, total);

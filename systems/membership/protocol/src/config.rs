@@ -18,11 +18,10 @@ pub struct Config {
     pub indirect: usize,
     /// Whether the suspicion mechanism is on. Without it, an unanswered probe declares its target failed immediately.
     pub suspicion: bool,
-    /// Suspicion timeout in periods per doubling of the group size. 1 to 100, by default 3. It must allow the suspicion
-    /// to reach the member, and its refutation to reach all others.
+    /// Suspicion multiplier: the minimum timeout is `suspicion_factor`·log₂(n + 1) periods. 1 to 100, by default 3. It
+    /// must leave time for the suspicion to reach the suspect, and for the refutation to reach all other members.
     pub suspicion_factor: u32,
-    /// Retransmit multiplier, λ in the SWIM paper: an update is sent this many times per doubling of the group size. 1
-    /// to 20, by default 3.
+    /// Retransmit multiplier, λ in the SWIM paper: an update is sent about λ·log₂(n) times. 1 to 20, by default 3.
     #[doc(alias = "retransmit_multiplier")]
     pub spread: u32,
     /// Maximum number of updates piggybacked on one message. 1 to [`PIGGYBACK_MAX`], by default 8.
@@ -33,8 +32,7 @@ pub struct Config {
     pub detector: Detector,
     /// Mean interval between full state synchronizations. 0 disables them. By default 30 periods.
     pub sync_every: Duration,
-    /// Partition recovery interval: how often, on average, a member tries to reach one that it declared failed. 0
-    /// disables it. By default 10 periods.
+    /// Mean interval between partition recovery attempts. 0 disables them. By default 10 periods.
     #[doc(alias = "partition_recovery")]
     pub reconnect_every: Duration,
     /// How long failed and departed members are remembered, so that stale updates cannot revive them. It must exceed
@@ -130,7 +128,7 @@ impl Config {
         Ok(())
     }
 
-    /// Returns how many times an update is sent in a group of N = `members`: λ times the ceiling of log2(N + 1).
+    /// Returns the retransmit limit of an update, λ·⌈log₂(`members` + 1)⌉.
     #[must_use]
     pub fn times(&self, members: usize) -> u32 {
         self.spread * (members as u64 + 1).next_power_of_two().trailing_zeros().max(1)
@@ -168,7 +166,7 @@ impl Default for Config {
 pub struct ConfigError {
     /// The name of the field.
     pub field: &'static str,
-    /// The allowed range.
+    /// Why the value was rejected.
     pub why: &'static str,
 }
 

@@ -1,5 +1,4 @@
-//! Infection-style dissemination: the queue of membership updates to piggyback on outgoing messages (SWIM, section
-//! 4.1).
+//! Infection-style dissemination: the queue of updates to piggyback on outgoing messages (SWIM, section 4.1).
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,7 +8,7 @@ use serde::Serialize;
 
 use super::message::MembershipUpdate;
 
-/// The updates that this member still disseminates. There is at most one per peer, so the group size bounds the queue.
+/// The updates still being disseminated. There is at most one per peer, so the group size bounds the queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct DisseminationQueue {
     #[serde(rename = "news")]

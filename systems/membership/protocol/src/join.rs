@@ -14,8 +14,7 @@ use super::{DisseminationQueue, ProbeOrder, Table, Timer};
 const LEAVE_FANOUT: usize = 4;
 
 impl Membership {
-    /// Joins through any of the contacts, or starts a new group if there are none. An active member only adds them to
-    /// its contacts.
+    /// Joins through any of `contacts`, or starts a new group if there are none. An active member only records them.
     pub(super) fn join(&mut self, cx: Cx<'_, '_>, contacts: Vec<PeerId>) {
         for contact in contacts {
             if contact != cx.me && !self.contacts.contains(&contact) && self.contacts.len() < CONTACTS_MAX {
@@ -41,7 +40,7 @@ impl Membership {
     fn set_timers(&mut self, cx: Cx<'_, '_>) {
         let first = cx.rng.between(Duration::ZERO, cx.config.period);
         cx.set_timer(first, Timer::Period(self.epoch));
-        // When many peers join at once, the first state that each receives is incomplete, so it soon syncs again.
+        // Concurrent joins can leave the first state transfer incomplete, so a new member soon syncs again.
         self.fresh_until = cx.now + cx.config.period * NEW_MEMBER_PERIODS;
         self.schedule_sync(cx);
         self.schedule_reconnect(cx);
@@ -55,7 +54,7 @@ impl Membership {
         cx.indicate(Indication::Joined { peer: cx.me });
     }
 
-    /// Asks some contacts for their full state.
+    /// Sends join requests to `count` random contacts.
     pub(super) fn request_join(&mut self, cx: Cx<'_, '_>, count: usize) {
         for contact in cx.rng.sample(&self.contacts, count) {
             self.send(cx, contact, Body::Join);
@@ -88,8 +87,7 @@ impl Membership {
         }
     }
 
-    /// Exchanges the full state with a random member. A new member picks one of its contacts, which know the most about
-    /// concurrent joins.
+    /// Exchanges full state with a random member. A new member picks a contact, which knows about concurrent joins.
     pub(super) fn sync(&mut self, cx: Cx<'_, '_>) {
         let is_fresh = cx.now < self.fresh_until && !self.contacts.is_empty();
         let peers = if is_fresh { &self.contacts } else { self.order.all() };
@@ -99,8 +97,8 @@ impl Membership {
         self.schedule_sync(cx);
     }
 
-    /// Partition recovery: contacts a random failed member or forgotten contact. After a partition, that peer is alive
-    /// and has declared this one failed too.
+    /// Partition recovery: sends a join request to a random failed member or forgotten contact, which may be alive on
+    /// the other side of a healed partition.
     pub(super) fn reconnect(&mut self, cx: Cx<'_, '_>) {
         let lost = self.table.gone().filter(|&peer| self.has_failed(peer));
         let unknown = self.contacts.iter().copied().filter(|&peer| self.table.get(peer).is_none());
@@ -157,7 +155,7 @@ impl Membership {
     }
 }
 
-/// Sets a timer with jitter around `mean`, so that members do not act in step. A zero `mean` sets none.
+/// Sets a timer with jitter around `mean`, so that members do not act in lockstep. Does nothing if `mean` is zero.
 fn set_jittered_timer(cx: Cx<'_, '_>, mean: Duration, timer: Timer) {
     if !mean.is_zero() {
         let after = cx.rng.between(mean / 2, mean * 3 / 2);

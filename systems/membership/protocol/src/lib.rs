@@ -224,8 +224,8 @@ impl Protocol for Membership {
             Body::Heartbeat { again } => self.heartbeat(cx, from, again),
             Body::Gossip => {}
         }
-        // Notify a sender listed as failed or left, so that it can refute the claim. These messages get no reply that
-        // could carry the update.
+        // If the sender is listed as failed or left, tell it so that it can refute that. These message kinds have no
+        // reply on which to piggyback the update.
         let is_silent = matches!(message.body, Body::Heartbeat { .. } | Body::Ack { .. } | Body::Nack { .. });
         if is_silent && self.table.get(from).is_some_and(|state| !state.status.is_live()) {
             self.send(cx, from, Body::Gossip);

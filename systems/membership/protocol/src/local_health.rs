@@ -21,7 +21,7 @@ pub(super) enum HealthEvent {
     Answered,
     /// A probe failed.
     Unanswered,
-    /// This number of indirect pings got neither an ack nor a nack.
+    /// The number of ping-reqs that got neither an ack nor a nack.
     MissedNacks(u32),
     /// This member had to refute a suspicion.
     Refuted,

@@ -24,13 +24,13 @@ pub struct MembershipUpdate {
 }
 
 impl MembershipUpdate {
-    /// Returns an update that a member has this state.
+    /// Creates an update that assigns the state `standing` to `peer`.
     #[must_use]
     pub const fn new(peer: PeerId, standing: MemberState) -> Self {
         Self { peer, standing, by: None }
     }
 
-    /// Returns an update that `by` suspects this incarnation of a member.
+    /// Creates an update stating that `by` suspects this incarnation of `peer`.
     #[must_use]
     pub const fn suspect(peer: PeerId, incarnation: u32, by: PeerId) -> Self {
         Self { peer, standing: MemberState { incarnation, status: Status::Suspect }, by: Some(by) }
@@ -40,7 +40,7 @@ impl MembershipUpdate {
 /// A message between members, with piggybacked membership updates.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Message {
-    /// The sender's incarnation number, if it is a member or is joining. Each message thus shows that it is alive.
+    /// The sender's incarnation number, if it is a member or is joining. It acts as an implicit alive update.
     pub incarnation: Option<u32>,
     /// The message's kind and its fields.
     pub body: Body,

@@ -101,7 +101,7 @@ impl Membership {
         }
     }
 
-    /// At the end of a period: suspects the probe's target if no ack has arrived.
+    /// Ends the period's probe, and suspects the target if no ack has arrived.
     fn finish_probe(&mut self, cx: Cx<'_, '_>) {
         let Some(probe) = self.probe.take() else { return };
         self.health.note(HealthEvent::Unanswered);

@@ -1,12 +1,11 @@
-//! Randomized round-robin probe target selection: each pass visits all members in a new random order (SWIM, section
-//! 4.3).
+//! Round-robin probe target selection: each pass visits all members in a new random order (SWIM, section 4.3).
 
 use rumormill_core::{PeerId, Rng};
 use serde::Serialize;
 
 /// The members in a random order, and the position of the current pass.
 ///
-/// At most 2N - 2 other probes separate two probes of a member: when it is first in one pass and last in the next.
+/// At most 2N - 2 probes separate two probes of a member. In the worst case it is first in one pass, last in the next.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct ProbeOrder {
     order: Vec<PeerId>,

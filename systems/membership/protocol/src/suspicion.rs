@@ -1,5 +1,4 @@
-//! The suspicion timeout: fixed as in SWIM, or shrinking with each independent confirmation as in Lifeguard (section
-//! IV-B).
+//! The suspicion timeout: fixed (SWIM), or shrinking with each independent confirmation (Lifeguard, section IV-B).
 
 use std::time::Duration;
 

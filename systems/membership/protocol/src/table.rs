@@ -1,4 +1,4 @@
-//! The membership table: current and former members, with the time of their last change.
+//! The membership table: current members, and former members with their departure times.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Unbounded};
@@ -13,9 +13,9 @@ use super::MemberState;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Table {
     peers: BTreeMap<PeerId, MemberState>,
-    /// The peers that failed or left, ordered by the time at which that was learned.
+    /// The peers that failed or left, ordered by when this member found out.
     gone: BTreeSet<(Instant, PeerId)>,
-    /// The same times, by peer.
+    /// The times in `gone`, indexed by peer.
     gone_at: BTreeMap<PeerId, Instant>,
 }
 
@@ -84,7 +84,7 @@ impl Table {
         above.chain(below).filter(|(_, state)| state.status.is_live()).map(|(peer, _)| *peer)
     }
 
-    /// Returns a peer's predecessors on that ring, nearest first.
+    /// Returns a peer's predecessors on the ring of members, nearest first.
     pub(super) fn before(&self, peer: PeerId) -> impl Iterator<Item = PeerId> {
         let (below, above) = (self.peers.range(..peer), self.peers.range((Excluded(peer), Unbounded)));
         below.rev().chain(above.rev()).filter(|(_, state)| state.status.is_live()).map(|(peer, _)| *peer)

@@ -13,7 +13,7 @@ use super::*;
 
 type TestMember = TestPeer<Membership>;
 
-/// Returns a member that knows these others, all in incarnation 0, before its first period.
+/// Returns a member that has joined but not yet probed, and knows `others` at incarnation 0.
 fn member(others: &[u64], config: Config) -> TestMember {
     let mut peer = TestPeer::new(Membership::default(), config, PeerId(1), &[]);
     peer.start();

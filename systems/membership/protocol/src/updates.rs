@@ -6,13 +6,13 @@ use super::local_health::HealthEvent;
 use super::suspicion::Suspicion;
 use super::{Body, Cx, Indication, MemberState, Membership, MembershipUpdate, Stage, Status, Timer};
 
-/// The maximum number of members notified of claims about them, per page of a state exchange. Members that have refuted
-/// the claim drop out, so the next exchange reaches the rest.
+/// The maximum number of live members notified when one state page lists them as failed. A member that has refuted the
+/// claim no longer counts, so the next exchange reaches the rest.
 const NOTIFIED_MAX: usize = 64;
 
 impl Membership {
-    /// Returns the updates to piggyback on a message. If the receiver is listed as failed or left, or with the buddy
-    /// system as suspect, that update goes first so that the receiver can refute it.
+    /// Returns the updates to piggyback on a message. An update that marks the receiver as failed or left goes first,
+    /// so that the receiver can refute it. With the buddy system, so does a suspicion.
     pub(super) fn piggyback(&mut self, cx: Cx<'_, '_>, to: PeerId) -> Vec<MembershipUpdate> {
         let (count, times) = (cx.config.piggyback, cx.config.times(self.group()));
         let urgent = self.update_for(to).filter(|update| match update.standing.status {
@@ -32,7 +32,6 @@ impl Membership {
         Some(MembershipUpdate { peer, standing: state, by })
     }
 
-    /// Handles a membership update from a peer.
     pub(super) fn handle_update(&mut self, cx: Cx<'_, '_>, from: PeerId, update: MembershipUpdate) {
         if update.peer == cx.me {
             return self.refute(cx, from, update.standing);
@@ -123,7 +122,7 @@ impl Membership {
         }
     }
 
-    /// Declares a suspect failed if its deadline has passed. After the clock was set back, the timer is set again.
+    /// Declares a suspect failed if its deadline has passed. Re-arms the timer if the clock has been set back.
     pub(super) fn on_suspicion_timeout(&mut self, cx: Cx<'_, '_>, peer: PeerId, incarnation: u32) {
         let Some(suspicion) = self.suspicions.get(&peer).filter(|suspicion| suspicion.incarnation == incarnation)
         else {
@@ -148,12 +147,12 @@ impl Membership {
         self.handle_update(cx, cx.me, update);
     }
 
-    /// Handles a claim about this member, and refutes it with a higher incarnation number unless it is true.
+    /// Refutes a claim about this member by raising its incarnation number, unless the claim is accurate or stale.
     fn refute(&mut self, cx: Cx<'_, '_>, from: PeerId, claim: MemberState) {
         if claim <= MemberState::alive(self.incarnation) {
             return;
         }
-        // The claim may name a higher incarnation than the current one, which this member had before it lost its disk.
+        // If this member lost its disk, the claim's incarnation may exceed the current one.
         let Some(next) = claim.incarnation.checked_add(1) else {
             return cx.indicate(Indication::Misbehaved {
                 peer: from,

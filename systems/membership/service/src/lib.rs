@@ -1,5 +1,4 @@
-//! SWIM membership: its protocol, experiments and paper reproduction. Linking this crate registers them with the
-//! workbench.
+//! Registers SWIM's protocol, experiments and paper reproduction with the workbench when linked.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod reproduce;

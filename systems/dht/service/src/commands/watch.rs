@@ -12,7 +12,6 @@ use super::client::Client;
 use super::requests::format_member;
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 
-/// The interval at which the member list is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The line that `--json` prints for each change.

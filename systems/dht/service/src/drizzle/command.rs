@@ -85,7 +85,7 @@ fn parse_key_request(text: &str, make: fn(Key) -> Command) -> Parsed<Command> {
     }
 }
 
-/// Parses `key|value`, where the value is the whole rest.
+/// Parses `key|value`. The value extends to the end of the input.
 fn write(rest: &str) -> Parsed<Command> {
     let Some((key, value)) = rest.split_once('|') else { return Parsed::Part };
     let Some(key) = Key::typed(key) else { return Parsed::Wrong };

@@ -12,7 +12,7 @@ pub(super) const HOST_BYTES_MAX: usize = 253;
 /// A node, identified by the address of its peer port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Contact {
-    /// The host as the node names itself. The spelling matters, because it is hashed.
+    /// The host that the node advertises. Its exact spelling matters, because it is hashed.
     pub host: Arc<str>,
     /// Its peer port.
     pub port: u16,
@@ -48,7 +48,6 @@ impl Contact {
         format!("{}:{}:{}", self.id, self.host, self.port)
     }
 
-    /// Whether only this machine can reach it.
     pub(super) fn is_loopback(&self) -> bool {
         self.host.parse::<IpAddr>().map_or(&*self.host == "localhost", |ip| ip.is_loopback())
     }

@@ -10,7 +10,7 @@ use super::peer::{OPERATION_TIMEOUT, PAUSE, Peer};
 use super::ring::Phase;
 
 impl Peer {
-    /// Scans the discovery ports of a host, and returns the nodes that respond in port order.
+    /// Scans a host's discovery ports, and returns the responding nodes, sorted by port.
     pub async fn find(&self, host: &str) -> Vec<Contact> {
         let me = self.me();
         let ports = self.scan.clone().map(|port| Contact::new(host, port)).filter(|node| *node != me);

@@ -10,7 +10,7 @@ use super::state::State;
 /// Parses the bytes as a message, a command and a response.
 ///
 /// # Panics
-/// If a message has a prefix that is rejected, or does not round-trip through its text.
+/// If a valid message does not round-trip, or one of its prefixes is rejected.
 pub fn fuzz(bytes: &[u8]) {
     in_pieces(bytes, Message::parse);
     in_pieces(bytes, Command::parse);

@@ -13,7 +13,7 @@ use super::message::{MESSAGE_BYTES_MAX, Message, UPDATED_PRED, UPDATED_SUCC, WRI
 use super::peer::{OPERATION_TIMEOUT, Peer};
 use super::ring::Phase;
 
-/// The response to a write that does not fit. BitDrizzle defines none, but treats only [`WRITTEN`] as success.
+/// The response to a write when storage is full. BitDrizzle treats anything but [`WRITTEN`] as a failure.
 const FULL: &str = "FULL";
 
 /// Handles a peer's message. A node that is not a member does not respond, so that discovery moves on to others.

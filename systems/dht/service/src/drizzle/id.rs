@@ -15,7 +15,7 @@ pub(super) const KEY_BYTES_MAX: usize = 64;
 pub struct Id(u128);
 
 impl Id {
-    /// Returns the MD5 hash of a text.
+    /// Returns the MD5 hash of `text`.
     #[must_use]
     pub fn of(text: &str) -> Self {
         Self(u128::from_be_bytes(Md5::digest(text).into()))
@@ -26,7 +26,7 @@ impl Id {
         Self(self.0.wrapping_add(1))
     }
 
-    /// Whether it lies in the clockwise interval `(from, to]`. Equal bounds denote the whole circle.
+    /// Whether `self` lies in the clockwise interval `(from, to]`. Equal bounds denote the whole circle.
     pub(super) fn is_within(self, from: Self, to: Self) -> bool {
         let (here, end) = (self.0.wrapping_sub(from.0), to.0.wrapping_sub(from.0));
         end == 0 || (1..=end).contains(&here)
@@ -75,7 +75,7 @@ impl Key {
         self.0.len() == DIGITS && *self == Self::of(value)
     }
 
-    /// Returns the first identifier whose text sorts at or after the key. The key's owner is its successor.
+    /// Returns the key's position on the ring: the first identifier whose hex form sorts at or after the key.
     pub(super) fn place(&self) -> Id {
         let mut place = 0;
         for (nth, byte) in self.0.bytes().take(DIGITS).enumerate() {
@@ -134,7 +134,7 @@ mod tests {
     }
 
     proptest! {
-        /// BitDrizzle compares texts, and this implementation compares identifiers.
+        /// BitDrizzle compares keys as strings, whereas this implementation compares them as numbers.
         #[test]
         fn comparing_texts_or_identifiers_gives_the_same_owner(
             ids in proptest::collection::vec(any::<u128>(), 1..8),

@@ -15,16 +15,15 @@ use tokio::time::{Instant, timeout, timeout_at};
 use super::message::Parsed;
 use rumormill_service::tcp;
 
-/// Maximum number of connections that await their message. A further one evicts the oldest.
+/// Maximum number of connections still waiting for a request. Beyond this, the oldest is evicted.
 const PENDING_CONNECTIONS_MAX: usize = 512;
 
-/// Maximum number of messages handled concurrently. A further one gets no response.
+/// Maximum number of messages handled concurrently. Excess messages get no response.
 const HANDLERS_MAX: usize = 512;
 
-/// The timeout for receiving a message.
 const RECEIVE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// After this long without further bytes, a message that may be complete counts as complete.
+/// The idle time after which a `Parsed::Perhaps` message is treated as complete.
 pub(super) const SILENCE: Duration = Duration::from_millis(30);
 
 /// The timeout for handling a message.

@@ -15,7 +15,7 @@ pub const PIECE_BYTES_MAX: usize = 2_004;
 /// The response timeout. Rumormill nodes always respond sooner, but BitDrizzle's may never respond.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Splits a text at character boundaries into pieces of at most [`PIECE_BYTES_MAX`] bytes. An empty text is one piece.
+/// Splits `text` at character boundaries into pieces of at most [`PIECE_BYTES_MAX`] bytes. Empty text yields one piece.
 pub fn pieces(text: &str) -> impl Iterator<Item = &str> {
     let (mut rest, mut is_first) = (text, true);
     std::iter::from_fn(move || {
@@ -34,7 +34,7 @@ pub fn pieces(text: &str) -> impl Iterator<Item = &str> {
 pub struct LocalPort(pub SocketAddr);
 
 impl LocalPort {
-    /// Writes a text in pieces, and returns their keys.
+    /// Writes `text` in pieces, and returns their keys.
     ///
     /// # Errors
     /// If the node does not respond, or a piece does not read back unchanged: BitDrizzle acknowledges every write, but
@@ -55,7 +55,7 @@ impl LocalPort {
         Ok(keys)
     }
 
-    /// Reads and concatenates the pieces of a text.
+    /// Reads the pieces under `keys`, and concatenates them.
     ///
     /// # Errors
     /// If the node does not respond, or a piece is missing.

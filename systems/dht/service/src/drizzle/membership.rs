@@ -116,8 +116,8 @@ impl Peer {
         None
     }
 
-    /// Forwards an insertion to the node that has joined in between since the lookup. The joining node takes this node
-    /// for its successor, so it is sent a correction afterwards.
+    /// Forwards an insertion when another node has joined between `new` and this node since the lookup. `new` assumes
+    /// that this node is its successor, so it is sent a correction afterwards.
     async fn forward_insert(self: &Rc<Self>, new: Contact) -> Option<Contact> {
         let succ = self.owner(&new.id.into()).await.ok()?;
         let pred = self.ask_node(&succ, &Message::Insert(new.clone())).await.ok()?;

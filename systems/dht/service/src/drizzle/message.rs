@@ -12,10 +12,8 @@ pub(super) const MESSAGE_BYTES_MAX: usize = 8_192;
 /// Maximum size of a value in bytes. The rest of a message still fits, even with the longest host name.
 pub const VALUE_BYTES_MAX: usize = 7_800;
 
-/// The response to a predecessor update.
 pub(super) const UPDATED_PRED: &str = "UPDATED_PRED_OK";
 
-/// The response to a successor update.
 pub(super) const UPDATED_SUCC: &str = "UPDATED_SUCC_OK";
 
 /// The response to a successful write.
@@ -41,7 +39,7 @@ pub(super) enum Parsed<T> {
 }
 
 impl<T> Parsed<T> {
-    /// Returns the message, given that no more bytes follow.
+    /// Returns the message, if it is complete at end of input.
     pub fn at_end(self) -> Option<T> {
         match self {
             Self::Whole(message) | Self::Perhaps(message) => Some(message),
@@ -73,7 +71,7 @@ pub(super) enum Message {
         key: Key,
         /// The value. `0` deletes, except under its own hash.
         value: String,
-        /// Whether the receiver must not replicate it, because the sender does. BitDrizzle ignores this marker.
+        /// Tells the receiver not to replicate the value, because the sender will. BitDrizzle ignores this marker.
         only_keep: bool,
     },
     /// Requests the receiver's value for a key.

@@ -2,8 +2,8 @@
 //! Nodes of either implementation can join the other's rings.
 //!
 //! `id`, `contact`, `message` and `command` define the wire format. `ring` and `state` are a node's state, without I/O.
-//! `peer` sends requests to other nodes, with `membership` (join and leave), `values` and `stabilization` (ring repair)
-//! as its parts. `listener` and `handlers` serve the two ports, and `local_port` is the client of the local port.
+//! `peer` sends requests to other nodes on behalf of `membership` (join and leave), `values` and `stabilization` (ring
+//! repair). `listener` and `handlers` serve the two ports, and `local_port` is the client of the local port.
 
 mod command;
 mod contact;

@@ -105,7 +105,7 @@ impl Node {
         self.local
     }
 
-    /// Returns the predecessor and successor. A lone node is both.
+    /// Returns the predecessor and successor. A lone node returns itself for both.
     #[must_use]
     pub fn neighbors(&self) -> (Contact, Contact) {
         let ring = self.peer.ring();

@@ -16,7 +16,6 @@ use super::message::Message;
 use super::ring::{MEMBERS_MAX, Phase, Ring};
 use super::state::State;
 
-/// The timeout of a request to another node.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The timeout of an insertion, which includes a transfer of keys.
@@ -40,9 +39,9 @@ pub(super) struct Peer {
     pub wake_stabilization: Notify,
     /// Notified when the node has joined.
     joined_signal: Notify,
-    /// The node to join through, once one was found.
+    /// The discovered entry point for a join, if any.
     pub entry: RefCell<Option<Contact>>,
-    /// The nodes that did not respond to a write of a value with a `|`, which BitDrizzle's nodes cannot store.
+    /// Nodes that ignored a write containing `|`, and so are presumed to be BitDrizzle nodes, which cannot store it.
     pipe_intolerant: RefCell<BTreeSet<Id>>,
     /// The ports scanned to discover a network.
     pub scan: RangeInclusive<u16>,

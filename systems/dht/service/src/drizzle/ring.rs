@@ -1,4 +1,4 @@
-//! A node's routing state: its predecessors, its successor and the other members that it knows.
+//! A node's routing state: its predecessor, its successor and the other known members.
 
 use super::contact::Contact;
 use super::id::{Id, Key};
@@ -62,8 +62,8 @@ impl Ring {
         before.next().unwrap_or(&self.succ)
     }
 
-    /// Returns the next hop for another node's lookup. BitDrizzle counts nodes by the hops of a lookup of a node's
-    /// identifier, so such a lookup must not skip any.
+    /// Returns the next hop for a remote lookup. BitDrizzle measures the ring's size by counting the hops to a node's
+    /// identifier, so such a lookup must visit every successor.
     pub fn answer(&self, key: &Key) -> &Contact {
         let place = key.place();
         let is_node = place == self.me.id || self.members.iter().any(|node| node.id == place);
@@ -90,7 +90,7 @@ impl Ring {
         self.members.len()
     }
 
-    /// Sets the predecessor, and forgets the members between it and this node.
+    /// Sets the predecessor to `node`, and forgets any members in between.
     pub fn set_pred(&mut self, node: Contact) {
         let (from, me) = (node.id, self.me.id);
         self.members.retain(|other| other.id == from || !other.id.is_within(from, me));
@@ -98,7 +98,7 @@ impl Ring {
         self.pred = node;
     }
 
-    /// Sets the successor, and forgets the members between this node and it.
+    /// Sets the successor to `node`, and forgets any members in between.
     pub fn set_succ(&mut self, node: Contact) {
         let (me, to) = (self.me.id, node.id);
         self.members.retain(|other| other.id == to || !other.id.is_within(me, to));

@@ -24,7 +24,7 @@ const NODES_PER_PAUSE: usize = 8;
 /// The time limit for replication after a round, which a hanging node could otherwise hold up.
 const REPLICATION_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A node that misses this many attempts, with pauses between them, is presumed dead.
+/// The number of unanswered probes after which a node is presumed dead.
 const ATTEMPTS_MAX: usize = 3;
 
 impl Peer {
@@ -48,7 +48,7 @@ impl Peer {
         }
     }
 
-    /// After losing all other members, probes one of them in turn, and rejoins through it if it responds.
+    /// Probes the next of the `lost` members in round-robin order, and rejoins through it if it responds.
     pub async fn try_rejoin(&self, lost: &mut VecDeque<Contact>) {
         let Some(node) = lost.pop_front() else { return };
         lost.push_back(node.clone());
@@ -109,15 +109,14 @@ impl Peer {
         Some(others)
     }
 
-    /// Returns a live node between these two that only `after` knows.
+    /// Returns the predecessor of `after`, if it is live and lies strictly between `before` and `after`.
     async fn between(&self, before: &Contact, after: &Contact) -> Option<Contact> {
         let node = self.pred_of(after).await?;
         let is_between = node != *after && node != *before && node.id.is_within(before.id, after.id);
         (is_between && self.next_of(&node).await.is_some()).then_some(node)
     }
 
-    /// Finds the first node after a failed one. Nodes that joined since the last round are known only to their
-    /// successors.
+    /// Finds the first node after `gone`. A node that joined since the last round is known only to its successor.
     async fn after_gone(&self, gone: &Contact) -> Contact {
         let (me, mut node) = (self.me(), self.ring().after(gone.id).clone());
         for _ in 0..MEMBERS_MAX {
@@ -165,7 +164,7 @@ impl Peer {
         self.link(&last, &me).await
     }
 
-    /// Returns the successor of a node, which may be this one.
+    /// Returns the successor of `node`, which may be local or remote.
     async fn succ_of(&self, node: &Contact) -> Option<Contact> {
         if *node == self.me() { Some(self.ring().succ().clone()) } else { self.next_of(node).await }
     }

@@ -1,4 +1,4 @@
-//! A node's state, without I/O: its position on the ring, its values, and which of them it must replicate to others.
+//! A node's state, without I/O: its routing state, its values and its replication backlog.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -30,7 +30,7 @@ pub(super) struct State {
 }
 
 impl State {
-    /// Creates a lone node that stores about `bytes_max` bytes.
+    /// Creates a lone node with a storage limit of about `bytes_max` bytes.
     pub fn new(me: Contact, bytes_max: usize) -> Self {
         let (unreplicated, surplus) = (BTreeSet::new(), BTreeSet::new());
         Self { ring: Ring::new(me), values: BTreeMap::new(), unreplicated, surplus, bytes: 0, bytes_max }

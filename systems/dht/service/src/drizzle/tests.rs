@@ -10,7 +10,7 @@ use super::exchange::exchange;
 use super::ring::Ring;
 use super::{DrizzleError, Found, Key, Node, Settings, VALUE_BYTES_MAX};
 
-/// Values that would break a careless encoding.
+/// Values that contain the protocol's delimiters and markers, and other encoding edge cases.
 const VALUES: [&str; 9] =
     ["blue", "", "a|b|c", "::1:7", "one\ntwo\r\n", "0", "failed read", "héllo 🐝 日本", "x|127.0.0.1|0"];
 
@@ -35,7 +35,6 @@ async fn ring(count: usize) -> Vec<Node> {
     nodes
 }
 
-/// Whether every node has the correct neighbors.
 fn has_correct_neighbors(nodes: &[Node]) -> bool {
     let mut nodes: Vec<&Node> = nodes.iter().collect();
     nodes.sort_by_key(|node| node.me().id);
@@ -61,8 +60,7 @@ async fn write_all(node: &Node) -> Vec<(Key, String)> {
     written
 }
 
-/// Reads all values, with retries. On a busy machine, some may still be in transit to a new node, from a node that is
-/// no longer its successor.
+/// Reads all values with retries, since on a busy machine some may still be in transit to a new node.
 async fn read_all(node: &Node, written: &[(Key, String)]) {
     for (key, value) in written {
         let (start, mut found) = (Instant::now(), node.read(key).await.unwrap());

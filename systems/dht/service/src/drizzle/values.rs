@@ -17,8 +17,7 @@ use super::state::Full;
 /// How long a write waits for its copy on the successor. After that it is acknowledged, and replicated later.
 const COPY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Maximum number of concurrent transfers. BitDrizzle's listen backlog holds two connections, and TCP retries a further
-/// one only after a second.
+/// Maximum number of concurrent transfers. BitDrizzle's listen backlog is 2; a third would wait 1 s for a SYN retry.
 const TRANSFERS_MAX: usize = 2;
 
 /// The result of a read.
@@ -114,7 +113,7 @@ impl Peer {
         timeout(OPERATION_TIMEOUT, read).await.unwrap_or_else(|_| Err(DrizzleError::Unanswered(key.clone())))
     }
 
-    /// Serves a read. If this node owns the key but lacks it, it fetches it from its successor.
+    /// Serves a read, falling back to the successor if this node owns the key but has no value for it.
     pub async fn serve_read(&self, key: &Key) -> Found {
         if let Some(found) = self.read_local(key) {
             return found;
@@ -131,7 +130,6 @@ impl Peer {
         found
     }
 
-    /// Returns the locally stored value.
     fn read_local(&self, key: &Key) -> Option<Found> {
         self.with(|state| state.get(key)).map(|value| Found::answered(key, value.to_string()))
     }
@@ -140,7 +138,7 @@ impl Peer {
     async fn read_at(&self, node: &Contact, key: &Key) -> Option<Found> {
         match self.ask(node, &Message::Read(key.clone())).await {
             Ok(answer) => Some(Found::answered(key, answer)),
-            // An empty value looks like no response, whereas a missing key has an explicit one.
+            // An empty value is indistinguishable from no response; a missing key gets an explicit reply.
             Err(super::exchange::ExchangeError::Silent) if key.is_of("") => Some(Found::Value(String::new())),
             Err(_) => None,
         }

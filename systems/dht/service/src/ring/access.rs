@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Contact, RingError};
 
-/// The file with a node's capability chain. A node whose folder has it stays on a closed ring.
+/// The file that stores a node's capability chain. Its presence keeps the ring closed across restarts.
 const FILE: &str = "pass";
 
 /// The prefix that makes an invitation recognizable.
@@ -31,7 +31,7 @@ pub enum Access {
     Open,
     /// The nodes that this one invites, directly or indirectly.
     Closed,
-    /// The members of the closed ring to which this node was invited.
+    /// Members of the closed ring that issued this invitation.
     Invited(Box<Invitation>),
     /// Allow list: the nodes with these keys.
     Listed(Vec<PeerKey>),
@@ -52,7 +52,7 @@ pub struct Invitation {
 pub struct InvitationError;
 
 impl Invitation {
-    /// Returns whether a text has the prefix of an invitation.
+    /// Returns whether `text` starts with the invitation prefix.
     #[must_use]
     pub fn is_meant(text: &str) -> bool {
         text.trim().starts_with(PREFIX)
@@ -82,7 +82,7 @@ impl FromStr for Invitation {
     }
 }
 
-/// The admission policy of the node with this folder; `None` if the ring is open or has an allow list.
+/// Builds and persists the node's admission policy. Returns `None` if the ring is open or has an allow list.
 pub(super) fn admission(
     access: &Access,
     folder: &Path,

@@ -49,7 +49,7 @@ impl Calls {
         self.phase.subscribe()
     }
 
-    /// Delivers an indication to its caller, if still waiting. Returns the indication if it is not handled here.
+    /// Delivers an indication to the waiting caller, if any. Returns the indication if it is not handled here.
     pub fn handle_indication(&self, indication: Indication) -> Option<Indication> {
         match indication {
             Indication::Got { call, .. }

@@ -11,10 +11,10 @@ use tokio::task::{JoinHandle, JoinSet};
 
 use super::{Node, RingError, Upload};
 
-/// The number of a content's blocks that are written or read concurrently.
+/// The maximum number of blocks in flight per upload or download.
 const CONCURRENCY: usize = 16;
 
-/// The result of writing a content.
+/// The result of writing a file or directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stored {
     /// The root hash, which addresses and verifies the whole content.
@@ -27,13 +27,13 @@ pub struct Stored {
     pub found: u64,
 }
 
-/// A content that is being written. The blocks of an unfinished one stay until garbage is collected.
+/// A streaming writer for a file or directory. If it is dropped unfinished, its blocks remain until garbage collection.
 pub struct Writing {
     node: Node,
     builder: Builder,
     in_flight: JoinSet<Result<(), RingError>>,
     blocks: u64,
-    /// Set for content that goes to the ring; other content stays on this node.
+    /// `Some` when writing to the ring, `None` when writing only to this node.
     resumes: Option<Arc<Resumes>>,
 }
 
@@ -46,7 +46,7 @@ struct Resumes {
 }
 
 impl Node {
-    /// Begins to write content. Its blocks stay until [`Node::collect_garbage`] finds that no key refers to them: see
+    /// Returns a writer for new content. [`Node::collect_garbage`] removes its blocks unless a key refers to them: see
     /// [`Node::begin_upload`].
     #[must_use]
     pub fn writing(&self, kind: Kind) -> Writing {
@@ -55,7 +55,7 @@ impl Node {
         Writing { resumes: Some(resumes), ..Writing::here(self.clone(), kind) }
     }
 
-    /// Starts to read a content at the byte offset `from`. Returns `None` if no node has its root block.
+    /// Opens the content under `root` at byte offset `from`. Returns `None` if no node has the root block.
     ///
     /// # Errors
     /// If the ring does not respond, or the root block is invalid.
@@ -69,7 +69,7 @@ impl Node {
 }
 
 impl Writing {
-    /// Starts a content that stays on this node.
+    /// Creates a writer that stores blocks only on this node.
     pub(super) fn here(node: Node, kind: Kind) -> Self {
         Self { node, builder: Builder::new(kind), in_flight: JoinSet::new(), blocks: 0, resumes: None }
     }
@@ -83,7 +83,7 @@ impl Writing {
         self.send(blocks).await
     }
 
-    /// Ends the content, and waits until all its blocks are stored.
+    /// Flushes the remaining bytes, and waits until all blocks are stored.
     ///
     /// # Errors
     /// If a block cannot be stored.
@@ -130,7 +130,7 @@ async fn write_block(node: Node, block: Built, resumes: Arc<Resumes>) -> Result<
     node.put_block(block.bytes).await
 }
 
-/// A content that is being read. Every block is verified.
+/// A streaming reader for a file or directory. It verifies every block.
 pub struct Reading {
     node: Node,
     reader: Reader,

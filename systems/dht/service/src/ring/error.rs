@@ -26,15 +26,15 @@ pub enum RingError {
         within.as_secs()
     )]
     NoRing {
-        /// The number of nodes that it tried.
+        /// The number of nodes contacted.
         known: usize,
         /// The timeout.
         within: Duration,
     },
-    /// A node through which it tried to join refused it.
+    /// A seed node refused the join.
     #[error("cannot join through {by}: {why}")]
     JoinRefused {
-        /// That node's address.
+        /// The seed's address.
         by: std::net::SocketAddr,
         /// The reason.
         why: Refusal,

@@ -66,7 +66,7 @@ pub type Wanted = InvitationRequest;
 #[deprecated(note = "renamed to `Revocation`")]
 pub type Unwanted = Revocation;
 
-/// Returns a key's identifier: 64 hexadecimal digits are parsed as one, and any other text is hashed.
+/// Returns the identifier for a key: `text` itself if it is 64 hexadecimal digits, and otherwise its hash.
 #[must_use]
 pub fn key_of(text: &str) -> Id {
     text.parse().unwrap_or_else(|_| Id::of(text.as_bytes()))

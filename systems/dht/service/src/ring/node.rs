@@ -31,7 +31,7 @@ const PROTOCOL: &str = "ring 2";
 /// The message version. Version 1 did not propagate coverage: the ranges for which a node has every key.
 const VERSION: u8 = 2;
 
-/// The version of a node's folder.
+/// The on-disk format version.
 pub(crate) const FORMAT: u32 = 1;
 
 /// The member number of the first contact that [`Node::add_contact`] adds.
@@ -51,7 +51,6 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
 /// The timeout of a call. The protocol's own timeout is shorter, so that its more specific error arrives first.
 pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// The timeout for listing the ring.
 const LIST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The timeout for a leave, slightly longer than the protocol's own handoff deadline.
@@ -69,7 +68,7 @@ const STABILIZE_AFTER: Duration = Duration::from_millis(20);
 /// A member of a ring.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Place {
-    /// Its identifier. It owns the keys after its predecessor's, up to and including this one.
+    /// The member's ring identifier. The member owns the keys in `(predecessor, id]`.
     pub id: Id,
     /// Its peer id, which derives from its public key.
     pub peer: PeerId,
@@ -158,7 +157,7 @@ impl Node {
             (node.0.calls.clone(), node.0.shares.clone()),
             indications,
         ));
-        // This returns once the node has read its disk, which must not count against the time to join.
+        // This waits for the node to load its disk, so that loading does not count against the join timeout.
         if let Ok(calls) = node.0.net.calls().await {
             tokio::spawn(rpc::serve(WeakNode(Arc::downgrade(&node.0)), calls, settings.allows_jobs));
         }
@@ -184,7 +183,7 @@ impl Node {
         Ok(node)
     }
 
-    /// Adds a node through which this one looks for other parts of its ring.
+    /// Adds a contact for partition recovery.
     pub(crate) async fn add_contact(&self, nth: u32, contact: Contact) -> Result<(), RingError> {
         if contact.key != self.0.net.key() {
             self.0.net.admit(node::member(ADDED + nth, contact)).await?;
@@ -193,7 +192,7 @@ impl Node {
     }
 
     /// Protects the blocks that are written through this node from garbage collection, until the result is dropped.
-    /// Hold it from a content's first block until a key refers to the content.
+    /// Hold the guard from before the first block is written until a key refers to the content.
     #[must_use]
     pub fn begin_upload(&self) -> Upload {
         self.0.uploads.begin()
@@ -242,12 +241,10 @@ impl Node {
         self.0.admission.as_ref()
     }
 
-    /// Returns the state of the shared contents.
     pub(super) fn shares(&self) -> &Shares {
         &self.0.shares
     }
 
-    /// Sends a request to the storage node.
     pub(super) async fn send_request(&self, request: storage_node::Request) -> Result<(), RingError> {
         Ok(self.0.net.request(request).await?)
     }
@@ -282,7 +279,7 @@ impl Node {
         Contact { key: self.0.net.key(), address: self.address() }
     }
 
-    /// Returns the address that it advertises to other nodes.
+    /// Returns the address advertised to other nodes.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.0.advertise.unwrap_or_else(|| self.0.net.address())
@@ -356,7 +353,7 @@ impl Node {
             .await
     }
 
-    /// Returns a key's preference list: its owner, then the successors, of which the first ones are replicas.
+    /// Returns a key's preference list: its replicas, starting with the owner, then the fallback nodes.
     ///
     /// # Errors
     /// If the lookup fails.
@@ -455,7 +452,7 @@ impl Node {
     /// Waits until the node has stopped, for any reason.
     ///
     /// # Errors
-    /// The failure that stopped it, unless it was asked to stop.
+    /// If the node stopped because of a failure.
     pub async fn ended(&self) -> Result<(), RingError> {
         self.0.net.ended().await.map_err(RingError::Ended)
     }
@@ -486,8 +483,7 @@ impl Node {
         self.ask(|call| Request::Locate { call, key }, read).await
     }
 
-    /// Returns up to [`HELD_MAX`](rumormill_dht_protocol::dht::HELD_MAX) of this node's stored keys after `after`, or
-    /// from the first for `None`.
+    /// Returns a page of up to [`HELD_MAX`](rumormill_dht_protocol::dht::HELD_MAX) local keys, starting after `after`.
     ///
     /// # Errors
     /// If the node has stopped, or is overloaded.

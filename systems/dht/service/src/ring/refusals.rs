@@ -12,7 +12,7 @@ use super::{Contact, Node, RingError};
 const POLL_EVERY: Duration = Duration::from_millis(100);
 
 impl Node {
-    /// The numbers of connection attempts that this node has refused since it started, by reason.
+    /// Returns the number of connection attempts refused since startup, by reason.
     ///
     /// # Errors
     /// If the node has stopped.
@@ -20,7 +20,7 @@ impl Node {
         Ok(self.net().status().await?.refused)
     }
 
-    /// The first of these contacts that refused this node, and whether all of them did.
+    /// Returns the first refusal from any of `contacts`, and whether all of them refused this node.
     pub(super) async fn join_refusal(&self, contacts: &[Contact]) -> Option<(RingError, bool)> {
         let links = self.net().status().await.ok()?.links;
         let refusal = |contact: &Contact| links.iter().find(|link| link.peer == contact.key.id())?.refusal;

@@ -1,8 +1,8 @@
 //! Revocation lists of a closed ring.
 //!
-//! Each inviter keeps a list of the keys that it has revoked. The list is stored on the ring itself, signed so that no
-//! other node can change it. A node reads the lists of the inviters that admitted it and the nodes that it has met. A
-//! key that was once on a list stays revoked, even if the list becomes unreadable.
+//! Each inviter keeps a signed list of its revoked keys on the ring, which no other node can change. A node polls the
+//! list of every inviter in its own or its peers' capability chains. A revoked key stays revoked, even if the list
+//! becomes unreadable.
 
 use std::time::Duration;
 
@@ -16,7 +16,6 @@ use super::{Node, RingError};
 /// The name under which each inviter signs its list.
 const NAME: &[u8] = b"revoked";
 
-/// The interval at which the lists are read.
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Maximum number of keys on one list.

@@ -33,7 +33,7 @@ pub(super) async fn with_link<T>(node: &Node, peer: PeerId, calls: impl Future<O
     }
 }
 
-/// Returns up to `limit` bytes of a peer's response, which is empty if the peer does not take the request.
+/// Calls a peer, and returns up to `limit` bytes of its response. The response is empty if the peer rejects the call.
 pub(super) async fn call(node: &Node, peer: PeerId, request: &[u8], limit: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     node.net().call(peer, request).await?.take(limit).read_to_end(&mut bytes).await?;

@@ -16,7 +16,7 @@ const REPLICATION_FACTOR: usize = 3;
 /// The write rate limit per peer in bytes per second, which exceeds a disk's sustained throughput.
 const RATE_LIMIT: usize = 64 << 20;
 
-/// The size in bytes of each of the hash table's cache, the database's cache and the database's write buffer.
+/// The size in bytes of each of three buffers: the record cache, the database cache and the database write buffer.
 pub(super) const CACHE_BYTES: usize = 8 << 20;
 
 /// A node's settings.
@@ -29,8 +29,7 @@ pub struct Settings {
     pub listen: SocketAddr,
     /// The address advertised to other nodes, for use behind port forwarding. `None` advertises the listen address.
     pub advertise: Option<SocketAddr>,
-    /// Members of the ring to join, of which one must respond. Without any, and with no known peers in the folder, the
-    /// node bootstraps a ring.
+    /// Seed nodes, at least one of which must respond. With no seeds and no saved peers, the node bootstraps a ring.
     pub join: Vec<Contact>,
     /// Bootstrap: starts a new ring with the data in the folder, ignoring previously known peers.
     #[doc(alias = "bootstrap")]

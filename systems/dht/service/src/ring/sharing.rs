@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use super::node::RESPONSE_TIMEOUT;
 use super::{Node, RingError, Writing};
 
-/// The download progress of a shared content.
+/// The download progress of a share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shared {
     /// The content's root hash.
@@ -27,7 +27,7 @@ pub struct Shared {
     pub here: u64,
     /// The total number of bytes; 0 while it is unknown.
     pub length: u64,
-    /// The number of nodes that it is downloading from.
+    /// The number of peers serving the download.
     pub from: u32,
     /// Whether the node has the complete content.
     pub is_complete: bool,
@@ -42,14 +42,14 @@ impl Shared {
     }
 }
 
-/// The progress of a node's shared contents, and the callers that wait for block reads and writes.
+/// The progress of each share, and the callers waiting for block reads and writes.
 #[derive(Default)]
 pub(super) struct Shares(Mutex<State>);
 
 #[derive(Default)]
 struct State {
     shared: BTreeMap<Id, Shared>,
-    /// The contents that are no longer shared, whose late indications are ignored.
+    /// The roots of removed shares, whose late indications are ignored.
     unshared: BTreeSet<Id>,
     /// Whether the swarm may have any blocks.
     has_blocks: bool,
@@ -62,7 +62,6 @@ impl Shares {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Handles an indication of the swarm.
     pub(super) fn handle_indication(&self, indication: Indication) {
         let mut state = self.state();
         let (root, progress) = match indication {
@@ -102,7 +101,7 @@ impl Node {
         Writing::here(self.clone(), kind)
     }
 
-    /// Shares a content recursively: downloads the missing blocks from other nodes, and seeds the stored ones. This
+    /// Shares all content under `root`: downloads the missing blocks from other nodes, and seeds the stored ones. This
     /// continues after a restart, until the content is [unshared](Node::unshare).
     ///
     /// # Errors
@@ -117,7 +116,7 @@ impl Node {
         Ok(shared)
     }
 
-    /// Stops sharing a content, and removes the blocks that no other content uses.
+    /// Stops sharing the content under `root`, and removes the blocks that no other share uses.
     ///
     /// # Errors
     /// If the node has stopped.
@@ -130,7 +129,7 @@ impl Node {
         self.send_request(Request::Unshare { root }).await
     }
 
-    /// Returns the progress of all shared contents.
+    /// Returns the progress of each share.
     #[must_use]
     pub fn shared(&self) -> Vec<Shared> {
         self.shares().state().shared.values().copied().collect()

@@ -1,5 +1,4 @@
-//! The uploads in progress through a node. Garbage collection waits for them, because no key refers to their blocks
-//! yet.
+//! Tracks a node's uploads in progress. Garbage collection waits for them, because no key refers to their blocks yet.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,7 +1,6 @@
-//! The `swim` protocol of experiments: peers that run only [`Membership`].
+//! The standalone `swim` protocol for experiments, whose peers run only [`Membership`].
 //!
-//! Each peer joins through its first few neighbors. It is done once its member count has been correct for some time:
-//! all peers of the run, except those that the experiment declares gone at the end.
+//! Each peer joins through its first few neighbors. It is done once its member count has settled at `peers - gone`.
 
 mod config;
 mod properties;
@@ -23,7 +22,7 @@ pub struct Swim {
     membership: Membership,
     #[serde(rename = "told")]
     reported: Reported,
-    /// The number of changes of the member count, which identifies the current stability timer.
+    /// Incremented whenever the member count changes, to invalidate earlier stability timers.
     #[serde(rename = "calm")]
     count_version: u32,
 }

@@ -31,7 +31,7 @@ impl Crashes {
         Self { group, crashes }
     }
 
-    /// Returns the delays from each crash to its first and last indication called `what`. All others must report it.
+    /// Returns the delay from each crash to its first and last `what` report. Asserts that every survivor reports it.
     fn delays(&self, what: &str, result: &RunResult) -> Vec<(f64, f64)> {
         let delays = self.crashes.iter().map(|&(peer, at)| {
             let reports = result.reports(what, peer, at);
@@ -83,8 +83,7 @@ fn dissemination_takes_logarithmic_time() {
     }
 }
 
-/// In each period a member sends one ping, one ack and occasional indirect probes, at any group size (SWIM, section
-/// 3.2).
+/// At any group size, a member averages one ping and one ack per period, plus rare indirect probes (SWIM, section 3.2).
 #[test]
 fn the_load_per_member_is_independent_of_the_group_size() {
     let rates: Vec<f64> = [16, 64, 256]

@@ -1,13 +1,11 @@
-//! Slow members, whose messages are delayed but whose timers are not. SWIM then reports false positives; Lifeguard
-//! reports almost none.
+//! Compares the false positives of SWIM and Lifeguard when some members' messages are delayed but their timers are not.
 
 use rumormill_core::plan::{Fault, Peers};
 use rumormill_test_kit::seeds;
 
 use super::harness::Scenario;
 
-/// Runs a group in which some members are repeatedly slow. Returns the number of false positives about healthy members,
-/// and about all members.
+/// Runs a group with intermittently slow members. Returns the false positive counts for (healthy, all) members.
 fn failures(lifeguard: bool, seed: u64) -> (usize, usize) {
     let slow: Vec<u32> = (1..=4).collect();
     let mut group = Scenario::new(32, 300).lifeguard(lifeguard);

@@ -1,4 +1,4 @@
-//! Failure detection time, and the message load that it costs.
+//! Measures failure detection time and message load.
 
 use super::mean_and_error;
 use super::setting::Setting;

@@ -6,7 +6,7 @@ use rumormill_run::Order;
 
 use super::tally::Tally;
 
-/// Number of slow peers, in runs that have any. They are the first peers.
+/// Peers 1 to `SLOW` are the slow ones, in runs that have any.
 pub(super) const SLOW: u32 = 4;
 
 #[derive(Clone, Debug, PartialEq)]

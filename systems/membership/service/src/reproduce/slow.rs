@@ -5,12 +5,12 @@ use super::setting::Setting;
 use super::tally::Tally;
 use rumormill_cli::reproduce::{Cell, Table, Unit};
 
-/// The factor by which Lifeguard must at least reduce false positives. The Lifeguard paper reports more than 50.
+/// The minimum factor by which Lifeguard must reduce false positives. The Lifeguard paper reports more than 50.
 const REDUCTION_MIN: f64 = 10.0;
 
 const PEERS: u32 = 32;
 
-/// The variants, with whether each enables LHA-Probe, LHA-Suspicion and the buddy system.
+/// Each variant's name, and its flags for LHA-Probe, LHA-Suspicion and the buddy system.
 const VARIANTS: [(&str, [bool; 3]); 5] = [
     ("SWIM", [false, false, false]),
     ("with LHA-Probe", [true, false, false]),

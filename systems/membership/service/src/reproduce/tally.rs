@@ -67,7 +67,7 @@ impl Tally {
         }
     }
 
-    /// Returns the messages sent per peer and period.
+    /// Returns the number of messages sent per peer per period.
     pub(super) fn load(&self, peers: u32) -> f64 {
         let counted = periods(self.until.since(Instant::ZERO + BEGIN));
         self.sent as f64 / f64::from(peers) / counted

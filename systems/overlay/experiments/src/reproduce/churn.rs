@@ -26,7 +26,7 @@ const HIGH_CHURN: f64 = 0.01;
 
 const DEGREE: usize = 5;
 
-/// The length of an epoch, in which each node rewires once at its own time.
+/// The epoch length in seconds. Each node rewires once per epoch, at staggered times.
 const EPOCH_S: f64 = 60.0;
 
 /// Maximum fraction of nodes that are down.

@@ -1,5 +1,4 @@
-//! Runs the overlay protocol, compares its final wiring with that of the message-free game, and measures its message
-//! load.
+//! Runs the overlay protocol, compares its final path costs with the wiring game's, and measures its message load.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +18,7 @@ const EXPERIMENT: &str = include_str!("../../overlay.star");
 const SECONDS: u64 = 1_800;
 const BEGIN: u64 = 600;
 
-/// Bits sent per node and second, by number of nodes, as read from the paper's Figure 3.
+/// Bits per second sent by each node, by overlay size, as read from the paper's Figure 3.
 const PAPER: [(u32, f64); 3] = [(20, 250.0), (40, 550.0), (50, 690.0)];
 
 /// The final costs and the traffic of a run.
@@ -41,7 +40,7 @@ impl Sink for Tally {
 }
 
 impl Tally {
-    /// Returns the bits sent per node and second.
+    /// Returns the mean send rate per node, in bits per second.
     fn rate(&self, peers: u32) -> f64 {
         self.bytes as f64 * 8.0 / f64::from(peers) / (SECONDS - BEGIN) as f64
     }

@@ -103,7 +103,7 @@ pub(super) fn loads(nodes: usize, seed: u64) -> Costs {
     (0..nodes).map(|_| vec![(0.8 * normal(&mut rng)).exp(); nodes]).collect()
 }
 
-/// Returns negated bandwidths in Mbit/s: that of the slower access link, reduced by cross traffic and long delays.
+/// Returns negated bandwidths in Mbit/s, limited by the slower access link and reduced by cross traffic and delay.
 pub(super) fn bandwidths(delays: &Costs, seed: u64) -> Costs {
     let mut rng = Rng::new(seed ^ 0xba);
     let access: Vec<f64> = delays.iter().map(|_| 30.0 * normal(&mut rng).exp()).collect();

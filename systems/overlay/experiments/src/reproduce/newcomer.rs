@@ -1,5 +1,4 @@
-//! A newcomer's cost by its wiring policy, on overlays built with other policies: Figure 3 of Smaragdakis et al., ToN
-//! 2011.
+//! A newcomer's cost by its own policy and that of the existing nodes: Figure 3 of Smaragdakis et al., ToN 2011.
 
 use rumormill_overlay_protocol::overlay::wiring::Metric;
 

@@ -1,4 +1,4 @@
-//! The policies that play the wiring game, and its initial state.
+//! The wiring policies under comparison, and a helper that plays a game to convergence.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
 //! Bandwidth estimation by packet pairs. A node sends a small probe immediately followed by a large one, and the
-//! receiver acknowledges both at once. The longer the gap between the acknowledgements, the lower the path's bandwidth
+//! receiver acknowledges each immediately. The longer the gap between the acks, the lower the path's bandwidth
 //! (Jacobson's pathchar, 1997).
 
 use std::collections::BTreeMap;
@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use rumormill_core::{Instant, PeerId};
 use serde::Serialize;
 
-/// Extra bytes in the large probe: as many as a new connection sends without waiting.
+/// Extra bytes in the large probe. They fit in a new connection's initial congestion window.
 pub(super) const PADDING: usize = 8 << 10;
 
 /// An estimate is the median of this many recent samples.

@@ -46,7 +46,7 @@ pub struct Config {
     pub exaggeration: f64,
     /// Number of epochs without rewiring after which a node is done.
     pub steady: u64,
-    /// Packets that each node sends to random nodes, as synthetic load.
+    /// The number of packets that each node sends to random destinations as synthetic load.
     #[doc(alias = "packets")]
     pub parcels: u64,
     /// Think time: the mean interval between two packets of the synthetic load.

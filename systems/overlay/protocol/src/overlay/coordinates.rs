@@ -1,5 +1,4 @@
-//! Vivaldi network coordinates: nodes position themselves so that distance predicts delay, including to nodes they
-//! never measured.
+//! Vivaldi network coordinates, in which distance predicts the delay even between nodes that never pinged each other.
 //!
 //! Dabek, Cox, Kaashoek, Morris: "Vivaldi: A Decentralized Network Coordinate System", SIGCOMM 2004; two dimensions
 //! plus height, section 5.4.
@@ -52,8 +51,7 @@ impl Coordinates {
             && (0.0..=1.0).contains(&self.error)
     }
 
-    /// Updates the position from a delay measured to the node at `other`. The lower that node's error is relative to
-    /// this one's, the larger the step.
+    /// Updates the position from a measured delay to `other`. The step is weighted by the two nodes' error estimates.
     pub fn measured(&mut self, other: &Self, delay_ms: f64, rng: &mut Rng) {
         let delay = (delay_ms as f32).max(HEIGHT_MIN);
         let distance = self.distance(other) as f32;

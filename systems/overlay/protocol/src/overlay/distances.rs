@@ -99,7 +99,7 @@ impl Distances {
         self.of.get(peer)?.micros()
     }
 
-    /// Returns every node that was ever pinged with its delay, ordered by ID.
+    /// Returns `(peer, delay)` for every node ever pinged, ordered by ID.
     pub(super) fn iter(&self) -> impl Iterator<Item = (PeerId, Option<u32>)> {
         self.of.iter().map(|(peer, distance)| (peer, distance.micros()))
     }

@@ -1,5 +1,4 @@
-//! The hidden directory of a synchronized folder: its lock, its state file, its slots, its partial downloads and its
-//! trash.
+//! A synchronized folder's hidden directory, which holds the lock, state file, slots, partial downloads and trash.
 
 use std::fs::{self, File, OpenOptions, Permissions, TryLockError};
 use std::io::{self, ErrorKind};
@@ -14,14 +13,14 @@ use serde::{Deserialize, Serialize};
 use super::trash::Trash;
 use crate::ring::Id;
 
-/// The header of the state file, which is followed by the hash of the rest.
+/// The state file's header. It is followed by the body's hash, then the body.
 const HEADER: &[u8] = b"rumormill-sync state 2\n";
-/// Version 1 lacks the last field, a map.
+/// The header of version 1, which lacks the last field, `State::unwatched`.
 const HEADER_1: &[u8] = b"rumormill-sync state 1\n";
 /// A marker file, which is absent while the ring may lack content that this device has published.
 const VERIFIED: &str = "verified";
 
-/// The lock file's inode and time of creation, which a copy of the folder does not share.
+/// The lock file's inode and creation time, which distinguish a folder from its copies.
 type Identity = (u64, Option<SystemTime>);
 
 #[derive(Serialize, Deserialize)]
@@ -136,7 +135,7 @@ impl Metadata {
         self.trash.with_room(|| rumormill_fs::replace(&self.directory.join("state"), &bytes))
     }
 
-    /// Whether the ring is known to have all that this device has published.
+    /// Whether the ring is known to have all of this device's published content.
     pub fn is_verified(&self) -> bool {
         self.directory.join(VERIFIED).exists()
     }
@@ -159,8 +158,8 @@ impl Metadata {
         Ok(())
     }
 
-    /// Returns the file system's current time, which may come from another machine. Any edit will change an older
-    /// stamp.
+    /// Returns the file system's current time, which may come from another machine. A stamp older than this is
+    /// guaranteed to change on the next edit.
     pub fn now(&self) -> io::Result<i64> {
         // On tmpfs, a write through a memory map changes no stamp.
         #[cfg(target_os = "linux")]

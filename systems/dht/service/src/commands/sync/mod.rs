@@ -1,4 +1,4 @@
-//! `rumormill ring sync`: keeps a folder equal on several devices. [`rumormill_dht_protocol::sync`] has the algorithm.
+//! `rumormill ring sync`: synchronizes a folder across devices. See [`rumormill_dht_protocol::sync`] for the algorithm.
 
 mod checkpoint;
 mod download;
@@ -143,7 +143,7 @@ pub(super) fn sync(args: &SyncArgs) -> CommandResult {
     }
 }
 
-/// A path on one line, without control characters.
+/// Formats a path on one line, escaping control characters.
 fn shown(path: &Path) -> String {
     format!("{:?}", String::from_utf8_lossy(path))
 }
@@ -158,8 +158,7 @@ impl Device {
 
     fn round(&mut self) -> anyhow::Result<Report> {
         let mut state = self.state.take().map_or_else(|| self.folder.metadata.load(), Ok)?;
-        // Hold off garbage collection, so that content in the current indexes survives until this device publishes its
-        // own.
+        // Block garbage collection, so that content in the current indexes survives until this device publishes.
         let mut _upload = self.folder.blocks.client.begin_upload()?;
         self.remote.refresh(&mut self.folder.blocks, state.device())?;
         let (indexes, own) = (self.remote.indexes(), self.remote.index_of(state.device()));

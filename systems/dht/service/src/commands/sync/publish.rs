@@ -12,8 +12,8 @@ use super::remote::Remote;
 use crate::commands::client::ClientError;
 use crate::ring::Id;
 
-/// A file that is larger than this, and than all smaller uploads together, is published after everything else. So it
-/// neither delays small files nor uses up their quota.
+/// The index is published before uploading a file that exceeds both this size and the total of all smaller files, so
+/// that a large file neither delays small ones nor uses up their quota.
 const STAGE_BYTES: u64 = 256 << 10;
 /// The quota that uploads reserve for indexes and small edits, in bytes: a fixed amount, and an amount per path.
 const RESERVE_BYTES: (u64, u64) = (128 << 10, 400);

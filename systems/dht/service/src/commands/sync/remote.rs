@@ -1,8 +1,8 @@
 //! A synchronized folder's keys on the ring.
 //!
-//! `sync/NAME` lists the devices, one id on each line. `sync/NAME/DEVICE` is a listing of two trees: the device's
-//! index, and all content in that index, which keeps it from garbage collection. `sync/NAME/DEVICE/upload` keeps an
-//! unfinished upload, and `sync/NAME/DEVICE/missing` has the hashes of the contents that the device could not download.
+//! `sync/NAME` lists the device ids, one per line. `sync/NAME/DEVICE` lists two trees: the device's index, and
+//! references that protect the indexed content from garbage collection. `sync/NAME/DEVICE/upload` holds an upload
+//! checkpoint, and `sync/NAME/DEVICE/missing` lists the hashes that the device could not download.
 
 use std::collections::BTreeSet;
 use std::io::Read as _;
@@ -19,12 +19,12 @@ use crate::ring::Id;
 /// The header of an encoded index. The number is the version of all formats on the ring.
 const HEADER: &[u8] = b"rumormill-sync index 1\n";
 pub(super) const INDEX_BYTES_MAX: u64 = 1 << 30;
-/// The maximum number of contents that a device requests at a time.
+/// The maximum number of re-uploads that a device requests at a time.
 const REQUESTS_MAX: usize = 1024;
-/// The maximum number of times that a key's siblings are reread because a write replaced them during the read.
+/// The maximum number of retries when a write replaces a key's siblings while they are being read.
 const REREADS_MAX: usize = 20;
 
-/// A device's index, as the ring has it.
+/// A device's index as stored on the ring.
 struct Published {
     device: u64,
     /// The roots of the encoded index and of the tree of its contents.
@@ -110,7 +110,7 @@ impl Remote {
                 }
             }
         }
-        // This device republishes its own index.
+        // An unreadable local index counts as a change, so that this device republishes it.
         has_changed |= unreadable.extract_if(.., |(device, _)| *device == own).count() > 0;
         self.unreadable = unreadable;
         self.published.retain(is_current);
@@ -148,7 +148,7 @@ impl Remote {
         Ok(())
     }
 
-    /// Replaces a device's index, whose contents must have been sent.
+    /// Replaces a device's index. The content that it refers to must already have been sent.
     pub fn write_index(&mut self, blocks: &mut Blocks, device: u64, index: Index) -> Result<(), ClientError> {
         let own = self.published.iter().find(|published| published.device == device);
         if own.is_some_and(|own| own.index == index) {
@@ -180,7 +180,7 @@ impl Remote {
         })
     }
 
-    /// Asks the other devices to upload these contents again, and returns the requests of all devices.
+    /// Asks the other devices to re-upload `wanted`, and returns the requests of all devices.
     pub fn exchange_requests(
         &self,
         blocks: &Blocks,
@@ -203,7 +203,7 @@ impl Remote {
     }
 }
 
-/// The tree that refers to all contents of an index.
+/// Builds a tree that refers to every file in `index`.
 fn references(index: &Index) -> Source {
     let contents: BTreeSet<Node> = index.values().filter_map(Entry::content).map(Node::from).collect();
     Source::of_listings(Tree::over(contents.into_iter().collect()))

@@ -10,8 +10,7 @@ use super::tree::Node;
 use crate::commands::client::ClientError;
 use crate::ring::Id;
 
-/// Re-uploads the content that devices have reported as missing. With `is_audit`, repairs all content that this device
-/// has published, and its index.
+/// Re-uploads content reported as missing. With `is_audit`, checks this device's index and all its published content.
 pub(super) fn repair(
     remote: &mut Remote,
     folder: &mut RealFolder,

@@ -35,7 +35,7 @@ impl Source {
         Ok(Self { tree: Tree::read(&file)?, data: Data::File(file) })
     }
 
-    /// A file that had this tree when it was last read.
+    /// Creates a source from a file and the tree computed during the scan.
     pub const fn of_scanned(file: File, tree: Tree) -> Self {
         Self { tree, data: Data::File(file) }
     }
@@ -44,7 +44,7 @@ impl Source {
         Ok(Self { tree: Tree::read(&bytes[..])?, data: Data::Memory(bytes) })
     }
 
-    /// A tree of content that is stored already.
+    /// Creates a source with only listings, whose leaves are already on the ring.
     pub const fn of_listings(tree: Tree) -> Self {
         Self { tree, data: Data::Memory(Vec::new()) }
     }
@@ -68,7 +68,7 @@ pub(super) struct Traffic {
     pub received: u64,
 }
 
-/// A client for the ring's blocks. [`ClientError::Here`] affects only one content; other errors affect the whole ring.
+/// A client for the ring's blocks. [`ClientError::Here`] affects only one file; other errors affect the whole ring.
 pub(super) struct Blocks {
     pub client: Client,
     pub traffic: Traffic,
@@ -180,8 +180,7 @@ impl Blocks {
         Ok(())
     }
 
-    /// Queues the blocks at and below `node` that are not `stored`, children first. Calls `on_listing` for each
-    /// completed listing.
+    /// Queues the subtree of `node` in post-order, skipping `stored` blocks. Calls `on_listing` after each listing.
     pub fn put(
         &mut self,
         source: &Source,

@@ -30,7 +30,7 @@ pub(super) struct Trashed {
     pub size: u64,
 }
 
-/// The name of a batch is RFC 3339 with hyphens for colons, which FAT cannot store.
+/// Formats `time` as RFC 3339, with hyphens instead of colons, which FAT does not allow.
 fn batch_name(time: SystemTime) -> String {
     humantime::format_rfc3339_micros(time.max(SystemTime::UNIX_EPOCH)).to_string().replace(':', "-")
 }
@@ -123,8 +123,8 @@ impl Trash {
         Err(ErrorKind::AlreadyExists.into())
     }
 
-    /// Deletes the files older than `age`, then the oldest files until at most `size` bytes remain. Returns how many of
-    /// the files deleted for size were trashed since `since`.
+    /// Deletes files older than `age`, and keeps only the newest files that fit in `size` bytes. Returns the number of
+    /// recent files (trashed at or after `since`) that did not fit.
     pub fn prune(&self, age: Duration, size: u64, since: SystemTime) -> io::Result<usize> {
         let (mut kept, mut recent) = (0_u64, 0);
         for file in self.list()?.iter().rev() {
@@ -139,7 +139,7 @@ impl Trash {
         Ok(recent)
     }
 
-    /// The free bytes of the disk, and its size.
+    /// Returns the disk's free and total bytes.
     pub fn space(&self) -> io::Result<(u64, u64)> {
         let space = rustix::fs::statvfs(&self.root)?;
         Ok((space.f_bavail.saturating_mul(space.f_frsize), space.f_blocks.saturating_mul(space.f_frsize)))
@@ -165,7 +165,7 @@ impl Trash {
         Ok(true)
     }
 
-    /// Repeats a write that finds the disk full, each time after deleting the older half of the files.
+    /// Retries `write` while the disk is full, deleting the older half of the trash before each retry.
     pub fn with_room<T>(&self, mut write: impl FnMut() -> io::Result<T>) -> io::Result<T> {
         loop {
             let result = write();

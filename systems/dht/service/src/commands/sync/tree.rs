@@ -65,7 +65,7 @@ pub(super) fn decode(bytes: &[u8]) -> Option<Vec<Node>> {
     Listing::default().push(bytes).ok()?.into_iter().map(node).collect()
 }
 
-/// The tree of a content's chunks and listings, without the data.
+/// A file's tree of chunks and listings, without the data.
 pub(super) struct Tree {
     pub root: Node,
     pub size: u64,

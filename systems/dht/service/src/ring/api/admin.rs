@@ -1,4 +1,4 @@
-//! HTTP handlers that administer this one node: leaving the ring, and a backup.
+//! HTTP handlers for node administration: leave and backup.
 
 use std::io::{self, BufWriter, Write};
 
@@ -33,7 +33,7 @@ pub(crate) struct Left {
     responses((status = 200, description = "The node has left.", body = Left), Unavailable),
 )]
 pub(super) async fn leave(State(ApiState { node, .. }): State<ApiState>) -> Result<Json<Left>, Problem> {
-    // A separate task, which continues if the client disconnects.
+    // Spawn a task, so that the leave continues if the client disconnects.
     let kept = tokio::spawn(node.leave()).await.map_err(|_| RingError::Stopped)??;
     Ok(Json(Left { kept }))
 }

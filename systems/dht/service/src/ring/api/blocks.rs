@@ -1,6 +1,6 @@
-//! HTTP handlers for many blocks at once, for clients that build their own trees.
+//! HTTP handlers for batches of blocks, used by clients that build their own trees.
 //!
-//! A body is a sequence of frames: a length of four bytes, big-endian, and that many bytes.
+//! A body is a sequence of frames, each prefixed with its length as a big-endian `u32`.
 
 use axum::body::{Body, Bytes};
 use axum::extract::State;
@@ -16,10 +16,9 @@ use crate::ring::Id;
 
 /// Maximum number of blocks in one request.
 pub(crate) const BATCH_BLOCKS: usize = 1024;
-/// The maximum number of a request's blocks in flight.
+/// The maximum number of concurrent block operations per request.
 const CONCURRENCY: usize = 64;
 
-/// Appends a frame.
 pub(crate) fn write_frame(body: &mut Vec<u8>, frame: &[u8]) {
     body.extend((frame.len() as u32).to_be_bytes());
     body.extend_from_slice(frame);

@@ -1,4 +1,4 @@
-//! HTTP handlers that collect garbage, and that hold it off during an upload of several requests.
+//! HTTP handlers that run garbage collection, or block it during a multi-request upload.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use super::ApiState;
 use super::errors::Unavailable;
 use crate::ring::{Collected, RingError};
 
-/// The interval of the heartbeat newlines with which a node detects that an uploader has disconnected.
+/// The interval between heartbeat newlines, which let the node detect a disconnected uploader.
 const HEARTBEAT: Duration = Duration::from_secs(5);
 
 /// The query parameters of a collection.
@@ -39,7 +39,7 @@ pub(super) async fn collect(
     options: Result<Query<Options>, QueryRejection>,
 ) -> Result<Json<Collected>, Problem> {
     let Query(Options { forget_absent }) = options.map_err(|error| Problem::address(&error))?;
-    // A separate task, which continues if the client disconnects.
+    // Spawn a task, so that the collection continues if the client disconnects.
     let collection = tokio::spawn(async move { node.collect_garbage(forget_absent).await });
     Ok(Json(collection.await.map_err(|_| RingError::Stopped)??))
 }

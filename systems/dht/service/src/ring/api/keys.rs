@@ -218,7 +218,7 @@ fn headers(hash: Id, kind: Kind, length: u64) -> HeaderMap {
     .collect()
 }
 
-/// Streams a content. A missing block aborts the response, which the client detects from Content-Length.
+/// Streams content block by block. A missing block aborts the response, which the client detects from Content-Length.
 fn blocks(reading: Reading) -> impl Stream<Item = io::Result<Bytes>> + Send {
     stream::try_unfold(reading, |mut reading| async move {
         let data = reading.next().await.map_err(io::Error::other)?;
@@ -366,7 +366,7 @@ async fn write_value(
     let mut body = body.into_data_stream();
     let written = store(node, under, options.kind(), &mut body).await;
     if written.as_ref().is_err_and(|problem| problem.status().is_server_error()) {
-        // Most clients read the response only when they have sent everything.
+        // Drain the body, because most clients read the response only after sending the whole request.
         _ = timeout(BODY_WITHIN, async { while let Some(Ok(_)) = body.next().await {} }).await;
     }
     written.map(Json)

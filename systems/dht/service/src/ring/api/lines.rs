@@ -46,7 +46,7 @@ pub(super) async fn add(
     Err(RingError::Failed(Failure::Crowded).into())
 }
 
-/// Reads the key's values and replaces them with their union with `lines`. Returns false at the sibling limit.
+/// Merges `lines` and all the key's siblings into one value. Returns false at the sibling limit.
 async fn merge(node: &Node, key: Id, lines: &[u8]) -> Result<bool, Problem> {
     let too_long =
         || Problem::new(StatusCode::PAYLOAD_TOO_LARGE, format!("the value may have at most {BYTES_MAX} bytes"));

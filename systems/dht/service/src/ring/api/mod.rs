@@ -44,9 +44,8 @@ struct ApiState {
 }
 
 impl Api {
-    /// Serves the clients of this listener. If the node's folder has a file `token`, they must send its contents. On a
-    /// closed ring an invitation is accepted too. A ring that is closed or has an allow list always requires one of
-    /// them beyond loopback.
+    /// Serves HTTP on `listener`. If the node's folder has a `token` file, clients must send that token or, on a closed
+    /// ring, an invitation. A closed or allow-listed ring always requires credentials on a non-loopback address.
     ///
     /// # Errors
     /// If the listener has no address, or the token cannot be read.

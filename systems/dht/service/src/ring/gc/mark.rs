@@ -10,7 +10,7 @@ use crate::ring::{Id, Node, RingError};
 /// The maximum number of concurrent block reads.
 const CONCURRENCY: usize = 16;
 
-/// Returns those of `blocks` that are not reachable from `roots`, which are pairs of a key and its content's root.
+/// Returns the `blocks` that are unreachable from `roots`, a list of `(key, content root)` pairs.
 pub(super) async fn unreachable(
     node: &Node,
     roots: Vec<(Id, Id)>,
@@ -43,7 +43,7 @@ pub(super) async fn unreachable(
     }
 }
 
-/// The blocks that a block refers to, and whether each is a root: a branch's children, and a directory's entries.
+/// Returns a branch's children and a directory's entries, each with a flag that is true for a content root.
 async fn references(node: &Node, hash: Id, is_root: bool) -> Result<Vec<(Expected, bool)>, RingError> {
     let bytes = node.block(hash).await?.ok_or(RingError::Lost(hash))?;
     // No reader can follow a malformed block, so it refers to nothing.

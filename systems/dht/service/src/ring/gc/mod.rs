@@ -1,7 +1,6 @@
 //! Garbage collection: one node leads all nodes through the steps of a mark and sweep (see [`Dht::begin_collection`]).
 //!
-//! Each node fetches the roots and marks for itself, and sweeps only its own disk. So no peer can name blocks to
-//! delete.
+//! Each node marks from the roots independently and sweeps only its own disk, so no peer can dictate what it deletes.
 
 mod mark;
 
@@ -56,7 +55,7 @@ enum Step {
     End,
 }
 
-/// The responses of one or all nodes to a step, which sets only some of the fields.
+/// One node's response to a step, or the union of several. Each step sets only some of the fields.
 #[derive(Default, Serialize, Deserialize)]
 struct Response {
     roots: Roots,
@@ -65,7 +64,7 @@ struct Response {
     collected: Collected,
 }
 
-/// A collection's id, and the blocks that this node has found unreachable in it.
+/// The collection's id, and the local blocks that its mark phase found unreachable.
 pub(super) type Garbage = Mutex<Option<(u64, Vec<Id>)>>;
 
 impl Node {
@@ -83,7 +82,7 @@ impl Node {
             call_all(self, &peers, id, Step::Sweep).await
         };
         let swept = steps.await;
-        // A node that misses this step ends the collection by its timeout.
+        // If a node misses this step, its collection times out.
         _ = call_all(self, &peers, id, Step::End).await;
         Ok(swept?.collected)
     }

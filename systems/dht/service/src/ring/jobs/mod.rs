@@ -1,7 +1,7 @@
 //! MapReduce on a stored file (Dean, Ghemawat, OSDI 2004): each piece is mapped at a node that holds it.
 //!
-//! Pieces end in the middle of records. A task maps the whole records of its piece and returns the two ends, which the
-//! client joins with those of the neighboring pieces and maps itself.
+//! A record may span two pieces. A task maps the complete records in its piece and returns the partial ones at either
+//! end. The client joins these with the neighboring pieces' fragments and maps them locally.
 
 mod sandbox;
 mod scheduler;
@@ -33,7 +33,7 @@ pub(crate) enum Split {
     Pieces,
 }
 
-/// Bytes, which are Base64 in JSON.
+/// Bytes that serialize as Base64.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Base64(pub Vec<u8>);
 
@@ -54,7 +54,7 @@ impl<'de> Deserialize<'de> for Base64 {
 pub(crate) struct Output {
     /// The bytes through the first separator, or all of them if there is none.
     pub head: Base64,
-    /// The reduced pairs of the records between the two.
+    /// The reduced pairs from the records between `head` and `tail`.
     pub pairs: Vec<(Base64, i64)>,
     /// The bytes after the last separator, if there is one.
     pub tail: Option<Base64>,
@@ -72,7 +72,7 @@ pub(crate) enum Progress {
 #[derive(Clone, Serialize, Deserialize)]
 enum Piece {
     Block(Id),
-    /// A value that is too short to have blocks.
+    /// A short value, stored inline.
     Bytes(Vec<u8>),
 }
 
@@ -88,7 +88,7 @@ struct Task {
 #[derive(Serialize, Deserialize)]
 enum Response {
     Done(Output),
-    /// The job has failed, and would on any node.
+    /// A deterministic failure, which a retry on another node would repeat.
     Failed(String),
     /// Another attempt may succeed.
     Unavailable(String),

@@ -16,7 +16,7 @@ const MEMORY_BYTES_MAX: usize = 64 << 20;
 const TABLE_ELEMENTS_MAX: usize = 100_000;
 const CALL_DEPTH_MAX: usize = 100_000;
 const STACK_BYTES_MAX: usize = 32 << 20;
-/// The limits on the output of one call of `map` and on a job's result. A pair counts as its key and [`PAIR_BYTES`].
+/// Size limits for the output of one `map` call and for a job's result. A pair costs its key plus [`PAIR_BYTES`].
 const EMITTED_BYTES_MAX: usize = 16 << 20;
 const RESULT_BYTES_MAX: usize = 1 << 30;
 const PAIR_BYTES: usize = 24;
@@ -106,7 +106,7 @@ impl Job {
         })
     }
 
-    /// Maps whole records in a new instance, and reduces what that emits.
+    /// Maps complete records in a fresh instance, and reduces the emitted pairs.
     fn map(&self, records: &[u8], fuel: u64) -> Result<Pairs, Error> {
         let mut pairs = Pairs::new();
         if records.is_empty() {
@@ -149,7 +149,7 @@ impl Instance {
     }
 }
 
-/// Combines the outputs of all pieces, in their order.
+/// Combines the outputs of all pieces, in file order.
 pub(crate) struct Reducer {
     job: Job,
     fuel: u64,

@@ -37,7 +37,7 @@ struct Scheduler {
     misses: Mutex<BTreeMap<PeerId, u32>>,
 }
 
-/// The results of all pieces, in order.
+/// Runs a job, and streams the result of each piece in file order.
 pub(in crate::ring) fn run(
     node: Node,
     module: Id,
@@ -62,7 +62,7 @@ pub(in crate::ring) fn run(
 
 type Walk = (Node, Vec<Expected>);
 
-/// Walks the file's tree to its next piece, and reads only the branches.
+/// Advances a depth-first traversal to the file's next piece, fetching only the root and branch blocks.
 async fn next_piece((node, mut ahead): Walk) -> Result<Option<((Id, Piece), Walk)>, RingError> {
     while let Some(next) = ahead.pop() {
         if next.length.is_none_or(|length| length > DATA_MAX as u64)
@@ -91,7 +91,7 @@ impl Scheduler {
         })
     }
 
-    /// Starts the task on one more replica whenever an attempt fails or is slow, until one succeeds.
+    /// Hedges the task: starts it on another replica whenever an attempt fails or is slow, until one succeeds.
     async fn race(&self, key: Id, request: &[u8], why: &mut String) -> Result<Progress, String> {
         let (mut running, mut busy, mut refused, mut attempts) = (FuturesUnordered::new(), Vec::new(), Vec::new(), 0);
         loop {
