@@ -124,7 +124,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn a_message_is_small_in_memory() {
+    fn a_message_takes_at_most_16_bytes_in_memory() {
         assert!(size_of::<Message>() <= 16, "{} bytes", size_of::<Message>());
     }
 

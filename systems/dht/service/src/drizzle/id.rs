@@ -136,7 +136,7 @@ mod tests {
     proptest! {
         /// BitDrizzle compares keys as strings, whereas this implementation compares them as numbers.
         #[test]
-        fn comparing_texts_or_identifiers_gives_the_same_owner(
+        fn string_and_numeric_comparison_give_the_same_owner(
             ids in proptest::collection::vec(any::<u128>(), 1..8),
             shared in 0..=32_usize,
             rest in "[ -{é]{0,34}",

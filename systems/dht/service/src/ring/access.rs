@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ring_is_closed_only_on_request() {
+    fn a_ring_is_open_unless_configured_as_closed() {
         let folder = tempfile::tempdir().unwrap();
         let founder = Identity::from_seed(&[1; 32]);
         assert!(admission(&Access::Open, folder.path(), &founder).unwrap().is_none());

@@ -11,7 +11,7 @@ fn a_peer_without_contacts_joins_immediately() {
 }
 
 #[test]
-fn a_joining_peer_retries_until_it_receives_a_state() {
+fn a_joining_peer_retries_until_it_receives_the_full_state() {
     let mut peer = TestPeer::new(Membership::default(), quiet_config(), PeerId(1), &[]);
     peer.start();
     assert!(peer.message(PeerId(2), plain_message(Body::Ping { number: 1 })).is_empty(), "it was not asked to join");
@@ -51,7 +51,7 @@ fn a_large_state_is_paged_and_only_the_last_page_requests_a_reply() {
 }
 
 #[test]
-fn full_states_are_rate_limited() {
+fn full_state_transfers_are_rate_limited() {
     let mut peer = member(&[2], quiet_config());
     let answered = (0..1_000).filter(|_| !sent(&peer.message(PeerId(2), plain_message(Body::Join))).is_empty()).count();
     assert_eq!(answered, 64);

@@ -55,7 +55,7 @@ fn confirmations_shorten_the_timeout_and_are_disseminated() {
 }
 
 #[test]
-fn a_member_refutes_claims_about_itself() {
+fn a_member_refutes_reports_that_it_is_suspect_or_failed() {
     let mut peer = member(&[2, 3], quiet_config());
     let effects = peer.message(PeerId(2), Message { body: Body::Ping { number: 4 }, ..gossip(&[suspect(1, 0, 3)]) });
     let [(2, answer)] = &sent(&effects)[..] else { panic!("{effects:?}") };
@@ -77,7 +77,7 @@ fn a_member_refutes_claims_about_itself() {
 }
 
 #[test]
-fn a_suspected_or_failed_receiver_gets_its_own_update_first() {
+fn an_update_marking_the_receiver_suspect_or_failed_is_piggybacked_first() {
     let mut peer = member(&[2, 3, 4], Config { piggyback: 1, ..quiet_config() });
     let mut plain = member(&[2, 3, 4], Config { piggyback: 1, lifeguard: Lifeguard::NONE, ..quiet_config() });
     let piggybacked = |peer: &mut TestMember, from| {

@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bandwidth_is_the_median_estimate_from_the_gap_between_acks() {
+    fn bandwidth_is_estimated_from_the_median_gap_between_acks() {
         let (mut estimates, there, at) =
             (BandwidthEstimates::default(), PeerId(2), |us: u64| Instant::from_nanos(us * 1_000));
         // 8 KiB take 6,554 µs at 10 Mbit/s. One sample is an outlier.
