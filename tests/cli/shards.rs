@@ -1,4 +1,4 @@
-//! `--shard` and `rumormill merge`, and the errors of `--on` that need no cluster.
+//! Tests of `--shard`, `rumormill merge`, and the `--on` errors that can be triggered without a cluster.
 
 use std::fs;
 use std::path::Path;

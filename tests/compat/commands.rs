@@ -13,7 +13,7 @@ use crate::fixture;
 use crate::server::Server;
 use crate::support::{finish, folder, rumormill, run};
 
-/// Expands each word of the form `a|b|c`: line n has the nth alternative of every such word, or its first one.
+/// Expands `a|b|c` words into command lines. Line n takes each word's nth alternative, falling back to the first.
 fn alternatives(row: &[String]) -> Vec<Vec<&str>> {
     let words: Vec<Vec<&str>> = row.iter().map(|word| word.split('|').collect()).collect();
     let count = words.iter().map(Vec::len).max().unwrap();
@@ -26,8 +26,8 @@ fn parse(directory: &Path, words: &[&str]) -> Result<(), String> {
     if output.code == Some(0) && output.out.contains("Usage: rumormill") { Ok(()) } else { Err(output.err) }
 }
 
-/// Whether `flag` is a flag of `run` or `explore`. These commands parse any unknown flag as an experiment parameter,
-/// so only the error for a missing or superfluous value shows that a flag is their own.
+/// Whether `flag` is built into `run` or `explore`. These commands treat unknown flags as experiment parameters, so a
+/// built-in flag is recognized by the error for a missing or unexpected value.
 fn is_own_flag(directory: &Path, command: &str, flag: &str, takes_value: bool) -> bool {
     let (word, error) =
         if takes_value { (flag.into(), "a value is required") } else { (format!("{flag}=x"), "unexpected value") };

@@ -1,7 +1,7 @@
-//! The fields of a JSON document as a set, so that a later version can be required to have a superset.
+//! Flattens a JSON document into a set of fields, to check that later versions only add to it.
 //!
-//! A field is the names that lead to it, separated by spaces, and the type of its value: `runs[] seed:n`. The types are
-//! `b`, `n` and `s` for a Boolean, a number and a string. Each field is also in the set without its type.
+//! A field is written as its space-separated path and its type: `runs[] seed:n`. The types are `b` (Boolean), `n`
+//! (number) and `s` (string). The set also contains each path without its type.
 
 use std::collections::BTreeSet;
 
@@ -26,7 +26,7 @@ fn insert(fields: &mut Fields, path: &str, suffix: &str) {
     fields.insert(format!("{}{suffix}", path.trim_start()));
 }
 
-/// Adds the fields of a value. An array has those of all its elements.
+/// Adds the fields of `value`. An array contributes the union of its elements' fields.
 pub fn of_value(fields: &mut Fields, path: &str, value: &Value) {
     insert(fields, path, "");
     match value {

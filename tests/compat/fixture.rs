@@ -17,7 +17,7 @@ pub fn text(name: &str) -> String {
     fs::read_to_string(path(name)).unwrap().trim_end().into()
 }
 
-/// The words on each line of a list, without comments and blank lines. An indented line continues the previous one.
+/// Splits a fixture into rows of words, skipping comments and blank lines. An indented line continues its row.
 pub fn rows(name: &str) -> Vec<Vec<String>> {
     let text = text(name).replace("\n ", " ");
     let lines = text.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));

@@ -1,4 +1,4 @@
-//! The functions of experiment files accept the same arguments, and give them the same meaning.
+//! The built-in functions for experiment files keep their signatures and semantics.
 
 use rumormill::core::plan::Plan;
 use rumormill::core::{Duration, Parameters, Topology};

@@ -1,4 +1,4 @@
-//! Commands, requests and files still have every JSON field of a release. `json.txt` has the steps and explains them.
+//! Checks that no released JSON field has disappeared from a command, response or file. `json.txt` lists the steps.
 
 use std::fs;
 use std::net::TcpStream;

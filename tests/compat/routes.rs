@@ -10,8 +10,8 @@ fn is_routed(server: &Server, method: &str, path: &str) -> bool {
     match status(method, path) {
         // The auth middleware answers 401 and 403 before routing.
         401 | 403 | 405 => false,
-        // A handler answers 404 too, for an unknown run or key. No route takes TRACE, so the router answers that with
-        // 405 on a known path and with 404 on an unknown one.
+        // A handler also returns 404, for an unknown run or key. Probe with TRACE, which no route accepts: the router
+        // returns 405 for a known path and 404 for an unknown one.
         404 => status("TRACE", path) == 405 && status("TRACE", &format!("{path}/no/such/route")) == 404,
         _ => true,
     }

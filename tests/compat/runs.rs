@@ -1,4 +1,4 @@
-//! Run folders and a saved experiment that the release wrote are read, checked and replayed.
+//! Reads, checks and replays runs and experiments saved by an earlier release.
 
 use std::fs;
 use std::path::Path;

@@ -19,7 +19,7 @@ pub struct Server {
     _child: Running,
     /// The line that `--json` prints when the server is ready; null for the lab.
     pub ready: Value,
-    /// Host and port of its HTTP interface.
+    /// Host and port of the server's HTTP API.
     pub http: String,
     /// The lab's access token; empty for other servers.
     pub token: String,

@@ -13,16 +13,15 @@ use crate::fixture;
 use crate::server::{Server, TIMEOUT};
 use crate::support::{folder, run, within};
 
-/// The public key of the ring's founder.
+/// The public key of the ring's bootstrap node.
 const FOUNDER: &str = "88c6861dee5564a1654f7c860d5f2af36c4ecd024800aafd2cfdcb8c26f4eab9";
 
-/// The ring key of the value that the founder signed.
+/// The ring key of a value signed by the bootstrap node.
 const SIGNED: &str = "d6ed711e8fd6e5fba3f5d3b497432bea023a7c334541c3f07369676e65640001";
 
-/// The hash of the file that the founder shares.
+/// The hash of a file shared by the bootstrap node.
 const SHARED: &str = "b2118aeaa52e8f61674e938890f576fc90e3a57321bbc287d00c82a31d377b3b";
 
-/// Replaces each address in a cluster file with a reserved one.
 fn replace_addresses(value: &mut Value) {
     match value {
         Value::Array(values) => values.iter_mut().for_each(replace_addresses),

@@ -1,4 +1,4 @@
-//! Simulator and statechart snapshots that the release wrote are restored and continue as they did.
+//! Simulator and statechart snapshots from an earlier release resume with unchanged behavior.
 
 use std::fs;
 use std::time::Duration;
@@ -54,7 +54,7 @@ fn a_saved_counterexample_fails_in_the_same_way() {
     assert!(failure.to_string().contains("property eventual_delivery was violated"), "{failure}");
 }
 
-/// The chart of the snapshots, with a region, history, a periodic timer, a deferred event and an outgoing event.
+/// Builds the snapshotted chart. It has a region, history, a periodic timer, a deferred event and an outgoing event.
 fn oven() -> Chart<u32, u32> {
     let lamp = Chart::build("lamp").state(State::new("dark").on("LIGHT").go("lit")).state(State::new("lit"));
     let start_timer = |cx: &mut Cx<'_, u32, u32>, event: &Event<u32>| {

@@ -88,13 +88,13 @@ impl Lab {
         answer.json()
     }
 
-    /// Starts a small, fast flood run with these fields overridden, and returns its ID.
+    /// Starts a small flood run at full speed and returns its ID. `more` overrides fields of the request.
     pub async fn start(&self, more: Value) -> String {
         let answer = self.order(more).await.expect(201);
         answer.json()["run"].as_str().unwrap().to_owned()
     }
 
-    /// Like `start`, but waits for the run's end and also returns its description.
+    /// Like `start`, but waits until the run ends and also returns its summary.
     pub async fn complete(&self, more: Value) -> (String, Value) {
         let run = self.start(more).await;
         let summary = self.end(&run).await;
@@ -108,7 +108,7 @@ impl Lab {
         self.ask("POST", "/api/runs", Some(order)).await
     }
 
-    /// Waits until the run has ended, and returns its description.
+    /// Waits until the run has ended, and returns its summary.
     pub async fn end(&self, run: &str) -> Value {
         self.until(&format!("/api/runs/{run}"), |summary| summary["state"] == "ended").await
     }

@@ -1,5 +1,4 @@
-//! Queries on a recording, checked against the recording itself: space-time diagrams, causal cones, searches and
-//! charts.
+//! Checks space-time diagrams, causal cones, searches and charts against a run's recorded events.
 
 use std::collections::{BTreeMap, BTreeSet};
 

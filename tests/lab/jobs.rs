@@ -8,7 +8,6 @@ use serde_json::{Value, json};
 
 use crate::client::{Lab, options};
 
-/// Waits until the job has ended, and returns its status.
 async fn wait_for_job(lab: &Lab, address: &str) -> Value {
     lab.until(address, |reply| reply["state"] != "running").await
 }

@@ -1,4 +1,4 @@
-//! Startup and shutdown of the lab, and the failures that it survives.
+//! Tests of the lab's startup, shutdown and failure isolation.
 
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
 use rumormill_lab_server::server::{ServeError, serve};

@@ -1,4 +1,4 @@
-//! A naive reference model of a run's state after a prefix of its events, and the state that a page has received.
+//! A naive reference model of a run's state, for comparison with the state that a page builds from its messages.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ pub type Link = (u64, u64, String);
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Model {
     pub peers: BTreeMap<u64, PeerNow>,
-    /// Messages, bytes and losses.
+    /// The number of messages sent, bytes sent and messages dropped on each link.
     pub links: BTreeMap<Link, [u64; 3]>,
     pub sent: u64,
     pub delivered: u64,

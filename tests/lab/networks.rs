@@ -1,4 +1,4 @@
-//! External networks, mocked by the test: joining, watching, stopping and playback.
+//! Tests of joining, watching and stopping external networks, against a mock.
 
 use std::time::Duration;
 
@@ -41,7 +41,7 @@ impl Network for MockNetwork {
                 return Err("there is no way to nowhere".into());
             }
             sink.publish(&Chart::new("light", "on").state("on").state_in("on", "red").state_in("on", "green"));
-            // The events arrive out of order, and the later one has a clock that is an hour ahead.
+            // Emit the events out of order, with the later one timestamped an hour ahead.
             for (count, state) in [(2, "green"), (1, "red")] {
                 let time = Instant::ZERO + Duration::from_secs(3_600 * u64::from(count == 2));
                 let mut event = Event::new(EventId::new(1, count), time, PeerId(1), Kind::Entered);

@@ -25,7 +25,7 @@ fn events(folder: &str) -> Vec<Event> {
     Run::at(Path::new(folder)).unwrap().events().map(Result::unwrap).collect()
 }
 
-/// A page's connection and its received state.
+/// A simulated page: its WebSocket and the state built from the messages so far.
 pub struct Page {
     live: Live,
     pub state: PageState,

@@ -4,7 +4,6 @@ use serde_json::{Value, json};
 
 use crate::client::{Lab, Live, options, peers};
 
-/// Returns the settings of a run that would take hours.
 fn endless() -> Value {
     json!({ "speed": "0.00001" })
 }

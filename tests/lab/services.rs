@@ -1,4 +1,4 @@
-//! The API for local services: their list, and a tracker's status.
+//! Tests of the API that lists local services and reports a tracker's status.
 
 use rumormill_lab_server::server::{Announcement, NamedService, RunningService, ServiceKind};
 use serde_json::{Value, json};

@@ -60,7 +60,7 @@ fn cargo_test_of_a_new_crate_passes_and_catches_a_bug() {
     follow_the_guide(&new);
 }
 
-/// Explores through a stand-in for ssh, whose host has no working cargo.
+/// Explores over a mock `ssh` that simulates a host without a working `cargo`.
 fn explore_without_cargo(new: &Path) -> CommandOutput {
     let tools = folder();
     let remote = tools.path().join("remote");

@@ -1,4 +1,4 @@
-//! Runs as real processes: peers are separate processes, runs complete despite crashes, and no process is left behind.
+//! Tests of runs with real processes: they complete despite crashes and leave no orphans.
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 

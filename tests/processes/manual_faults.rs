@@ -1,4 +1,4 @@
-//! Manual faults on real processes take effect, as the recorded trace shows, and become part of the plan.
+//! Checks that manual faults on real processes take effect in the trace and are added to the plan.
 
 use std::time::Duration;
 
@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use crate::support::lab::Lab;
 use crate::support::{eventually, folder};
 
-/// Peers run anti-entropy ten times a second. All need the messages of peer 6, which is scheduled to join only after
-/// ten minutes, so the run continues until the test makes it join.
+/// Peers run anti-entropy ten times a second. They all need the messages of peer 6, whose scheduled join is ten minutes
+/// away, so the run continues until the test injects that join.
 const EXPERIMENT: &str = r#"
 experiment(
     title = "Six peers",
@@ -55,7 +55,6 @@ impl Injector {
         found["events"].as_array().cloned().unwrap_or_default()
     }
 
-    /// Polls `probe` until it returns a value.
     #[track_caller]
     fn wait<T>(&self, what: &str, probe: impl Fn() -> Option<T>) -> T {
         eventually(Duration::from_secs(60), probe).unwrap_or_else(|| panic!("never: {what}; done: {:#?}", self.done))
@@ -80,7 +79,7 @@ impl Injector {
         });
     }
 
-    /// Returns the seconds between a peer's consecutive deliveries and timers.
+    /// Returns the gaps in seconds between a peer's activations, counting both deliveries and timers.
     fn gaps(&self, peer: u32, since: f64) -> Vec<f64> {
         let times = ["delivered", "timer"].map(|kind| self.events(&format!("kind={kind}&peer={peer}&from={since}")));
         // Each result may be truncated, so use only the time range that both cover.

@@ -1,4 +1,4 @@
-//! The guide's reporter example, run unmodified: the lab shows a program written in another language.
+//! Runs the guide's Python reporter example unmodified, and checks that the lab shows it as a run.
 
 use std::process::Command;
 use std::time::Duration;

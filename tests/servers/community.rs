@@ -60,7 +60,7 @@ fn a_revoke_waits_for_the_node_to_catch_up() {
     let posts = ["one", "two", "three"];
     posts.iter().for_each(|post| drop(bob.json(&["post", post])));
 
-    // Bob answers only after the command has begun.
+    // Pause Bob, so that Alice cannot catch up before the revocation starts.
     signal(bob.process.id(), "STOP");
     let alice = Node::start(folder, &format!("node --dir alice --peer {}", bob.get("address")));
     let mut revoke = spawn(folder, &format!("revoke {} --json --server {}", bob.get("member"), alice.get("http")));
@@ -100,7 +100,7 @@ fn revocation_undoes_the_posts_of_a_disconnected_member() {
     let alice = Node::start(folder, &format!("node --dir alice --peer {}", bob.get("address")));
     assert_eq!(next(), ("too late".into(), true));
 
-    // A third member joins through the second, and is introduced to the first.
+    // Carol joins through Bob, who introduces her to Alice.
     let carol = Node::start(folder, &format!("join {}", bob.get("join")));
     carol.until("status", |it| {
         it["candidates"].as_array().unwrap().iter().any(|it| it["member"] == alice.ready["member"])

@@ -48,7 +48,6 @@ fn survives(arguments: &[&str], processes: usize, seed: u64) {
     }
 }
 
-/// Kills random processes of the store at random times.
 fn kill_some(store: &Store, processes: usize, seed: u64) {
     let kills = std::env::var("RUMORMILL_KILLS").map_or(KILLS, |kills| kills.parse().unwrap());
     let mut random = Rng::new(seed);

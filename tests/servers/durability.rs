@@ -18,7 +18,7 @@ use crate::support::{eventually, folder, run, within};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The members of the set `ledger` whose addition was acknowledged.
+/// The acknowledged members of the set `ledger`.
 #[derive(Default)]
 struct Ledger(BTreeSet<String>);
 

@@ -1,5 +1,4 @@
-//! A client that keeps working through crashes, records what was acknowledged and what it read, and checks that its
-//! reads never regress.
+//! A client that reconnects after crashes, records its acknowledged writes, and checks that its reads are monotonic.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -51,11 +50,11 @@ pub struct Writer {
     client: Option<Client>,
     /// Counts connection attempts, to choose front ends round-robin.
     connections: usize,
-    /// The session token after its last completed round.
+    /// The session token as of the last completed round.
     pub token: Option<String>,
-    /// The members whose addition to its set was acknowledged.
+    /// The acknowledged members of this writer's set.
     pub acknowledged: BTreeSet<String>,
-    /// The latest value that it has read of each writer's counter.
+    /// The latest value read from each writer's counter.
     seen: Vec<u64>,
     rounds: u64,
 }

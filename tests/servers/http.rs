@@ -8,7 +8,7 @@ use crate::store::Store;
 use crate::support::folder;
 use crate::support::http::send;
 
-/// A call of each documented operation: method, documented path, actual path, body and expected status.
+/// Returns sample requests as tuples of method, path template, concrete path, body and expected status.
 fn calls() -> Vec<(&'static str, &'static str, &'static str, Value, u16)> {
     let none = Value::Null;
     let film = json!({

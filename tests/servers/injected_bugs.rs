@@ -1,4 +1,4 @@
-//! A real node refuses to run with an injected bug, also in a layer that its protocol embeds.
+//! A real node refuses to run with an injected bug, even if the bug is in an embedded protocol.
 
 use rumormill::community::{self, Application, CommunityId, Config, InjectedBug, Master, MessageType};
 use rumormill::core::{Launch, Parameters, Value};

@@ -1,4 +1,4 @@
-//! Replicas join and leave a serving store: no acknowledged write is lost, and impossible changes are reported.
+//! Membership changes on a running store lose no acknowledged write, and invalid changes are rejected.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
@@ -20,7 +20,6 @@ fn manage(folder: &Path, store: &Store, words: &[&str]) -> CommandOutput {
     run(folder, [&["store"], words, &["--server", &store.url()]].concat())
 }
 
-/// Returns the numbers of the member replicas.
 fn members(store: &Store) -> Vec<u64> {
     let rows = store.rows();
     rows.iter().filter(|row| row["member"] == true).map(|row| row["replica"].as_u64().unwrap()).collect()

@@ -1,5 +1,4 @@
-//! Forced and immediate operations: forced operations are totally ordered, none observes state older than an earlier
-//! response, and both kinds remain available when processes crash.
+//! Tests the ordering, freshness and availability of forced and immediate operations.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -18,7 +17,6 @@ use crate::support::{eventually, folder};
 /// A gossip interval so long that updates cannot spread by gossip during a test.
 const SLOW_GOSSIP: [&str; 2] = ["--gossip-every", "5s"];
 
-/// Connects to a front end and sets the session's ordering.
 fn client(store: &Store, front_end: usize, order: &str) -> Client {
     let mut client = Client::to(&store.redis(front_end));
     assert_eq!(client.ask(&["SESSION", "ORDER", order]), "+OK");
@@ -26,7 +24,6 @@ fn client(store: &Store, front_end: usize, order: &str) -> Client {
     client
 }
 
-/// Increments the counter and returns its new value.
 #[track_caller]
 fn increment(client: &mut Client) -> u64 {
     let answer = client.ask(&["INCR", "counter"]);
@@ -126,7 +123,6 @@ fn forced_updates_continue_after_the_primary_is_killed() {
     assert_eq!(read, Some(total.to_string()));
 }
 
-/// Returns the process id of the current primary.
 fn primary(store: &Store) -> u32 {
     let found = eventually(Duration::from_secs(60), || {
         let rows = store.rows();

@@ -35,7 +35,7 @@ impl Node {
         run(folder, [&["overlay"], arguments, &["--server", self.says("http"), "--json"]].concat()).json()
     }
 
-    /// Returns the names of its neighbors.
+    /// Returns the names of this node's neighbors.
     fn links(&self, folder: &Path) -> Vec<String> {
         let about = self.ask(folder, &["nodes"]);
         let own = about["nodes"].as_array().unwrap().iter().find(|node| node["name"] == self.line["name"]);
@@ -43,7 +43,7 @@ impl Node {
         links.map(|link| link["to"].as_str().unwrap().to_string()).collect()
     }
 
-    /// Waits until it can reach `others` other nodes.
+    /// Waits until this node can reach exactly `others` other nodes.
     fn await_reachable(&self, folder: &Path, others: usize) {
         let known = eventually(LIMIT, || {
             let about = self.ask(folder, &["nodes"]);
@@ -54,7 +54,6 @@ impl Node {
     }
 }
 
-/// Starts a line echo server and returns its port.
 fn echo_server() -> u16 {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();

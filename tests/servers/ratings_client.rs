@@ -1,4 +1,4 @@
-//! The ratings client against three real server processes, following the scenario of the student system's tester.
+//! Runs the original student project's test scenario with the ratings client and three real servers.
 
 use std::io::Write;
 use std::path::Path;

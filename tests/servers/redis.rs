@@ -90,7 +90,7 @@ fn node_clients_and_connect_redis_work_with_their_defaults() {
     assert_eq!(passed, "node-redis\nioredis\nconnect-redis\n");
 }
 
-/// Tests the commands that the libraries above use, so that they are covered even without the libraries.
+/// Covers the commands that those libraries use, even when the libraries are not installed.
 #[test]
 fn the_commands_of_cache_and_session_libraries_work() {
     let folder = folder();

@@ -11,11 +11,11 @@ use rumormill_core::Rng;
 use crate::store::Store;
 use crate::support::{Running, eventually, folder};
 
-/// The commands whose replies describe the server or the connection.
+/// Commands that are not compared, because their replies describe the server or the connection.
 const ABOUT_THE_SERVER: [&str; 7] = ["client", "command", "config", "hello", "info", "quit", "session"];
 
-/// The commands, with these placeholders: K a key, F a field or member, V a value, N a number, P a pattern, S and M a
-/// time to live in seconds and in milliseconds, A and B the same as Unix times, and O an option.
+/// Command templates. Placeholders: `K` key, `F` field or member, `V` value, `N` number, `P` pattern, `O` option, `S`
+/// and `M` TTL in seconds and milliseconds, `A` and `B` Unix time in seconds and milliseconds.
 const COMMANDS: &str = "get K,set K V,set K V,set K V O,set K V O O,set K V ex S,set K V O px M,set K V exat A O,\
     set K V pxat B,set K V ex S px M,set K V ex,setex K S V,psetex K M V,setnx K V,mget K K,mset K V K V,mset K V K,\
     incr K,decr K,incrby K N,decrby K N,hset K F V,hset K F V F V,hmset K F V,hmset K F V F,hget K F,hmget K F F,\
@@ -28,12 +28,12 @@ const COMMANDS: &str = "get K,set K V,set K V,set K V O,set K V O O,set K V ex S
 /// Commands generated less often: transaction control, flushes and invalid commands.
 const RARE: &str = "multi,exec,discard,flushdb,flushall async,flushdb V,get,nosuch K";
 
-/// Times to live differ by multiples of this many seconds, and are compared in this unit.
+/// TTL granularity in seconds. TTLs are generated as multiples of it, and rounded to it for comparison.
 const UNIT: i64 = 10_000;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Reply {
-    /// A line such as `+OK`, or a bulk string after `$`.
+    /// A reply line such as `+OK`, or a bulk string prefixed with `$`.
     Text(String),
     List(char, Vec<Self>),
 }

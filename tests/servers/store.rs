@@ -16,7 +16,7 @@ const LIMIT: Duration = Duration::from_secs(60);
 
 pub struct Store {
     pub child: Running,
-    /// The JSON line that it printed when ready.
+    /// The store's readiness report.
     pub line: Value,
 }
 
@@ -80,7 +80,7 @@ impl Store {
         self.line["front_ends"][front_end]["redis"].as_str().unwrap().to_string()
     }
 
-    /// Its Redis port, for `redis-cli -p`.
+    /// The Redis port of the front end with this index, for `redis-cli -p`.
     pub fn port(&self, front_end: usize) -> String {
         self.redis(front_end).rsplit_once(':').unwrap().1.to_string()
     }

@@ -1,4 +1,4 @@
-//! Access tokens, and the warnings of listeners that other hosts can reach without one.
+//! Tests of access tokens, and of the warning for a non-loopback listener without one.
 
 use std::fs;
 use std::time::Duration;

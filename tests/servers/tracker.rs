@@ -1,4 +1,4 @@
-//! The tracker as a process: nodes use its line protocol, and it is killed and restarted.
+//! Tests a real tracker process: its line protocol, crash recovery and shutdown.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpStream;

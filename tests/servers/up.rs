@@ -1,4 +1,4 @@
-//! `store up`: its output, its persisted data, the input that it rejects, and that it leaves no process behind.
+//! Tests of `store up`: its output, persistence, input validation and process cleanup.
 
 use std::net::TcpListener;
 use std::path::Path;

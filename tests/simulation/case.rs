@@ -68,7 +68,6 @@ pub fn at(millis: u64) -> Instant {
     Instant::ZERO + Duration::from_millis(millis)
 }
 
-/// The messages that a peer currently holds.
 pub fn held(run: &Simulation<Flood>, peerid: u32) -> &Held {
     run.state(peerid).unwrap().held()
 }

@@ -15,7 +15,7 @@ pub const MESSAGES: u32 = 3;
 /// The time at which all faults are healed. Only 10 % message loss remains.
 const FAULTS_END: Duration = Duration::from_secs(8);
 
-/// The peers up to this number may crash. Their disks keep their durable data.
+/// Returns the highest-numbered peer that may crash. Durable data survives these crashes.
 pub fn last_victim(seed: u64) -> u32 {
     1 + (seed % 5) as u32
 }

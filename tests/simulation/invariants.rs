@@ -10,7 +10,7 @@ use rumormill_sim::search::{Search, Subject};
 use crate::case::seeds;
 use crate::chaos::{self, MESSAGES, PEERS};
 
-/// Checks that a peer holds only messages that were created, and that the authors from `first_author` on hold them too.
+/// Checks that every message a peer holds was created, and is held by its author if that is `first_author` or higher.
 /// An author pushes a message only once it is durable, so a crash cannot lose one that another peer holds.
 fn check_messages(peer: &Peer<'_, Flood>, world: &World<'_, Flood>, first_author: u32) -> Result<(), String> {
     let (held, mut created) = (peer.state.held(), 0_u64);
@@ -30,7 +30,7 @@ fn check_messages(peer: &Peer<'_, Flood>, world: &World<'_, Flood>, first_author
     }
 }
 
-/// Checks a peer whenever its number of messages changes. A peer that may crash briefly holds none after a restart.
+/// Checks a peer whenever its message count changes. Only a peer that may crash is allowed to lose messages.
 fn none_lost(counts: &mut BTreeMap<u32, u64>, peer: &Peer<'_, Flood>, world: &World<'_, Flood>) -> Result<(), String> {
     let (last_victim, now) = (chaos::last_victim(world.seed), peer.state.held().len());
     let before = counts.insert(peer.seat.peerid, now).unwrap_or(0);

@@ -10,7 +10,6 @@ use serde_json::json;
 
 use crate::case::{Case, seeds};
 
-/// Holds if the run completed.
 fn completed(report: &Report) -> SeedResult {
     match report.outcome {
         Outcome::Completed => SeedResult::Holds,
@@ -18,7 +17,7 @@ fn completed(report: &Report) -> SeedResult {
     }
 }
 
-/// 30 % loss, a partition healed after 6 s, three crashes and restarts from disk.
+/// The experiment has 30 % loss, a partition that heals after 6 s, and three crashes with recovery from disk.
 #[test]
 fn flood_completes_under_loss_partition_and_crashes() {
     check_seeds::<Flood>(1..=seeds(), |seed| Case::of("flood-faults", seed, json!({})).settings()).unwrap();

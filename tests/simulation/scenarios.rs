@@ -1,4 +1,4 @@
-//! Single-fault scenarios: how each fault does and does not affect a flood.
+//! Tests the effect of each kind of fault on a flood, in isolation.
 
 use std::time::Duration;
 

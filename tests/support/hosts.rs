@@ -1,4 +1,4 @@
-//! Several hosts on this machine: namespaces joined by a bridge, without a route out.
+//! Virtual hosts on this machine: network namespaces joined by a bridge, with no external route.
 //!
 //! Host N is called `hN` and has the address `10.77.0.N`. Each has its own process table, monotonic clock and `/run`,
 //! and all share the rest of the file system.
@@ -16,9 +16,9 @@ use super::{CommandOutput, Running, finish, folder};
 
 /// A set of virtual hosts. Dropping it kills their processes and removes the namespaces.
 pub struct Hosts {
-    /// The network namespaces: that of the bridge, then those of the hosts.
+    /// The bridge's network namespace, followed by one per host.
     namespaces: Vec<String>,
-    /// The parent of each running host's first process.
+    /// The parent of each host's init process, or `None` if the host is powered off.
     booted: Vec<Option<Running>>,
     folder: tempfile::TempDir,
 }
@@ -86,7 +86,7 @@ impl Hosts {
         try_ip(&format!("-n {} link set p{host} {master}", self.namespaces[0]));
     }
 
-    /// A command on a host, with pipes for its output.
+    /// Builds a command that runs on a host, with its output piped.
     pub fn command(&self, host: usize, program: impl AsRef<OsStr>) -> Command {
         let first = children(self.booted[host - 1].as_ref().expect("the host is on").id())[0];
         let mut command = Command::new("nsenter");
@@ -97,7 +97,7 @@ impl Hosts {
         command
     }
 
-    /// A shell command line on a host, with the binary under test on its `PATH`.
+    /// Builds a shell command that runs on a host, with the binary under test on its `PATH`.
     pub fn shell(&self, host: usize, line: &str) -> Command {
         let binaries = Path::new(env!("CARGO_BIN_EXE_rumormill")).parent().unwrap();
         let mut command = self.command(host, "sh");
@@ -111,8 +111,7 @@ impl Hosts {
         finish(self.shell(host, line).spawn().unwrap())
     }
 
-    /// Starts a server that lives as long as its host, and returns the line of JSON that it prints when it is ready.
-    /// Its standard error goes to the file `log`.
+    /// Starts a server that runs until its host stops, and returns its readiness report. Standard error goes to `log`.
     #[allow(clippy::zombie_processes, reason = "it dies with its host")]
     pub fn serve(&self, host: usize, line: &str, log: &str) -> Value {
         let mut child = self.shell(host, &format!("exec {line} --json 2>>{log}")).spawn().unwrap();

@@ -1,4 +1,4 @@
-//! Lists the running processes on Linux.
+//! Inspects and signals processes on Linux.
 
 use std::fs;
 use std::process::Command;

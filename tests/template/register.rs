@@ -1,4 +1,4 @@
-//! A register on one peer, which leaves the calls of one kind without a reply.
+//! A single-peer register that can be configured to ignore calls.
 
 use rumormill::check::workload::{Call, Register, RegisterOp, linearizable};
 use rumormill::core::Rng;
@@ -8,7 +8,7 @@ use rumormill::prelude::*;
 pub struct Single(Option<u64>);
 
 impl Protocol for Single {
-    /// The calls that it ignores: `reads`, `all` or `none`.
+    /// Which calls to ignore: `reads`, `all` or `none`.
     type Config = String;
     type Message = Never;
     type Timer = Never;

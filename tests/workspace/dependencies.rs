@@ -65,7 +65,7 @@ fn relative(path: &Value) -> String {
     Path::new(path.as_str().unwrap()).strip_prefix(root()).unwrap().to_str().unwrap().into()
 }
 
-/// The crates that building a package compiles, itself included, as `name version`.
+/// Returns a package and its transitive normal and build dependencies, as `name version`.
 fn compiled(package: &str, more: &[&str]) -> BTreeSet<String> {
     let tree = cargo(&[&["tree", "--package", package, "--edges=normal,build", "--prefix=none"], more].concat());
     tree.lines().map(|line| line.split(' ').take(2).collect::<Vec<_>>().join(" ")).collect()

@@ -1,4 +1,4 @@
-//! The SDK and the protocols use no clock, thread, unseeded randomness or platform mathematics, and print nothing.
+//! The SDK and the protocols must not print or use wall clocks, threads, unseeded randomness or platform-specific math.
 
 use crate::code::{files, product_code, text};
 use crate::dependencies::packages;

@@ -4,7 +4,6 @@ use std::path::Path;
 
 use crate::code::text;
 
-/// Returns the first Rust block in a Markdown text.
 fn first_block(markdown: &str) -> String {
     let (_, rest) = markdown.split_once("```rust").unwrap();
     let (_, rest) = rest.split_once('\n').unwrap();

@@ -38,7 +38,7 @@ fn no_package_embeds_a_file_from_outside_its_folder() {
             let code = text(file);
             let embeds = ["include_str!(\"", "include_bytes!(\""].iter().flat_map(|call| code.split(call).skip(1));
             for path in embeds.filter_map(|rest| rest.split('"').next()) {
-                // The file itself may be a link, which cargo replaces by its content.
+                // Resolve only the parent: the file may be a symlink, which Cargo replaces with its target.
                 let parent = root().join(file).with_file_name(path).parent().unwrap().canonicalize().unwrap();
                 assert!(parent.starts_with(root().join(&folder).canonicalize().unwrap()), "{file:?} embeds {path}");
                 embedded += 1;

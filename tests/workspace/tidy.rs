@@ -40,7 +40,6 @@ fn every_rust_file_has_a_module_comment() {
     assert!(silent.is_empty(), "no //! at the head of {silent:?}");
 }
 
-/// Returns the link targets in a Markdown text.
 fn links(text: &str) -> Vec<&str> {
     text.split("](").skip(1).filter_map(|rest| rest.split([')', ' ', '\n']).next()).collect()
 }
@@ -58,7 +57,6 @@ fn normal(path: &Path) -> PathBuf {
     normal
 }
 
-/// Converts a heading to its URL fragment.
 fn anchor(heading: &str) -> String {
     let kept: String = heading.chars().filter(|c| c.is_alphanumeric() || matches!(c, ' ' | '-' | '_')).collect();
     kept.trim().to_lowercase().replace(' ', "-")

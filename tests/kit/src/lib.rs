@@ -10,14 +10,13 @@ use std::io::Write as _;
 pub use openapi::assert_openapi;
 pub use ports::reserve_address;
 
-/// The flood system's experiments, for tests of the workbench, which has none of its own.
+/// Flood experiments for testing the workbench, which has no built-in experiments.
 pub const FLOOD_EXPERIMENTS: &[(&str, &str)] = &[
     ("flood", include_str!("../experiments/flood.star")),
     ("flood-faults", include_str!("../experiments/flood-faults.star")),
 ];
 
-/// Reports that the calling test cannot run on this machine; the test then returns. `cargo xtask test` counts and lists it
-/// as skipped.
+/// Marks the calling test as skipped in the `cargo xtask test` report. The caller should then return.
 pub fn skip(reason: &str) {
     let line = format!("{}\t{reason}\n", std::thread::current().name().unwrap_or("unnamed test"));
     eprint!("skipped: {line}");

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-/// Asserts that a document has exactly these operations (a path, and its methods separated by spaces), that each has a
-/// summary, a unique id and the parameters of its path, and that every `$ref` resolves.
+/// Asserts that a document has exactly the `expected` operations, given as paths with space-separated methods. Each
+/// operation must have a summary and a unique id and declare its path parameters, and every `$ref` must resolve.
 #[track_caller]
 pub fn assert_openapi(document: &Value, expected: &[(&str, &str)]) {
     let (mut found, mut ids) = (BTreeSet::new(), BTreeSet::new());

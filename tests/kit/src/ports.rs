@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 const FIRST: u16 = 10_000;
 const PAIRS: u32 = 500;
 
-/// A loopback address that is free for TCP and UDP, and reserved until this process ends.
+/// Reserves a loopback address that is free for both TCP and UDP until this process exits.
 ///
 /// Binding port 0 and closing the socket is racy: the system may reassign the port before the server binds it.
 /// Instead, the next higher UDP port stays bound as a lock against other tests.

@@ -19,7 +19,7 @@ pub struct World {
 }
 
 impl World {
-    /// Fully connected peers with latencies of 1 to 20 ms and no faults.
+    /// Creates a fault-free scenario of fully connected peers, with latencies of 1 to 20 ms.
     pub fn new(seed: u64, peers: u32) -> Self {
         let latency = Latency::Uniform { min: Duration::from_millis(1), max: Duration::from_millis(20) };
         let network = Network { latency, conditions: Conditions::default() };

@@ -1,4 +1,4 @@
-// Uses the Redis server at the given URL through Node.js libraries with their default settings.
+// Tests the Redis server at the given URL with Node.js client libraries in their default configuration.
 // The packages are found through NODE_PATH.
 
 import assert from "node:assert/strict";

@@ -17,7 +17,7 @@ use crate::support::{CommandOutput, eventually};
 
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// Uses the binary in place. Copying it takes seconds, so only the tests of that feature do so.
+/// Uses the installed binary on each host. Copying takes seconds, so only the tests of copying omit this flag.
 const INSTALLED: &str = "--remote-binary $(command -v rumormill)";
 const EXPLORE: &str = "rumormill explore flood-faults --peers 6 --seeds 1..12";
 
@@ -66,7 +66,7 @@ impl Cluster {
         Some(cluster)
     }
 
-    /// Each host has its own cache and temporary files.
+    /// Prefixes a command with the Slurm configuration and with per-host cache and temporary directories.
     fn configured(&self, line: &str) -> String {
         let folder = self.folder().display();
         format!("export SLURM_CONF={folder}/slurm.conf XDG_CACHE_HOME=/run/cache TMPDIR=/run/tmp; {line}")
@@ -76,7 +76,6 @@ impl Cluster {
         fs::write(self.folder().join(name), text).unwrap();
     }
 
-    /// Writes a shell script into `bin`.
     fn write_script(&self, name: &str, body: &str) {
         fs::create_dir_all(self.folder().join("bin")).unwrap();
         self.write(&format!("bin/{name}"), &format!("#!/bin/sh\n{body}\n"));
@@ -131,7 +130,7 @@ impl Cluster {
         local
     }
 
-    /// Writes a Python protocol into h1's own `/run/own`, as the experiment `e.star`. Each run first executes `start`.
+    /// Writes a Python protocol and its `e.star` to `/run/own`, which only h1 can see. `start` runs in `on_start`.
     fn write_python(&self, start: &str) {
         let class = format!(
             "import os, subprocess\nfrom rumormill import *\nfrom helper import WORD\nclass P(Protocol):\n\

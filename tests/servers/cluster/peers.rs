@@ -1,4 +1,4 @@
-//! Real peers on many hosts.
+//! Tests of runs whose peers are spread over several hosts.
 
 use std::collections::BTreeMap;
 use std::process::Child;
@@ -11,7 +11,7 @@ use crate::support::finish;
 const SLURM: &str = "slurm --hosts 3";
 const SSH: &str = "ssh://h1,h2,h3";
 
-/// Writes the experiment `e.star`, a flood with these arguments.
+/// Writes the flood experiment `e.star`. `more` holds extra experiment arguments.
 fn write_flood(cluster: &Cluster, peers: u32, more: &str) {
     let parameters = format!(
         "[count('peers', {peers}), expression('messages', '1 if peerid % 25 == 1 else 0', variables = ['peerid'])]"

@@ -1,4 +1,4 @@
-//! The store and the ring as docs/deploy.md sets them up, through a partition and a power cut.
+//! Deploys the store and the ring as in docs/deploy.md, and subjects them to a partition and a power cut.
 
 use std::fs;
 
@@ -14,13 +14,13 @@ fn documented(start: &str, text: &str, host: usize) -> String {
     line.replace("/usr/local/bin/", "").replace("/var/lib/rumormill/", &format!("disk{host}/"))
 }
 
-/// Runs a unit's `ExecStart` for as long as the host is on.
+/// Runs a unit's `ExecStart` command in the background.
 fn start(hosts: &Hosts, host: usize, service: &str, environment: &str) {
     let command = documented("ExecStart=", service, host).replace("ExecStart=", "");
     hosts.run(host, &format!("{environment}\n{command} </dev/null >>log{host} 2>&1 &")).expect(0);
 }
 
-/// Repeats a command until it succeeds with this output.
+/// Retries a command until it succeeds and its output contains `out`.
 #[track_caller]
 fn until(hosts: &Hosts, host: usize, line: &str, out: &str) {
     let mut last: Option<CommandOutput> = None;

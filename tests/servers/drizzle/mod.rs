@@ -14,8 +14,8 @@ use nodes::{Ours, Theirs, send_command};
 /// The time allowed for the ring to repair itself after a node crashes.
 const HEALED_WITHIN: Duration = Duration::from_secs(30);
 
-/// An exclusive claim on 24 ports from a multiple of 1,000, and on those 10,000 higher, all below the ephemeral range.
-/// There are ten such blocks; an eleventh would collide with the upper ports of the first.
+/// An exclusive claim on a block of 24 peer ports and the matching local ports, which are 10,000 higher. Blocks start
+/// at multiples of 1,000 below the ephemeral range. An eleventh block would overlap the first one's local ports.
 struct Ports {
     first: u16,
     _claim: TcpListener,
@@ -28,7 +28,7 @@ impl Ports {
         let claim = |first| Some(Self { first, _claim: TcpListener::bind(("127.0.0.1", first + 999)).ok()? });
         let begin = std::process::id() as u16 % 10;
         let mut thousands = (0..10).map(|nth| 11_000 + (begin + nth) % 10 * 1_000).cycle();
-        // A listener on these ports that is not a node would make BitDrizzle hang.
+        // BitDrizzle hangs if anything other than a node listens on these ports.
         let claimed =
             eventually(Duration::from_secs(60), || claim(thousands.next()?).filter(|ports| is_free(ports.first)));
         claimed.expect("a free block of ports")
@@ -144,7 +144,6 @@ fn in_pieces(local: u16) {
     });
 }
 
-/// Returns the port of the node that owns this key.
 fn owner(asked: &Ours, key: &str) -> u16 {
     let node = send_command(asked.local(), &format!("LOOKUP|{key}"));
     node.split(',').nth(1).unwrap().parse().unwrap()
@@ -158,7 +157,6 @@ fn is_replicated(node: &Ours, values: &[(&String, &String)]) -> bool {
     own.all(|(key, value)| send_command(next, &format!("READ_DATA|{key}|127.0.0.1|1")) == **value)
 }
 
-/// Waits until this node reports a ring of `count` nodes.
 #[track_caller]
 fn await_ring_size(node: &Ours, count: usize) {
     let expected = format!("Total nodes in network: {count}");

@@ -1,4 +1,4 @@
-//! Ring nodes as processes: ours, and BitDrizzle's with its command line. They are terminated on drop.
+//! Process wrappers for Rumormill and BitDrizzle ring nodes. Dropping one terminates its process.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -13,10 +13,8 @@ use serde_json::Value;
 
 use crate::support::{Running, folder, rumormill, within};
 
-/// The timeout after which a node is considered hung.
 const LIMIT: Duration = Duration::from_secs(30);
 
-/// The prompt of BitDrizzle's command line.
 const PROMPT: &str = "Enter a command or type H for help: ";
 
 /// Sends a command to a node's local port, as BitDrizzle's command line does, and returns the answer.
@@ -37,7 +35,7 @@ pub fn md5(value: &str) -> String {
 
 pub struct Ours {
     child: Running,
-    /// The JSON line that it printed when ready.
+    /// The node's readiness report.
     pub line: Value,
 }
 
@@ -76,7 +74,7 @@ pub struct Theirs {
 }
 
 impl Theirs {
-    /// Starts a node on the first free one of the 24 ports from `first`, in a copy of its source with its own settings.
+    /// Starts a node on the first free port in `first..first + 24`. It runs in a private copy of `source`.
     pub fn start(source: &Path, first: u16) -> Self {
         let folder = folder();
         copy(source, folder.path());
@@ -94,7 +92,7 @@ impl Theirs {
         thread::spawn(move || answers(output, &sender));
         let mut node = Self { child, replies, port: 0, _folder: folder };
         node.answer("");
-        // Its command line crashes if it queries the node before the node listens.
+        // BitDrizzle's command line crashes if it queries the node before the node is listening.
         assert!(within(LIMIT, || node.send_line("LL").contains("is listening")), "a node of BitDrizzle starts");
         node.port = node.send_line("RI CSV").split(',').next().unwrap().parse().unwrap();
         node

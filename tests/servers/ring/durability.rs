@@ -26,7 +26,7 @@ pub(super) fn restart(folder: &Path, number: usize) -> Node {
     Node::spawn(folder, &["--dir", &number.to_string()])
 }
 
-/// A ring whose nodes have the folders `0`, `1` and so on, with every key written.
+/// Starts a ring of `count` nodes in the folders `0`, `1` and so on, and writes every key.
 fn filled(folder: &Path, count: usize) -> Vec<Node> {
     let mut nodes = vec![restart(folder, 0).ready()];
     for number in 1..count {

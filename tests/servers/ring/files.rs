@@ -77,7 +77,7 @@ fn symlinks_and_key_changes_do_not_corrupt_a_stored_folder() {
         assert_eq!(fs::read_to_string(path("copy").join(name)).unwrap(), *text);
     }
 
-    // A link inside the output folder may lead anywhere.
+    // `get` must not follow a symlink inside the output folder, because it could point anywhere.
     fs::remove_file(path("copy/short")).unwrap();
     symlink("../other", path("copy/short")).unwrap();
     node.run(&["get", "tree", "-o", "copy"]).expect(2).expect_stderr(&["copy/short exists and is not a regular file"]);
@@ -88,7 +88,7 @@ fn symlinks_and_key_changes_do_not_corrupt_a_stored_folder() {
 fn a_folder_of_many_files_is_stored_completely() {
     let folder = folder();
     let node = Node::start(folder.path(), &[]);
-    // More files than connections, including one that is too large for concurrent transfer.
+    // Use more files than there are connections, and one that is too large for concurrent transfer.
     let files = (0..130).map(|number| (format!("{}/{number}", number % 3), number.to_string().repeat(number)));
     let files: Vec<_> = files.chain([("1/large".into(), "x".repeat(300_000))]).collect();
     for (name, text) in &files {

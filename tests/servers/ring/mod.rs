@@ -163,7 +163,6 @@ impl Node {
         self.run(&[arguments, &["--json"]].concat())
     }
 
-    /// Waits until this node counts `nodes` nodes on its ring.
     #[track_caller]
     fn await_size(&self, nodes: u64) {
         let size = || self.run_json(&["size"]).json();

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use crate::support::{Running, rumormill};
 
-/// The timeout after which the prompt is considered hung.
 const LIMIT: Duration = Duration::from_secs(120);
 
 /// The prompt's process. Its nodes exit with it.

@@ -1,4 +1,4 @@
-//! A refused node learns the reason, the refusing one logs and counts it, and a revoked node stops serving.
+//! Tests that refused joins are explained, logged and counted, and that a revoked node stops serving.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -12,7 +12,7 @@ use crate::support::{CommandOutput, eventually, folder, run, within};
 
 const LIMIT: Duration = Duration::from_secs(30);
 
-/// A node whose standard error goes to the file `log`.
+/// Starts a node with its standard error redirected to the file `log`.
 fn logging(folder: &Path, arguments: &[&str]) -> Node {
     Node::with_stderr(folder, arguments, File::create(folder.join("log")).unwrap()).ready()
 }
@@ -51,7 +51,7 @@ fn a_refused_join_reports_the_reason() {
     join(folder, revoked["invitation"].as_str().unwrap(), &[]).expect_stderr(&["revoked"]);
     is_counted_and_logged(folder, &one, "revoked", "revoked");
 
-    // A node detects these two problems locally, and keeps its existing capability chain.
+    // The joining node itself rejects an expired or read-only invitation, and keeps its existing capability chain.
     let good = invite(&[]);
     drop(Node::start(folder, &["--dir", "two", "--join", good["invitation"].as_str().unwrap()]));
     std::thread::sleep(Duration::from_secs(1));
@@ -97,7 +97,7 @@ fn a_node_that_is_revoked_or_has_expired_acknowledges_no_write() {
     refuses(&three, "revoked");
     refuses(&expiring, "expired");
     refuses(&two, "revoked");
-    // Otherwise `two` may join through `three` before any node has refused it.
+    // Stop both nodes, or `two` could rejoin through `three` before any node has refused it.
     drop((two, three));
     let again = run(folder, ["ring", "node", "--listen", "127.0.0.1:0", "--dir", "two"]);
     again.expect(1).expect_stderr(&["revoked"]);

@@ -1,4 +1,4 @@
-//! Content that nodes fetch from each other rather than from the DHT.
+//! Tests of content that nodes fetch directly from each other rather than from the DHT.
 
 use std::fs;
 use std::time::Duration;

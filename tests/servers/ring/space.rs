@@ -1,4 +1,4 @@
-//! Values on disk: memory, garbage collection and quotas.
+//! Tests of a ring node's memory use, garbage collection and storage quota.
 
 use std::fs::{self, File};
 use std::io::{BufWriter, Write as _};
@@ -25,7 +25,7 @@ fn are_equal(folder: &Path, names: [&str; 2]) -> bool {
     Command::new("diff").arg("-r").args(names).current_dir(folder).status().unwrap().success()
 }
 
-/// Collects garbage once the ring has settled, and returns the bytes that were removed.
+/// Collects garbage once the ring has stabilized, and returns the number of bytes removed.
 fn collect(node: &Node, options: &[&str]) -> u64 {
     let attempt = || {
         let output = node.run(&[&["gc", "--json"], options].concat());

@@ -1,4 +1,4 @@
-//! A Rust protocol runs the same in lock step as linked into the lab.
+//! A Rust protocol behaves identically as a lock-step child and when linked into the lab.
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::fs;
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 const LAB: &str = env!("CARGO_BIN_EXE_gossip-lab");
 
-/// Runs a command of the lab on an experiment with another value of `protocol`.
+/// Runs a lab command on a copy of `experiment` with its `protocol` replaced.
 fn command(experiment: &str, protocol: &str, line: &str) -> Value {
     let (folder, (name, options)) = (tempfile::tempdir().unwrap(), line.split_once(' ').unwrap());
     let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(experiment)).unwrap();

@@ -60,7 +60,7 @@ export interface Exploration {
   state: "running" | "ended" | "stopped";
   seeds: [number, number];
   done: number;
-  /** One letter per seed: . pending, c completed, t time limit, v violated, f failed. */
+  /** One letter per seed: `.` pending, `c` completed, `t` time limit, `v` violated, `f` failed, `s` stopped. */
   outcomes: string;
   failing: number[];
   shrink: Shrinking | null;

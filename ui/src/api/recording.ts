@@ -30,7 +30,7 @@ export interface Timeline {
   sent: number[];
   delivered: number[];
   dropped: number[];
-  /** Number of finished peers and of met targets at the end of each column. */
+  /** Finished peers (`done`) and met targets (`met`) at the end of each column. */
   done: number[];
   met: number[];
   marks: Mark[];
@@ -67,7 +67,7 @@ export interface PeerState {
   state: Tree;
   /** The state before the peer's most recent activation. */
   before: Tree | null;
-  /** Paths of the fields that this activation changed, such as "known.3". */
+  /** Paths of the fields that differ between `before` and `state`, such as `known.3`. */
   changed: string[];
   timers: Pending[];
   timers_more: number;
@@ -87,7 +87,7 @@ export interface PeerState {
 export interface MessageBody {
   event: LogLine;
   text: string;
-  /** Hex-encoded. */
+  /** The serialized message, hex-encoded. */
   bytes: string;
   length: number;
   source: "re-executed" | "recorded";
@@ -98,7 +98,7 @@ export interface Cone {
   event: LogLine;
   past: { peers: [number, number][]; events: number };
   future: { peers: [number, number][]; events: number };
-  /** The chain of causes, from the operation or periodic timer that began it to the event. */
+  /** The causal chain from the originating operation or periodic timer to the event. */
   path: LogLine[];
 }
 

@@ -35,7 +35,7 @@ interface SpacetimeBase {
   quiet_peers: number;
   /** A sample of the messages, or all of them if `detail` is set. */
   messages: MessageRow[];
-  /** Number of messages returned (`shown`) and number in the range (`of`). */
+  /** Number of messages returned (`shown`), out of the total in the range (`of`). */
   shown?: number;
   of?: number;
 }
@@ -94,7 +94,7 @@ export interface ChartTransition {
   from: string | null;
   to: string | null;
   count: number;
-  /** The message kinds and timer names that triggered it, with counts. */
+  /** The message kinds and timer names that triggered this transition, with counts. */
   triggers: [name: string, count: number][];
 }
 

@@ -103,7 +103,7 @@ export interface Run extends RunState {
   id: string;
   /** The stable name used in URLs. The page uses it as the run's id. */
   link?: string;
-  /** For a simulation that this lab is running: a speed factor, or "max". */
+  /** A speed factor or `"max"`. Set only while this lab is running the simulation. */
   speed?: string | null;
   name: string;
   experiment: string;
@@ -212,7 +212,7 @@ export type OperationRow = [
   result: string,
   failed: boolean,
 ];
-/** The peers reached at one hop count, with the times of the first and the last arrival. */
+/** The number of peers reached at one hop count, and the first and last arrival times. */
 export type HopRow = [peers: number, first: number, last: number];
 
 /** The changes since the previous frame. */

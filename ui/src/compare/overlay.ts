@@ -16,7 +16,7 @@ export function measures(all: readonly (Metrics | null)[]): Series[] {
   return [...known.values()].sort((a, b) => weight(a) - weight(b));
 }
 
-/** Sort key: totals and progress come before per-kind metrics. */
+/** Sort key: headline metrics first, then other totals, then per-kind metrics. */
 function weight(series: Series): number {
   if (/^(sent|in_flight|latency|done)$|^target:.+:(median|met)$/.test(series.id)) return 0;
   return series.id.includes(":") ? 2 : 1;

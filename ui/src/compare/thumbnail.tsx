@@ -10,7 +10,6 @@ import type { ComparedRun } from "./compared-run";
 
 /** Maximum number of links drawn, busiest first. The caption counts all of them. */
 const LINKS_MAX = 1200;
-/** Maximum number of peers drawn. */
 const PEERS_MAX = 4000;
 
 function draw(canvas: HTMLCanvasElement, of: RunModel, dark: boolean): number {

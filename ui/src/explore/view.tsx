@@ -187,7 +187,7 @@ function Shrunk({ of, found }: { of: Shrinking; found: ShrunkFailure | null }) {
 
 function ShrunkSummary({ of }: { of: ShrunkFailure }) {
   const shrunkRoute = of.run && runRoute(of.run);
-  // Reload the gallery, to which the exploration has added the shrunk experiment.
+  // Reload the gallery, which now includes the shrunk experiment.
   useEffect(() => void loadExperiments(), [of.experiment]);
   return (
     <section data-testid="found" data-run={of.run ?? ""} data-event={of.event ?? ""}>

@@ -25,11 +25,10 @@ function belongsToControl(event: KeyboardEvent): boolean {
     return !["checkbox", "radio"].includes(at.type) || /^( |Arrow.*)$/.test(event.key);
   if (at.closest("dialog[open]")) return event.key !== "?";
   if (at.closest(".rows") && /^(Home|End)$/.test(event.key)) return true;
-  // Space activates a focused button or summary.
+  // Leave Space to a focused button, summary or link.
   return event.key === " " && at.closest("button, summary, a") !== null;
 }
 
-/** Moves the cursor by the given seconds of run time. */
 function seconds(by: number): boolean {
   const at = cursor.peek();
   if (!at) return false;

@@ -9,7 +9,7 @@ import { route } from "../state/route";
 import { Services } from "../systems/services/list";
 import { PanelToggle } from "./panel-toggle";
 
-/** The gallery takes the whole width, unless the runs or services are open beside it. */
+/** Whether the gallery takes the full width. It does unless the Runs or Services tab is open. */
 export function isGalleryAlone(): boolean {
   const at = route.value;
   return at.at === "bench" && at.experiment === null && leftTab.value === "experiments";

@@ -1,5 +1,4 @@
-//! Ignore rules, mounts, backups and permissions never make sync delete or expose a file. The trash restores deleted
-//! files.
+//! Tests the trash, and that ignore rules, mounts, backups and permissions never make sync delete or expose a file.
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
@@ -46,7 +45,7 @@ fn files_removed_while_ignored_or_skipped_are_downloaded_again() {
     setup.sync("a b b a");
     setup.assert_equal("a", "b");
     assert_eq!(setup.texts("a"), ["", "linked/3", "text", "unrelated", "videos/1", "videos/2"]);
-    // From now on, scans see these files again.
+    // The files are tracked again, so a deletion now propagates.
     fs::remove_file(setup.at("b/videos/1")).unwrap();
     setup.sync("b a");
     assert!(!setup.at("a/videos/1").exists());

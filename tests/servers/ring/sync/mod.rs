@@ -67,7 +67,7 @@ impl Setup {
         Running::spawn(rumormill(self.root.path()).args(arguments))
     }
 
-    /// Every path of a folder, with its content unless it is a directory.
+    /// Maps each path under `folder` to its content, or to `None` for a directory.
     fn contents(&self, folder: &str) -> BTreeMap<PathBuf, Option<Vec<u8>>> {
         let (mut found, mut ahead) = (BTreeMap::new(), vec![self.at(folder)]);
         while let Some(directory) = ahead.pop() {

@@ -17,10 +17,10 @@ use crate::support::{CommandOutput, eventually, run};
 enum Fault {
     /// Collects garbage just before the next verification.
     Collects,
-    /// Also hides missing blocks, so the client publishes as earlier releases did.
+    /// Like `Collects`, but also hides the missing blocks, to imitate an older client that publishes without verifying.
     HidesCollection,
     Disconnects,
-    /// Requests an unknown route instead, to imitate a node of an earlier release.
+    /// Rewrites upload registrations to an unknown route, to imitate an older node.
     IsOutdated,
 }
 
@@ -71,7 +71,7 @@ impl Setup {
         run(self.root.path(), format!("ring {arguments} --server {proxy}").split(' '))
     }
 
-    /// Writes small files and one of several chunks into `a`.
+    /// Creates a setup whose folder `a` has both single-chunk and multi-chunk files.
     fn with_files() -> Self {
         let setup = Self::new();
         (1..=4).for_each(|number| setup.write(format!("a/sub/{number}"), random(number * number * 8000)));
