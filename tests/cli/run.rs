@@ -37,7 +37,7 @@ fn a_run_reports_every_field() {
 }
 
 #[test]
-fn the_digest_depends_on_the_seed_and_on_nothing_else() {
+fn the_digest_depends_on_the_seed_but_not_on_the_thread_count() {
     let digest = |more: &[&str]| flood(more)["digest"].as_str().unwrap().to_string();
     let first = digest(&["--seed", "7"]);
     assert_eq!(first, digest(&["--seed", "7"]), "the same run twice");
@@ -75,7 +75,7 @@ fn reaching_the_time_limit_fails_the_run() {
 }
 
 #[test]
-fn a_hundred_thousand_peers_complete_in_little_memory() {
+fn a_hundred_thousand_peers_complete_in_under_400_mb() {
     let arguments =
         ["run", "flood", "--peers", "100000", "--messages", "1 if peerid == 1 else 0", "--json", "--no-record"];
     let report = run(folder().path(), arguments).expect(0).json();

@@ -19,7 +19,7 @@ fn without_wall_time(mut report: Value) -> Value {
 }
 
 #[test]
-fn merged_shards_equal_one_run() {
+fn merged_shards_match_an_unsharded_run() {
     for (command, code) in [
         ("explore flood-faults --peers 6 --seeds 3..12", 0),
         ("explore flood-faults --peers 6 --seeds 1..2", 0),

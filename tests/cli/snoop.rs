@@ -59,7 +59,7 @@ fn lan_prints_the_known_brokers_without_their_password() {
 }
 
 #[test]
-fn an_unreachable_broker_is_reported_once_and_retried() {
+fn an_unreachable_broker_is_reported_only_once() {
     let folder = folder();
     let key = run(folder.path(), ["keygen", "--json"]).expect(0).json()["key"].as_str().unwrap().to_string();
     let unreachable = "amqp://guest:guest@127.0.0.1:1";

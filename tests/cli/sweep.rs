@@ -49,7 +49,7 @@ fn text_output_of_a_sweep_is_a_table() {
 }
 
 #[test]
-fn seeds_that_fail_are_named() {
+fn a_sweep_lists_its_failing_seeds() {
     let arguments = ["run", "flood-faults", "--sweep", "anti_entropy=yes,no", "--seeds", "1..3"];
     let output = run(folder().path(), arguments).expect(1);
     assert!(output.out.contains("anti_entropy = no: 3 violated (seed 1, 2, 3)"), "{}", output.out);

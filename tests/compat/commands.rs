@@ -64,7 +64,7 @@ fn unknown_words_do_not_parse() {
 }
 
 #[test]
-fn flags_of_run_and_explore_are_not_taken_for_parameters() {
+fn run_and_explore_flags_are_not_mistaken_for_parameters() {
     let directory = folder();
     let rows = fixture::rows("commands.txt");
     let mut flags = BTreeSet::new();

@@ -92,7 +92,7 @@ fn items(array: &Value) -> impl Iterator<Item = &Value> {
 }
 
 #[test]
-fn a_removed_or_retyped_field_is_missing_and_an_added_one_is_allowed() {
+fn fields_may_be_added_but_not_removed_or_retyped() {
     let frozen = parse(&["runs[]{", "seed:n", "error", "}"].map(String::from));
     let is_kept = |document: &str| {
         let mut found = Fields::new();

@@ -37,13 +37,13 @@ fn a_simulated_run_is_read_and_replayed_to_the_same_digest() {
 }
 
 #[test]
-fn a_run_of_processes_is_read() {
+fn a_run_recorded_with_real_processes_is_readable() {
     let directory = fixture::unpack("runs.tar.gz");
     assert_eq!(read(directory.path(), "processes", 3)["mode"], "processes");
 }
 
 #[test]
-fn runs_and_a_saved_failure_of_programs_are_read() {
+fn recorded_python_and_maelstrom_runs_and_a_saved_failure_still_load() {
     let directory = fixture::unpack("programs.tar.gz");
     for file in ["protocol.py", "protocol.star"] {
         fs::copy(fixture::path(file), directory.path().join("experiments").join(file)).unwrap();

@@ -127,7 +127,7 @@ fn a_synchronized_folder_keeps_its_versions_and_its_content_on_the_ring() {
 }
 
 #[test]
-fn a_synchronized_folder_of_version_2_restores_what_it_did_not_watch() {
+fn a_version_2_sync_folder_restores_a_file_that_is_no_longer_ignored() {
     let directory = fixture::unpack("sync-2.tar.gz");
     let node = Server::start(directory.path(), "ring node --listen 127.0.0.1:0 --json --dir node");
     fs::write(directory.path().join("notes/.ringignore"), "").unwrap();

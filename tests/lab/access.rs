@@ -49,7 +49,7 @@ async fn dns_rebinding_and_cross_site_requests_are_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn files_are_public_cached_and_hardened() {
+async fn static_assets_are_public_and_cacheable_and_the_page_has_security_headers() {
     let lab = Lab::new().await;
     let page = lab.ask("GET", "/", None).await;
     assert_eq!(page.header("cache-control"), Some("no-cache"));

@@ -28,7 +28,7 @@ fn ids_of<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<EventId> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_diagram_has_every_event_and_message_of_its_span() {
+async fn a_spacetime_diagram_covers_every_event_and_message_in_its_time_range() {
     let lab = Lab::new().await;
     let (run, events) = recorded(&lab, "flood-faults", json!({ "peers": 12 })).await;
     let reply = lab.get(&format!("{run}/spacetime?limit=20000&rows=500")).await;
@@ -66,7 +66,7 @@ async fn a_diagram_has_every_event_and_message_of_its_span() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cone_contains_an_events_causal_past() {
+async fn a_causal_cone_contains_the_past_of_its_event() {
     let lab = Lab::new().await;
     let (run, events) = recorded(&lab, "flood", json!({ "peers": 20, "messages": "1 if peerid == 1 else 0" })).await;
     let last = events.iter().rfind(|event| event.kind == Kind::Delivered && event.name == "push").unwrap();

@@ -64,7 +64,7 @@ async fn an_injected_bug_is_found_shrunk_recorded_and_saved() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_exploration_without_failures_leaves_nothing_behind() {
+async fn an_exploration_without_failures_saves_no_experiment() {
     let lab = Lab::new().await;
     let address = start(&lab, "explore", json!({ "experiment": "flood", "seeds": [5, 14] })).await;
     let reply = wait_for_job(&lab, &address).await;

@@ -34,7 +34,7 @@ async fn non_loopback_listen_addresses_are_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_folder_that_cannot_be_written_is_an_error_when_a_run_starts() {
+async fn an_unwritable_runs_folder_fails_only_recorded_runs() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("runs"), "a file").unwrap();
     let lab = Lab::with(options(&folder), folder).await;
@@ -96,7 +96,7 @@ impl Launch for Broken {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_protocol_that_panics_fails_its_run_and_nothing_else() {
+async fn a_protocol_panic_fails_only_its_own_run() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::create_dir(folder.path().join("experiments")).unwrap();
     let experiment = "experiment(title = \"Broken\", about = \"\", protocol = \"broken\", \

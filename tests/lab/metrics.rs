@@ -15,7 +15,7 @@ fn counted(metrics: &Value, id: &str) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn metrics_of_a_run_are_the_same_live_and_recorded() {
+async fn live_and_recorded_metrics_agree() {
     let lab = Lab::new().await;
     let (run, summary) = lab.complete(json!({})).await;
     let live = lab.get(&format!("/api/runs/{run}/metrics")).await;

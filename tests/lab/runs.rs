@@ -34,7 +34,7 @@ async fn a_page_sees_a_run_from_beginning_to_end() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_same_seed_gives_the_same_digest_and_another_seed_another() {
+async fn the_seed_determines_the_digest() {
     let lab = Lab::new().await;
     let mut digests = Vec::new();
     for seed in [7, 7, 8] {
@@ -63,7 +63,7 @@ async fn the_log_can_be_searched() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_log_of_a_long_run_reaches_back_to_its_beginning() {
+async fn the_log_includes_events_that_were_evicted_from_memory() {
     let lab = Lab::new().await;
     let values = json!({ "peers": 60, "messages": "5", "signed": "no" });
     let run = lab.start(json!({ "values": values })).await;
@@ -98,7 +98,7 @@ async fn concurrent_runs_are_limited() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_recorded_run_looks_the_same_in_another_lab() {
+async fn a_recorded_run_is_unchanged_after_a_lab_restart() {
     let lab = Lab::new().await;
     let run = lab.start(json!({})).await;
     let live = lab.watch(&run, None).await.unwrap().until_end(10).await;
@@ -140,7 +140,7 @@ async fn an_ended_run_can_be_deleted_with_its_recording() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn two_hundred_peers_are_shown_in_bounded_frames_while_they_run() {
+async fn live_frames_of_a_200_peer_run_stay_within_the_size_limit() {
     let lab = Lab::new().await;
     let values = json!({ "peers": 200, "messages": "1", "signed": "no" });
     let run = lab.start(json!({ "speed": "0.02", "values": values, "record": false })).await;

@@ -164,7 +164,7 @@ fn a_backup_of_a_running_store_restores_to_a_working_one() {
 }
 
 #[test]
-fn idle_clients_beyond_the_limit_of_open_files_are_refused_and_crash_nothing() {
+fn clients_beyond_the_open_file_limit_are_refused_without_a_crash() {
     let folder = folder();
     let mut limited = Command::new("sh");
     limited

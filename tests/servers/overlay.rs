@@ -112,7 +112,7 @@ fn a_connection_survives_the_crash_of_its_relays() {
 }
 
 #[test]
-fn the_cost_without_the_only_link_is_null() {
+fn explain_reports_no_alternative_cost_for_a_sole_link() {
     let folder = folder();
     let first = Node::start(folder.path(), &[]);
     let second = Node::start(folder.path(), &["--join", first.says("http")]);

@@ -134,7 +134,7 @@ fn exactly_one_competing_client_acquires_a_lock() {
 }
 
 #[test]
-fn a_transaction_that_is_too_large_or_is_cut_off_writes_nothing() {
+fn an_oversized_or_abandoned_transaction_writes_nothing() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     let (mut client, half) = (Client::to(&store.redis(0)), "x".repeat(600_000));
@@ -182,7 +182,7 @@ fn resp3_is_supported() {
 }
 
 #[test]
-fn replies_come_in_the_order_of_the_commands() {
+fn pipelined_replies_arrive_in_command_order() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     let mut client = Client::to(&store.redis(0));

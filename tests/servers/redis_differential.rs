@@ -127,7 +127,7 @@ fn words(line: &str) -> Vec<String> {
 }
 
 #[test]
-fn every_supported_command_is_answered_as_by_redis() {
+fn every_supported_command_gets_the_same_reply_as_from_redis() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--ack", "memory", "--token", "pw"]);
     let address = rumormill_test_kit::reserve_address();

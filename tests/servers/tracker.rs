@@ -42,7 +42,7 @@ impl Tracker {
 }
 
 #[test]
-fn the_overlay_outlives_a_tracker_that_is_killed() {
+fn a_killed_tracker_recovers_its_overlay_from_the_journal() {
     let folder = folder();
     let tracker = Tracker::start(folder.path());
     assert_eq!(tracker.send_line("REG@127.0.0.1:7000"), "REG@127.0.0.1:7000#");

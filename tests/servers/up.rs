@@ -65,7 +65,7 @@ fn data_and_addresses_survive_a_restart() {
 }
 
 #[test]
-fn a_store_of_another_size_is_refused() {
+fn resuming_a_store_with_a_different_replica_count_is_refused() {
     let folder = folder();
     Store::up(folder.path(), &["--dir", "shop"]).stop();
     let output = run(folder.path(), ["store", "up", "--dir", "shop", "--replicas", "5"]);

@@ -141,7 +141,7 @@ fn no_process_outlives_the_coordinator_or_its_agent() {
 }
 
 #[test]
-fn agents_end_when_the_coordinators_host_is_switched_off() {
+fn agents_exit_when_the_coordinator_host_loses_power() {
     let Some(mut cluster) = Cluster::new() else { return };
     let run = spawn(&cluster, SSH, "time_limit('10m')");
     cluster.power_off(1);

@@ -6,7 +6,7 @@ use crate::support::finish;
 const ENDLESS: &str = "rumormill explore flood-faults --seeds 1..100000000 --on slurm";
 
 #[test]
-fn searches_and_sweeps_equal_local_ones() {
+fn slurm_searches_and_sweeps_match_local_results() {
     let Some(cluster) = Cluster::new() else { return };
     // The default of 12 shards exceeds MaxArraySize.
     assert_eq!(cluster.equals_local(EXPLORE, "slurm", 0)["held"], 12);
@@ -27,7 +27,7 @@ fn searches_and_sweeps_equal_local_ones() {
 }
 
 #[test]
-fn the_shards_of_a_host_that_is_switched_off_count_once() {
+fn shards_of_a_powered_off_host_are_rerun_and_counted_once() {
     let Some(mut cluster) = Cluster::new() else { return };
     let command = "rumormill explore flood-faults --seeds 1..60 --json";
     let local = cluster.submit(command).expect(0).json();

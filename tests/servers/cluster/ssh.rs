@@ -29,7 +29,7 @@ fn an_ssh_search_matches_a_local_one_and_rejects_invalid_hosts() {
 }
 
 #[test]
-fn hosts_use_the_virtual_environment_and_no_other_version_of_python() {
+fn remote_hosts_use_the_active_venv_and_reject_a_python_version_mismatch() {
     let Some(cluster) = Cluster::new() else { return };
     cluster.write_python("import only_in_venv");
     let create = "${RUMORMILL_PYTHON:-python3} -m venv --without-pip venv && cd venv/lib/*/site-packages";
@@ -59,7 +59,7 @@ fn a_mix_of_ipv4_and_ipv6_gets_a_warning() {
 }
 
 #[test]
-fn the_other_hosts_take_over_from_one_that_is_switched_off() {
+fn surviving_hosts_take_over_the_shards_of_a_powered_off_host() {
     let Some(mut cluster) = Cluster::new() else { return };
     // On h3 a run never ends.
     cluster.write_python("os.uname()[1] == 'h3' and subprocess.run('touch /run/started; sleep 1000', shell=True)");

@@ -60,7 +60,7 @@ fn check(node: &Node, when: &str) {
 }
 
 #[test]
-fn any_set_of_five_nodes_may_stop_at_once() {
+fn no_key_is_lost_when_any_subset_of_five_nodes_restarts() {
     let folder = folder();
     let mut nodes = filled(folder.path(), 5);
     let all = ["TERM", "INT", "KILL"].into_iter().flat_map(|how| (1..32).map(move |set| (how, set)));
@@ -94,7 +94,7 @@ fn a_node_that_restarts_alone_is_unavailable_and_a_damaged_one_recovers() {
 }
 
 #[test]
-fn leaving_nodes_hand_all_keys_to_the_last_one_and_its_backup_restores() {
+fn keys_survive_graceful_departures_and_a_backup_and_restore() {
     let folder = folder();
     let mut nodes = filled(folder.path(), 4);
     let leave =
@@ -140,7 +140,7 @@ fn a_node_of_a_newer_version_is_refused_with_a_hint() {
 }
 
 #[test]
-fn get_warns_of_values_that_were_written_in_separate_rings() {
+fn get_warns_of_conflicting_values_after_two_rings_merge() {
     let folder = folder();
     let put = |node: &Node, value: u64| request(node.address(), "", "PUT", "/v1/keys/key", Some(&json!(value))).status;
     let one = restart(folder.path(), 0).ready();

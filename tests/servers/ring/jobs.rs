@@ -96,7 +96,7 @@ fn module(import: &str, map: &str) -> String {
 }
 
 #[test]
-fn a_job_stays_within_its_limits() {
+fn jobs_that_are_invalid_or_exceed_a_limit_are_rejected() {
     let folder = folder();
     let map = |job: &[u8], input: &str| {
         fs::write(folder.path().join("job"), job).unwrap();

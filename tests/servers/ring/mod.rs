@@ -113,7 +113,7 @@ fn grouped(number: usize) -> String {
 }
 
 #[test]
-fn a_prompt_script_sizes_small_rings_and_stores_a_file_in_pieces() {
+fn the_prompt_runs_a_script_from_stdin_and_continues_after_errors() {
     let folder = folder();
     fs::write(folder.path().join("test_file.txt"), "0123456789".repeat(300)).unwrap();
     let script = "MM 1\nSZ\nMM 2\nSZ\nJN\nSZ\n\n# a file in pieces, on the ring and here\nW test_file.txt 512\nR\nWL\nRL\nLD\n\

@@ -29,7 +29,7 @@ fn child(arguments: &[&str]) -> String {
 }
 
 #[test]
-fn the_template_completes_simulated_and_as_processes() {
+fn the_template_completes_in_simulation_and_as_processes() {
     for protocol in ["'gossip'", &child(&[env!("CARGO_BIN_EXE_gossip")])] {
         for (mode, nemesis) in [("sim", "2s"), ("processes", "0s")] {
             let report =
@@ -45,7 +45,7 @@ fn the_template_completes_simulated_and_as_processes() {
 
 /// Together these cases cover timers, the disk, signatures, requests and stateful properties.
 #[test]
-fn runs_have_the_same_digests_and_violations() {
+fn linked_and_lock_step_runs_have_the_same_digests_and_violations() {
     let raft = "run --peers 3 --entries 3 --nemesis 2s --seed 3";
     for (system, file, line, outcome) in [
         ("flood", "flood-faults", "run --peers 6 --messages 2", "completed"),
@@ -64,7 +64,7 @@ fn runs_have_the_same_digests_and_violations() {
 }
 
 #[test]
-fn a_history_without_evidence_is_inconclusive_linked_and_in_lock_step() {
+fn a_vacuous_history_is_inconclusive_for_linked_and_lock_step_protocols() {
     for protocol in ["'register'", &child(&[LAB, "serve-register"])] {
         for (options, gap) in [
             ("--clients 0", json!("no-clients")),

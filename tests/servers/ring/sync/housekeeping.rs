@@ -66,7 +66,7 @@ fn an_unmounted_subdirectory_causes_no_deletions() {
 }
 
 #[test]
-fn a_partial_or_torn_backup_neither_deletes_nor_reverts() {
+fn restoring_a_partial_or_torn_backup_deletes_and_reverts_no_files() {
     let setup = Setup::new();
     ["a/video.mp4", "a/notes"].iter().for_each(|path| setup.write(path, path));
     setup.sync("a b");

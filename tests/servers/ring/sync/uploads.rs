@@ -100,7 +100,7 @@ fn an_upload_to_an_outdated_node_reports_the_version_mismatch() {
 }
 
 #[test]
-fn an_index_that_the_ring_lacks_is_published_again() {
+fn an_index_missing_from_the_ring_is_republished() {
     let setup = Setup::with_files();
     let key = format!("sync/shared/{}", setup.sync("a")["device"].as_str().unwrap());
     setup.write("a/new", random(100_000));
