@@ -25,7 +25,7 @@ pub const VERSION: u8 = 1;
 /// Maximum number of peer records that are piggybacked on one message.
 pub const MAX_RECORDS: usize = 16;
 
-/// Maximum size of a frame beyond its message's body, in bytes.
+/// Maximum framing overhead of a message, in bytes.
 pub const OVERHEAD_BYTES: usize = 4 + 8 + MAX_RECORDS * (2 + MAX_RECORD_BYTES);
 
 const HELLO: u8 = 0;
@@ -38,7 +38,7 @@ const HAS_CAUSE: u8 = 1;
 pub enum Frame<'a> {
     /// The first frame of each stream.
     Hello(Hello),
-    /// A message of the protocol.
+    /// A protocol message.
     Message {
         /// The message's `Sent` event, if the sender records a trace.
         cause: Option<EventId>,
@@ -47,8 +47,7 @@ pub enum Frame<'a> {
         /// The encoded message.
         body: &'a [u8],
     },
-    /// Capability chain: an encoded [`CapabilityChain`](crate::CapabilityChain), which admits the sender to a closed
-    /// network. It is not parsed here.
+    /// An encoded [`CapabilityChain`](crate::CapabilityChain) that admits the sender to a closed network.
     #[doc(alias = "CapabilityChain")]
     Pass(&'a [u8]),
 }
@@ -62,7 +61,7 @@ pub struct Hello {
     pub boot: u64,
 }
 
-/// An error in decoding a frame. The sender of such a frame is disconnected.
+/// Why a frame could not be decoded. The sender of such a frame is disconnected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum FrameError {
@@ -77,7 +76,7 @@ pub enum FrameError {
     /// The frame is truncated.
     #[error("truncated frame")]
     Truncated,
-    /// The frame has another version of the framing.
+    /// The frame uses an unsupported framing version.
     #[error("frame of version {0}; this is version {VERSION}")]
     Version(u8),
     /// The frame has an unknown kind or flag.
@@ -89,7 +88,7 @@ pub enum FrameError {
     /// The frame has an invalid record.
     #[error("frame with a {0}")]
     Record(#[from] RecordError),
-    /// A hello is followed by further bytes.
+    /// A hello frame has trailing bytes.
     #[error("trailing bytes after a frame")]
     Trailing,
 }

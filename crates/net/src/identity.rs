@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 /// The name of the key file in a peer's folder.
 pub const KEY_FILE: &str = "key";
 
-/// A peer's public key: 32 bytes of Ed25519 (RFC 8032).
+/// A peer's 32-byte Ed25519 public key (RFC 8032).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct PeerKey(pub [u8; 32]);
@@ -29,8 +29,7 @@ impl PeerKey {
         PeerId::from_bytes(first)
     }
 
-    /// Whether `signature` is this key's signature of `bytes`. Malleable signatures and keys of small order are
-    /// rejected.
+    /// Verifies this key's `signature` over `bytes`. Rejects malleable signatures and small-order keys.
     #[must_use]
     pub fn verify(&self, bytes: &[u8], signature: &Signature) -> bool {
         let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
@@ -71,7 +70,7 @@ pub struct Identity {
     key: PeerKey,
 }
 
-/// An error in generating or loading a key pair.
+/// Why a key pair could not be generated or loaded.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum IdentityError {

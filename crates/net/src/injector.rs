@@ -24,8 +24,7 @@ pub(crate) struct FaultInjector {
     /// Overrides for links. The last matching entry applies, and `None` restores the network's conditions.
     links: Vec<(Set, Set, Option<Conditions>)>,
     rng: Rng,
-    /// The time at which each bandwidth-limited link has transmitted its queue. Receiver 0 stands for the sender's
-    /// uplink, which all its links share.
+    /// When each bandwidth-limited link will have drained its queue. Receiver 0 denotes the sender's shared uplink.
     busy_until: BTreeMap<(u32, u32), Instant>,
 }
 
@@ -40,9 +39,9 @@ pub(crate) enum Decision {
 #[derive(Debug, PartialEq)]
 pub(crate) struct Delivery {
     pub delay: Duration,
-    /// Whether later messages on the same link may overtake it.
+    /// Whether later messages on the same link may overtake this one.
     pub overtaken: bool,
-    /// The delay of its duplicate, if it is duplicated.
+    /// The delay of the second copy, if the message is duplicated.
     pub duplicate: Option<Duration>,
 }
 

@@ -1,6 +1,6 @@
 //! Opt-in service announcement on a local network, by multicast DNS and DNS service discovery (RFC 6762 and 6763).
 //!
-//! An announcement is only a hint: the peer must still prove the announced key and be admitted.
+//! An announcement is only a hint: the peer must still authenticate with the announced key and be admitted.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
@@ -63,7 +63,7 @@ impl Drop for Presence {
     }
 }
 
-/// Returns up to 16 nodes that announce themselves on the network of the address `at`. Takes a second or two.
+/// Discovers up to 16 nodes on the local network that contains `at`. Takes a second or two.
 ///
 /// # Errors
 /// When the network does not support multicast.
@@ -72,7 +72,7 @@ pub async fn nodes(service: &'static str, at: IpAddr) -> Result<Vec<Contact>, No
     listen(service, at, move |service| contact(service).into_iter().collect()).await
 }
 
-/// Returns the addresses of up to 16 instances of any service of this type on the network of the address `at`.
+/// Discovers up to 16 addresses for the service type `service` on the local network that contains `at`.
 ///
 /// # Errors
 /// When the network does not support multicast.

@@ -6,9 +6,9 @@
 //! suspends and restarts processes, and each peer's link layer injects loss, delay and partitions. Each process sends
 //! its trace and progress over one loopback connection.
 //!
-//! A [`Node`] is a standalone peer for long-running services, without a supervisor or a tracker. Unlike the runtime of
-//! [`peer_main`], which is compiled once, it is compiled for its protocol. A
-//! [`DatagramNode`](node::datagram::DatagramNode) is the same on a plain UDP socket.
+//! A [`Node`] is a standalone peer for long-running services, without a supervisor or a tracker. It is monomorphized
+//! for its protocol, whereas the runtime of [`peer_main`] is compiled once. A
+//! [`DatagramNode`](node::datagram::DatagramNode) is its counterpart for plain UDP.
 //!
 //! There are two differences from the simulator. [`plan::Disk`] is not emulated: writes have the real disk's latency,
 //! and a killed process loses the writes that were not durable. And because a link is a stream, its messages are

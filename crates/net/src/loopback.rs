@@ -19,12 +19,12 @@ pub struct Loopback<P: Protocol>(Rc<RefCell<BTreeMap<PeerId, Queue<LocalMessage<
 /// A message delivered in memory.
 pub(crate) struct LocalMessage<P: Protocol> {
     pub from: PeerId,
-    /// Its `Sent` event.
+    /// The message's `Sent` event.
     pub cause: Option<EventId>,
     pub message: P::Message,
 }
 
-/// A node's registration in a `Loopback`, which ends when this is dropped.
+/// A node's registration in a `Loopback`. Dropping it deregisters the node.
 pub(crate) struct Port<P: Protocol> {
     me: PeerId,
     all: Loopback<P>,

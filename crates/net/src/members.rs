@@ -1,4 +1,4 @@
-//! The members of a run, and the peers from which a peer accepts connections.
+//! The membership table, and the trust policy that decides which peers may connect.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
@@ -41,7 +41,7 @@ impl Members {
         Some(former_key)
     }
 
-    /// Removes a member, and returns whether it was one.
+    /// Removes a member. Returns `false` if `key` was not a member.
     pub fn expel(&self, key: &PeerKey) -> bool {
         let mut table = self.0.write().unwrap_or_else(PoisonError::into_inner);
         let number = table.numbers.remove(&key.id());
@@ -91,7 +91,7 @@ impl Members {
     }
 }
 
-/// The keys with which a peer accepts connections. All others are refused in the handshake.
+/// Which keys may connect to a peer. All others are refused during the handshake.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Trust {

@@ -99,7 +99,7 @@ pub fn peer_main_with<P: Launch + 'static>(
 /// Builds the type-erased configuration, which identifies the protocol.
 type Configure<'a> = &'a dyn Fn(&Parameters) -> Result<Config<Local>, ParameterError>;
 
-/// Not generic and out of line, so that the runtime is compiled once for all protocols.
+/// Non-generic and never inlined, so that the runtime is compiled once for all protocols.
 #[inline(never)]
 fn run_process(assignment: Assignment, configure: Configure<'_>) -> Result<(), PeerError> {
     tie_to_parent(assignment.parent)
@@ -118,7 +118,6 @@ struct Process {
     past: Vec<TimedFault>,
 }
 
-/// A running peer of the process.
 struct Running {
     handle: Handle,
     task: JoinHandle<()>,
@@ -221,14 +220,14 @@ impl Process {
         }
     }
 
-    /// Sends a command to one of the peers. It is dropped if that peer is so overloaded that its queue is full.
+    /// Sends a command to a peer, or drops the command if the peer's queue is full.
     fn command(&self, peerid: u32, command: Command) {
         if let Some(peer) = self.peers.borrow().get(&peerid) {
             let _ = peer.handle.commands.try_send(command);
         }
     }
 
-    /// Applies the faults so far and boots the peers. The run may already be in progress.
+    /// Replays past faults and boots the peers. The run may already be in progress.
     fn go(&mut self, clock: RunClock, past: Vec<TimedFault>) {
         self.clock = clock;
         for timed in past {

@@ -30,14 +30,14 @@ pub struct PeerRecord {
     signature: Signature,
 }
 
-/// An error in decoding or verifying a record.
+/// Why a record could not be decoded or verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum RecordError {
     /// The record is longer than [`MAX_RECORD_BYTES`].
     #[error("peer record of {bytes} bytes exceeds the limit of {MAX_RECORD_BYTES}")]
     TooLong {
-        /// Its length.
+        /// The record's length.
         bytes: usize,
     },
     /// The bytes are not an encoded record.
@@ -55,8 +55,7 @@ pub enum RecordError {
 }
 
 impl PeerRecord {
-    /// Creates and signs a record. `sequence` must increase with each boot. Addresses beyond [`MAX_ADDRESSES`] are left
-    /// out.
+    /// Signs a record with the first [`MAX_ADDRESSES`] addresses. `sequence` must increase with each boot.
     #[must_use]
     pub fn new(identity: &Identity, sequence: u64, addresses: &[SocketAddr]) -> Self {
         let addresses = addresses[..addresses.len().min(MAX_ADDRESSES)].to_vec();

@@ -47,7 +47,7 @@ impl Handshakes {
             ))));
         client.alpn_protocols = vec![ALPN.to_vec()];
         client.enable_sni = false;
-        // A resumed session would skip the key's authentication.
+        // A resumed session would skip public key authentication.
         client.resumption = rustls::client::Resumption::disabled();
 
         let mut server = rustls::ServerConfig::builder_with_provider(provider)

@@ -6,7 +6,7 @@ use rumormill_core::plan::Fault;
 use rumormill_core::trace::{Event, EventId, Kind, LABEL, Sink};
 use rumormill_core::{Instant, PeerId};
 
-/// Numbers and timestamps events, and passes them on.
+/// Assigns IDs and timestamps to events, and forwards them to a sink.
 pub(crate) struct Emitter<'a> {
     sink: &'a mut dyn Sink,
     community: Cow<'static, str>,

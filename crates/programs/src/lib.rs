@@ -1,11 +1,11 @@
 //! Runs external programs as peers.
 //!
-//! - [`lock_step`] makes a child process a deterministic protocol, which every runtime can drive. [`python`] starts one
-//!   for a class of the Python SDK.
+//! - [`lock_step`] wraps a child process as a deterministic protocol for any runtime. [`python`] starts such a child
+//!   for a class written with the Python SDK.
 //! - [`reporter`] launches programs that have their own sockets, and traces what they report.
 //! - [`maelstrom`] tests nodes that were written for Maelstrom.
 //!
-//! No process that this crate starts outlives it, and no argument passes through a shell.
+//! Child processes never outlive their parent, and no argument passes through a shell.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod emitter;

@@ -1,8 +1,8 @@
 //! The host's side of the lock-step protocol (`docs/lock-step.md`).
 //!
-//! A [`Host`] keeps a pool of child processes. Each run takes one, which holds all its peer states. [`Remote`] is
-//! the [`Protocol`](rumormill_core::Protocol) whose handlers ask that child. A failure of the child unwinds from the
-//! handler like a panic, with its description as the payload.
+//! A [`Host`] keeps a pool of child processes. Each run leases one child, which holds the state of all the run's peers.
+//! [`Remote`] is the [`Protocol`](rumormill_core::Protocol) that forwards handler calls to that child. If the child
+//! fails, the handler unwinds as in a panic, with the error message as the payload.
 
 mod connection;
 mod properties;
@@ -21,7 +21,7 @@ use connection::Connection;
 pub use remote::{Config, Remote};
 pub use values::{Message, Timer, fuzz, intern};
 
-/// The default time within which a handler must return.
+/// The default handler timeout.
 pub const TIMEOUT: Duration = Duration::from_secs(10);
 
 type Shared = Arc<Mutex<Connection>>;
@@ -43,7 +43,7 @@ impl Host {
     /// Starts the first child.
     ///
     /// # Errors
-    /// When the program cannot start, exits, or does not speak the protocol. The text has its last lines.
+    /// When the program cannot start, exits, or does not speak the protocol. The error includes its last output.
     pub fn start(invocation: Invocation, timeout: Duration) -> Result<Arc<Self>, String> {
         let timeout = Arc::new(AtomicU64::new(timeout.as_millis().max(1) as u64));
         let (connection, Greeting { hello, warnings, reports_evidence, .. }) =

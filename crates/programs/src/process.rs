@@ -25,7 +25,7 @@ pub struct Invocation {
 }
 
 impl Invocation {
-    /// The name of an executable in the folder that replaces `cargo run`, so that cluster hosts need not build it.
+    /// The file name of a prebuilt executable in `folder`. It replaces `cargo run`, so cluster hosts need not compile.
     pub const PREBUILT: &str = ".rumormill-prebuilt";
 
     /// Whether the command is `cargo run`.
@@ -72,7 +72,7 @@ impl Invocation {
         };
         let mut command = Command::new(program);
         command.args(self.command.iter().skip(skipped)).current_dir(&self.folder);
-        // Otherwise a killed Python program loses its last lines.
+        // Disable buffering, so that a killed Python program does not lose its last output.
         command.env("PYTHONUNBUFFERED", "1").envs(self.environment.iter().cloned());
         command
     }

@@ -1,4 +1,4 @@
-//! Starts a protocol of the Python SDK.
+//! Starts protocols written with the Python SDK.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -48,7 +48,7 @@ fn configured() -> Option<String> {
     std::env::var("RUMORMILL_PYTHON").ok().filter(|name| !name.is_empty())
 }
 
-/// The interpreter of the virtual environment that the wheel installed this binary in. An activated environment takes
+/// Returns the interpreter from this binary's own virtual environment, if any. An activated environment takes
 /// precedence, because tools such as pipx install the binary in a private one that lacks the user's libraries.
 fn of_own_environment() -> Option<String> {
     let python = std::env::current_exe().ok()?.with_file_name("python3");
@@ -72,7 +72,7 @@ fn interpreter() -> String {
 pub struct Interpreter {
     /// The implementation and minor version, which determine hashes and hence the iteration order of sets.
     version: String,
-    /// Its path, if it belongs to a virtual environment.
+    /// The interpreter's path, if it belongs to a virtual environment.
     environment: Option<String>,
 }
 
@@ -90,17 +90,17 @@ impl Interpreter {
         Some(Self { version: lines.next()?, environment: lines.next() })
     }
 
-    /// Its implementation and minor version, as in `Python 3.12`.
+    /// Returns the implementation and minor version, such as `Python 3.12`.
     #[must_use]
     pub fn version(&self) -> &str {
         &self.version
     }
 
-    /// Returns an interpreter of the same version on this host. It is `named` if that is given, or else the first of
-    /// `$RUMORMILL_PYTHON`, the same virtual environment, and `python3`.
+    /// Finds an interpreter of the same version on this host. Tries only `named` if given, and otherwise
+    /// `$RUMORMILL_PYTHON`, the same virtual environment and `python3`, in that order.
     ///
     /// # Errors
-    /// When there is none. The text lists what there is instead.
+    /// When no candidate matches. The error lists the versions found.
     pub fn find_equivalent(&self, named: Option<&str>) -> Result<String, String> {
         let candidates = match named {
             Some(name) => vec![name.into()],
@@ -118,8 +118,8 @@ impl Interpreter {
     }
 }
 
-/// Returns the lock-step program for `file.py` or `file.py:Class`. The interpreter is the [selected](select) one,
-/// `$RUMORMILL_PYTHON`, or the `python3` of the activated virtual environment, of the binary's own, or on `PATH`.
+/// Returns the lock-step program for `file.py` or `file.py:Class`. Prefers the [selected](select) interpreter, then
+/// `$RUMORMILL_PYTHON`, the activated virtual environment, this binary's own environment, and `python3` on `PATH`.
 #[must_use]
 pub fn invocation(target: &str, folder: &Path) -> Invocation {
     let environment = [("PYTHONHASHSEED", "0".into()), ("RUMORMILL_SDK", serde_json::json!(MODULES).to_string())];

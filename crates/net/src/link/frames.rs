@@ -7,7 +7,7 @@ use crate::frame::FrameError;
 /// The size of a frame's length prefix.
 const PREFIX: usize = 4;
 
-/// The received bytes of a stream that have not been consumed: less than one frame, plus the chunks pushed last.
+/// A stream's reassembly buffer. It holds at most one partial frame plus the most recently pushed chunks.
 pub(super) struct Frames {
     rest: BytesMut,
     /// Maximum frame size, in bytes.

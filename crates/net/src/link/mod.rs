@@ -3,7 +3,7 @@
 //!
 //! Each side has one stream, which starts with a hello, and sends datagrams for messages that may be lost. At most
 //! [`MAX_QUEUED`] messages are queued for a link; newer ones are dropped (tail drop, traced as "link queue full"). A
-//! reader stops reading while the peer's inbox is full, so that the sender's queue fills: this is the back-pressure.
+//! reader pauses while the peer's inbox is full, which applies back-pressure to the sender's queue.
 
 mod endpoint;
 mod frames;
@@ -67,7 +67,7 @@ pub(crate) const IDLE_AFTER: Duration = Duration::from_secs(20);
 /// The timeout of a handshake or a dial.
 pub(crate) const HANDSHAKE: Duration = Duration::from_secs(3);
 
-/// Maximum number of records that a link remembers having sent. At the limit it forgets them all.
+/// Maximum number of sent records tracked per link. At the limit, the set is cleared.
 const MAX_SENT_RECORDS: usize = 4_096;
 
 /// The application error code with which a connection is closed. [`Refusal`] has further codes.
@@ -98,15 +98,15 @@ pub(crate) struct Outgoing {
     pub to: PeerId,
     /// The whole frame, with its length prefix.
     pub frame: Bytes,
-    /// Whether it may be sent as a datagram.
+    /// Whether the message may be sent as an unreliable datagram.
     pub may_be_lost: bool,
-    /// Its `Sent` event.
+    /// The message's `Sent` event.
     pub sent: Option<EventId>,
     /// The kind of message.
     pub name: &'static str,
-    /// The length of its body.
+    /// The length of the message's body.
     pub bytes: usize,
-    /// The time at which the protocol sent it.
+    /// When the protocol sent the message.
     pub at: Instant,
 }
 
@@ -150,7 +150,7 @@ struct Inner {
     introduces: Cell<bool>,
     /// The number of queued messages at the last measurement.
     waiting: Cell<usize>,
-    /// When a peer of another version was last reported.
+    /// When a version mismatch was last logged.
     warned_at: Cell<Option<tokio::time::Instant>>,
     refused: RefusalLog,
     /// The channel for incoming calls, if the application accepts any.
@@ -252,7 +252,7 @@ impl Links {
         Some(self.0.slot(peer)?.current()?.connection.clone())
     }
 
-    /// From now on, passes other peers' calls to `calls`.
+    /// Starts forwarding incoming calls to `calls`.
     pub fn accept_calls(&self, calls: mpsc::Sender<Call>) {
         self.0.calls.replace(Some(calls));
     }
@@ -362,8 +362,7 @@ impl Links {
         let _ = tokio::time::timeout(Duration::from_millis(200), self.0.endpoint.wait_idle()).await;
     }
 
-    /// Closes the links and waits until the socket's port is free again. The wait is bounded, because connections to
-    /// unresponsive peers linger.
+    /// Closes the links and waits for the port to be freed. The wait is bounded because dead connections linger.
     pub async fn shut_down(self) {
         self.close();
         self.closed().await;
@@ -397,7 +396,7 @@ impl Inner {
         self.links.borrow().get(&remote).map(|entry| Rc::clone(&entry.slot))
     }
 
-    /// Returns the slot of the link to `remote`, creating the link if necessary. Returns `None` if there are too many.
+    /// Returns the slot for `remote`, creating the link if necessary. Returns `None` at the link limit.
     fn slot_or_new(inner: &Rc<Self>, remote: PeerId) -> Option<Rc<Slot>> {
         let mut links = inner.links.borrow_mut();
         if !links.contains_key(&remote) && links.len() < MAX_LINKS {

@@ -24,7 +24,7 @@ const GRACE: Duration = Duration::from_millis(500);
 /// Maximum lifetime of a connection in a closed network. Reconnecting checks the capability chain again.
 const MAX_LIFETIME: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
-/// Minimum interval between two warnings about peers of other versions.
+/// Minimum interval between warnings about version mismatches.
 const WARN_EVERY: Duration = Duration::from_secs(60);
 
 /// Number of stream chunks that are read at once.
@@ -68,7 +68,7 @@ impl EstablishError {
     }
 }
 
-/// The reason that reading a connection ended.
+/// Why a connection's read loop ended.
 enum End {
     /// The other side finished its stream cleanly.
     Finished,
@@ -165,8 +165,8 @@ pub(super) async fn establish(
     let before = slot.current();
     if slot.offer(&established, inner.me, remote) {
         inner.forget_sent_records(remote);
-        // Messages from before the other side's reboot are stale. In contrast, a connection that lost to a
-        // simultaneous one is read to its end.
+        // Messages from before the other side's reboot are stale. In contrast, the loser of a simultaneous open is read
+        // to its end.
         if let Some(before) = before.filter(|before| before.boot < hello.boot) {
             CloseCode::Replaced.close(&before.connection, "rebooted");
         }
@@ -177,8 +177,7 @@ pub(super) async fn establish(
     Ok(())
 }
 
-/// Exchanges hellos and, in a closed network, capability chains. The last result is the time until the remote's chain
-/// expires.
+/// Exchanges hellos and, in a closed network, capability chains. Also returns how long the remote's chain stays valid.
 async fn exchange(
     inner: &Inner,
     connection: &Connection,
@@ -330,7 +329,7 @@ async fn read_datagrams(inner: &Inner, remote: PeerId, slot: &Slot, link: &Estab
     }
 }
 
-/// Passes the other side's [calls](crate::Call) to the application, and drops those for which it has no room.
+/// Forwards incoming [calls](crate::Call) to the application, or drops them if its queue is full.
 async fn accept_calls(inner: &Inner, remote: PeerId, link: &Established) -> End {
     while let Ok((response, mut request)) = link.connection.accept_bi().await {
         let request = timeout(HANDSHAKE, request.read_to_end(Call::MAX_REQUEST_BYTES)).await;
@@ -374,7 +373,7 @@ async fn read_frame(stream: &mut RecvStream, limit: usize) -> Result<Option<Vec<
 }
 
 impl Inner {
-    /// Counts and traces a datagram for which the inbox has no room.
+    /// Counts and traces a datagram that was dropped because the inbox is full.
     fn dropped_at_arrival(&self, from: PeerId, message: &Input) {
         let Input::Message { cause, body, .. } = message else { return };
         self.emitter.count(|counts| counts.dropped += 1);
@@ -386,8 +385,8 @@ impl Inner {
         });
     }
 
-    /// Whether to close this connection as idle, which only the dialling side does. A connection on which not even a
-    /// keep-alive has arrived since the previous call is left to time out, so that the protocol gets [`Link::Down`].
+    /// Whether to close this connection as idle. Only the dialler does so. If not even a keep-alive has arrived since
+    /// the last check, the connection is left to time out instead, so that the protocol gets [`Link::Down`].
     pub(super) fn is_idle(&self, link: &Established) -> bool {
         let received = link.connection.stats().udp_rx.datagrams;
         let is_alive = link.received.replace(received) < received;

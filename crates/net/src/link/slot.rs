@@ -26,7 +26,6 @@ impl Established {
     }
 }
 
-/// Holds a link's current connection.
 #[derive(Default)]
 pub(super) struct Slot {
     current: RefCell<Option<Rc<Established>>>,
@@ -79,9 +78,9 @@ impl Slot {
     }
 }
 
-/// Whether a new connection replaces one that seems to work. Each pair is (current, new). It does if the other side has
-/// rebooted since, or if the same side dialled both and so has abandoned the first. After a simultaneous open, the
-/// connection dialled by the peer with the smaller id wins.
+/// Whether a new connection replaces an open one. Each pair is (current, new). The new one wins if the other side has
+/// rebooted, or if the same side dialled both and so has abandoned the first. After a simultaneous open, the connection
+/// dialled by the peer with the smaller ID wins.
 fn replaces(boots: (u64, u64), diallers: (PeerId, PeerId), smaller: PeerId) -> bool {
     if boots.0 != boots.1 {
         return boots.1 > boots.0;

@@ -1,9 +1,8 @@
-//! The UDP socket under the links.
+//! The UDP socket that all of a peer's links share.
 //!
-//! It has fewer wake-ups than quinn's tokio socket. On loopback and on every network card, each transmitted packet
-//! frees buffer space and wakes a task that waits for writability, so this socket waits for writability only after it
-//! found the buffer full. After receiving a partial batch of packets, it does not read again until the socket is
-//! reported readable.
+//! It causes fewer wake-ups than quinn's tokio socket. Every transmitted packet frees buffer space and wakes any task
+//! waiting for writability, so this socket registers for it only when the send buffer is full. After receiving a
+//! partial batch of packets, it does not read again until the socket is reported readable.
 
 use std::io::{self, IoSliceMut};
 use std::net::{SocketAddr, UdpSocket};

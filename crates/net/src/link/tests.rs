@@ -205,7 +205,7 @@ fn simultaneous_dials_leave_one_connection_and_lose_no_messages() {
 fn a_dialled_peer_with_the_wrong_key_is_refused() {
     local(async {
         let (one, two, three) = (side(1), side(2), side(3));
-        // Dials 3's address expecting 2's key: first directly, then through a record of 2 with that address.
+        // Dial peer 3 while expecting peer 2's key: first directly, then through a record with the wrong address.
         let error = one.dial(&server_name(&two.identity.key()), &three).await.unwrap_err();
         assert!(matches!(error, quinn::ConnectionError::TransportError(_)), "{error}");
         let wrong_address = PeerRecord::new(&two.identity, 1, &[three.links.address().unwrap()]);

@@ -26,7 +26,7 @@ const BACK_OFF_MAX: Duration = Duration::from_secs(1);
 /// The target size of one write. The last frame of a batch may exceed it.
 const BATCH_BYTES: usize = 64 << 10;
 
-/// Shorter frames are copied into one buffer before they are written.
+/// Frames shorter than this are coalesced into one buffer before they are written.
 const LONG_FRAME: usize = 4 << 10;
 
 /// Drains a link's queue until the task is aborted.
@@ -116,8 +116,7 @@ impl Writer {
         }
     }
 
-    /// Switches to the link's current connection and returns whether there is one. Closes it if a newer record shows
-    /// that the other peer has rebooted since.
+    /// Switches to the link's current connection, closing it if the peer has since rebooted. Returns whether connected.
     fn connected(&mut self) -> bool {
         self.switch_connection();
         let newest = self.inner.book.record(self.remote).map_or(0, |record| record.sequence());
@@ -169,7 +168,6 @@ impl Writer {
         self.connected()
     }
 
-    /// Connects, or backs off if that fails.
     async fn connect_or_back_off(&mut self) {
         if !self.connected() && !self.connect().await {
             self.back_off().await;

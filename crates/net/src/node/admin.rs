@@ -20,7 +20,7 @@ pub struct Call {
     pub from: PeerId,
     /// The request's bytes.
     pub request: Vec<u8>,
-    /// The response, of any length. It ends when this is dropped.
+    /// The stream for the response, which may have any length. Dropping it ends the response.
     pub response: Box<dyn AsyncWrite + Send + Unpin>,
 }
 
@@ -44,7 +44,7 @@ impl DiskReader {
 }
 
 impl<P: Protocol + 'static> NodeHandle<P> {
-    /// Runs `read` on the protocol's state, between two activations. The node waits meanwhile.
+    /// Runs `read` on the protocol's state between two activations, blocking the node until it returns.
     ///
     /// # Errors
     /// When the node has stopped.

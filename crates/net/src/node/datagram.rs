@@ -1,8 +1,7 @@
 //! A node on a plain UDP socket, for protocols that have a wire format of their own or that traverse NATs.
 //!
 //! A peer's id is its IPv4 address and port ([`peer_id`]). Nothing is encrypted, and any sender can claim any address,
-//! so the [`Codec`] or the protocol must authenticate. The folder, the key and the disk are those of a
-//! [`Node`](super::Node).
+//! so the [`Codec`] or the protocol must authenticate. The folder, key and disk work as in a [`Node`](super::Node).
 
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::panic::AssertUnwindSafe;
@@ -62,9 +61,9 @@ pub trait Codec<P: Protocol>: Send + 'static {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct DatagramSettings {
-    /// The folder with its key and database. It is created if need be.
+    /// The folder for the node's key and database. It is created if missing.
     pub folder: PathBuf,
-    /// The address of its socket.
+    /// The address to listen on.
     pub listen: SocketAddrV4,
     /// The version of the folder's format. A folder of a later version is refused.
     pub format: u32,
@@ -197,14 +196,14 @@ impl<P: Protocol<Config: Send, Indication: Send> + Send + 'static> DatagramNode<
     /// Waits until the node has stopped.
     ///
     /// # Errors
-    /// When it stopped because of a failure.
+    /// When the node stopped because of a failure.
     pub async fn ended(&self) -> Result<(), Arc<NodeError>> {
         let end = self.ended.clone().wait_for(Option::is_some).await.ok().and_then(|end| end.clone());
         end.unwrap_or_else(|| Err(Arc::new(NodeError::Stopped)))
     }
 }
 
-/// Takes the error out of the channel, once the node's thread has closed it.
+/// Waits for the node's thread to exit, and returns its error.
 async fn startup_error(mut ended: watch::Receiver<End>) -> NodeError {
     while ended.changed().await.is_ok() {}
     let error = ended.borrow().clone().and_then(Result::err);

@@ -47,7 +47,7 @@ impl Folder {
         Ok(Self { path: path.to_path_buf(), _lock: lock })
     }
 
-    /// Refuses a folder whose format is newer than `known`, and marks any other as having that format.
+    /// Rejects a folder whose format is newer than `known`. Otherwise records `known` as the folder's format.
     pub fn check_format(&self, known: u32) -> Result<(), NodeError> {
         let path = self.path.join(FORMAT_FILE);
         let failed = |source| NodeError::Folder { path: path.clone(), source };
@@ -64,8 +64,8 @@ impl Folder {
         }
     }
 
-    /// Durably allocates a boot number above all earlier ones: the greater of the last one plus 1 and the Unix time in
-    /// seconds. The latter keeps it increasing when the data was lost but the key was not.
+    /// Durably allocates the next boot number, `max(last + 1, Unix time in seconds)`. Using the time keeps the number
+    /// increasing even if the node loses its data but keeps its key.
     pub fn boot(&self) -> Result<u64, NodeError> {
         let path = self.path.join(BOOT_FILE);
         let failed = |source| NodeError::Folder { path: path.clone(), source };

@@ -132,8 +132,7 @@ impl<P: Protocol> NodeHandle<P> {
         })
     }
 
-    /// Adds `member`, replacing any other member with its number. If it is already a member, updates its number and
-    /// addresses.
+    /// Adds `member`, or updates its number and addresses. Any other member with that number is removed.
     ///
     /// # Errors
     /// When the node has stopped.
@@ -141,8 +140,8 @@ impl<P: Protocol> NodeHandle<P> {
         self.execute(|answer| Command::Admit { number: member.number, contact: member.contact(), answer }).await
     }
 
-    /// Removes the member with `key` and closes the connection to it. Returns whether it was a member. An open node
-    /// only stops dialling it.
+    /// Removes the member with `key` and disconnects it. Returns `false` if it was not a member. An open node stops
+    /// dialling the peer but still accepts its connections.
     ///
     /// # Errors
     /// When the node has stopped.
@@ -158,8 +157,7 @@ impl<P: Protocol> NodeHandle<P> {
         self.execute(|answer| Command::Status { answer }).await
     }
 
-    /// Returns the known key and addresses of each of these peers, in the same order. For the node's own id, it returns
-    /// the addresses that the node advertises.
+    /// Returns each peer's known key and addresses, in order. The node's own ID yields its advertised addresses.
     ///
     /// # Errors
     /// When the node has stopped.
@@ -186,7 +184,7 @@ impl<P: Protocol> NodeHandle<P> {
     /// Waits until the node has stopped, for any reason.
     ///
     /// # Errors
-    /// When it stopped because of a failure.
+    /// When the node stopped because of a failure.
     pub async fn ended(&self) -> Result<(), Arc<NodeError>> {
         let mut ended = self.ended.clone();
         let end = ended.wait_for(Option::is_some).await.map(|end| end.clone());

@@ -1,4 +1,4 @@
-//! The folder of a node that is not running: for restores and repairs.
+//! Access to a stopped node's database, for restores and repairs.
 
 use std::path::{Path, PathBuf};
 
@@ -6,7 +6,7 @@ use super::NodeError;
 use super::folder::Folder;
 use crate::disk::{self, CACHE_BYTES, Disk};
 
-/// The database of a stopped node. No node can start in its folder while this exists.
+/// The database of a stopped node. Holds the folder's lock, so that no node can start there.
 #[derive(Debug)]
 pub struct OfflineDisk {
     disk: Disk,
@@ -47,7 +47,7 @@ impl OfflineDisk {
         disk::forget_origin(&self.path).map_err(|source| NodeError::Folder { path: self.path.clone(), source })
     }
 
-    /// Renames the database in `folder`, so that the node starts with an empty one, and returns its new path.
+    /// Moves the database aside, so that the node starts empty. Returns the old database's new path.
     ///
     /// # Errors
     /// When a node runs in the folder, or the database cannot be renamed.

@@ -38,10 +38,9 @@ impl Member {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct NodeSettings {
-    /// The protocol's name. Peers with another name are refused.
+    /// The protocol's name. Peers that run a different protocol are refused.
     pub protocol: String,
-    /// The folder with the node's key, disk and boot number. It is created if necessary, and only one process at a time
-    /// can use it.
+    /// The folder for the node's key, database and boot number. It is created if missing and locked while in use.
     pub folder: PathBuf,
     /// The node's own number.
     pub number: u32,
@@ -49,10 +48,9 @@ pub struct NodeSettings {
     pub listen: SocketAddr,
     /// The addresses at which other nodes should dial this one. If empty, the listen address is advertised.
     pub advertise: Vec<SocketAddr>,
-    /// At most [`MAX_MEMBERS`] members, which may include the node itself. Other peers are refused unless the node is
-    /// open.
+    /// Up to [`MAX_MEMBERS`] members, optionally including this node. Non-members are refused unless `open` is set.
     pub members: Vec<Member>,
-    /// Whether the node accepts any authenticated peer. The members are then only the peers that it keeps dialling.
+    /// Whether the node accepts any authenticated peer. If so, `members` only lists the peers to keep dialling.
     pub open: bool,
     /// The allow list of an open node: it accepts only peers with these keys.
     pub allow: Option<BTreeSet<PeerKey>>,
@@ -64,18 +62,18 @@ pub struct NodeSettings {
     /// Maximum number of indications queued for the application. At the limit the node handles no messages, timers or
     /// requests until some are read, so an application that sends requests must also read indications.
     pub indications: usize,
-    /// The version of the protocol's messages, from 1. Peers of another version are refused, with a warning.
+    /// The wire protocol version, starting at 1. Peers with a different version are refused, with a warning.
     pub version: u8,
-    /// The version of the folder's contents, from 1. A folder of a newer format is refused. An older one is marked with
-    /// this format, so the protocol must read all earlier ones.
+    /// The on-disk format version, starting at 1. A folder with a newer format is refused. An older folder is
+    /// relabelled without conversion, so the protocol must be able to read all earlier formats.
     pub format: u32,
     /// Whether the node starts when its disk has lost durable commits. Set this only if other nodes hold copies and the
     /// protocol handles [`Context::is_rolled_back`](rumormill_core::Context::is_rolled_back).
     pub accepts_lost_commits: bool,
     /// The size of the database's read cache, and of its write buffer, in bytes.
     pub cache_bytes: usize,
-    /// Whether the protocol stores many values of several kilobytes. A new database then keeps them apart from its
-    /// index, and the node compacts its database when much of it was overwritten or removed.
+    /// Whether the protocol stores many multi-kilobyte values. If so, a new database uses key-value separation, and is
+    /// compacted once enough data has been overwritten or removed.
     pub has_large_values: bool,
 }
 
@@ -114,7 +112,7 @@ impl NodeSettings {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum NodeError {
-    /// Another process, or another node of this one, uses the folder.
+    /// The folder is in use by another process, or by another node in this process.
     #[error("folder {} is in use by process {process}; stop that process, or choose another folder", folder.display())]
     InUse {
         /// The folder.
@@ -136,7 +134,7 @@ pub enum NodeError {
     /// The disk failed. Acknowledged writes are safe, but the node cannot continue.
     #[error("{0}")]
     Disk(String),
-    /// The database does not hold what was written. It is left as it was found.
+    /// The database is corrupt. Its files are left unchanged.
     #[error("{} is damaged: {why}", path.display())]
     Damaged {
         /// The database.
@@ -144,12 +142,12 @@ pub enum NodeError {
         /// A description of the damage.
         why: String,
     },
-    /// A newer program wrote the folder.
+    /// The folder was written by a newer version of the program.
     #[error("{} has format {found}, and this program reads up to {known}; upgrade it", folder.display())]
     NewerFormat {
         /// The folder.
         folder: PathBuf,
-        /// Its format.
+        /// The folder's format version.
         found: u32,
         /// The newest format that this program reads.
         known: u32,
@@ -160,12 +158,12 @@ pub enum NodeError {
     /// The socket cannot be opened, or encryption cannot be set up.
     #[error("{0}")]
     Socket(String),
-    /// The member list gives this node's key another number, or its number another key.
+    /// The member list conflicts with this node's own number or key.
     #[error("the member list does not give this folder's key, {key}, the number {number}")]
     OtherNumber {
         /// The node's number.
         number: u32,
-        /// Its key.
+        /// The node's key.
         key: PeerKey,
     },
     /// Two members share a number or a key.
@@ -173,7 +171,7 @@ pub enum NodeError {
     Twice {
         /// The second member's number.
         number: u32,
-        /// Its key.
+        /// The second member's key.
         key: PeerKey,
     },
     /// There are more than [`MAX_MEMBERS`] members.

@@ -6,13 +6,13 @@ use rumormill_core::PeerId;
 
 use crate::Refusal;
 
-/// The status of a node. All counters begin at its start.
+/// The status of a node. All counters reset when the node starts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct NodeStatus {
     /// Messages that the protocol sent.
     pub sent: u64,
-    /// Bytes of these messages, without framing.
+    /// Bytes sent, excluding framing.
     pub sent_bytes: u64,
     /// Messages that the protocol received.
     pub delivered: u64,
@@ -20,13 +20,13 @@ pub struct NodeStatus {
     pub dropped: u64,
     /// Connections closed because of an invalid frame or message.
     pub misbehaved: u64,
-    /// Calls of the protocol's handlers.
+    /// Protocol handler invocations.
     pub activations: u64,
     /// Commits to the disk. Each includes all writes that arrived during the previous one.
     pub commits: u64,
     /// Writes in these commits.
     pub writes: u64,
-    /// Connection attempts of other peers that were refused, by reason.
+    /// Refused incoming connections, by reason.
     pub refused: BTreeMap<Refusal, u64>,
     /// The links, in the order of their peers' ids.
     pub links: Vec<LinkStatus>,

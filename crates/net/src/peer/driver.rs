@@ -69,8 +69,7 @@ pub(super) struct Driver<P: Hosted> {
     /// The latest departure time of a message to each peer, which keeps links FIFO.
     pub(super) last_departure: BTreeMap<PeerId, Instant>,
     pub(super) held: Held<(Option<EventId>, Vec<Effect<P>>)>,
-    /// Indications for which the application has no room yet. No input is taken meanwhile, so they all come from
-    /// activations that have already run.
+    /// Indications waiting for room in the application's channel. Input is paused meanwhile, which bounds this queue.
     pub(super) undelivered: VecDeque<P::Indication>,
     slow_by: Duration,
     /// The input that a slow peer is processing, and the time at which it finishes.
@@ -109,8 +108,7 @@ enum Wake<P: Hosted> {
 /// Waits until `until`, or forever if that is `None`.
 async fn sleep(clock: RunClock, now: Instant, until: Option<Instant>, sleeper: &mut ReusableSleep) {
     match until {
-        // Returns at once if the deadline has passed. A tokio timer would fire a millisecond later, so a steady stream
-        // of messages would starve it.
+        // A tokio timer for a past deadline fires a millisecond late, so a steady message stream would starve it.
         Some(moment) if moment <= now => {}
         Some(moment) => sleeper.until(clock, moment).await,
         None => pending().await,
@@ -326,7 +324,7 @@ impl<P: Hosted + 'static> Driver<P> {
         }
     }
 
-    /// Adds a member or updates its addresses. If it has any, its link is kept connected.
+    /// Adds or updates a member. The link to a member with known addresses is kept connected.
     fn admit(&mut self, number: u32, contact: Contact) {
         let (parts, id) = (&mut self.parts, contact.key.id());
         if let Some(former) = parts.world.members.admit(number, contact.key) {

@@ -1,5 +1,4 @@
-//! Applies the effects of an activation: sends messages to their links, passes indications to the application, and
-//! traces both.
+//! Applies and traces an activation's effects: messages go to their links, and indications to the application.
 
 use bytes::Bytes;
 use rumormill_core::dynamic::Hosted;
@@ -19,8 +18,7 @@ use crate::queue::{Queue, yield_to_tasks};
 const KEPT_BYTES: usize = 64 << 10;
 
 impl<P: Hosted + 'static> Driver<P> {
-    /// Applies the effects that waited for tickets up to `durable`. Yields between batches, because applying them all
-    /// at once could overflow the link queues.
+    /// Applies the effects held for tickets up to `durable`. Yields between batches so that link queues can drain.
     pub(super) async fn release(&mut self, durable: u64) {
         let now = self.clock.now();
         for count in 1.. {

@@ -53,7 +53,7 @@ impl NodeHost {
         }
     }
 
-    /// Takes the read error since the last call, if there was one.
+    /// Takes the pending read error, if any.
     pub fn failure(&self) -> Option<DiskError> {
         self.failure.borrow_mut().take()
     }

@@ -84,7 +84,7 @@ pub(crate) enum Command {
         contact: Contact,
         answer: oneshot::Sender<()>,
     },
-    /// Removes a member, and then replies whether it was one.
+    /// Removes a member, and replies with `false` if the key was not a member.
     Expel {
         key: PeerKey,
         answer: oneshot::Sender<bool>,
@@ -175,7 +175,7 @@ pub(crate) struct PeerSetup<P: Hosted> {
     pub neighbors: Vec<PeerId>,
     pub peer_clock: PeerClock,
     pub channel: Option<RequestChannel<P>>,
-    /// The nodes on this thread that it reaches without links.
+    /// The nodes on this thread that are reachable by in-memory delivery.
     pub loopback: Loopback<P>,
 }
 

@@ -25,7 +25,7 @@ use crate::cluster::{Channel, Receiver, Sender};
 use crate::control::{Down, Up};
 use crate::{PeerKey, PeerRecord};
 
-/// Maximum number of reports queued for the channel. At the limit, processes buffer events and finally drop them.
+/// Maximum number of queued reports. At the limit, processes buffer their events and eventually drop them.
 const MAX_WAITING: usize = 32;
 
 /// A message from the coordinator to an agent.
@@ -56,7 +56,7 @@ pub(super) enum FromAgent {
     Closed(ProcessIncarnation),
     Exited(ProcessIncarnation, Exit),
     Measured(Vec<Sample>),
-    /// The record of one of its peers.
+    /// The record of a peer on this agent's host.
     Record(Vec<u8>),
     /// The reply to a ping: the ping's timestamp and the agent's current time.
     Pong(u64, u64),
@@ -64,7 +64,6 @@ pub(super) enum FromAgent {
     Failed(String),
 }
 
-/// A process of this host.
 #[derive(Default)]
 struct Process {
     running: Option<(Running, Vec<u32>)>,

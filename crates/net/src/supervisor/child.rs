@@ -27,11 +27,11 @@ const MAX_SIGNALS: usize = 16;
 pub(super) struct Exit {
     /// The exit code or signal, in readable form.
     pub how: String,
-    /// Whether a signal killed it.
+    /// Whether the child was killed by a signal.
     pub signalled: bool,
-    /// Whether its exit code is 0.
+    /// Whether the exit code was 0.
     pub is_success: bool,
-    /// The last lines of its standard error.
+    /// The last lines of the child's standard error.
     pub stderr: String,
 }
 
@@ -41,8 +41,8 @@ pub(super) struct Running {
     pub signals: mpsc::Sender<Signal>,
 }
 
-/// Spawns children on a dedicated thread that lasts as long as the run. The kernel kills a child when the *thread* that
-/// spawned it exits, which a thread of the runtime may do earlier.
+/// Spawns children from a dedicated thread that lives as long as the run. The kernel kills a child when the *thread*
+/// that spawned it exits, and tokio's threads may exit mid-run.
 #[derive(Debug)]
 pub(super) struct Spawner {
     requests: mpsc::Sender<(Command, oneshot::Sender<io::Result<Child>>)>,
@@ -63,9 +63,8 @@ impl Spawner {
         Ok(Self { requests })
     }
 
-    /// Spawns a process in its own process group, so that Ctrl-C in a terminal reaches only the supervisor. The
-    /// returned future writes `input` to its standard input and resolves when it exits. Dropping that future kills the
-    /// process.
+    /// Spawns a process in its own process group, so that Ctrl-C reaches only the supervisor. The returned future feeds
+    /// `input` to the child's stdin and resolves when the child exits. Dropping the future kills the child.
     pub async fn start(
         &self,
         binary: &Path,
@@ -101,8 +100,7 @@ impl Spawner {
     }
 }
 
-/// Forwards signals to a child until it exits. The child is reaped only here, so a signal cannot hit another process
-/// that has reused its id.
+/// Forwards signals to a child until it exits. The child is reaped only here, so no signal can hit a reused PID.
 async fn monitor(mut child: Child, mut wanted: mpsc::Receiver<Signal>) -> Exit {
     let stderr = child.stderr.take();
     let (last_lines, lines) = oneshot::channel();

@@ -71,7 +71,7 @@ impl TraceSink {
 pub(super) struct Router {
     pub token: [u8; 32],
     pub notifications: mpsc::Sender<(ProcessIncarnation, Notification)>,
-    /// If `None`, events go to `notifications` too, and a process is not read while that channel is full.
+    /// If `None`, events go to `notifications` too, and reading from a process pauses while that channel is full.
     pub trace: Option<TraceSink>,
 }
 

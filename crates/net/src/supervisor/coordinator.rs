@@ -1,5 +1,4 @@
-//! The coordinator: the single task that tracks which peers are up, schedules the next action and detects the end of a
-//! run.
+//! The coordinator: a single task that tracks which peers are up, schedules actions and detects the end of the run.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -76,11 +75,11 @@ pub(super) struct Unit {
     pub running: Option<Running>,
     /// The channel to the process, once it has connected.
     pub commands: Option<mpsc::Sender<Down>>,
-    /// Whether its control connection is open.
+    /// Whether the process's control connection is open.
     pub connected: bool,
     /// The exit status, held back until the control connection has been read to its end.
     pub exit: Option<Exit>,
-    /// Whether its peers are ready to boot, or have booted.
+    /// Whether the process's peers are ready to boot, or have booted.
     pub ready: bool,
     pub backlog: Vec<Down>,
     pub respawns: u32,
@@ -95,7 +94,7 @@ pub(super) struct PeerState {
     pub paused: bool,
     /// A restart that waits for the peer's process to exit.
     pub pending_restart: Option<DiskFate>,
-    /// Whether its process was killed externally and is due to be restarted.
+    /// Whether the peer's process was killed externally and is due to be restarted.
     pub killed: bool,
 }
 
@@ -113,7 +112,7 @@ pub(super) enum Condition {
 }
 
 impl Coordinator {
-    /// Drives the run to its end, after which no process is left.
+    /// Drives the run to completion and terminates all processes.
     pub async fn run(mut self) -> NetReport {
         let mut refresh = interval(REFRESH);
         refresh.set_missed_tick_behavior(MissedTickBehavior::Delay);

@@ -8,11 +8,10 @@ use super::coordinator::{Condition, Coordinator};
 use super::timeline::Action;
 use crate::control::{Down, TimedFault};
 
-/// Maximum number of faults in the history that is replayed to new processes. A heal removes its link faults.
+/// Maximum length of the fault history that is replayed to new processes. A heal removes all link faults from it.
 const MAX_FAULT_HISTORY: usize = 4_096;
 
 impl Coordinator {
-    /// Executes an action of the timeline.
     pub(super) async fn act(&mut self, action: Action) {
         match action {
             Action::Fault(fault) => self.apply_fault(fault, self.clock.now()).await,
@@ -88,7 +87,7 @@ impl Coordinator {
         }
     }
 
-    /// Crashes a peer, by killing its process if that is dedicated to it.
+    /// Crashes a peer. If the peer has a dedicated process, that process is killed.
     fn crash(&mut self, peerid: u32) {
         let index = self.peer(peerid).unit;
         if self.peer(peerid).condition != Condition::Up {

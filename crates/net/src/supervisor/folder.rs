@@ -1,5 +1,4 @@
-//! The peers' directories, with their disks and keys. Keys are generated before the run, so that every peer knows all
-//! ids.
+//! The peers' directories, with their disks and keys. Keys are generated up front, so that every peer knows all IDs.
 
 use std::fs::{self, File, Permissions};
 use std::io;
@@ -60,13 +59,13 @@ impl PeersFolder {
         peers.into_iter().map(|peerid| Ok(Identity::provision(&self.of(peerid))?.key())).collect()
     }
 
-    /// Erases a peer's disk. It keeps its key, and thus its identity.
+    /// Erases a peer's disk but keeps its key, and thus its identity.
     pub fn wipe(&self, peerid: u32) -> io::Result<()> {
         disk::wipe(&self.of(peerid))
     }
 }
 
-/// A temporary folder that only this user can read. If its process is killed, a later one removes it.
+/// A private temporary folder. If the owning process is killed, a later process removes the folder.
 #[derive(Debug)]
 pub struct ScratchFolder(PeersFolder);
 

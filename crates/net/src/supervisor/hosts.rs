@@ -25,8 +25,7 @@ use crate::control::{Down, Up};
 const FIRST_PINGS: usize = 8;
 const PING_EVERY: Duration = Duration::from_millis(500);
 
-/// While this many batches of events wait for the consumer, no agent is read. The rest of the queue is for the
-/// coordinator's own events.
+/// Reading from agents pauses at this many queued batches, which leaves room for the coordinator's own events.
 const BACK_PRESSURE_BATCHES: usize = 64;
 
 /// The queue of messages to one agent. It is unbounded, so the coordinator never waits.
@@ -38,15 +37,14 @@ pub(super) struct Host {
     pub is_lost: bool,
 }
 
-/// The agents of a run. Dropping it closes their channels, which ends them and their processes.
+/// The agents of a run. Dropping this closes their channels, which terminates the agents and their processes.
 pub(super) struct Hosts {
     pub all: Vec<Host>,
     tasks: JoinSet<()>,
 }
 
 impl Hosts {
-    /// Asks each agent to create its peers' keys, sends all agents the run's configuration, and estimates their clock
-    /// offsets.
+    /// Has each agent generate its peers' keys, distributes the run's configuration and estimates clock offsets.
     pub async fn open(launch: &LaunchConfig, mut agents: Vec<Agent>, router: &Router) -> Result<Self, StartError> {
         let count = agents.len();
         warn_of_partition(&agents);

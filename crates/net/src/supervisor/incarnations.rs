@@ -13,10 +13,10 @@ use crate::control::Down;
 /// The delay before an externally killed process is restarted.
 const RESPAWN: Duration = Duration::from_secs(1);
 
-/// Maximum number of such restarts of one process.
+/// Maximum number of times that one process is restarted after an external kill.
 const MAX_RESPAWNS: u32 = 10;
 
-/// Maximum number of incarnations of one peer. Event ids have room for no more.
+/// Maximum number of incarnations per peer, limited by the bits available in an event ID.
 const MAX_INCARNATIONS: u32 = 1_000;
 
 impl Coordinator {

@@ -1,5 +1,4 @@
-//! The peer processes of one machine, with their folders, their tracker and their control connections. The coordinator
-//! of a local run has one, and so does each agent of a cluster.
+//! One machine's peer processes, folders, tracker and control connections. Used by local runs and by cluster agents.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -80,7 +79,7 @@ impl Machine {
         Ok(Self { tasks, binary, run, listen, router, control, tracker_address, spawner, tracker, folder })
     }
 
-    /// Starts a process with these peers, each with its incarnation. Its exit is reported as `Notification::Exited`.
+    /// Starts a process for these (peer, incarnation) pairs. Its exit is reported as `Notification::Exited`.
     pub async fn spawn(&mut self, incarnation: ProcessIncarnation, peers: &[(u32, u32)]) -> io::Result<Running> {
         let RunSpec { args, protocol, parameters, seed, topology, network, recording, members } = self.run.clone();
         let seat =

@@ -62,7 +62,7 @@ pub type Launchpad = LaunchConfig;
 pub struct LaunchConfig {
     /// The program to start for each process.
     pub binary: PathBuf,
-    /// Its arguments; it must read an [`Assignment`](crate::Assignment) and call
+    /// The arguments that make the program read an [`Assignment`](crate::Assignment) and call
     /// [`peer_main`](crate::peer_main).
     pub args: Vec<String>,
     /// The name of the protocol.
@@ -175,11 +175,11 @@ pub enum StartError {
     /// A process exited before all peers had started.
     #[error("the process of {peers} exited during startup ({how}){}", stderr_suffix(stderr))]
     Died {
-        /// A description of its peers.
+        /// A description of the process's peers.
         peers: String,
-        /// Its exit code or signal.
+        /// The exit code or signal.
         how: String,
-        /// The last lines of its standard error.
+        /// The last lines of the process's standard error.
         stderr: String,
     },
     /// The startup timed out.
@@ -209,8 +209,7 @@ fn stderr_suffix(stderr: &str) -> String {
     if stderr.is_empty() { String::new() } else { format!("; its last output:\n{stderr}") }
 }
 
-/// Message counters, summed over all incarnations of all peers. A killed incarnation counts up to its last report, at
-/// most 20 ms before the kill.
+/// Message counters, summed over all peers and incarnations. A kill loses up to the last 20 ms of counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Messages {
     /// Messages that protocols sent.
@@ -232,7 +231,7 @@ pub struct TargetReport {
     pub peers: u32,
 }
 
-/// The state of a running or finished run.
+/// The status of a run, in progress or finished.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct NetReport {
@@ -240,7 +239,7 @@ pub struct NetReport {
     pub outcome: Option<Outcome>,
     /// The cause of a failure.
     pub error: Option<String>,
-    /// The wall time since all peers had started.
+    /// The wall-clock time since the run's clock started.
     pub wall: Duration,
     /// The number of messages, timers, boots and requests that protocols handled.
     pub events: u64,
@@ -311,10 +310,10 @@ impl Supervisor {
         Self::start_on(launch, Vec::new()).await
     }
 
-    /// Like [`Supervisor::start`], but on the hosts of these agents, which must call [`serve_peers`]; without any, on
-    /// this machine. Each host gets a block of consecutive peers, and the configuration's `binary`, `folder` and
-    /// `listen` are not used. Agents wait while the events are not read. Event times are corrected by an estimate of
-    /// each host's clock, so that across hosts an event may still seem to precede its cause.
+    /// Like [`Supervisor::start`], but runs on the agents' hosts, or locally if `agents` is empty. Each agent must call
+    /// [`serve_peers`] and gets a block of consecutive peers; `binary`, `folder` and `listen` are then ignored. Agents
+    /// block if events are not consumed. Timestamps are corrected by each host's estimated clock offset, but an event
+    /// may still appear to precede its cause on another host.
     ///
     /// # Errors
     /// As [`Supervisor::start`], and when a host is lost.
@@ -360,7 +359,7 @@ impl Supervisor {
         self.remote.stop().await;
     }
 
-    /// Waits for the end of the run, after which no process is left. It can be called repeatedly.
+    /// Waits until the run has ended and all processes have exited. Can be called repeatedly.
     pub async fn wait(&mut self) -> NetReport {
         if let Ok(report) = self.report.wait_for(Option::is_some).await
             && let Some(report) = report.clone()

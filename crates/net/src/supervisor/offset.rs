@@ -1,6 +1,6 @@
 //! Estimates the offset of another host's clock from round trips, like NTP's clock filter (RFC 5905, section 10).
 
-/// The assumed limit of the drift between two clocks, in parts per million.
+/// The assumed maximum drift between two clocks, in parts per million.
 const DRIFT_PPM: u64 = 100;
 
 /// The estimated offset of a remote clock. All times are nanoseconds on monotonic clocks.

@@ -10,7 +10,7 @@ use super::{LaunchConfig, StartError};
 /// Maximum number of processes of one run on one host.
 pub const MAX_PROCESSES: usize = 1_024;
 
-/// Maximum number of processes that are dedicated to one peer because the plan's faults affect it.
+/// Maximum number of dedicated processes for peers that the plan's faults target.
 pub const MAX_LONE: usize = 128;
 
 /// Returns the block of consecutive peer numbers on a host. Hosts are numbered from 0.

@@ -18,8 +18,8 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(2);
 const KILL_TIMEOUT_CLUSTER: Duration = Duration::from_secs(20);
 
 impl Coordinator {
-    /// Stops all processes, and kills the remaining ones once none has exited for a whole exit timeout. The peers of a
-    /// process that did not exit cleanly are traced as crashed, because their last events may be lost.
+    /// Stops all processes, and kills the stragglers once a full timeout passes without an exit. If a process does not
+    /// exit cleanly, its peers are traced as crashed, because their last events may be lost.
     pub(super) async fn finish(&mut self) {
         let mut unclean = Vec::new();
         for index in 0..self.units.len() {
@@ -58,7 +58,7 @@ impl Coordinator {
         }
     }
 
-    /// Handles notifications until all processes have exited, or none has for `timeout`.
+    /// Handles notifications until all processes have exited, or `timeout` passes without an exit.
     async fn drain(&mut self, timeout: Duration, unclean: &mut Vec<(usize, String)>) {
         let mut deadline = Instant::now() + timeout;
         while self.connections > 0 || self.units.iter().any(|unit| unit.running.is_some()) {

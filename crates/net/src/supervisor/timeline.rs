@@ -14,7 +14,7 @@ const MAX_INCARNATIONS: usize = 1_000;
 /// A scheduled action.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Action {
-    /// A fault of the plan.
+    /// A planned fault.
     Fault(Fault),
     /// A churning peer leaves.
     Leave(u32),

@@ -33,9 +33,9 @@ const REPORTER: &str = "the tracker, because its connection broke";
 /// The tracker's data about a member.
 #[derive(Clone, Debug, Default)]
 struct Entry {
-    /// The key of its record in `Registry::records`.
+    /// The key of the member's record in `Registry::records`.
     position: u64,
-    /// The id of its open connection, which shows that it is alive.
+    /// The ID of the member's open connection, which serves as proof of liveness.
     connection: Option<usize>,
 }
 

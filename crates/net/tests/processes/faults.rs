@@ -115,7 +115,7 @@ async fn a_run_completes_after_a_peer_is_killed() {
     assert_eq!(crashed[0].text, "signal 9");
     let restarted = of(&trace, Kind::Restarted);
     assert!(restarted[0].time >= crashed[0].time + SECOND);
-    // The progress that it reported before the kill was durable.
+    // The progress that the peer reported before the kill was durable.
     let again =
         by(&trace, number.0).find(|event| event.kind == Kind::Progress && event.time >= restarted[0].time).unwrap();
     assert!(again.value >= 20, "after the restart it holds {} of {}", again.value, again.goal);

@@ -37,7 +37,7 @@ pub async fn run(launch: LaunchConfig) -> (NetReport, Vec<Event>) {
     finish(Supervisor::start(launch).await.unwrap()).await
 }
 
-/// Reads events until each condition has matched one, and returns them all.
+/// Reads events until every condition has matched at least once, and returns the events read.
 pub async fn until(supervisor: &mut Supervisor, conditions: &[&dyn Fn(&Event) -> bool]) -> Vec<Event> {
     let mut trace = Vec::new();
     while !conditions.iter().all(|holds| trace.iter().any(holds)) {
@@ -51,7 +51,7 @@ pub async fn finish(supervisor: Supervisor) -> (NetReport, Vec<Event>) {
     finish_after(Vec::new(), supervisor).await
 }
 
-/// Like `finish`, for a run of which `trace` has already been read.
+/// Like `finish`, but appends to the events already read in `trace`.
 pub async fn finish_after(mut trace: Vec<Event>, mut supervisor: Supervisor) -> (NetReport, Vec<Event>) {
     while let Some(events) = supervisor.next_events().await {
         trace.extend(events);

@@ -90,7 +90,7 @@ async fn killing_the_supervisor_ends_all_processes_including_stopped_ones() {
     all_exit(&pids).await;
 }
 
-/// Waits until the processes have exited. The time limit only bounds a hang.
+/// Waits until the processes have exited. The timeout only guards against a hang.
 async fn all_exit(pids: &[u32]) {
     let start = Instant::now();
     while let Some(pid) = pids.iter().find(|&&pid| alive(pid)) {
@@ -112,7 +112,7 @@ async fn startup_errors_name_their_cause() {
     let StartError::Died { stderr, .. } = &error else { panic!("{error}") };
     assert!(stderr.contains("messages"), "{error}");
 
-    // The disk cannot be opened, because a file has its folder's name.
+    // The database cannot be opened, because a regular file is in place of its directory.
     let folder = tempfile::tempdir().unwrap();
     std::fs::create_dir_all(folder.path().join("peers/2")).unwrap();
     std::fs::write(folder.path().join("peers/2/disk"), "").unwrap();

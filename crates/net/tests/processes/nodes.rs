@@ -24,7 +24,7 @@ fn three_nodes_exchange_messages_pairwise() {
                 assert!(sides[from - 1].ping(system.id(to as u32), 1).await.is_some(), "{from} to {to}");
             }
         }
-        // Two nodes that dial each other at once keep one connection. A link may be down while it changes to that one.
+        // A simultaneous open leaves one connection, and a link may be down briefly while it switches over.
         let connected = async {
             loop {
                 let status = sides[0].node.status().await.unwrap();

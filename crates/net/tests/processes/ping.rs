@@ -34,7 +34,7 @@ impl Wire for Message {
 /// A request from the application.
 #[derive(Debug)]
 pub enum Request {
-    /// Pings this node.
+    /// Pings the given node.
     Ping(PeerId, u64),
     /// Emits this many indications at once.
     Chatter(u64),

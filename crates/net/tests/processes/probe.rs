@@ -8,8 +8,7 @@ use serde::{Deserialize, Serialize};
 /// How often a peer pings each neighbor.
 pub const EVERY: Duration = Duration::from_millis(20);
 
-/// The number of padded pings to each neighbor. Padding all pings would saturate a busy machine, and the pongs would be
-/// dropped from full link queues.
+/// The number of padded pings per neighbor. Padding all of them would overflow link queues on a busy machine.
 const BALLAST_PINGS: u64 = 10;
 
 /// The key under which a peer counts its boots.

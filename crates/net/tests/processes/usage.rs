@@ -1,4 +1,4 @@
-//! The resource usage and link traffic that a run reports.
+//! The resource usage and message bodies that a run records.
 
 use std::time::Duration;
 

@@ -17,7 +17,7 @@ use super::lock;
 use crate::Invocation;
 use crate::process::{TAIL_BYTES, excerpt, ready, tail};
 
-/// Timeouts for the child's greeting. The longer one allows for Cargo to compile the program first.
+/// Timeouts for the child's greeting. The longer one gives Cargo time to compile the program first.
 const START_TIMEOUT: Duration = Duration::from_secs(30);
 const BUILD_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 
@@ -30,7 +30,7 @@ const BATCH_BYTES_MAX: usize = 64 << 10;
 pub(super) struct Connection {
     socket: BufReader<UnixStream>,
     process: Option<Process>,
-    /// The tail of the child's standard output and error, and a channel that closes when they do.
+    /// The tail of the child's stdout and stderr, and a channel that closes when they reach EOF.
     output: (Arc<Mutex<Vec<u8>>>, mpsc::Receiver<()>),
     timeout: Arc<AtomicU64>,
     /// The value of `timeout` that was last applied to the socket.
@@ -121,7 +121,7 @@ impl Connection {
         self.push(&Command::Drop(handle));
     }
 
-    /// Queues a command. It is sent with the next one that has a reply.
+    /// Queues a command, to be flushed with the next command that expects a reply.
     pub(super) fn push(&mut self, command: &Command<'_>) {
         if !self.is_broken() {
             // Nothing in a command can fail to serialize.
@@ -263,7 +263,7 @@ impl Connection {
         format!("the program did not reply in time; {advice}{}", place.unwrap_or_default())
     }
 
-    /// Kills the child, and returns the error of this and all later calls.
+    /// Kills the child, and returns an error that all later calls will also return.
     fn fail(&mut self, why: String) -> String {
         self.process = None;
         _ = self.output.1.recv_timeout(GRACE);
@@ -283,7 +283,7 @@ mod tests {
         let command = ["sh", "-c", &script].map(String::from).into();
         let invocation = Invocation { command, folder: ".".into(), environment: Vec::new() };
         let (mut connection, _) = Connection::open(&invocation, Arc::new(10_000.into())).unwrap();
-        // Linux doubles this value, which gives the 8 KiB buffer of macOS.
+        // Linux doubles this value, which matches the 8 KiB buffer on macOS.
         socket2::SockRef::from(connection.socket.get_ref()).set_send_buffer_size(4 << 10).unwrap();
         let peers = 1..=3_000;
         assert!(peers.clone().all(|peer| connection.announce(peer, &Command::Drop(peer))));

@@ -1,4 +1,4 @@
-//! The properties of a lock-step program, which its child evaluates.
+//! A lock-step program's properties, which are evaluated in the child process.
 
 use std::borrow::Cow;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The protocol whose states and handlers are in a lock-step child.
+//! A proxy protocol whose peer states and handlers live in a lock-step child.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -51,13 +51,13 @@ impl Config {
 #[derive(Clone)]
 pub struct Remote {
     pub(super) object: Object,
-    /// The configuration and the hash of the neighbors that the child has for this peer.
+    /// The configuration handle and the hash of the neighbor list last sent to the child for this peer.
     environment: (Handle, u64),
     /// The time and the first random number of an activation that was sent to the child in advance.
     announced: Option<(u64, u64)>,
 }
 
-/// Fails the handler as a panic would, without a location in this crate.
+/// Unwinds like a panic, but without reporting a source location in this crate.
 fn fail(why: String) -> ! {
     std::panic::resume_unwind(Box::new(why))
 }
@@ -107,7 +107,7 @@ impl Remote {
     }
 }
 
-/// Converts a child's state. Only the first items of each list and object are shown.
+/// Converts a child's JSON state to a display tree, truncating long lists and objects.
 fn to_tree(value: &Value) -> Tree {
     const ITEMS_MAX: usize = 100;
     let more = |count: usize| count.saturating_sub(ITEMS_MAX) as u64;

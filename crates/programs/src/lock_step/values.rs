@@ -114,7 +114,7 @@ impl fmt::Debug for Text {
     }
 }
 
-/// A fuzz target: reads any bytes as the lines of either side, and as a message between real peers.
+/// Fuzz target: parses arbitrary bytes as host and child protocol lines, and as a message between real peers.
 pub fn fuzz(bytes: &[u8]) {
     _ = Message::decode(bytes);
     for line in bytes.split(|&byte| byte == b'\n') {

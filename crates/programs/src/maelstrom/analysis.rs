@@ -13,7 +13,7 @@ const QUANTILES: [f64; 5] = [0.0, 0.5, 0.95, 0.99, 1.0];
 /// The raw observations of a test.
 pub(super) struct Observed {
     pub(super) history: History,
-    /// The number of operations before the final ones, if the test got that far.
+    /// The index of the first operation in the final phase, if the test reached that phase.
     pub(super) final_start: Option<usize>,
     pub(super) steps: Vec<Step>,
     /// Node failures that are not visible in the history.
@@ -40,7 +40,7 @@ pub(super) fn analyze(options: &Options, observed: Observed) -> Result<Report, S
         Workload::ListAppend => check(Model::ListAppend)?,
         Workload::RwRegister => check(Model::RwRegister)?,
     };
-    // Without the final polls, a message that is only late would count as lost.
+    // Without the final polls, a message that is merely late would count as lost.
     if final_start.is_none() {
         analysis.anomalies.retain(|anomaly| anomaly.name != "unseen");
     }

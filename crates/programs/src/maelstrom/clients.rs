@@ -26,7 +26,7 @@ struct Worker {
     pending: Option<Pending>,
     /// The time at which the worker's `kafka` client crashes and loses its offsets.
     crashes_at: Instant,
-    /// Whether it has begun its final operations.
+    /// Whether the worker has begun its final operations.
     is_final: bool,
 }
 
@@ -158,7 +158,7 @@ impl<'a> Clients<'a> {
         // Maelstrom's Go library omits the code 0.
         let code = body.get("code").filter(|code| **code != Datum::Nil).map_or(Some(0), Datum::int);
         let result = match code.filter(|_| kind == "error") {
-            // Recording it as a failed read would hide that the store has lost the key.
+            // Record a read of nil, because a failed read would hide that the store has lost the key.
             Some(KEY_DOES_NOT_EXIST) if self.options.workload == Workload::LinKv && call.0 == "read" => {
                 outcome = Outcome::Ok;
                 Ok(call.1.clone())
@@ -197,7 +197,7 @@ impl<'a> Clients<'a> {
         self.idle.push(index);
     }
 
-    /// Gives a worker a new process, as Jepsen does after a crash.
+    /// Gives a worker a new logical process ID, as Jepsen does after a client crash.
     fn replace(&mut self, index: usize, argument: &Datum, network: &mut Network<'_>) {
         self.generator.crashed(index, argument);
         let count = self.workers.len() as i64;

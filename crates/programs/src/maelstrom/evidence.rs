@@ -1,4 +1,4 @@
-//! The minimum activity that a test needs before it can be valid.
+//! Checks that a test exercised enough behavior to be declared valid.
 
 use std::collections::BTreeSet;
 
@@ -10,13 +10,13 @@ use super::{FaultKind, Options, Step, Workload, kafka};
 pub(super) struct Evidence<'a> {
     pub(super) options: &'a Options,
     pub(super) operations: &'a [Operation],
-    /// The number of operations before the final ones, if the test got that far.
+    /// The index of the first operation in the final phase, if the test reached that phase.
     pub(super) final_start: Option<usize>,
     pub(super) steps: &'a [Step],
 }
 
 impl<'a> Evidence<'a> {
-    /// The successful operations from an index on, with their indexes.
+    /// Returns the successful operations starting at index `from`, with their indexes.
     pub(super) fn succeeded(&self, from: usize) -> impl Iterator<Item = (usize, &'a Operation)> + use<'a> {
         self.operations.iter().enumerate().skip(from).filter(|(_, operation)| operation.outcome == Outcome::Ok)
     }
@@ -126,7 +126,7 @@ impl<'a> Evidence<'a> {
     }
 }
 
-/// Whether the first step of a transaction on some key is a read that returned something.
+/// Whether a transaction has an external read: its first access to some key is a read that returns a value.
 fn reads_from_another(txn: &Datum) -> bool {
     let mut keys = BTreeSet::new();
     txn.items().unwrap_or_default().iter().filter_map(Datum::items).any(|step| {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill_check::jepsen::{Analysis, Datum, History, Operation, Outcome};
 
-/// The messages of one key in a poll, with their offsets.
+/// A key and the (offset, message) pairs that one poll returned for it.
 type Batch<'a> = (&'a Datum, Vec<(i64, &'a Datum)>);
 
 fn batches(poll: &Operation) -> impl Iterator<Item = Batch<'_>> {
@@ -15,13 +15,13 @@ fn batches(poll: &Operation) -> impl Iterator<Item = Batch<'_>> {
     })
 }
 
-/// Each send with its index, its key and message, and its offset if it succeeded.
+/// Iterates over the sends as (index, (key, message), offset). Only acknowledged sends have an offset.
 fn sends(history: &History) -> impl Iterator<Item = (usize, (&Datum, &Datum), Option<i64>)> {
     let sends = history.operations.iter().enumerate().filter(|(_, operation)| operation.f == "send");
     sends.filter_map(|(index, send)| Some((index, send.argument.pair()?, send.acknowledged().and(send.result.int()))))
 }
 
-/// The acknowledged sends whose messages no poll returned.
+/// Returns the acknowledged sends that never appear in a poll.
 fn unseen(history: &History) -> impl Iterator<Item = (usize, &Datum, i64)> {
     let batches = history.operations.iter().flat_map(batches);
     let polled: BTreeSet<_> = batches.flat_map(|(key, batch)| batch.into_iter().map(move |it| (key, it.1))).collect();
@@ -38,7 +38,7 @@ pub(super) fn has_unseen(history: &History) -> bool {
     unseen(history).next().is_some()
 }
 
-/// Facts about the logs, each with the first operation that observed it.
+/// The observed mappings between offsets and messages, each with the first operation that observed it.
 #[derive(Default)]
 struct Logs<'a> {
     messages: BTreeMap<(&'a Datum, i64), (&'a Datum, usize)>,

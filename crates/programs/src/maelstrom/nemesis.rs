@@ -66,7 +66,7 @@ impl Nemesis {
 }
 
 impl Schedule {
-    /// Draws a fault among `count` nodes, with Jepsen's choices of targets.
+    /// Draws a fault for a cluster of `count` nodes, choosing its targets as Jepsen does.
     fn start(&mut self, count: usize) -> Action {
         let (kind, mut order) = (self.kind, (0..count).collect::<Vec<_>>());
         self.rng.shuffle(&mut order);

@@ -29,11 +29,11 @@ struct Address {
     /// The name as a JSON string.
     quoted: String,
     owner: Owner,
-    /// Its number in the trace, once it has been used.
+    /// The address's peer number in the trace, assigned on first use.
     peer: Option<u32>,
 }
 
-/// The handling of a message on arrival.
+/// What to do with a message when it arrives.
 pub(super) enum Admission {
     Deliver,
     /// Hold the message until [`Network::release`].
@@ -55,9 +55,9 @@ pub(super) struct Packet {
 /// Counts of messages.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub struct Traffic {
-    /// Sent messages with a client at one end.
+    /// Messages sent to or from a client.
     pub clients: u64,
-    /// Sent messages among nodes and services.
+    /// Messages sent between nodes and services.
     pub servers: u64,
     /// Delivered messages.
     pub delivered: u64,
@@ -219,8 +219,7 @@ impl<'a> Network<'a> {
         self.held.values().any(|packet| packet.from == address)
     }
 
-    /// Delivers the next message that has arrived, and holds or drops those before it that cannot be delivered. `admit`
-    /// gets the sender and the receiver.
+    /// Returns the next deliverable message, holding or dropping earlier ones as `admit(sender, receiver)` decides.
     pub(super) fn deliver(&mut self, admit: impl Fn(Owner, Owner) -> Admission) -> Option<Packet> {
         loop {
             let first = self.in_flight.first_entry().filter(|first| first.key().0 <= self.emitter.now)?;
@@ -261,7 +260,7 @@ impl<'a> Network<'a> {
     }
 }
 
-/// A fuzz target: routes any bytes as the output of a node, to services and to the clients of every workload.
+/// Fuzz target: treats arbitrary bytes as a node's output, and routes it to the services and every workload's clients.
 pub fn fuzz(bytes: &[u8]) {
     let mut events = Vec::new();
     let latency = (Duration::ZERO, Distribution::Constant);

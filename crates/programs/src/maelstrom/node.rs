@@ -79,7 +79,7 @@ impl Node {
         }
     }
 
-    /// Reads once, and passes on each complete line with its number.
+    /// Performs one read, and calls `handle` with each complete line and its line number.
     pub(super) fn read(&mut self, chunk: &mut [u8], mut handle: impl FnMut(u64, &[u8])) -> Result<(), String> {
         let length = match self.stdout.as_mut().map(|stdout| stdout.read(chunk)) {
             Some(Ok(length @ 1..)) => length,
@@ -108,7 +108,7 @@ impl Node {
         self.follower.iter_mut().flat_map(|follower| follower.split(b'\n').map_while(Result::ok))
     }
 
-    /// Formats the end of its output for an error message.
+    /// Formats the node's last output for an error message.
     pub(super) fn tail(&self) -> String {
         let partial = crate::process::excerpt(&String::from_utf8_lossy(&self.partial));
         let partial =

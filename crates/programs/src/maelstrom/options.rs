@@ -124,14 +124,12 @@ pub struct Options {
 }
 
 impl Options {
-    /// The number of workers. Workers beyond `concurrency` only make the final reads on nodes that have no other
-    /// worker.
+    /// Returns the number of workers. Any beyond `concurrency` only perform final reads on nodes that have no client.
     pub(super) fn workers(&self) -> usize {
         self.concurrency.max(self.nodes.len())
     }
 
-    /// Returns the index of the node that a process sends its requests to. A worker's process ids are
-    /// [`Options::workers`] apart.
+    /// Returns the index of a client process's node. A worker's successive process IDs are [`Options::workers`] apart.
     pub(super) fn node_of(&self, process: i64) -> usize {
         process as usize % self.workers() % self.nodes.len()
     }

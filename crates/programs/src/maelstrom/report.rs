@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::nemesis::Action;
 use super::{FaultKind, Traffic};
 
-/// The numbers of operations with each outcome.
+/// Operation counts by outcome.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub struct Counts {
     /// Operations that succeeded.
@@ -33,13 +33,13 @@ pub struct Results {
     pub operations: BTreeMap<String, Counts>,
     /// The fraction of operations that succeeded.
     pub availability: f64,
-    /// The numbers of messages.
+    /// The message counts.
     pub messages: Traffic,
     /// The mean number of messages per operation.
     pub msgs_per_op: f64,
     /// The mean number of messages among nodes and services per operation.
     pub server_msgs_per_op: f64,
-    /// For a set: quantiles of the time until an element was in all later reads, in milliseconds.
+    /// For set workloads: quantiles of the time until an element appears in every later read, in milliseconds.
     pub stable_latencies: BTreeMap<String, u64>,
     /// The duration of the test.
     pub seconds: f64,
@@ -72,7 +72,7 @@ pub struct Report {
 /// A step of the nemesis: the start or the end of a fault.
 #[derive(Clone, Debug, Serialize)]
 pub struct Step {
-    /// Jepsen's name for it: `start-partition`, `stop-partition`, `kill`, `start`, `pause` or `resume`.
+    /// Jepsen's name for the step: `start-partition`, `stop-partition`, `kill`, `start`, `pause` or `resume`.
     pub f: &'static str,
     /// The affected nodes. For a partition, a map from each node to those that it cannot reach.
     pub value: Datum,
@@ -80,7 +80,7 @@ pub struct Step {
     pub text: String,
     /// Nanoseconds since the test began.
     pub time: u64,
-    /// The index of the first of its two events in the history.
+    /// The history index of the step's invocation. Its completion follows immediately.
     pub index: usize,
     #[serde(skip)]
     pub(super) action: Action,

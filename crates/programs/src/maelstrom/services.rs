@@ -34,12 +34,12 @@ struct Sequential {
 struct Replica {
     clock: u64,
     values: BTreeMap<Datum, (u64, Datum)>,
-    /// The keys that were written here since the other replica merged this one.
+    /// The keys written here that the other replica has not merged yet.
     changed: Vec<Datum>,
 }
 
 impl Services {
-    /// Returns the body of the reply, without `in_reply_to`. A request of an unknown type gets none.
+    /// Returns the reply's body, without `in_reply_to`, or `None` for an unknown request type.
     pub(super) fn handle(&mut self, service: &str, node: u32, body: &Datum, rng: &mut Rng) -> Option<Value> {
         let key = body.get("key").unwrap_or(&Datum::Nil);
         match service {

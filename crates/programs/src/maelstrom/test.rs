@@ -23,7 +23,7 @@ use crate::Invocation;
 use crate::emitter::Emitter;
 use crate::process::{excerpt, ready};
 
-/// The time for all nodes to answer `init` and `topology`, and for the final polls of `kafka`.
+/// The timeouts for all nodes to answer `init` and `topology`, and for the final `kafka` polls.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(10);
 const FINAL_POLLS: Duration = Duration::from_secs(10);
 
@@ -61,7 +61,7 @@ struct Test<'a> {
     /// Node failures that are not visible in the history.
     found: Analysis,
     warnings: BTreeSet<String>,
-    /// The number of operations before the final ones, once those have begun.
+    /// The index of the first operation in the final phase, once that phase has begun.
     final_start: Option<usize>,
     rng: Rng,
     chunk: Vec<u8>,

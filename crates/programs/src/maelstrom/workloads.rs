@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::{Options, Workload};
 
-/// A key of `lin-kv` is retired after this many processes or operations, which bounds the checker's search.
+/// A `lin-kv` key is retired after this many processes or operations, which bounds the checker's search.
 const PROCESSES_PER_KEY: usize = 20;
 const OPERATIONS_PER_KEY: u32 = 1_000;
 
@@ -22,7 +22,7 @@ pub(super) struct Generator<'a> {
     next: i64,
     /// The keys in use, each with its number of writes. For `lin-kv`, the key of each group of workers.
     keys: Vec<(i64, u32)>,
-    /// For `lin-kv`: the number of operations of each key that have an unknown outcome.
+    /// For `lin-kv`: the number of indeterminate operations per key.
     crashes: BTreeMap<i64, usize>,
     /// For `kafka`: the next offsets of each worker's assigned keys.
     offsets: Vec<BTreeMap<Datum, i64>>,
@@ -128,7 +128,7 @@ impl<'a> Generator<'a> {
         ("poll", Datum::map(self.offsets[worker].iter().map(|(key, &offset)| (key.clone(), offset.into()))))
     }
 
-    /// Returns a worker's operation after the recovery. For `kafka` it polls every key, from the start if `is_first`.
+    /// Returns a worker's final read. For `kafka`, this polls every key, from offset 0 if `is_first`.
     pub(super) fn last(&mut self, worker: usize, is_first: bool) -> Call {
         if self.options.workload != Workload::Kafka {
             return ("read", Datum::Nil);

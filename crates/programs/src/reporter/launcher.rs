@@ -37,12 +37,12 @@ struct Peer {
     listener: TcpListener,
     connections: Vec<(TcpStream, Parser)>,
     process: Option<Process>,
-    /// The number of its own messages.
+    /// The number of messages that this peer originates.
     messages: u64,
     log: PathBuf,
     has_started: bool,
     has_ended: bool,
-    /// The time at which it is killed, after a request to shut down.
+    /// When to kill the process if it ignores a shutdown request.
     deadline: Option<Instant>,
     /// Whether each target is met.
     targets: BTreeMap<String, bool>,
@@ -55,7 +55,7 @@ pub struct Totals {
     pub records: u64,
     /// The number of reported messages.
     pub messages: u64,
-    /// For each target, how many of the peers that are up meet it, and how many have it.
+    /// For each target: (running peers that have met it, running peers that have it).
     pub targets: BTreeMap<String, (u64, u64)>,
     /// The number of peers that have reported `END`.
     pub done: u32,
@@ -76,7 +76,7 @@ pub struct Launcher<'a> {
 }
 
 impl<'a> Launcher<'a> {
-    /// Prepares one peer for each entry of `messages`, its message count. Output goes to `logs/peer-N.log`.
+    /// Prepares the peers, given each one's message count in `messages`. Output goes to `logs/peer-N.log`.
     ///
     /// # Errors
     /// When no port can be opened.
@@ -178,7 +178,7 @@ impl<'a> Launcher<'a> {
     /// Waits up to `timeout` for reports, and handles them.
     ///
     /// # Errors
-    /// When a program has exited before its `END`, or with a failure.
+    /// When a program exits before sending `END`, or exits unsuccessfully.
     pub fn step(&mut self, timeout: Duration) -> Result<(), String> {
         let sockets = self.peers.iter().zip(1..).flat_map(|(peer, number)| {
             let connections = peer.connections.iter().map(|(socket, _)| socket.as_fd());
@@ -282,7 +282,7 @@ impl<'a> Launcher<'a> {
         }
     }
 
-    /// Returns whether a peer's process runs.
+    /// Whether the peer's process is running.
     #[must_use]
     pub fn is_up(&self, number: u32) -> bool {
         self.peers[number as usize - 1].process.is_some()
@@ -306,7 +306,7 @@ impl<'a> Launcher<'a> {
     /// Replies `OK` to the peers that have ended, and waits for them to exit.
     ///
     /// # Errors
-    /// When one exits with a failure.
+    /// When a program exits unsuccessfully.
     pub fn release(mut self) -> Result<(), String> {
         for (from, to, _) in std::mem::take(&mut self.unresolved) {
             self.skip(from, format!("skipped a message to {to}, which no peer has reported as its id"));

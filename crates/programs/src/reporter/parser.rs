@@ -1,11 +1,11 @@
-//! A sans-I/O incremental parser of the reporter's line protocol.
+//! An incremental sans-I/O parser for the reporter's line protocol.
 
 use std::fmt;
 
 /// The maximum length of a record in bytes, without its `;`.
 pub const RECORD_BYTES_MAX: usize = 4096;
 
-/// One report of a program.
+/// One record that a program reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Record {
     /// `CON<id>,<community>`: the peer joined a community.
@@ -21,7 +21,7 @@ pub enum Record {
         from: i64,
         /// The receiver.
         to: i64,
-        /// The community that it belongs to.
+        /// The message's community.
         community: String,
     },
     /// `CTM<id>,<target>,<current>,<goal>`: the peer's progress towards a target.
@@ -84,7 +84,7 @@ impl fmt::Display for BadRecord {
 #[derive(Debug, Default)]
 pub struct Parser {
     record: Vec<u8>,
-    /// The record is too long: its bytes are dropped up to its end.
+    /// Whether the current record is too long, in which case the rest of it is discarded.
     too_long: bool,
 }
 
@@ -113,10 +113,10 @@ impl Parser {
     }
 }
 
-/// For fuzzing: any bytes in any chunks give the same records as all at once, and no panic.
+/// Fuzz target: checks that parsing `bytes` in chunks gives the same records as parsing them all at once.
 ///
 /// # Panics
-/// When they do not.
+/// When the results differ.
 pub fn fuzz_reporter(bytes: &[u8]) {
     let (&size, bytes) = bytes.split_first().unwrap_or((&0, &[]));
     let whole = Parser::default().push(bytes);
