@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn a_partition_separates_its_groups_and_the_other_peers_until_healed() {
+    fn a_partition_isolates_each_group_and_the_unlisted_peers_until_healed() {
         let mut injector = ideal();
         let groups = vec![Peers::Numbers(vec![1, 2]), Peers::Numbers(vec![2, 3])];
         injector.apply(&Fault::Partition { groups });
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_is_one_way_unless_it_is_bidirectional() {
+    fn a_cut_blocks_the_reverse_direction_only_if_both_is_set() {
         let mut injector = ideal();
         let cut = |both| Fault::Cut { from: Peers::Numbers(vec![1]), to: Peers::Numbers(vec![2]), both };
         injector.apply(&cut(false));

@@ -129,12 +129,12 @@ async fn startup_errors_name_their_cause() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn processes_of_ten_peers_flood_a_message_each() {
+async fn a_flood_from_every_peer_completes_with_ten_peers_per_process() {
     a_message_each(rumormill_test_kit::scaled(60, 200), 10).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn fifty_processes_of_one_peer_flood_a_message_each() {
+async fn a_flood_from_every_peer_completes_across_fifty_processes() {
     a_message_each(50, 1).await;
 }
 

@@ -144,7 +144,7 @@ fn a_killed_node_that_cannot_dial_is_reconnected_after_its_restart() {
 }
 
 #[test]
-fn another_key_at_a_members_address_is_refused() {
+fn a_node_with_the_wrong_key_at_a_members_address_is_refused() {
     local(async {
         let mut system = System::new(3);
         // Node 3 listens at node 2's address.
