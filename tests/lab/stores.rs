@@ -65,10 +65,9 @@ async fn only_loopback_front_ends_are_contacted() {
     let front = Service::with_json(&json!({ "replicas": [] })).await;
     let port = front.address.rsplit_once(':').unwrap().1;
     for (address, words) in [
-        ("10.0.0.1:80".to_string(), "not on this machine"),
-        ("169.254.169.254:80".to_string(), "not on this machine"),
+        (format!("[::ffff:127.0.0.1]:{port}"), "not on this machine"),
         (format!("0.0.0.0:{port}"), "not on this machine"),
-        ("evil.example:80".to_string(), "http://127.0.0.1:40123"),
+        (format!("user@localhost:{port}"), "http://127.0.0.1:40123"),
         (format!("{}%2Fv1%2Fkeys%2Fa%3F", front.address), "http://127.0.0.1:40123"),
         (format!("https:%2F%2F{}", front.address), "http://127.0.0.1:40123"),
         ("127.0.0.1:0".to_string(), "http://127.0.0.1:40123"),

@@ -129,7 +129,8 @@ fn a_store_prints_a_url_that_the_lab_accepts_with_its_store_flag() {
     assert_eq!(replicas(&lab, address).len(), 3);
     up.interrupt(LIMIT);
     assert_eq!(listed(&lab, address).expect("it was named")["pid"], Value::Null);
-    for wrong in ["10.0.0.1:80", "nowhere", "https://127.0.0.1:80"] {
+    let own = address.to_string();
+    for wrong in [own.replace("127.0.0.1", "0.0.0.0").as_str(), "nowhere", &format!("https://{own}")] {
         run(folder.path(), ["lab", "--no-open", "--store", wrong]).expect(2).expect_stderr(&["--store", wrong]);
     }
 }
