@@ -91,10 +91,10 @@ struct Reason {
     message: String,
 }
 
-/// Returns the base configuration for clients of Rumormill servers. It disables proxies and redirects, so that only the
-/// given address is contacted, and passes error responses through, since their bodies give the reason.
+/// The base configuration of our HTTP clients. It ignores the environment's proxy, and returns error responses,
+/// whose bodies give the reason.
 pub fn agent_config() -> ureq::config::ConfigBuilder<ureq::typestate::AgentScope> {
-    ureq::Agent::config_builder().proxy(None).max_redirects(0).http_status_as_error(false)
+    ureq::Agent::config_builder().proxy(None).http_status_as_error(false)
 }
 
 /// The HTTP client for status views. It contacts only loopback addresses.
@@ -106,7 +106,7 @@ pub struct Client {
 impl Client {
     fn new() -> Self {
         // Disable pooling: an idle connection may lead to a process that has since died.
-        let config = agent_config().timeout_global(Some(TIMEOUT)).max_idle_connections(0).build();
+        let config = agent_config().max_redirects(0).timeout_global(Some(TIMEOUT)).max_idle_connections(0).build();
         Self { agent: config.into(), permits: Semaphore::new(CALLS_MAX) }
     }
 

@@ -37,7 +37,7 @@ impl Remote {
         }
         // Bypass the proxy for loopback addresses, because it would resolve them to its own machine.
         let proxy = ureq::Proxy::try_from_env().filter(|_| !is_local(&base));
-        Ok(Self { agent: client::config(TIMEOUT).proxy(proxy).max_redirects(10).build().into(), base, token: None })
+        Ok(Self { agent: client::config(TIMEOUT).proxy(proxy).build().into(), base, token: None })
     }
 
     fn ask(&mut self, method: Method, path: &str, body: Option<Value>) -> Result<(u16, Value), ServersError> {
