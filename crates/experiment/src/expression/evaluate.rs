@@ -171,7 +171,7 @@ impl Items<'_> {
         }
         match *self {
             Items::Literal(items) => number(&items[position as usize], scope),
-            Items::Range { first, step, .. } => Ok(Number::Int(first + step * position)),
+            Items::Range { first, step, .. } => Ok(Number::Int(range_item(first, step, position))),
         }
     }
 
@@ -183,7 +183,7 @@ impl Items<'_> {
         match *self {
             Items::Range { len: 0, .. } | Items::Literal([]) => Err(ExpressionError::new(start, "the list is empty")),
             Items::Range { first, step, len } => {
-                let (one, other) = (Number::Int(first), Number::Int(first + step * (len - 1)));
+                let (one, other) = (Number::Int(first), Number::Int(range_item(first, step, len - 1)));
                 Ok(if better(other, one) { other } else { one })
             }
             Items::Literal(items) => {
@@ -329,4 +329,9 @@ fn less(left: Number, right: Number) -> bool {
         (Number::Float(_), _) | (_, Number::Float(_)) => float(left) < float(right),
         _ => whole(left) < whole(right),
     }
+}
+
+/// Returns an item of a range. The item fits in an `i64` even if `step * index` does not, so wrapping is exact.
+const fn range_item(first: i64, step: i64, index: i64) -> i64 {
+    first.wrapping_add(step.wrapping_mul(index))
 }

@@ -29,6 +29,7 @@ fn expressions_evaluate_per_peer() {
         ("int(peerid / 2)", &[0, 1, 1, 2]),
         ("1 << peerid", &[2, 4, 8, 16]),
         ("max([1, peerid]) - 1", &[0, 1, 2, 3]),
+        ("max(range(-9000000000000000000, 9000000000000000000, 6000000000000000000)) % 7", &[3; 4]),
         ("sum(range(peerid + 1)) + len(range(3))", &[4, 6, 9, 13]),
         ("1 if peerid == 1 else 2 if peerid == 2 else 3", &[1, 2, 3, 3]),
         ("1 if peerid == 1 or peerid == peers else 0 # both ends", &[1, 0, 0, 1]),

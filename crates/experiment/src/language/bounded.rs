@@ -95,7 +95,7 @@ pub(super) fn operations(builder: &mut GlobalsBuilder) {
         let (span, stride) = (i128::from(end) - i128::from(first), i128::from(step));
         let len = if (span > 0) == (stride > 0) { (span.abs() + stride.abs() - 1) / stride.abs() } else { 0 };
         anyhow::ensure!(len <= i128::from(LENGTH_MAX), "a range of {len} is longer than {LENGTH_MAX}");
-        Ok(heap.alloc(AllocList((0..len as i64).map(|place| first + step * place))))
+        Ok(heap.alloc(AllocList((0..len).map(|index| (i128::from(first) + stride * index) as i64))))
     }
 
     /// Disabled, because it would bypass the bounded replacements of methods.

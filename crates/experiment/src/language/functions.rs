@@ -339,7 +339,7 @@ pub(super) fn faults(builder: &mut GlobalsBuilder) {
     ) -> anyhow::Result<Data> {
         let (sign, offset) = offset.trim().strip_prefix('-').map_or((1, offset), |offset| (-1, offset));
         let offset_ns = sign * i64::try_from(time(offset)?.as_nanos())?;
-        anyhow::ensure!(drift_ppm.abs() <= 500_000, "drift_ppm {drift_ppm} is not between -500000 and 500000");
+        anyhow::ensure!(drift_ppm.unsigned_abs() <= 500_000, "drift_ppm {drift_ppm} is not between -500000 and 500000");
         fault(Fault::Clock { peers: read::peers(peers)?, offset_ns, drift_ppm })
     }
 
