@@ -117,7 +117,8 @@ impl AdmissionPolicy {
     pub fn revoke(&self, by: PeerKey, keys: impl IntoIterator<Item = PeerKey>) -> Vec<PeerKey> {
         let mut state = self.state();
         let capacity = REVOKED_MAX.saturating_sub(state.revoked_by(by).count());
-        state.revoked.extend(keys.into_iter().map(|key| (by, key)).take(capacity));
+        // Issuers repeat their whole list, so only new keys count against the limit.
+        keys.into_iter().filter(|&key| state.revoked.insert((by, key))).take(capacity).for_each(drop);
         let out =
             |(key, chain): (&PeerKey, &CapabilityChain)| state.check(chain, key, Right::Write).is_err().then_some(*key);
         let evicted: Vec<PeerKey> = state.admitted.iter().filter_map(out).collect();
@@ -163,6 +164,16 @@ mod tests {
         policy.admit(friend, &invite(&admins, &admin, Right::Write, friend).encode()).unwrap();
         let out: BTreeSet<PeerKey> = policy.revoke(founder.key(), [admin.key()]).into_iter().collect();
         assert_eq!(out, [admin.key(), friend].into());
+    }
+
+    #[test]
+    fn repeated_revocations_do_not_count_against_the_limit() {
+        let key = |number: usize| PeerKey(blake3::hash(&number.to_le_bytes()).into());
+        let policy = AdmissionPolicy::new(CapabilityChain::founder(key(0)));
+        for count in [600, 601, 2 * REVOKED_MAX] {
+            policy.revoke(key(0), (1..=count).map(key));
+            assert_eq!(policy.revoked_by(key(0)).len(), count.min(REVOKED_MAX));
+        }
     }
 
     #[test]
