@@ -16,7 +16,7 @@ fn error_of(source: &str) -> String {
 
 #[test]
 fn expressions_evaluate_per_peer() {
-    let same: [(&str, &[u64]); 16] = [
+    let same: [(&str, &[u64]); 17] = [
         ("100 if peerid == 1 else 0", &[100, 0, 0, 0]),
         ("1", &[1, 1, 1, 1]),
         ("peerid", &[1, 2, 3, 4]),
