@@ -254,7 +254,7 @@ impl Launch for ClockSync {
         })
     }
 
-    /// The oscillator depends on the peer's id alone, so that it keeps running through a restart.
+    /// Derives the clock's offset and drift from the peer's id, so that a restart does not change them.
     fn init(config: &Config, init: Init) -> Self {
         let (is_server, mut rng) = (init.seat.peerid == 1, Rng::new(init.me.0));
         let mut up_to = |max: i64| if is_server { 0 } else { rng.below(2 * max as u64 + 1) as i64 - max };

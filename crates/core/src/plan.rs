@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 pub use nemesis::{Clients, FaultKind, Nemesis};
 pub use targeting::{Intercept, Messages, Trigger};
 
-/// The network, disk, faults and churn of a run.
+/// A run's fault plan: network and disk models, scheduled faults and churn.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Plan {
     /// The network in the absence of faults.

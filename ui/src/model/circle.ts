@@ -19,7 +19,7 @@ export function turnOf([x, y]: Point): number {
   return turn < 0 ? turn + 1 : turn;
 }
 
-/** Returns the point at an angle in turns on a circle around the origin. */
+/** Converts polar to screen coordinates. `turn` is a fraction of a full turn, clockwise from the top. */
 export function pointAt(turn: number, radius = 1): [number, number] {
   const angle = 2 * Math.PI * turn;
   return [radius * Math.sin(angle), -radius * Math.cos(angle)];

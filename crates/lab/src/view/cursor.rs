@@ -35,7 +35,7 @@ impl Changes {
     }
 }
 
-/// The state that one page has received.
+/// Tracks which updates have been sent to one browser client, and which are pending.
 #[derive(Debug)]
 pub(super) struct Cursor {
     /// The changes not yet sent.

@@ -87,7 +87,7 @@ impl<'a> Clients<'a> {
         let now = network.emitter.now;
         while let Some(due) = self.due().filter(|&due| due <= now) {
             let gap = Duration::try_from_secs_f64(2.0 * self.rng.unit() / self.options.rate).unwrap_or(Duration::MAX);
-            // An operation that finds no idle worker is skipped, not deferred.
+            // After all workers were busy, catch up on at most 10 ms of the schedule.
             self.next = Some(due.max(Instant::from_nanos(now.as_nanos().saturating_sub(10_000_000))) + gap);
             let index = self.idle[self.rng.below(self.idle.len() as u64) as usize];
             if self.options.workload == Workload::Kafka && self.workers[index].crashes_at <= now {

@@ -372,7 +372,7 @@ impl Node {
             let mut nodes = vec![me];
             let mut last = me;
             while nodes.len() <= PEERS_MAX {
-                // The owner of the identifier right after a node is its successor, as the node itself reports.
+                // Looking up `last.id + 1` returns the successor that `last` reports.
                 let next = self.locate(last.id().plus_power(0)).await?.first().copied();
                 match next.filter(|next| next.id().is_between(last.id(), me.id())) {
                     Some(next) => nodes.push(next),

@@ -35,7 +35,7 @@ const SILENT_ROUNDS: u32 = 10;
 /// Minimum silence after which a member is considered unresponsive and is sent no updates until it responds.
 const UNRESPONSIVE_AFTER: Duration = Duration::from_secs(2);
 
-/// Returns the silence after which a member counts as unresponsive, given the gossip interval.
+/// Returns the timeout after which a silent member counts as unresponsive, given the gossip interval.
 pub(super) fn unresponsive_after(every: Duration) -> Duration {
     UNRESPONSIVE_AFTER.max(every * SILENT_ROUNDS)
 }

@@ -72,7 +72,7 @@ pub(super) struct ConsensusGroup<A: Application> {
     join_requests: BTreeMap<PeerId, Member>,
     /// The start of this member's lease, on its own clock.
     leased_at: Option<Instant>,
-    /// Whether this incarnation has joined the group. Until then, commands about this peer refer to an earlier one.
+    /// Whether this incarnation has joined the group. Until then, commands mean the peer's previous incarnation.
     counts: bool,
     /// Whether this peer has been removed, and discards its state at the end of the activation.
     leaving: bool,

@@ -122,7 +122,7 @@ impl Workload for Cells {
                 return vec![Kind::Write { key: key(at), value: value.clone().map(Into::into) }];
             }
             Op::Update(Change::Add(at, by)) => Some((at, Kind::Add { key: key(at), by: *by })),
-            // An update's result may show more than the session's label covers, so it is not recorded as a read.
+            // An insert's result may reflect updates beyond the session's label, so it is not recorded as a read.
             Op::Update(Change::Insert(at, member)) => {
                 return vec![Kind::Insert { key: key(at), member: member.clone().into() }];
             }
