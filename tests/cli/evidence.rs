@@ -26,7 +26,7 @@ fn explore(body: &str, more: &str, options: &[&str]) -> CommandOutput {
 }
 
 #[test]
-fn a_passing_search_reports_operations_time_handlers_and_faults() {
+fn a_passing_search_reports_its_activity_statistics() {
     let (body, faults) = (format!("{REGISTER}{SERVE}"), "faults = [at('0s', clients(2, '1s')), at('1ms', heal())]");
     let found = explore(&body, faults, &["--json"]).expect(0).json();
     let (summary, activity) = (&found["summary"], &found["summary"]["activity"]);

@@ -137,7 +137,7 @@ fn search_and_history_output_keeps_its_fields() {
 }
 
 #[test]
-fn the_lab_keeps_its_fields() {
+fn lab_json_retains_all_released_fields() {
     check("lab");
 }
 

@@ -40,7 +40,7 @@ fn assert_received(project: &TempDir, commands: &str) {
 }
 
 #[test]
-fn a_simulation_has_the_same_digest_and_records_every_effect() {
+fn a_simulation_matches_the_pinned_digest_and_records_every_effect() {
     let project = project();
     assert_eq!(output(&project, "run batches --seed 7 --no-record", 0)["digest"], DIGEST);
     assert_eq!(output(&project, "run child --seed 7 --no-record", 0)["digest"], DIGEST);

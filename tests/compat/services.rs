@@ -219,7 +219,7 @@ fn backups_from_a_release_can_be_restored() {
 }
 
 #[test]
-fn a_tracker_journal_of_format_2_is_replayed_across_its_restart() {
+fn a_v2_tracker_journal_that_spans_a_restart_is_replayed() {
     let directory = folder();
     fs::copy(fixture::path("tracker-2.jsonl"), directory.path().join("tracker.jsonl")).unwrap();
     let replayed = run(directory.path(), ["tracker", "--replay", "."]).expect(0).out;

@@ -515,7 +515,7 @@ fn process_measurements_are_attributed_to_the_peer() {
 }
 
 #[test]
-fn relations_are_sent_and_cleared_when_a_peer_crashes() {
+fn relations_reach_the_client_and_a_crash_clears_them() {
     let shared = SharedView::new(View::new(run(1_000)));
     let mut page = (shared.watch(), Page::default());
     for peer in 1..=1_000 {

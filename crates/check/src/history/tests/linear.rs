@@ -279,7 +279,7 @@ fn timed<O>(operations: Vec<O>) -> Vec<Timed<O>> {
 
 #[test]
 #[allow(deprecated, reason = "tests the deprecated models")]
-fn the_register_and_counter_models_are_checked() {
+fn register_and_counter_models_reject_stale_or_wrong_reads() {
     fn holds<M: Model>(model: &M, operations: Vec<M::Operation>) -> bool {
         linearizability_of(model, &timed(operations)).holds()
     }

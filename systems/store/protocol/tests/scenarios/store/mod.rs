@@ -160,7 +160,7 @@ fn misordered_forced_updates_are_caught() {
 }
 
 #[test]
-fn stricter_orders_hold_without_faults() {
+fn forced_and_immediate_ordering_holds_without_faults() {
     check(up_to(50), |_| strict(World::new()));
 }
 
