@@ -18,9 +18,6 @@ use std::time::{Duration, Instant};
 pub use running::Running;
 use serde_json::Value;
 
-/// The timeout after which a command is considered hung.
-const LIMIT: Duration = Duration::from_secs(280);
-
 /// The exit code and output of a finished command.
 #[derive(Debug)]
 pub struct CommandOutput {
@@ -92,7 +89,9 @@ pub fn finish(mut child: Child) -> CommandOutput {
     };
     let out = read(Box::new(child.stdout.take().unwrap()));
     let err = read(Box::new(child.stderr.take().unwrap()));
-    let ended = eventually(LIMIT, || child.try_wait().unwrap());
+    // Just below nextest's limit, so that a hung command is reported with its output.
+    let limit = Duration::from_secs(rumormill_test_kit::scaled(280, 1_780));
+    let ended = eventually(limit, || child.try_wait().unwrap());
     if ended.is_none() {
         child.kill().unwrap();
         child.wait().unwrap();
@@ -100,7 +99,7 @@ pub fn finish(mut child: Child) -> CommandOutput {
     let (out, err) = (out.join().unwrap(), err.join().unwrap());
     match ended {
         Some(status) => CommandOutput { code: status.code(), out, err },
-        None => panic!("still running after {LIMIT:?}\nstdout: {out}\nstderr: {err}"),
+        None => panic!("still running after {limit:?}\nstdout: {out}\nstderr: {err}"),
     }
 }
 
