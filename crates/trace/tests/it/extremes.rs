@@ -25,8 +25,10 @@ prop_compose! {
         [id, time, peer, other, cause, value, goal, bytes] in prop::array::uniform(extreme()),
         kind in prop::sample::select([&Kind::ALL[..], &[Kind::Sent, Kind::Delivered].repeat(4)].concat()),
     ) -> Event {
+        // Peer numbers stay small, because queries allocate an array up to the highest one.
+        let [id, cause] = [id, cause].map(|id| EventId(id % EventId::new(4, 0).0));
         Event {
-            id: EventId(id), peer: PeerId(peer), other: Some(PeerId(other)), cause: Some(EventId(cause)),
+            id, peer: PeerId(peer % 4), other: Some(PeerId(other % 4)), cause: Some(cause),
             kind, value, goal, bytes, ..event(1, 1, time.min(i64::MAX as u64))
         }
     }
