@@ -232,6 +232,7 @@ impl<P: Simulable, F: Layout<P>> Control for Engine<P, F> {
     fn count_only(&mut self) {
         for shard in &mut self.shards {
             shard.recorder.build_only(Kinds::NONE);
+            shard.recorder.seek(None);
             // The run being replayed may have ended with a panic.
             shard.catches_panics = true;
         }

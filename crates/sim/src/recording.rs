@@ -74,7 +74,7 @@ pub(crate) trait Recording: Clone + Send + 'static {
         Kinds::NONE
     }
 
-    /// Sets the event to seek. Has no effect unless all events are only counted.
+    /// Makes the run seekable, and sets the event to seek. Has no effect unless all events are only counted.
     fn seek(&mut self, event: Option<EventId>) {
         let _ = event;
     }
@@ -122,6 +122,9 @@ pub(crate) struct Tracing {
     counts: Counts,
     community: &'static str,
     kinds: Kinds,
+    /// Whether any event may be sought later. Effects must then keep their text, because the disk can hold them back
+    /// until after the seek has begun.
+    is_seekable: bool,
     sought: Option<EventId>,
     events: Vec<Event>,
 }
@@ -180,7 +183,14 @@ impl Recording for Tracing {
     type Cause = Caused;
 
     fn new(first: u32, peers: u32, community: &'static str) -> Self {
-        Self { counts: Counts::new(first, peers), community, kinds: Kinds::ALL, sought: None, events: Vec::new() }
+        Self {
+            counts: Counts::new(first, peers),
+            community,
+            kinds: Kinds::ALL,
+            is_seekable: false,
+            sought: None,
+            events: Vec::new(),
+        }
     }
 
     #[inline]
@@ -220,12 +230,12 @@ impl Recording for Tracing {
     }
 
     fn kinds(&self) -> Kinds {
-        if self.sought.is_some() { Kinds::ALL } else { self.kinds }
+        if self.is_seekable { Kinds::ALL } else { self.kinds }
     }
 
     fn seek(&mut self, event: Option<EventId>) {
         if self.kinds == Kinds::NONE {
-            self.sought = event;
+            (self.is_seekable, self.sought) = (true, event);
             self.events.clear();
         }
     }

@@ -43,6 +43,19 @@ fn a_replay_reproduces_each_recorded_event() {
 }
 
 #[test]
+fn an_indication_that_the_disk_held_back_keeps_its_text() {
+    let settings = Settings { community: "gossip", ..slow_disk(4, 1) };
+    let mut indications = recorded(&settings);
+    indications.retain(|event| event.kind == Kind::Indicated && event.time > Instant::ZERO);
+    assert!(!indications.is_empty());
+    let mut run = retrace(&settings);
+    for event in indications.into_iter().take(100) {
+        run.run_until(Instant::from_nanos(event.time.as_nanos() - 1));
+        assert_eq!(run.clone().go_to(event.id, Instant::MAX).unwrap().event, event);
+    }
+}
+
+#[test]
 fn seeking_and_watching_do_not_affect_a_replay() {
     let settings = slow_disk(4, 1);
     let report = Simulation::<Gossip>::new(config(&settings), settings.clone()).unwrap().run();
