@@ -133,6 +133,7 @@ async function many(lab) {
   await lab.click("tab-experiments");
   await lab.fill("param-peers", "200");
   await lab.fill("param-messages", "1");
+  await lab.click("mode-sim");
   await lab.page.selectOption(id("speed"), "0.01");
   await lab.run();
   await holds(
