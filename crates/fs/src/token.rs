@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_saved_token_is_private_and_a_damaged_one_is_an_error() {
+    fn token_file_is_private_and_validated_on_load() {
         let folder = tempfile::tempdir().unwrap();
         let (folder, file) = (folder.path(), folder.path().join(FILE));
         assert_eq!(load(folder).unwrap(), None);

@@ -138,7 +138,7 @@ mod tests {
     use crate::{Identity, Invitation};
 
     #[test]
-    fn an_issuer_can_revoke_the_keys_that_it_invited() {
+    fn issuer_can_revoke_only_downstream_keys() {
         let [founder, admin, guest] = [1, 2, 3].map(|seed| Identity::from_seed(&[seed; 32]));
         let policy = AdmissionPolicy::new(CapabilityChain::founder(founder.key()));
         let granted = |right| Granted { right, until: now() + 1_000 };
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn read_only_chains_and_chains_of_other_networks_are_not_admitted() {
+    fn admission_rejects_read_only_and_foreign_chains() {
         let [founder, guest, stranger] = [1, 2, 3].map(|seed| Identity::from_seed(&[seed; 32]));
         let policy = AdmissionPolicy::new(CapabilityChain::founder(founder.key()));
         let granted = Granted { right: Right::Read, until: u64::MAX };

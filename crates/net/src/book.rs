@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_newer_record_replaces_the_known_one() {
+    fn address_book_keeps_record_with_highest_sequence() {
         let book = AddressBook::default();
         let id = record(1, 1).id();
         assert!(book.learn(record(2, 20), Origin::Peer));
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn configured_addresses_are_tried_after_signed_ones() {
+    fn signed_addresses_precede_configured_addresses() {
         let book = AddressBook::default();
         let (key, id) = (record(1, 1).key(), record(1, 1).id());
         assert_eq!(book.contact(id), None);

@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invitation_grants_its_right_until_it_expires() {
+    fn invitation_grants_access_until_expiry() {
         let (founder, guest) = (identity(1), identity(2));
         let chain = CapabilityChain::founder(founder.key());
         assert_eq!(chain.check(&founder.key(), 9, none_revoked).unwrap(), given(Right::Admin, u64::MAX));
@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invitation_is_limited_by_its_issuers_chain_and_can_be_revoked() {
+    fn delegated_invitation_honors_issuer_expiry_and_revocation() {
         let (founder, admin, guest) = (identity(1), identity(2), identity(3));
         let chain = CapabilityChain::founder(founder.key());
         let invitation = Invitation::new(&chain, &founder, given(Right::Admin, 100), 9).unwrap();
@@ -373,7 +373,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_chain_round_trips_and_malformed_bytes_are_rejected(bytes: Vec<u8>, cut in 0_usize..200) {
+        fn chain_decodes_only_from_a_complete_encoding(bytes: Vec<u8>, cut in 0_usize..200) {
             fuzz_chain(&bytes);
             let chain = CapabilityChain::founder(identity(1).key()).and(&identity(1), identity(2).key(), given(Right::Read, 7), false);
             let chain = chain.unwrap();

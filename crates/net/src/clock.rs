@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_skewed_clock_jumps_and_drifts() {
+    fn skew_applies_offset_and_drift() {
         let at = |seconds: u64| Instant::from_nanos(seconds * 1_000_000_000);
         let skew = Skew::new(at(10), -2_000_000_000, 100_000);
         assert_eq!(skew.local(at(10)), at(8));

@@ -122,7 +122,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn messages_round_trip_and_oversized_ones_are_rejected() {
+    async fn control_messages_round_trip_within_size_limit() {
         let mut wire = Vec::new();
         write(&mut wire, &Up::Failed { peerid: 3, error: "disk full".into() }).await.unwrap();
         let read_back = read::<Up>(&mut wire.as_slice(), MAX_DOCUMENT_BYTES).await.unwrap();

@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn only_status_changes_are_reported() {
+    fn unchanged_status_is_not_reported_again() {
         let outbox = Rc::new(RefCell::new(Outbox::new(false, "flood")));
         let emitter = emitter(&outbox, 1, 0);
         assert!(

@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_signed_bytes_verify() {
+    fn signature_verification_rejects_wrong_message_or_key() {
         let (one, other) = (Identity::from_seed(&[1; 32]), Identity::from_seed(&[2; 32]));
         let signature = one.sign(b"rumor");
         assert!(one.key().verify(b"rumor", &signature));

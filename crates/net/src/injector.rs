@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn a_partition_isolates_each_group_and_the_unlisted_peers_until_healed() {
+    fn partition_isolates_groups_until_healed() {
         let mut injector = ideal();
         let groups = vec![Peers::Numbers(vec![1, 2]), Peers::Numbers(vec![2, 3])];
         injector.apply(&Fault::Partition { groups });
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_blocks_the_reverse_direction_only_if_both_is_set() {
+    fn cut_can_be_one_way_or_bidirectional() {
         let mut injector = ideal();
         let cut = |both| Fault::Cut { from: Peers::Numbers(vec![1]), to: Peers::Numbers(vec![2]), both };
         injector.apply(&cut(false));
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn one_link_can_be_reset_within_a_wider_override() {
+    fn link_reset_takes_precedence_over_wildcard_override() {
         let lossy = Some(Conditions { loss: 1.0, ..Conditions::default() });
         let mut injector = ideal();
         injector.apply(&Fault::Link { from: Peers::All, to: Peers::All, conditions: lossy });
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn latencies_follow_their_model() {
+    fn sampled_latencies_match_the_configured_model() {
         let matrix = Matrix { sites: 2, round_trip_us: vec![2, 20, 40, 4] };
         let mut injector = injector_with(Latency::Matrix(Arc::new(matrix)), Conditions::default());
         assert_eq!(injector.latency(1, 2), Duration::from_micros(10));

@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn discovery_works_on_loopback_and_otherwise_fails_with_a_clear_error() {
+    async fn mdns_discovery_succeeds_only_on_a_local_interface() {
         let here = IpAddr::from([127, 0, 0, 1]);
         let contact: Contact = format!("{}@{here}:7", "ab".repeat(32)).parse().unwrap();
         let service = "_rumormill-test._udp.local.";

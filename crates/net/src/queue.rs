@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn producers_wait_for_room_and_lose_nothing() {
+    async fn full_queue_blocks_producers_without_loss() {
         let queue = Queue::new(8);
         let both = async {
             for source in 0..2 {

@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn records_with_zero_or_too_many_addresses_are_rejected() {
+    fn record_address_count_is_bounded() {
         let identity = Identity::from_seed(&[5; 32]);
         assert_eq!(PeerRecord::new(&identity, 1, &[]).check(), Err(RecordError::Addresses { count: 0 }));
         let many = vec!["127.0.0.1:7000".parse().unwrap(); 30];

@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_reused_sleep_follows_its_latest_deadline() {
+    async fn reusable_sleep_resets_to_each_new_deadline() {
         let clock = RunClock::new(crate::clock::monotonic_ns());
         let mut sleeper = ReusableSleep::default();
         let later = |ms| clock.now() + Duration::from_millis(ms);
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_precise_timer_follows_its_latest_deadline_and_never_fires_early() {
+    async fn rearmed_precise_timer_never_fires_early() {
         let clock = RunClock::new(crate::clock::monotonic_ns());
         let mut timer = PreciseTimer::default();
         let later = |ms| clock.now() + Duration::from_millis(ms);

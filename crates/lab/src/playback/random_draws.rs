@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn draws_resolve_to_the_same_peers_as_in_the_run() {
+    fn random_peer_selections_resolve_from_the_run_seed() {
         let some = |count, draw| Peers::Random { count, draw };
         let groups = vec![some(3, 0), Peers::Numbers(vec![1]), some(2, 7)];
         let cut = Fault::Cut { from: some(1, 2), to: Peers::All, both: true };
@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn draws_beyond_the_peer_limit_stay_unresolved() {
+    fn random_selections_beyond_the_peer_limit_stay_unresolved() {
         let many = Fault::Crash { peers: Peers::Random { count: 60_000, draw: 0 } };
         let resolved = plan(&file(200_000, vec![many.clone(), many]));
         let peers = |number: usize| &resolved["faults"][number]["fault"]["crash"]["peers"]["random"]["peers"];

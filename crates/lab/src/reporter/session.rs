@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_ends_when_every_claimed_peer_has_ended() {
+    fn run_completes_when_all_connected_peers_send_end() {
         let (mut session, mut trace) = (Session::default(), Trace::default());
         send(&mut session, &mut trace, 1, "CON1,Flood;COM1,9,Flood;");
         send(&mut session, &mut trace, 2, "CON2,Flood;END2;");
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_that_disconnects_without_end_does_not_block_the_run() {
+    fn disconnect_without_end_does_not_block_completion() {
         let (mut session, mut trace) = (Session::default(), Trace::default());
         send(&mut session, &mut trace, 1, "CON1,Flood;");
         send(&mut session, &mut trace, 2, "CON2,Flood;END2;");
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn peers_and_notes_are_bounded() {
+    fn session_limits_peer_and_note_counts() {
         let (mut session, mut trace) = (Session::default(), Trace::default());
         (0..PEERS_MAX + 500).for_each(|id| send(&mut session, &mut trace, 1, &format!("CON{id},Flood;")));
         assert_eq!((session.peers() as usize, session.skipped), (PEERS_MAX, 500));

@@ -65,7 +65,7 @@ fn ended(runs: &[RunLine]) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn split_records_are_reassembled_and_clients_end_together() {
+async fn run_completes_with_fragmented_records_from_two_clients() {
     let lab = Lab::new().await;
     let (mut one, mut other) = (lab.client().await, lab.client().await);
     send(&mut one, "CON10003,FloodCommunity;CON10003,ABCMeta;CTM10003,messages,1,2;", 1).await;
@@ -83,7 +83,7 @@ async fn split_records_are_reassembled_and_clients_end_together() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_crashed_client_does_not_block_the_run_or_the_next_one() {
+async fn reporter_keeps_serving_after_a_client_crash() {
     let lab = Lab::new().await;
     let (mut crashing, mut surviving) = (lab.client().await, lab.client().await);
     send(&mut crashing, "CON1,Flood;", 100).await;
@@ -102,7 +102,7 @@ async fn a_crashed_client_does_not_block_the_run_or_the_next_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_run_is_recorded_and_can_be_opened_again() {
+async fn recorded_reporter_run_can_be_reopened() {
     let lab = Lab::new().await;
     let mut client = lab.client().await;
     send(&mut client, "CON10003,Flood;COM10003,10004,Flood;END10003;", 100).await;
@@ -138,7 +138,7 @@ async fn stopping_the_run_closes_connections_without_ok() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn closing_the_reporter_ends_its_connections() {
+async fn dropping_the_reporter_closes_client_connections() {
     let lab = Lab::new().await;
     let mut client = lab.client().await;
     send(&mut client, "CON1,Flood;", 100).await;

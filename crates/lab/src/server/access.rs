@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn only_loopback_hosts_with_the_right_port_are_accepted() {
+    fn host_header_must_match_loopback_address_and_port() {
         for host in ["127.0.0.1:7117", "localhost:7117", "LOCALHOST:7117", "[::1]:7117"] {
             assert!(access().is_own_host(&headers(&[(HOST, host)])), "{host}");
         }

@@ -100,7 +100,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn valid_messages_parse_and_errors_name_the_field() {
+    fn client_messages_are_parsed_and_validated() {
         let parse = |text: &str| ClientMessage::parse(text);
         let second = Instant::ZERO + Duration::from_millis(1500);
         assert_eq!(parse(r#"{"type":"seek","t":1.5}"#), Ok(ClientMessage::Seek(Target::Time(second))));

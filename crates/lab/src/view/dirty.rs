@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_queued_index_keeps_its_position_until_removed() {
+    fn reinserting_a_dirty_index_preserves_queue_order() {
         let mut dirty = Dirty::default();
         [5, 900, 5, 2, 900].into_iter().for_each(|number| dirty.insert(number));
         assert!(dirty.iter().eq([5, 900, 2]));

@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_latest_value_is_kept_until_its_peer_restarts() {
+    fn gauges_keep_latest_value_until_peer_restart() {
         let mut gauges = Gauges::default();
         assert!(gauges.set(2, 0, 5) && gauges.set(1, 0, 7) && gauges.set(2, 1, 0));
         assert!(!gauges.set(2, 0, 5), "unchanged");
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn gauges_beyond_the_limit_are_only_counted() {
+    fn excess_gauges_are_counted_but_not_stored() {
         let mut gauges = Gauges::default();
         let changed = (1..=GAUGES_MAX as u32 + 3).filter(|&peerid| gauges.set(peerid, 0, 1)).count();
         assert_eq!(changed, GAUGES_MAX);

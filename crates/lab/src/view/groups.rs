@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_peer_is_in_one_group_of_the_right_size() {
+    fn group_sizes_match_peer_assignment() {
         for peers in [1, 1023, 1024, 1025, 20_001, 1_000_000] {
             let groups = Groups::new(peers);
             assert!(groups.count() <= GROUPS_MAX);

@@ -99,7 +99,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn each_peer_keeps_its_own_order(added in prop::collection::vec((0_usize..12, any::<u8>()), 0..300)) {
+        fn per_peer_lists_preserve_insertion_order(added in prop::collection::vec((0_usize..12, any::<u8>()), 0..300)) {
             let (mut lists, mut plain) = (Lists::new(10), vec![List::new(); 10]);
             for (index, number) in added {
                 let is_new = plain.get(index).is_some_and(|known| !known.contains(&number));

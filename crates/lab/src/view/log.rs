@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn pushing_by_swap_equals_pushing_by_copy() {
+    fn push_by_swap_is_equivalent_to_push() {
         let (mut log, mut other) = (log(LINES_MAX as u64), log(LINES_MAX as u64));
         for count in 0..20 {
             let mut event = Event::new(EventId(90_000 + count), Instant::ZERO, PeerId(7), Kind::Note);
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn a_query_before_an_evicted_event_is_empty() {
+    fn query_with_evicted_cursor_returns_no_events() {
         assert!(log(LINES_MAX as u64 + 5).ask(&Filter::default(), Some(2), 10).events.is_empty());
     }
 

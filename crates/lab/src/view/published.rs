@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn a_restart_clears_only_that_peer() {
+    fn reset_keeps_state_published_by_other_peers() {
         let mut published = Published::default();
         published.set(1, MATRIX, "m\t2\talive");
         published.set(1, MATRIX, "m\t3\talive");

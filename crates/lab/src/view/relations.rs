@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn links_beyond_the_limit_are_only_counted() {
+    fn excess_links_are_counted_but_not_stored() {
         let mut relations = Relations::new(20_000, false);
         let text = "7 ".repeat(100);
         (1..=2_010).for_each(|peerid| relations.set(peerid, 0, 100, &text));
@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn links_of_grouped_peers_are_only_counted() {
+    fn grouped_mode_keeps_only_link_totals() {
         let mut relations = Relations::new(1_000_000, true);
         (1..=1_000_000).for_each(|peerid| relations.set(peerid, 0, 8, "1 2 3 4 5 6 7 8"));
         relations.forget(1);

@@ -214,7 +214,7 @@ fn apply_event(view: &mut View, time_ns: u64, (peer, other, what, number): (u32,
 
 proptest! {
     #[test]
-    fn every_page_converges_to_the_view(
+    fn early_and_late_subscribers_converge_to_the_view(
         events in proptest::collection::vec(any_event(), 0..300),
         opens in 0..300_usize,
         frames_every in 1..50_usize,
@@ -240,7 +240,7 @@ proptest! {
 }
 
 #[test]
-fn extreme_numbers_in_events_saturate() {
+fn event_totals_saturate_on_overflow() {
     let shared = SharedView::new(View::new(run(2)));
     let mut watcher = shared.watch();
     for (time, from, to) in [(0, 1, 2), (1, 2, 1), (u64::MAX, 1, 2)] {
@@ -254,7 +254,7 @@ fn extreme_numbers_in_events_saturate() {
 }
 
 #[test]
-fn ten_thousand_peers_fit_into_bounded_frames_and_none_starves() {
+fn frame_size_limit_does_not_starve_peer_updates() {
     let shared = SharedView::new(View::new(run(10_000)));
     let (mut watcher, mut page) = (shared.watch(), Page::default());
     let progress = |time_ns, peer, value| Event {
@@ -277,7 +277,7 @@ fn ten_thousand_peers_fit_into_bounded_frames_and_none_starves() {
 }
 
 #[test]
-fn a_late_page_receives_the_time_of_each_links_last_message() {
+fn late_subscriber_receives_link_activity_timestamps() {
     let shared = SharedView::new(View::new(run(4)));
     let (mut early, mut page) = (shared.watch(), Page::default());
     for (time, to) in [(1_000_000, 2), (5_000_999, 3), (9_000_000, 2)] {
@@ -294,7 +294,7 @@ fn a_late_page_receives_the_time_of_each_links_last_message() {
 }
 
 #[test]
-fn excess_links_are_counted_and_the_busiest_are_sent() {
+fn frames_prioritize_the_busiest_links() {
     let shared = SharedView::new(View::new(run(10_000)));
     let (mut watcher, mut page) = (shared.watch(), Page::default());
     let mut view = shared.lock();
@@ -316,7 +316,7 @@ fn excess_links_are_counted_and_the_busiest_are_sent() {
 }
 
 #[test]
-fn a_huge_run_is_sent_in_groups() {
+fn large_run_aggregates_peers_into_groups() {
     let shared = SharedView::new(View::new(run(100_000)));
     let (mut watcher, mut page) = (shared.watch(), Page::default());
     let mut view = shared.lock();
@@ -367,7 +367,7 @@ fn an_expanded_group_shows_its_peers() {
 }
 
 #[test]
-fn a_snapshot_equals_the_view_and_changes_independently() {
+fn view_snapshot_is_an_independent_copy() {
     let mut view = View::new(run(10));
     (0..200).for_each(|time| view.event(&message(time, time as u32 % 10 + 1, 3, "push")));
     let mut copy = view.snapshot();
@@ -383,7 +383,7 @@ fn a_snapshot_equals_the_view_and_changes_independently() {
 }
 
 #[test]
-fn an_up_to_date_page_receives_no_frame() {
+fn up_to_date_subscriber_receives_no_frame() {
     let shared = SharedView::new(View::new(run(3)));
     let mut watcher = shared.watch();
     assert!(watcher.frame().is_some(), "the first frame shows all peers");
@@ -394,7 +394,7 @@ fn an_up_to_date_page_receives_no_frame() {
 }
 
 #[test]
-fn peers_that_join_unannounced_have_labels() {
+fn label_event_adds_an_unknown_peer() {
     let shared = SharedView::new(View::new(RunLine { mode: "reporter".into(), ..run(0) }));
     let mut watcher = shared.watch();
     let label = Event { name: LABEL.into(), text: "10003".into(), ..event(1, 2, Kind::Note) };
@@ -423,7 +423,7 @@ fn a_multi_peer_pause_applies_to_each_peer() {
 }
 
 #[test]
-fn a_drop_at_the_receiver_is_counted_on_the_link_from_the_sender() {
+fn receiver_side_drop_counts_against_the_inbound_link() {
     let mut view = View::new(run(3));
     let sent = message(1, 2, 3, "push");
     view.event(&sent);
@@ -470,7 +470,7 @@ fn positions_and_ranges_are_sent_once_per_change() {
 }
 
 #[test]
-fn gauges_fit_into_frames_and_are_cleared_on_restart() {
+fn subscriber_gauges_converge_across_peer_restart() {
     let shared = SharedView::new(View::new(run(100)));
     let mut page = (shared.watch(), Page::default());
     let names: Vec<String> = (0..60).map(|slot| format!("replica timestamp {slot}")).collect();
@@ -515,7 +515,7 @@ fn process_measurements_are_attributed_to_the_peer() {
 }
 
 #[test]
-fn relations_reach_the_client_and_a_crash_clears_them() {
+fn subscriber_relations_converge_across_peer_crash() {
     let shared = SharedView::new(View::new(run(1_000)));
     let mut page = (shared.watch(), Page::default());
     for peer in 1..=1_000 {

@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn important_marks_survive_the_mark_limit() {
+    fn mark_limit_keeps_violation_target_and_done_marks() {
         let mut timeline = Timeline::default();
         for time in 0..100_000 {
             timeline.add(
@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn a_target_loses_its_mark_when_it_is_no_longer_met() {
+    fn target_mark_is_removed_when_progress_regresses() {
         let mut timeline = Timeline::default();
         let kinds = |timeline: &Timeline| {
             timeline.course(Instant::ZERO, 10).marks.iter().map(|mark| (mark.kind, mark.t)).collect::<Vec<_>>()

@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_sender_waits_for_a_slow_receiver_and_nothing_is_lost() {
+    async fn slow_receiver_applies_back_pressure_without_loss() {
         let [one, mut other] = <[_; 2]>::from(tokio::io::duplex(1_000)).map(|end| {
             let (from, to) = tokio::io::split(end);
             Channel::new(from, to)

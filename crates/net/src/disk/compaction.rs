@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn compaction_reclaims_removed_values_and_keeps_live_ones() {
+    fn compaction_reclaims_only_deleted_values() {
         let folder = tempfile::tempdir().unwrap();
         let mut storage = StorageEngine::open(folder.path(), 1 << 20).unwrap();
         let garbage = Arc::clone(storage.garbage.insert(Arc::default()));

@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn items_are_released_in_order_and_only_after_their_writes() {
+    fn held_items_are_released_in_order_after_commit() {
         let mut held = Held::default();
         assert_eq!(held.hold(None, 'a'), Some('a'));
         assert_eq!(held.hold(Some(1), 'b'), None);

@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_disk_counts_as_fast_only_after_several_fast_commits() {
+    fn fast_disk_detection_requires_several_samples() {
         let (mut latency, fast, slow) = (CommitLatency::default(), FAST / 4, 30 * FAST);
         let until_fast = |latency: &mut CommitLatency| {
             (1..1_000).find(|_| {

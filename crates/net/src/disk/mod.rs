@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn write_behind_commits_on_a_thread_and_before_later_writes() {
+    async fn write_behind_preserves_commit_order() {
         let folder = tempfile::tempdir().unwrap();
         let mut disk = Disk::open(folder.path(), CACHE_BYTES).unwrap().with_inline_commits();
         disk.latency = Some(CommitLatency::fast());
@@ -306,7 +306,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn writes_during_a_commit_are_grouped_into_the_next() {
+    async fn writes_queued_during_a_commit_are_batched() {
         let folder = tempfile::tempdir().unwrap();
         let mut disk = Disk::open(folder.path(), CACHE_BYTES).unwrap();
         let mut writes = (0_u8..100).map(|number| vec![write(&[number], b"")]);

@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn bit_flips_never_cause_silent_data_loss_or_destroy_the_journal() {
+    fn journal_bit_flips_never_cause_silent_data_loss() {
         let length = written().2.len();
         let mut rolled_back = 0;
         for place in (0..length).step_by(if std::env::var_os("RUMORMILL_FULL").is_some() { 1 } else { 41 }) {
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copied_folder_is_reported_as_rolled_back_once() {
+    fn copied_database_reports_rollback_on_first_open() {
         let (folder, ..) = written();
         let copy = folder.path().with_extension("copy");
         assert!(std::process::Command::new("cp").arg("-Rp").args([folder.path(), &copy]).status().unwrap().success());

@@ -333,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_has_one_owner_and_can_be_wiped() {
+    fn database_is_locked_while_open_and_wipeable_after_close() {
         let folder = tempfile::tempdir().unwrap();
         let storage = StorageEngine::open(folder.path(), 1 << 20).unwrap();
         wipe(folder.path()).unwrap();

@@ -96,7 +96,7 @@ mod tests {
     const LARGE: PeerId = PeerId(2);
 
     #[test]
-    fn both_sides_keep_the_same_connection_after_simultaneous_dials() {
+    fn smaller_peer_id_wins_simultaneous_dials() {
         // In either order of arrival, the connection dialled by the smaller id wins.
         assert!(replaces((5, 5), (LARGE, SMALL), SMALL));
         assert!(!replaces((5, 5), (SMALL, LARGE), SMALL));

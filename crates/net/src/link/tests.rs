@@ -140,7 +140,7 @@ fn local(test: impl Future<Output = ()>) {
 }
 
 #[test]
-fn messages_arrive_in_order_and_both_ways() {
+fn link_is_ordered_and_bidirectional() {
     local(async {
         let (mut one, mut two) = (side(1), side(2));
         one.knows(&two);
@@ -157,7 +157,7 @@ fn messages_arrive_in_order_and_both_ways() {
 }
 
 #[test]
-fn the_mtu_grows_on_loopback_and_large_messages_arrive_intact() {
+fn mtu_discovery_raises_packet_size_on_loopback() {
     local(async {
         let (one, mut two) = (side(1), side(2));
         one.knows(&two);
@@ -177,7 +177,7 @@ fn the_mtu_grows_on_loopback_and_large_messages_arrive_intact() {
 }
 
 #[test]
-fn simultaneous_dials_leave_one_connection_and_lose_no_messages() {
+fn simultaneous_dials_converge_without_message_loss() {
     local(async {
         let (mut one, mut two) = (side(1), side(2));
         one.knows(&two);
@@ -235,7 +235,7 @@ fn untrusted_keys_are_refused_in_the_handshake() {
 }
 
 #[test]
-fn invalid_frames_close_the_connection_and_are_counted() {
+fn invalid_frames_close_the_connection() {
     local(async {
         let (one, two) = (side(1), side(2));
         let too_long = 0x7fff_ffff_u32.to_be_bytes();
@@ -251,7 +251,7 @@ fn invalid_frames_close_the_connection_and_are_counted() {
 }
 
 #[test]
-fn a_slow_reader_causes_back_pressure_and_then_tail_drop() {
+fn slow_reader_causes_tail_drop_at_the_sender() {
     local(async {
         let (one, mut two) = (side(1), side(2));
         one.knows(&two);
@@ -280,7 +280,7 @@ fn a_slow_reader_causes_back_pressure_and_then_tail_drop() {
 }
 
 #[test]
-fn a_peer_that_reboots_is_found_at_its_new_address() {
+fn rebooted_peer_is_reachable_at_new_address() {
     local(async {
         let (one, mut two) = (side(1), side(2));
         one.knows(&two);
@@ -322,7 +322,7 @@ fn records_of_mentioned_peers_are_piggybacked_once() {
 }
 
 #[test]
-fn links_report_when_they_go_up_and_down() {
+fn link_emits_up_and_down_events() {
     local(async {
         let (one, two) = (side(1), side(2));
         one.knows(&two);
@@ -344,7 +344,7 @@ fn links_report_when_they_go_up_and_down() {
 }
 
 #[test]
-fn an_unused_connection_is_closed_as_idle_only_while_its_peer_responds() {
+fn idle_detection_requires_a_responsive_peer() {
     local(async {
         let (mut one, mut two) = (side(1), side(2));
         one.knows(&two);

@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_folder_is_locked_and_boot_numbers_increase() {
+    fn locked_folder_issues_increasing_boot_numbers() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("deep/node");
         let first = Folder::open(&path).unwrap();

@@ -121,7 +121,7 @@ mod tests {
     use crate::disk::{CACHE_BYTES, Disk};
 
     #[test]
-    fn batch_verification_accepts_no_forged_signature() {
+    fn batch_verification_rejects_a_forged_signature() {
         let (folder, identity) = (tempfile::tempdir().unwrap(), Identity::from_seed(&[1; 32]));
         let storage = Disk::open(folder.path(), CACHE_BYTES).unwrap().storage().clone();
         let mut host = NodeHost::new(identity.clone(), Arc::default(), AddressBook::default(), storage, false);

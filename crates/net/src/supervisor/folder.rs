@@ -117,7 +117,7 @@ mod tests {
     use std::time::SystemTime;
 
     #[test]
-    fn only_folders_of_killed_supervisors_are_swept() {
+    fn sweep_removes_only_abandoned_run_folders() {
         let parent = tempfile::tempdir().unwrap();
         let old = SystemTime::now() - 2 * SWEPT_AFTER;
         let (living, lock) = temporary(parent.path()).unwrap();

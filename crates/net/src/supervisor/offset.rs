@@ -43,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_estimate_follows_a_drifting_clock_and_ignores_slow_round_trips() {
+    fn offset_estimate_tracks_drift_despite_slow_round_trips() {
         const SECOND: u64 = 1_000_000_000;
         // 500 s behind, and 80 ppm fast.
         let remote = |time: u64| time - 500 * SECOND + time / 12_500;

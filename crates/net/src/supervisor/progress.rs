@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_incarnation_resets_progress_and_keeps_the_counters() {
+    fn new_incarnation_resets_progress_but_not_counters() {
         let mut tally = Tally::new(2);
         tally.update(status(0, true, 5, 10));
         assert!(tally.complete(1) && !tally.complete(2));

@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_is_removed_only_if_it_disconnects_and_does_not_reconnect() {
+    fn disconnected_peer_is_removed_after_grace_period() {
         let mut registry = Registry::default();
         for seed in 1..=5 {
             registry.register(record(seed, 1), seed.into(), at(0));
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stale_connection_or_record_does_not_affect_a_new_incarnation() {
+    fn registry_ignores_stale_disconnects_and_records() {
         let mut registry = Registry::default();
         let id = record(1, 1).id();
         registry.register(record(1, 1), 1, at(0));

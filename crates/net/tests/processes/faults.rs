@@ -53,7 +53,7 @@ fn booted(number: u64) -> impl Fn(&Event) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nothing_crosses_a_partition_until_it_heals() {
+async fn partition_blocks_messages_until_healed() {
     let (report, trace) = run(flood(6, 10, |launch| {
         let groups = vec![Peers::Share { from: 0.0, to: 0.5 }];
         launch.plan.faults = vec![at(0.0, Fault::Partition { groups }), at(1.5, Fault::Heal)];
@@ -122,7 +122,7 @@ async fn a_run_completes_after_a_peer_is_killed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_paused_process_is_stopped_until_it_is_resumed() {
+async fn pause_fault_suspends_the_process_until_resume() {
     let supervisor = Supervisor::start(probes(60, |launch| {
         launch.plan.faults = vec![at(0.3, Fault::Pause { peers: one(2) }), at(1.3, Fault::Resume { peers: one(2) })];
     }))
@@ -161,7 +161,7 @@ async fn messages_are_dropped_and_delayed_as_configured() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn datagrams_and_long_messages_arrive() {
+async fn datagrams_and_large_messages_are_delivered() {
     for (lossy, ballast) in [(true, 500), (true, 50_000), (false, 90_000)] {
         let (report, trace) = run(probes(20, |launch| {
             launch.parameters.0.insert("lossy".into(), Value::Flag(lossy));
@@ -195,7 +195,7 @@ async fn an_oversized_message_is_dropped_at_the_sender() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_late_peer_joins_and_the_run_waits_for_it() {
+async fn run_waits_for_a_late_joiner() {
     let (report, trace) = run(flood(4, 20, |launch| {
         launch.plan.faults = vec![at(1.0, Fault::Join { peers: one(4) })];
     }))
@@ -230,7 +230,7 @@ async fn slowdowns_and_clock_skew_take_effect() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn peers_of_a_shared_process_can_be_crashed_paused_and_restarted() {
+async fn faults_target_individual_peers_in_a_shared_process() {
     let mut supervisor = Supervisor::start(probes(100, |launch| launch.peers_per_process = 3)).await.unwrap();
     let remote = supervisor.remote();
     let trace = until(&mut supervisor, &[&booted(1), &booted(2), &booted(3)]).await;
@@ -255,7 +255,7 @@ async fn peers_of_a_shared_process_can_be_crashed_paused_and_restarted() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn injected_faults_take_effect_at_the_returned_time() {
+async fn inject_returns_the_fault_activation_time() {
     let mut supervisor = Supervisor::start(probes(100, |_| {})).await.unwrap();
     let remote = supervisor.remote();
     let trace = until(&mut supervisor, &[&booted(1), &booted(2), &booted(3)]).await;
@@ -281,7 +281,7 @@ async fn injected_faults_take_effect_at_the_returned_time() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_protocol_panic_fails_the_run_with_its_message() {
+async fn protocol_panic_is_reported_as_run_failure() {
     let supervisor = Supervisor::start(probes(1_000, |_| {})).await.unwrap();
     supervisor.remote().request(2, "a panic".into()).await;
     let (report, _) = finish(supervisor).await;
@@ -291,7 +291,7 @@ async fn a_protocol_panic_fails_the_run_with_its_message() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn shutdown_flushes_slow_peers_and_traces_killed_peers_as_crashed() {
+async fn shutdown_trace_covers_stalled_and_killed_peers() {
     let mut supervisor = Supervisor::start(probes(1_000_000, |_| {})).await.unwrap();
     let started = |peer| move |event: &Event| event.kind == Kind::Delivered && event.peer == PeerId(peer);
     let trace = until(&mut supervisor, &[&started(1), &started(2), &started(3)]).await;

@@ -12,7 +12,7 @@ use rumormill_net::{NetReport, StartError, Supervisor};
 use crate::harness::{alive, assert_completed, finish, flood, of, run};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn ten_processes_flood_a_hundred_messages() {
+async fn flood_completes_across_ten_processes() {
     let (report, trace) = run(flood(10, 100, |_| {})).await;
     assert_completed(&report);
     let target = report.targets["messages"];
@@ -37,7 +37,7 @@ async fn ten_processes_flood_a_hundred_messages() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn peers_share_processes() {
+async fn flood_completes_with_multiple_peers_per_process() {
     let (report, _) = run(flood(12, 20, |launch| launch.peers_per_process = 5)).await;
     assert_completed(&report);
     assert_eq!(report.pids.len(), 3);
@@ -70,7 +70,7 @@ async fn dropping_the_supervisor_ends_all_processes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn killing_the_supervisor_ends_all_processes_including_stopped_ones() {
+async fn supervisor_death_terminates_running_and_paused_children() {
     let mut supervisor = Command::new(std::env::current_exe().unwrap())
         .args(["supervisor_process", "--exact", "--ignored", "--nocapture"])
         .env("RUMORMILL_TEST_SUPERVISOR", "1")
@@ -129,12 +129,12 @@ async fn startup_errors_name_their_cause() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_flood_from_every_peer_completes_with_ten_peers_per_process() {
+async fn all_to_all_flood_completes_in_shared_processes() {
     a_message_each(rumormill_test_kit::scaled(60, 200), 10).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_flood_from_every_peer_completes_across_fifty_processes() {
+async fn all_to_all_flood_completes_across_fifty_processes() {
     a_message_each(50, 1).await;
 }
 

@@ -16,7 +16,7 @@ async fn start_in(loopback: &Loopback<Ping>, settings: NodeSettings) -> TestNode
 }
 
 #[test]
-fn nodes_on_one_thread_bypass_links_and_reply_only_after_durable_writes() {
+fn in_memory_replies_wait_for_durable_writes() {
     local(async {
         let (system, loopback) = (System::new(2), Loopback::default());
         let mut one = start_in(&loopback, system.settings(1)).await;
@@ -52,7 +52,7 @@ fn in_memory_delivery_is_restricted_to_members() {
 }
 
 #[test]
-fn a_node_that_leaves_the_loopback_is_reached_over_its_link() {
+fn in_memory_delivery_falls_back_to_quic() {
     local(async {
         let (system, loopback) = (System::new(2), Loopback::default());
         let mut one = start_in(&loopback, system.settings(1)).await;

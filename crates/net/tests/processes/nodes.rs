@@ -47,7 +47,7 @@ fn three_nodes_exchange_messages_pairwise() {
 }
 
 #[test]
-fn a_restarted_node_keeps_its_disk_and_its_clock_advances() {
+fn restart_preserves_disk_state_and_clock_monotonicity() {
     local(async {
         let system = System::new(2);
         let mut one = system.start(1).await;
@@ -69,7 +69,7 @@ fn a_restarted_node_keeps_its_disk_and_its_clock_advances() {
 }
 
 #[test]
-fn an_absent_member_is_redialled_until_it_starts() {
+fn offline_member_is_redialled_until_reachable() {
     local(async {
         let system = System::new(2);
         let mut one = system.start(1).await;
@@ -107,7 +107,7 @@ fn node_process() {
 }
 
 #[test]
-fn a_killed_node_keeps_acknowledged_writes_and_is_reachable_again() {
+fn acknowledged_writes_survive_sigkill() {
     local(async {
         let system = System::new(2);
         let mut one = system.start(1).await;
@@ -127,7 +127,7 @@ fn a_killed_node_keeps_acknowledged_writes_and_is_reachable_again() {
 }
 
 #[test]
-fn a_killed_node_that_cannot_dial_is_reconnected_after_its_restart() {
+fn dialler_reconnects_after_peer_crash_and_restart() {
     local(async {
         let mut system = System::new(2);
         let mut one = system.start(1).await;
@@ -144,7 +144,7 @@ fn a_killed_node_that_cannot_dial_is_reconnected_after_its_restart() {
 }
 
 #[test]
-fn a_node_with_the_wrong_key_at_a_members_address_is_refused() {
+fn impostor_at_a_member_address_is_refused() {
     local(async {
         let mut system = System::new(3);
         // Node 3 listens at node 2's address.
@@ -233,7 +233,7 @@ fn request_bursts_do_not_overflow_link_queues() {
 }
 
 #[test]
-fn a_member_that_lost_its_folder_rejoins_with_a_new_key() {
+fn wiped_member_rejoins_with_a_new_key() {
     local(async {
         let mut system = System::new(2);
         let mut one = system.start(1).await;
@@ -251,7 +251,7 @@ fn a_member_that_lost_its_folder_rejoins_with_a_new_key() {
 }
 
 #[test]
-fn a_folder_in_use_is_refused_with_its_owners_process_id() {
+fn folder_in_use_error_names_the_owner_pid() {
     local(async {
         let system = System::new(2);
         let (two, _) = system.spawn_second();
@@ -287,7 +287,7 @@ fn inconsistent_member_lists_are_rejected() {
 }
 
 #[test]
-fn unread_indications_block_the_node_and_none_is_lost() {
+fn unread_indications_apply_back_pressure_without_loss() {
     local(async {
         let system = System::new(1);
         let mut one = system.start(1).await;
@@ -310,7 +310,7 @@ fn unread_indications_block_the_node_and_none_is_lost() {
 }
 
 #[test]
-fn a_node_with_a_full_inbox_stops_and_frees_its_port() {
+fn stop_releases_the_port_despite_a_full_inbox() {
     local(async {
         let system = System::new(2);
         let one = system.start(1).await;
@@ -357,7 +357,7 @@ fn a_node_stops_on_request_on_drop_and_on_panic() {
 }
 
 #[test]
-fn a_node_on_its_own_thread_can_be_used_from_other_threads() {
+fn node_handle_works_across_threads() {
     let system = System::new(2);
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     runtime.block_on(async {

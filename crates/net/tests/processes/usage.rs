@@ -8,7 +8,7 @@ use rumormill_core::trace::{BODY_BYTES_MAX, Kind};
 use crate::harness::{flood, of, run};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn processes_are_measured_once_a_second_until_they_end() {
+async fn process_usage_is_sampled_every_second() {
     let launch = flood(4, 20, |launch| {
         launch.peers_per_process = 2;
         (launch.until_time_limit, launch.time_limit) = (true, Duration::from_millis(2_500));

@@ -276,7 +276,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_batch_that_exceeds_the_buffers_in_both_directions_does_not_deadlock() {
+    fn batch_larger_than_socket_buffers_does_not_deadlock() {
         let reply = "x".repeat(1_000);
         let script =
             format!(r#"echo '{{"lock_step":1}}' >&0; while read -r _; do echo '{{"error":"{reply}"}}' >&0; done"#);

@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_partition_always_separates_nodes() {
+    fn partition_sides_are_nonempty_and_disjoint() {
         for (count, seed) in (2..10).flat_map(|count| (0..100).map(move |seed| (count, seed))) {
             let (kind, rng) = (FaultKind::Partition, Rng::new(seed));
             let faults = Schedule { kind, next: Instant::ZERO, recovery: None, rng }.start(count).faults;

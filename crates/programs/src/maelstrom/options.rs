@@ -140,7 +140,7 @@ mod tests {
     use super::Topology;
 
     #[test]
-    fn topologies_have_maelstroms_shapes() {
+    fn topology_neighbors_match_maelstrom() {
         let of = |topology: Topology, node| (0..7).filter(|&other| topology.links(7, node, other)).collect::<Vec<_>>();
         assert_eq!([of(Topology::Grid, 2), of(Topology::Grid, 3)], [vec![1, 5], vec![0, 4, 6]]);
         assert_eq!([of(Topology::Line, 0), of(Topology::Tree2, 1)], [vec![1], vec![0, 3, 4]]);

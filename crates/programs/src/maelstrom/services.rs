@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn seq_kv_runs_only_no_op_updates_on_stale_states() {
+    fn seq_kv_applies_mutations_to_the_latest_state() {
         let is_ever_stale = |update: Value| {
             (0..50).any(|seed| {
                 let services = &mut Services::default();

@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_service_is_found_while_it_is_up() {
+    fn service_is_listed_until_announcement_is_dropped() {
         let (_root, folders) = temp_folders();
         assert_eq!(running(&folders), []);
         let (second, first) =
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_accessible_to_others_is_not_trusted() {
+    fn world_readable_announcement_directory_is_rejected() {
         let (root, folders) = temp_folders();
         let announcement = Announcement::new(&service(7), &folders).unwrap();
         for folder in [folders[0].clone(), root.path().join("rumormill")] {
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unusable_directory_falls_back_to_the_next() {
+    fn announcement_skips_an_unusable_directory() {
         let (root, mut folders) = temp_folders();
         folders.insert(0, "/proc/rumormill/services".into());
         let _announcement = Announcement::new(&service(7), &folders).unwrap();

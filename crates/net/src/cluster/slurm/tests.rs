@@ -10,7 +10,7 @@ fn fixture(version: &str, name: &str) -> String {
 }
 
 #[test]
-fn the_output_of_both_slurm_versions_parses_identically() {
+fn parses_output_of_slurm_22_and_25() {
     for version in ["22.05", "25.05"] {
         let output = |name| fixture(version, name);
         let cpus = |partition| Capacity::parse(&output("sinfo"), partition).unwrap().0;
