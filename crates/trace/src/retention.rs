@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_segments_are_evicted_and_their_state_is_retained() {
+    fn eviction_preserves_state_events_of_old_segments() {
         let folder = tempfile::tempdir().unwrap();
         let file = RunFile { trace_bytes_max: Some(40_000), ..RunFile::default() };
         fs::write(folder.path().join("run.json"), serde_json::to_vec(&file).unwrap()).unwrap();

@@ -392,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn a_newer_format_is_rejected_and_unknown_fields_are_ignored() {
+    fn parse_checks_format_version_and_ignores_unknown_fields() {
         let newer = RunFile::parse(br#"{"format": 2, "peers": {"now": "a map"}}"#).unwrap_err();
         assert!(newer.contains("format 2 by a newer version"), "{newer}");
         assert_eq!(RunFile::parse(br#"{"format": 1, "peers": 7, "later": [1]}"#).unwrap().peers, 7);

@@ -122,7 +122,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn the_examples_of_the_parquet_specification_decode() {
+    fn decodes_parquet_spec_examples() {
         let mut values = Vec::new();
         hybrid(&mut Thrift(&[0x03, 0b1000_1000, 0b1100_0110, 0b1111_1010]), 3, 8, &mut values).unwrap();
         assert_eq!(values, [0, 1, 2, 3, 4, 5, 6, 7]);
@@ -143,7 +143,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn arbitrary_bytes_decode_to_the_requested_count_or_fail(bytes: Vec<u8>, width in 0_u32..=32, count in 0_usize..5000) {
+        fn decoders_respect_bounds_on_arbitrary_input(bytes: Vec<u8>, width in 0_u32..=32, count in 0_usize..5000) {
             let (mut small, mut large, mut ranges) = (Vec::new(), Vec::new(), Vec::new());
             if hybrid(&mut Thrift(&bytes), width, count, &mut small).is_some() {
                 prop_assert_eq!(small.len(), count);

@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_schemas_build_and_file_names_round_trip() {
+    fn segment_schemas_and_file_names_are_consistent() {
         assert_eq!(SCHEMA.get_fields().len(), COLUMNS.len());
         assert_eq!(SCHEMA_WITH_BODY.get_fields().len(), COLUMNS.len() + 1);
         assert_eq!(number(&file_name(0)), Some(0));

@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn pages_are_read_in_order_and_invalid_headers_are_reported() {
+    fn page_reader_parses_and_validates_headers() {
         let bytes = [header(2, 8, 8, 7, 1, 0), vec![7; 8], header(0, 3, 3, 5, 9, 8), vec![1; 3]].concat();
         let mut pages = Pages { rest: bytes.into(), decompressor: None };
         let dictionary = pages.next().unwrap().unwrap();

@@ -156,7 +156,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn a_page_header_is_parsed_and_unused_fields_are_skipped() {
+    fn page_header_parser_skips_unused_fields() {
         // Encodes {1: 0, 2: 80, 3: 60, 5: {1: 10, 2: 8, 5: {1: binary "ab", 2: true}, 6: [1, 2] as bytes}, 20: 1.5}.
         let double = 1.5_f64.to_le_bytes();
         let mut bytes = vec![0x15, 0, 0x15, 0xa0, 0x01, 0x15, 0x78, 0x2c];

@@ -181,7 +181,7 @@ fn perfetto_conforms_to_the_trace_event_format() {
 }
 
 #[test]
-fn shiviz_vector_clocks_increment_by_one_and_respect_causality() {
+fn shiviz_export_has_valid_vector_clocks() {
     let (_runs, run) = scenario().record();
     let log = exported(&run, Format::Shiviz);
     let mut lines = log.lines();
@@ -293,7 +293,7 @@ fn the_report_is_complete_and_self_contained() {
 }
 
 #[test]
-fn a_report_shows_the_causes_of_a_violation_and_the_replay_command() {
+fn report_shows_violation_causes_and_replay_command() {
     let scenario = scenario();
     let runs = tempfile::tempdir().unwrap();
     let mut recorder =

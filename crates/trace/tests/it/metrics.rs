@@ -188,7 +188,7 @@ proptest! {
     }
 
     #[test]
-    fn an_injected_difference_is_found_at_its_position(seeds in seeds(200), index: prop::sample::Index, what in 0..4_u8) {
+    fn compare_locates_the_first_differing_event(seeds in seeds(200), index: prop::sample::Index, what in 0..4_u8) {
         let left = events(&seeds);
         prop_assume!(!left.is_empty());
         let index = index.index(left.len());
@@ -211,7 +211,7 @@ proptest! {
     }
 
     #[test]
-    fn a_comparison_with_a_real_run_finds_a_peers_first_differing_step(seeds in seeds(200), index: prop::sample::Index, shift in 1..1000_u64) {
+    fn real_runs_are_compared_by_per_peer_steps(seeds in seeds(200), index: prop::sample::Index, shift in 1..1000_u64) {
         // Different times, sizes and texts must not count as a difference.
         let left = events(&seeds);
         let mut right = left.clone();
@@ -277,7 +277,7 @@ fn gauges_are_summed_over_live_processes() {
 }
 
 #[test]
-fn memory_is_bounded_for_any_number_of_names() {
+fn meter_caps_the_number_of_series() {
     let mut meter = Meter::default();
     for count in 0..10_000_u64 {
         for kind in [Kind::Sent, Kind::Indicated, Kind::Progress, Kind::Measured] {

@@ -130,7 +130,7 @@ fn a_run_is_read_across_several_segments() {
 }
 
 #[test]
-fn large_texts_close_segments_early_and_are_read_back() {
+fn large_events_trigger_early_segment_rollover() {
     let runs = tempfile::tempdir().unwrap();
     let text = |count: u64| format!("{count:06}").repeat(1365);
     let events: Vec<Event> = (0..6000).map(|count| Event { text: text(count), ..event(1, count, count) }).collect();
@@ -214,7 +214,7 @@ fn record_until_killed(runs: &Path) {
 }
 
 #[test]
-fn a_damaged_segment_is_reported_and_the_others_are_read() {
+fn reader_reports_and_skips_damaged_segments() {
     let runs = tempfile::tempdir().unwrap();
     let events: Vec<Event> = (0..450_000).map(|count| event(1, count, count)).collect();
     let folder = record(runs.path(), &events);
@@ -234,7 +234,7 @@ fn a_damaged_segment_is_reported_and_the_others_are_read() {
 }
 
 #[test]
-fn a_corrupt_page_is_an_error_and_reading_continues_with_the_next_segment() {
+fn reading_continues_after_a_corrupt_page() {
     let runs = tempfile::tempdir().unwrap();
     let events: Vec<Event> = (0..250_000).map(|count| event(1, count, count)).collect();
     let folder = record(runs.path(), &events);
@@ -248,7 +248,7 @@ fn a_corrupt_page_is_an_error_and_reading_continues_with_the_next_segment() {
 }
 
 #[test]
-fn missing_and_malformed_runs_are_errors() {
+fn opening_a_missing_or_malformed_run_fails() {
     let runs = tempfile::tempdir().unwrap();
     let error = |run: &str| Run::open(run, runs.path()).unwrap_err();
     assert!(matches!(error("nowhere"), OpenError::NotFound { .. }));
@@ -280,7 +280,7 @@ fn runs_are_listed_newest_first() {
 }
 
 #[test]
-fn a_failure_to_create_the_folder_suggests_a_remedy() {
+fn folder_creation_error_suggests_the_record_flag() {
     let place = tempfile::tempdir().unwrap();
     fs::write(place.path().join("file"), "").unwrap();
     let error = Recorder::create(&place.path().join("file"), header(Mode::Sim)).err().unwrap();
@@ -289,7 +289,7 @@ fn a_failure_to_create_the_folder_suggests_a_remedy() {
 }
 
 #[test]
-fn removing_the_folder_ends_the_recording_but_not_the_run() {
+fn recorder_drops_events_after_folder_removal() {
     let runs = tempfile::tempdir().unwrap();
     let mut recorder = Recorder::create(runs.path(), header(Mode::Sim)).unwrap();
     fs::remove_dir_all(recorder.folder()).unwrap();
@@ -344,7 +344,7 @@ fn refreshing_a_live_run_finds_its_new_segments() {
 }
 
 #[test]
-fn only_runs_of_real_peers_have_a_body_column() {
+fn simulated_runs_omit_the_body_column() {
     let runs = tempfile::tempdir().unwrap();
     let holds_column = |folder: &Path| {
         let segment = fs::read(folder.join("events-00000.parquet")).unwrap();

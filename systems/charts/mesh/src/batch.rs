@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_preserves_order_and_decrypts_only_with_its_key() {
+    fn encrypted_batch_round_trips_only_with_matching_key() {
         let [keys, other]: [Keys; 2] = [(); 2].map(|()| Keys::generate().parse().unwrap());
         let all: Vec<_> = (0..MESSAGES_MAX as u64).map(message).collect();
         let batch: Vec<u8> = all.iter().flat_map(|(message, stamp)| write(message, stamp.as_ref())).collect();
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_malformed_batch_is_reported_once_after_its_valid_messages() {
+    fn malformed_batch_yields_valid_prefix_then_error() {
         let (message, stamp) = message(2);
         let right = write(&message, stamp.as_ref());
         let many = read(&right.repeat(MESSAGES_MAX + 9));

@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_full_queue_blocks_at_most_once_and_then_drops_messages() {
+    async fn full_broker_queue_drops_messages_after_one_timeout() {
         let queue = |room: usize, is_connected: bool| {
             let (sender, next) = channel(room);
             (

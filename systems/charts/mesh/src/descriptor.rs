@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn descriptors_round_trip_and_other_text_is_rejected() {
+    fn descriptor_codec_accepts_only_valid_descriptors() {
         let chart = Chart::new("light", "red").state("red").state_in("red", "deep").transition("red", "deep", "GO");
         let mut descriptor = ChartDescriptor { chart, state: "red".into() };
         assert_eq!(ChartDescriptor::read(&descriptor.write().unwrap()), Some(descriptor.clone()));

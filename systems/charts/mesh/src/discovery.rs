@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn neighbors_are_the_resolved_arp_entries() {
+    fn neighbor_list_skips_unresolved_arp_entries() {
         let table = "IP address       HW type     Flags       HW address            Mask     Device
 192.168.7.2      0x1         0x2         aa:bb:cc:dd:ee:ff     *        eth0
 10.0.0.9         0x1         0x0         00:00:00:00:00:00     *        eth0
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_subnet_has_254_hosts_at_most() {
+    fn subnet_scan_is_capped_at_254_hosts() {
         let hosts =
             |address: [u8; 4], prefix| subnet(address.into(), prefix).map(|host| host.octets()).collect::<Vec<_>>();
         let large = hosts([10, 1, 2, 3], 8);

@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_keys_are_rejected_and_debug_output_hides_keys() {
+    fn keys_are_validated_and_redacted() {
         for text in [
             "",
             "short",

@@ -213,7 +213,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn brokers_are_discovered_cached_and_read_from_the_hosts_file() {
+    async fn lan_discovery_uses_cache_and_hosts_file() {
         let folder = tempfile::tempdir().unwrap();
         let [here, there, named] = [1, 2, 3].map(|last| Ipv4Addr::new(127, 0, 0, last));
         let first = TcpListener::bind((here, 0)).unwrap();

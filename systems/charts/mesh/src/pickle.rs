@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn protocols_3_and_4_are_decoded_and_executable_pickles_are_rejected() {
+    fn decoder_accepts_only_string_and_pair_pickles() {
         let third = b"\x80\x03X\x02\x00\x00\x00ipq\x00X\x02\x00\x00\x00{}q\x01\x86q\x02.";
         let fourth = b"\x80\x04\x95\x0c\x00\x00\x00\x00\x00\x00\x00\x8c\x02ip\x94\x8c\x02{}\x94\x86\x94.";
         for bytes in [&third[..], fourth] {

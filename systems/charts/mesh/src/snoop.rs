@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn each_failure_is_reported_once() {
+    async fn snoop_deduplicates_outage_and_rejection_reports() {
         let keys: Keys = Keys::generate().parse().unwrap();
         let unreachable: crate::Broker = "amqp://guest:guest@127.0.0.1:1".parse().unwrap();
         let mut snoop = Snoop::start(unreachable, &[Network::Trace, Network::Spy], &keys);

@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn an_idle_chart_counts_as_running_until_its_descriptors_stop() {
+    fn chart_is_marked_stopped_after_descriptor_timeout() {
         let mut fixture = Fixture::new();
         assert_eq!(fixture.take(1, &descriptor(1, "red")).last(), Some(&entered("red")));
         assert_eq!(fixture.1.last().unwrap().community, "light");

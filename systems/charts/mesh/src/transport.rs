@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_sender_address_is_the_brokers_network_address() {
+    async fn sender_address_is_derived_from_broker_host() {
         let carrier = |host: &str| Transport::from(format!("amqp://guest:guest@{host}").parse::<Broker>().unwrap());
         assert_eq!(carrier("192.0.2.7").address().await, IpAddr::from([192, 0, 2, 7]));
         for here in ["127.0.0.1", "localhost"] {

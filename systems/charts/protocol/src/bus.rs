@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn the_highest_priority_runs_first_and_a_machine_does_not_receive_its_own_events() {
+    fn bus_dispatches_by_priority_without_self_delivery() {
         let mut bus = bus(&[(1, "#", "low"), (9, "news.*", "high"), (5, "other", "deaf")]);
         bus.post("low", "TELL").unwrap();
         bus.post("high", "TELL").unwrap();
@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn duplicate_names_unknown_machines_and_full_queues_are_reported() {
+    fn bus_reports_name_errors_and_queue_overflow() {
         let mut bus = bus(&[(1, "#", "one")]);
         assert_eq!(bus.join(1, "#", publisher("one")).unwrap_err(), BusError::Twice("one".into()));
         assert_eq!(bus.post("two", "TELL").unwrap_err().to_string(), "unknown machine \"two\"");

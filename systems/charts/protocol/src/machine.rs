@@ -216,7 +216,7 @@ mod tests {
     use crate::{QUEUE_MAX, State};
 
     #[test]
-    fn a_full_queue_rejects_new_events_and_keeps_the_queued_ones() {
+    fn full_event_queue_rejects_new_events() {
         let chart = Chart::<u32>::build("counter");
         let counting = State::new("counting").on("ONE").hook(|cx, _| *cx.data += 1);
         let chart = chart.state(counting).begin("counting").unwrap();
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn a_queued_event_precedes_a_timer_and_can_cancel_it() {
+    fn queued_event_can_cancel_an_overdue_timer() {
         let second = std::time::Duration::from_secs(1);
         let state = State::<u32>::new("it").enter(move |cx| _ = cx.after(second, "LATE"));
         let state = state.on("STOP").hook(|cx, _| _ = cx.cancel_all("LATE")).on("LATE").hook(|cx, _| *cx.data += 1);

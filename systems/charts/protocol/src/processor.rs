@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn regions_receive_each_event_and_start_and_stop_with_their_state() {
+    fn regions_share_parent_state_events_and_lifetime() {
         let region = |names: [&'static str; 2], signal: &'static str| {
             let [first, second] = names;
             let first = state(first).on(signal).go(second).on("BOTH").go(second);
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn a_final_substate_raises_its_parents_completion_event() {
+    fn final_substate_raises_a_completion_event() {
         let job = state("job").initial("doing").on("done.state.job").go("home");
         let chart = Chart::build("it").state(job).state(state("doing").within("job").on("OK").go("over"));
         let chart = chart.state(state("over").within("job").ends()).state(state("home")).begin("job").unwrap();

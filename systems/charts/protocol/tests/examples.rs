@@ -14,7 +14,7 @@ mod alarm;
 mod election;
 
 #[test]
-fn each_term_has_at_most_one_leader_and_the_election_converges() {
+fn election_is_safe_and_live_under_faults() {
     static TERMS_BY_SEED: Mutex<BTreeMap<u64, usize>> = Mutex::new(BTreeMap::new());
     let mut properties = election::Member::properties();
     properties.push(Property::eventually("elected", "some term had a leader", |world| {
@@ -28,7 +28,7 @@ fn each_term_has_at_most_one_leader_and_the_election_converges() {
 }
 
 #[test]
-fn the_alarm_rings_in_the_clocks_current_display_mode() {
+fn alarm_example_uses_the_current_time_format() {
     let lines = alarm::days().unwrap();
     assert_eq!(lines[..2], ["14:30: it rings", "2:30 pm: it rings"]);
     assert_eq!(

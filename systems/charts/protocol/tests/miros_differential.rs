@@ -161,7 +161,7 @@ fn run(chart: &Value, is_flat: bool) -> Value {
 }
 
 #[test]
-fn behavior_is_unchanged_with_handler_functions_or_without_instrumentation() {
+fn behavior_is_independent_of_handler_style_and_instrumentation() {
     for seed in 0..CHARTS {
         let chart = draw(&mut Rng::new(seed));
         let told = run(&chart, false);
@@ -177,7 +177,7 @@ fn behavior_is_unchanged_with_handler_functions_or_without_instrumentation() {
 
 /// The two-state example of miros's networking guide. The expected lines come from miros 4.2.1.
 #[test]
-fn the_example_from_the_miros_guide_gives_the_same_spy_and_trace() {
+fn guide_example_output_matches_miros() {
     fn outer(_: &mut Cx<'_, ()>, event: &Event, [inner]: [To; 1]) -> Answer {
         match &*event.signal {
             "to_inner" | "other_to_inner" => Answer::Trans(inner),

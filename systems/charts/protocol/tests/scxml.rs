@@ -150,7 +150,7 @@ fn w3c_189_internal_events_precede_queued_events() {
 }
 
 #[test]
-fn w3c_207_a_machine_cannot_cancel_the_timers_of_another() {
+fn w3c_207_timer_cancellation_is_per_machine() {
     let set = |cx: &mut Cx<'_, Log>| _ = cx.after(Duration::from_millis(1), "foo").unwrap();
     let s0 = State::new("s0").enter(set).on("foo").hook(log_event).on("cancel").hook(|cx, _| _ = cx.cancel_all("foo"));
     let chart = chart("s0", [s0]);
@@ -182,7 +182,7 @@ fn w3c_364_entering_a_state_enters_its_initial_substate() {
 }
 
 #[test]
-fn w3c_372_the_completion_event_follows_the_final_states_entry_action() {
+fn w3c_372_completion_event_follows_final_state_entry() {
     let last = State::new("last").within("s0").enter(|cx| note(cx, "entered")).exit(|cx| note(cx, "left")).ends();
     let s0 = State::new("s0").initial("last").on("done.state.s0").run(log_event).go("over");
     assert_eq!(run(&chart("s0", [s0, last, State::new("over")]), &[]).0, ["entered", "done.state.s0", "left"]);
@@ -245,7 +245,7 @@ fn w3c_403a_the_first_enabled_rule_of_the_innermost_state_wins() {
 }
 
 #[test]
-fn w3c_403b_an_event_unhandled_by_all_regions_reaches_the_parent_once() {
+fn w3c_403b_unhandled_event_propagates_to_parent_once() {
     let p0 =
         State::new("p0").within("s0").region(region("a", "A")).region(region("b", "B")).on("event1").hook(log_event);
     let s0 = State::new("s0").initial("p0").on("event1").hook(never);
@@ -254,13 +254,13 @@ fn w3c_403b_an_event_unhandled_by_all_regions_reaches_the_parent_once() {
 }
 
 #[test]
-fn w3c_404_states_are_exited_innermost_first_and_regions_in_reverse_order() {
+fn w3c_404_exit_order_is_reverse_document_order() {
     let p = state("p").region(region("a", "A")).region(region("b", "B")).on("go").run(log_event).go("s");
     assert_eq!(run(&chart("p", [p, state("s")]), &["go"]).0[3..], ["go", "-b1", "-a1", "-p", "s"]);
 }
 
 #[test]
-fn w3c_406_states_are_entered_outermost_first_and_regions_in_order() {
+fn w3c_406_entry_order_is_document_order() {
     let p = state("p").region(region("a", "A")).region(region("b", "B"));
     let s = State::new("s").on("go").run(log_event).go("p");
     assert_eq!(run(&chart("s", [s, p]), &["go"]).0, ["go", "p", "a1", "b1"]);
@@ -281,7 +281,7 @@ fn w3c_415_a_top_level_final_state_ends_the_machine() {
 }
 
 #[test]
-fn w3c_416_a_final_substate_raises_its_parents_completion_event() {
+fn w3c_416_final_substate_raises_a_completion_event() {
     let [s0, s1] = [State::new("s0").initial("s1"), State::new("s1").within("s0").initial("s11")];
     let s11 = State::new("s11").within("s1").on("go").go("s12");
     let states =
@@ -298,7 +298,7 @@ fn w3c_417_a_state_completes_when_all_its_regions_have_completed() {
 }
 
 #[test]
-fn w3c_421_internal_events_are_consumed_until_one_triggers_a_transition() {
+fn w3c_421_internal_events_are_drained_before_external_events() {
     let raise = |cx: &mut Cx<'_, Log>, _: &Event| {
         cx.post("external").unwrap();
         ["internal3", "internal2", "internal1"].into_iter().for_each(|signal| cx.post_first(signal).unwrap());
@@ -350,7 +350,7 @@ fn deep_history_restores_regions() {
 }
 
 #[test]
-fn a_history_transition_uses_the_history_recorded_by_its_own_exit() {
+fn history_is_recorded_before_reentry() {
     let top = state("top").initial("work").on("again").go_back("work");
     let work = state("work").within("top").initial("a").on("self").go_back("work");
     let [a, b] = [("a", "b"), ("b", "a")].map(|(name, other)| state(name).within("work").on("other").go(other));

@@ -44,7 +44,7 @@ async fn settled(totals: &mut Listener) -> u64 {
 }
 
 #[tokio::test]
-async fn charts_exchange_events_and_snoop_lines_across_a_broker_restart() {
+async fn messaging_and_snooping_survive_a_broker_restart() {
     let (Some(mut rabbit), Some(far)) = tokio::join!(Rabbit::start(), Rabbit::start()) else { return };
     let [mesh, snoop]: [Keys; 2] = [(); 2].map(|()| Keys::generate().parse().unwrap());
     let listen =
@@ -123,7 +123,7 @@ async fn charts_exchange_events_and_snoop_lines_across_a_broker_restart() {
 
 /// A chart keeps running when its snoop queues are full.
 #[tokio::test]
-async fn an_unreachable_broker_does_not_block_a_chart_with_snooping_enabled() {
+async fn unreachable_broker_does_not_block_traced_chart() {
     let keys: Keys = Keys::generate().parse().unwrap();
     let nowhere: Broker = "amqp://guest:guest@127.0.0.1:1".parse().unwrap();
     let mut settings = Settings::new("lonely", nowhere, "lonely", keys.clone());
@@ -143,7 +143,7 @@ async fn an_unreachable_broker_does_not_block_a_chart_with_snooping_enabled() {
 }
 
 #[tokio::test]
-async fn the_live_trace_and_spy_need_no_broker() {
+async fn live_callbacks_work_without_a_broker() {
     let nowhere: Broker = "amqp://guest:guest@127.0.0.1:1".parse().unwrap();
     let (trace, mut lines) = tokio::sync::mpsc::unbounded_channel();
     let spy = trace.clone();

@@ -14,7 +14,7 @@ fn example(name: &str) -> Command {
 }
 
 #[test]
-fn the_traffic_example_prints_north_in_blue_and_east_in_purple() {
+fn traffic_example_colors_trace_lines_by_chart() {
     let key = rumormill_mesh::Keys::generate();
     let mut lights = example("traffic").arg(key).stdout(Stdio::piped()).spawn().unwrap();
     let lines = BufReader::new(lights.stdout.take().unwrap()).lines().map_while(Result::ok);

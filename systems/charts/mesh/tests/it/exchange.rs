@@ -27,7 +27,7 @@ fn simulation(seed: u64) -> Simulation<Exchange> {
 }
 
 #[test]
-fn peers_discover_each_other_from_a_ring_and_after_restarts() {
+fn peer_discovery_converges_after_startup_and_restarts() {
     for seed in 1..=30 {
         let mut simulation = simulation(seed);
         let know_all = |simulation: &Simulation<Exchange>| {
@@ -76,7 +76,7 @@ fn deliver(peers: &mut [TestPeer<Exchange>], from: usize, effects: Vec<EffectOf<
 }
 
 #[test]
-fn a_message_reaches_exactly_the_subscribers_of_its_key() {
+fn messages_are_routed_only_to_matching_subscribers() {
     let mut peers = [peer(1, &[]), peer(2, &[1]), peer(3, &[1])];
     for index in [1, 2] {
         let effects = peers[index].timer(());

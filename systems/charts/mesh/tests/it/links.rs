@@ -39,7 +39,7 @@ async fn wait_for_event(listener: &mut Listener) -> ListenerEvent {
 }
 
 #[tokio::test]
-async fn charts_exchange_events_and_snoop_lines_over_direct_links() {
+async fn messaging_and_snooping_work_over_direct_links() {
     let [mesh, snoop]: [Keys; 2] = [(); 2].map(|()| Keys::generate().parse().unwrap());
     let (first, _one) = program(&[]).await;
     let (second, _two) = program(&[first.contact()]).await;
@@ -100,7 +100,7 @@ async fn charts_exchange_events_and_snoop_lines_over_direct_links() {
 }
 
 #[tokio::test]
-async fn a_late_observer_receives_the_descriptor_of_an_idle_chart() {
+async fn idle_chart_sends_descriptor_to_late_observer() {
     let (first, _one) = program(&[]).await;
     let (second, _two) = program(&[first.contact()]).await;
     let keys: Keys = Keys::generate().parse().unwrap();

@@ -42,7 +42,7 @@ async fn publish_until_received(publisher: &Publisher, listener: &mut Listener, 
 }
 
 #[tokio::test]
-async fn clients_recover_from_broker_reconfiguration_or_report_the_cause() {
+async fn clients_handle_broker_reconfiguration() {
     let (folder, tls) = (tempfile::tempdir().unwrap(), free_port());
     let at = folder.path().display();
     let config = format!(

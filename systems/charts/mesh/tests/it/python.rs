@@ -176,7 +176,7 @@ fn compare_objects(rabbit: &Rabbit) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn rust_and_python_charts_exchange_events_and_snoop_on_each_other() {
+async fn rust_and_python_charts_interoperate() {
     let Some(python) = PythonChart::python() else { return };
     let Some(mut rabbit) = Rabbit::start().await else { return };
     let texts: NetworkKeys = [(); 3].map(|()| Keys::generate());

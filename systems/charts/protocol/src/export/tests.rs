@@ -61,7 +61,7 @@ fn structures() -> impl Strategy<Value = Chart> {
 
 proptest! {
     #[test]
-    fn any_structure_exports_to_well_formed_text(chart in structures()) {
+    fn exports_of_arbitrary_charts_are_well_formed(chart in structures()) {
         let (scxml, dot, mermaid) = (scxml(&chart).to_string(), dot(&chart).to_string(), mermaid(&chart).to_string());
         let document = roxmltree::Document::parse(&scxml).unwrap();
         let elements = |names: &[&str]| document.descendants().filter(|it| names.contains(&it.tag_name().name())).count();

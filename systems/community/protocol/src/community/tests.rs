@@ -127,13 +127,13 @@ fn late_permission_changes_undo_and_restore_records() {
 }
 
 #[test]
-fn a_setting_takes_effect_after_its_global_time() {
+fn policy_change_applies_only_to_later_records() {
     let close = numbered(1, 5, record::SETTINGS, 0, &[DYNAMIC.id, 0]);
     assert_eq!(receive(&mut peer(9), [signed(2, 5, DYNAMIC), signed(2, 6, DYNAMIC), close]), "+5 +6 +5 -6");
 }
 
 #[test]
-fn an_undo_needs_permission_and_may_arrive_before_its_target() {
+fn authorized_undo_applies_in_any_arrival_order() {
     let mut peer = peer(9);
     assert_eq!(receive(&mut peer, [undo(2, 3, 2, OPEN, 1), signed(2, 1, OPEN), undo(2, 4, 2, OPEN, 1)]), "+3");
     assert_eq!(receive(&mut peer, [signed(2, 2, OPEN), undo(3, 6, 2, OPEN, 2)]), "+2");
@@ -160,7 +160,7 @@ fn permitted(mut history: Vec<Record>) -> Vec<crate::sync::Key> {
 }
 
 #[test]
-fn any_arrival_order_matches_evaluation_in_global_time_order() {
+fn permission_evaluation_is_independent_of_arrival_order() {
     let mut refused = 0;
     for seed in 0..60 {
         let (rng, mut history) = (&mut Rng::new(seed), Vec::new());
@@ -184,7 +184,7 @@ fn any_arrival_order_matches_evaluation_in_global_time_order() {
 }
 
 #[test]
-fn sequence_gaps_delay_records_and_conflicts_keep_the_oldest() {
+fn sequenced_distribution_resolves_gaps_and_conflicts() {
     let (mut peer, post) = (peer(9), |time, number| numbered(1, time, ORDERED, number, b""));
     assert_eq!(receive(&mut peer, [post(9, 3), post(6, 2)]), "");
     assert_eq!(receive(&mut peer, [post(2, 1)]), "+2 +6 +9");
@@ -235,7 +235,7 @@ fn double_signing_blacklists_the_author_everywhere() {
 }
 
 #[test]
-fn a_blacklisting_survives_a_crash_right_after_its_proof_is_written() {
+fn restart_completes_an_interrupted_blacklisting() {
     let mut peer = peer(9);
     receive(&mut peer, [signed(3, 4, OPEN), signed(3, 5, OPEN)]);
     let before = peer.host.disk.borrow().clone();
@@ -248,7 +248,7 @@ fn a_blacklisting_survives_a_crash_right_after_its_proof_is_written() {
 }
 
 #[test]
-fn an_invalid_proof_blacklists_no_member() {
+fn invalid_double_signing_proofs_are_rejected() {
     let mut peer = peer(9);
     let (honest, mut forged) = (signed(3, 5, OPEN), numbered(3, 5, OPEN, 0, b"x"));
     *forged.last_mut().unwrap() ^= 1;
@@ -260,7 +260,7 @@ fn an_invalid_proof_blacklists_no_member() {
 }
 
 #[test]
-fn a_double_member_record_is_accepted_only_once_countersigned() {
+fn double_member_record_requires_a_countersignature() {
     let mut peers = pair();
     let (half, effects) = act(&mut peers[0], |it| it.request_signature(DOUBLE.id, b"deal", PeerId(2), key(2)).unwrap());
     assert_eq!(receive(&mut peer(9), [half.bytes().into()]), "");
@@ -317,7 +317,7 @@ fn delayed_records_are_bounded_and_expire() {
 }
 
 #[test]
-fn a_newcomer_downloads_a_long_history_with_global_time_gaps() {
+fn initial_sync_crosses_global_time_gaps() {
     let mut peers = [peer(1), peer(2)];
     for _ in 0..600 {
         act(&mut peers[0], |member| member.publish(ORDERED.id, &[7; 100]).unwrap());
@@ -334,7 +334,7 @@ fn a_newcomer_downloads_a_long_history_with_global_time_gaps() {
 }
 
 #[test]
-fn a_restart_keeps_records_and_never_reuses_a_global_time() {
+fn restart_restores_records_and_global_time() {
     let mut peer = peer(1);
     receive(&mut peer, [grant(1, 1, true, 2, LINEAR, 1), signed(2, 3, LINEAR), grant(1, 2, false, 2, LINEAR, 1)]);
     act(&mut peer, |member| member.publish(SHORT.id, b"kept").unwrap());

@@ -150,7 +150,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn the_root_is_independent_of_chunking_and_any_offset_is_readable(length in 0..5 * DATA_MAX, part in 1..2 * DATA_MAX, from: prop::sample::Index) {
+    fn root_hash_and_offset_reads_are_independent_of_chunking(length in 0..5 * DATA_MAX, part in 1..2 * DATA_MAX, from: prop::sample::Index) {
         let bytes = bytes(length);
         let (root, blocks) = store(Kind::File, &bytes, part);
         prop_assert_eq!(root, root_of(&bytes));

@@ -112,7 +112,7 @@ mod tests {
     use crate::ring::Id;
 
     #[test]
-    fn a_peer_over_its_rate_limit_does_not_affect_others() {
+    fn rate_limits_are_enforced_per_peer() {
         let mut limits = RateLimits::default();
         let versions = Versions::of_block(vec![0; 1_000].into(), None);
         let size = versions.size() as u64;

@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn backoff_doubles_and_adding_a_known_contact_does_not_reset_it() {
+    fn re_adding_a_contact_preserves_exponential_backoff() {
         let mut contacts = Contacts::default();
         contacts.add(PeerId(1), Instant::ZERO);
         let mut tried = Vec::new();

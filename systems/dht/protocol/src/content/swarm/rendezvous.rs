@@ -47,7 +47,7 @@ mod tests {
     }
 
     #[test]
-    fn an_announcement_returns_the_other_recent_announcers() {
+    fn announce_returns_other_unexpired_peers() {
         let (mut tracker, mut rng, root) = (Rendezvous::default(), Rng::new(1), Id::of(b"root"));
         let mut announce = |peer, seconds| tracker.announce(root, PeerId(peer), at(seconds), &mut rng);
         assert_eq!(announce(1, 0), []);

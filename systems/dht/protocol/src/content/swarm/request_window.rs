@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn the_window_fills_a_high_latency_link_and_stays_small_on_a_slow_one() {
+    fn window_tracks_the_bandwidth_delay_product() {
         let ms = Duration::from_millis;
         assert_eq!(steady_window(ms(20), ms(300)), LOWER_BOUND as usize);
         // Ten blocks fill the 100 ms round trip, and twenty more may queue.

@@ -226,7 +226,7 @@ fn dropping_content_keeps_blocks_shared_with_other_content() {
 }
 
 #[test]
-fn the_download_of_an_invalid_root_is_abandoned() {
+fn invalid_root_aborts_the_exchange() {
     // The branch declares full children, but the child is shorter.
     let (leaf, mut blocks) = built(Kind::File, b"short");
     let length = 2 * crate::content::DATA_MAX as u64;
