@@ -119,14 +119,14 @@ mod tests {
     }
 
     #[test]
-    fn a_small_container_on_a_large_host_is_not_reported_as_full() {
+    fn container_memory_pressure_is_relative_to_cgroup_limit() {
         let pools = pools_with("0::/\n", &[("memory.max", mib(1024)), ("memory.current", mib(24))]);
         assert_eq!(pools, [HOST, Memory { available: 1000 * MIB, total: 1024 * MIB }]);
         assert!(!pools.iter().any(Memory::is_nearly_full));
     }
 
     #[test]
-    fn page_cache_is_available_and_anonymous_memory_is_not() {
+    fn page_cache_counts_as_available_memory() {
         let container = |stat: String| {
             pools_with("0::/\n", &[("memory.max", mib(1024)), ("memory.current", mib(1020)), ("memory.stat", stat)])[1]
         };
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn the_limit_of_a_parent_group_applies() {
+    fn parent_cgroup_limit_is_inherited() {
         let files = [
             ("job/step/memory.max", "max\n".into()),
             ("job/step/memory.current", mib(1)),

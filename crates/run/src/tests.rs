@@ -55,7 +55,7 @@ impl Observer for Counter {
 }
 
 #[test]
-fn a_completed_run_is_reported_in_its_file_and_to_its_observer() {
+fn completion_is_reported_to_run_file_and_observer() {
     let (workbench, counter) = (workbench(), Counter::default());
     let messages = json!("100 if peerid == 1 else 0");
     let handle = workbench
@@ -69,7 +69,7 @@ fn a_completed_run_is_reported_in_its_file_and_to_its_observer() {
 }
 
 #[test]
-fn the_digest_depends_on_the_seed_but_not_on_threads_or_recording() {
+fn digest_is_independent_of_threads_and_recording() {
     let digest = |order: Order| run(order).digest.unwrap();
     let first = digest(order(&[]));
     assert_eq!(first, digest(Order { threads: 2, ..order(&[]) }));
@@ -79,7 +79,7 @@ fn the_digest_depends_on_the_seed_but_not_on_threads_or_recording() {
 }
 
 #[test]
-fn a_recorded_run_is_replayed_to_the_same_digest() {
+fn replay_reproduces_recorded_digest() {
     let folder = tempfile::tempdir().unwrap();
     let order = Order { record: Some(folder.path().into()), ..Order::new("flood-faults") };
     let file = run(Order { seed: 3, ..order });

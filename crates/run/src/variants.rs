@@ -185,7 +185,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn parameter_values_shrink_to_a_minimum() {
+    fn shrinker_proposes_smaller_parameter_values() {
         let flood = rumormill_experiment::Gallery::new().find("flood").unwrap();
         let of = |name: &str, value| simpler(flood.parameter(name).unwrap(), &value);
         assert_eq!(of("peers", json!("20")), [1, 2, 3, 5, 10, 15, 19]);

@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn truncation_or_a_bit_flip_at_any_offset_is_rejected() {
+    fn truncated_or_corrupt_backup_is_rejected() {
         let whole = backup();
         for place in 0..whole.len() {
             assert!(read("store", &whole[..place], |_, _| Ok(())).is_err(), "{place} bytes");
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn other_kinds_versions_and_files_are_rejected() {
+    fn incompatible_backup_header_is_rejected() {
         assert!(error("ring", &backup()).contains("backup of a store, not of a ring"));
         assert!(error("store", b"rumormill store backup 2\n").contains("format 2"));
         assert!(error("store", b"PK").contains("not a file that `rumormill store backup` wrote"));

@@ -28,7 +28,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn saved_contacts_are_loaded_again() {
+    fn contacts_round_trip_through_disk() {
         let folder = tempfile::tempdir().unwrap();
         assert_eq!(load(folder.path(), "ring"), []);
         let contact = |port| Contact { key: PeerKey([port as u8; 32]), address: ([127, 0, 0, 1], port).into() };

@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn programs_and_same_origin_pages_are_allowed() {
+    fn non_browser_and_same_origin_requests_are_allowed() {
         for lines in [
             &[][..],
             &[("host", "127.0.0.1:80")],

@@ -368,7 +368,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn entries_pop_in_the_same_order_as_from_a_heap(
+        fn pop_order_matches_binary_heap(
             first in proptest::collection::vec((span(), 0_u32..4), 0..300),
             later in proptest::collection::vec(proptest::option::of((span(), 0_u32..4)), 0..300),
         ) {
@@ -379,14 +379,14 @@ mod tests {
         }
 
         #[test]
-        fn full_buckets_are_sorted(times in proptest::collection::vec((0_u64..1 << BUCKET_BITS, 0_u32..9), 0..3_000)) {
+        fn dense_buckets_are_sorted(times in proptest::collection::vec((0_u64..1 << BUCKET_BITS, 0_u32..9), 0..3_000)) {
             let mut pair = Pair::new();
             times.into_iter().for_each(|(time, source)| pair.push(time, source));
             pair.drain(|_| None);
         }
 
         #[test]
-        fn a_calendar_rebuilt_from_its_entries_keeps_their_order(times in proptest::collection::vec((span(), 0_u32..4), 1..200)) {
+        fn rebuilt_calendar_preserves_pop_order(times in proptest::collection::vec((span(), 0_u32..4), 1..200)) {
             let mut pair = Pair::new();
             times.iter().for_each(|&(time, source)| pair.push(time, source));
             let mut copy = Calendar::new();

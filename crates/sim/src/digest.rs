@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_digest_depends_on_every_field_but_not_on_event_order() {
+    fn digest_is_field_sensitive_and_order_independent() {
         let event = |entry, time, place, content| {
             let mut digest = Digest::default();
             digest.add(entry, time, place, content);

@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn the_lowest_failing_seed_is_found_with_any_number_of_threads() {
+    fn lowest_failing_seed_is_independent_of_thread_count() {
         for threads in 1..5 {
             let found = explore(1..=10_000, threads, check_seed, |_| {}, &AtomicBool::new(false));
             assert_eq!(found, Exploration { failing: Some((37, "seed 37".into())), held: 36, cancelled: false });

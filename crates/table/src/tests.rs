@@ -13,7 +13,7 @@ fn rows(bytes: &[u8]) -> Result<Vec<Vec<String>>, String> {
 }
 
 #[test]
-fn every_encoding_line_end_and_separator_gives_the_same_cells() {
+fn encoding_line_ending_and_separator_are_detected() {
     let plain = "id,name\n1,Café\n2,x\n";
     let utf16 = |text: &str, bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
     let mut files = vec![

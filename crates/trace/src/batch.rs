@@ -295,7 +295,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_event_round_trips_and_long_text_is_truncated_at_a_character_boundary() {
+    fn batch_truncates_oversized_text_and_body() {
         let mut event = Event::new(EventId::new(3, 7), Instant::from_nanos(5), PeerId(3), Kind::Note);
         event.name = Cow::Borrowed("greeting");
         (event.text, event.body) = ("é".repeat(TEXT_MAX), vec![7; BODY_BYTES_MAX + 1]);
@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn a_drop_has_the_right_direction_at_either_end() {
+    fn dropped_message_link_points_from_sender_to_receiver() {
         let mut event = Event::new(EventId::new(3, 7), Instant::ZERO, PeerId(3), Kind::Dropped);
         event.other = Some(PeerId(4));
         let mut direction = |cause| {

@@ -19,7 +19,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_above_the_bound_is_refused() {
+    fn read_bounded_rejects_oversized_file() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("large");
         std::fs::write(&path, [0; 11]).unwrap();

@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lock_is_held_until_it_is_dropped() {
+    fn lock_is_released_on_drop() {
         let folder = tempfile::tempdir().unwrap();
         assert!(!is_held(folder.path()));
         let lock = Lock::take(folder.path()).unwrap();

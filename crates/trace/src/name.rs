@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_sanitized_and_duplicates_are_numbered() {
+    fn run_names_are_sanitized_and_unique() {
         let name = name("2026-11-20T03:31:07Z", "../my flood", 42);
         assert_eq!(name, "2026-11-20T03-31-07Z----my-flood-42");
         assert!(is_plain(&name) && is_plain("my run"));

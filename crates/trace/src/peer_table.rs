@@ -66,7 +66,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_table_behaves_like_a_map_and_has_bounded_size(peers in prop::collection::vec(prop_oneof![0..400_u64, any::<u64>()], 0..300)) {
+        fn peer_table_matches_btree_map(peers in prop::collection::vec(prop_oneof![0..400_u64, any::<u64>()], 0..300)) {
             let (mut table, mut map) = (PeerTable::<u32>::default(), BTreeMap::new());
             for &peer in &peers {
                 *table.entry(PeerId(peer)) += 1;

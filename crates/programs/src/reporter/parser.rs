@@ -224,12 +224,12 @@ mod tests {
         }
 
         #[test]
-        fn the_parser_survives_arbitrary_bytes(bytes in proptest::collection::vec(any::<u8>(), 0..10_000)) {
+        fn arbitrary_bytes_never_panic(bytes in proptest::collection::vec(any::<u8>(), 0..10_000)) {
             fuzz_reporter(&bytes);
         }
 
         #[test]
-        fn the_parser_survives_nearly_valid_records(text in "\\PC{0,3}(CON|COM|CTM|END|[0-9]{1,30}|,|;|-| |\n){0,60}") {
+        fn nearly_valid_records_never_panic(text in "\\PC{0,3}(CON|COM|CTM|END|[0-9]{1,30}|,|;|-| |\n){0,60}") {
             fuzz_reporter(text.as_bytes());
         }
     }

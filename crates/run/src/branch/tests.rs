@@ -34,7 +34,7 @@ fn millis(millis: u64) -> Duration {
 }
 
 #[test]
-fn an_unchanged_branch_has_the_digest_of_its_parent() {
+fn unchanged_branch_reproduces_parent_run() {
     let (workbench, folder) = (workbench(), tempfile::tempdir().unwrap());
     let (file, events) = parent(&workbench, &folder);
     for (at, threads) in [(0, 1), (1_000, 1), (1_500, 2), (5_999, 1), (6_100, 2)] {
@@ -84,7 +84,7 @@ fn branching_does_not_need_the_experiment_file() {
 }
 
 #[test]
-fn an_invalid_change_is_reported_with_its_field() {
+fn invalid_change_error_names_the_field() {
     let (workbench, folder) = (workbench(), tempfile::tempdir().unwrap());
     let (file, _) = parent(&workbench, &folder);
     let error_of = |change: Change| workbench.branch(&file, millis(500), &change).unwrap_err().to_string();

@@ -124,7 +124,7 @@ fn properties_are_checked_unless_the_experiment_opts_out() {
 }
 
 #[test]
-fn a_panic_is_shrunk_and_names_its_peer_and_location() {
+fn panic_report_includes_peer_and_source_location() {
     let (what, text) = violation("panic");
     assert_eq!(what, ("no_panic".into(), 2, 2));
     assert!(text.starts_with(concat!("panicked at ", file!())) && text.ends_with("no greetings"), "{text}");
@@ -135,20 +135,20 @@ fn a_panic_is_shrunk_and_names_its_peer_and_location() {
 }
 
 #[test]
-fn a_timer_loop_fails_even_an_unchecked_run() {
+fn timer_loop_is_detected_with_checks_disabled() {
     let failure = explore("loop", "check = [],").failure.unwrap();
     assert!(failure.error.unwrap().starts_with("peer 2: it set more than 131072 timers"));
 }
 
 #[test]
-fn a_message_that_cannot_be_decoded_fails_in_simulation() {
+fn undecodable_message_fails_the_simulation() {
     assert!(
         explore("codec", "").failure.unwrap().error.unwrap().starts_with("Tagged(Hello) does not survive its codec")
     );
 }
 
 #[test]
-fn nondeterminism_is_reported_with_its_first_event_and_not_shrunk() {
+fn nondeterminism_report_shows_first_divergent_event() {
     let Found { failure, nondeterminism, .. } = explore("hash", "");
     let Nondeterminism { seed, text } = nondeterminism.unwrap();
     assert_eq!((failure, seed, text.matches("at 0ns on peer 1: Sent Plain(").count()), (None, 5, 2), "{text}");

@@ -50,7 +50,7 @@ fn recorded((parameters, settings): &(Parameters, Settings)) -> (rumormill_sim::
 }
 
 #[test]
-fn a_rewound_state_matches_a_fresh_run_stopped_at_the_same_time() {
+fn rewound_state_matches_fresh_run() {
     for threads in [1, 2] {
         let mut run = flood(20, 5, 3);
         run.1.threads = threads;
@@ -76,7 +76,7 @@ fn a_rewound_state_matches_a_fresh_run_stopped_at_the_same_time() {
 }
 
 #[test]
-fn the_view_at_an_event_shows_what_its_activation_changed() {
+fn peer_view_shows_state_before_and_after_event() {
     let run = flood(20, 5, 4);
     let (_, events) = recorded(&run);
     let mut rewinder = rewinder(&run);
@@ -110,7 +110,7 @@ fn message_bodies_are_reconstructed_by_replay() {
 }
 
 #[test]
-fn unknown_peers_and_unknown_or_future_events_are_errors() {
+fn state_query_rejects_invalid_peer_or_event() {
     let run = flood(20, 5, 5);
     let (_, events) = recorded(&run);
     let mut rewinder = rewinder(&run);
@@ -126,7 +126,7 @@ fn unknown_peers_and_unknown_or_future_events_are_errors() {
 }
 
 #[test]
-fn checkpoints_are_bounded_in_number_and_distance() {
+fn checkpoint_count_and_spacing_are_bounded() {
     let mut run = flood(rumormill_test_kit::scaled(80, 200), 3, 6);
     run.1.plan = Plan::default();
     let mut rewinder = rewinder(&run);

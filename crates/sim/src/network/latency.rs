@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn uniform_latencies_fill_their_range() {
+    fn uniform_latencies_span_the_configured_range() {
         let all = drawn(&Latency::Uniform { min: 5 * MS, max: 50 * MS }, 1, 2);
         assert!((5_000_000..5_050_000).contains(&all[0]) && (49_950_000..=50_000_000).contains(&all[10_000]));
         assert!((27_000_000..28_000_000).contains(&all[5_000]), "median {}", all[5_000]);
@@ -119,14 +119,14 @@ mod tests {
     }
 
     #[test]
-    fn a_matrix_latency_is_half_of_the_round_trip_time() {
+    fn matrix_latency_is_half_the_rtt() {
         let matrix = Latency::Matrix(Arc::new(Matrix { sites: 2, round_trip_us: vec![0, 30_000, 50_000, 2_000] }));
         let one = |from, to| drawn(&matrix, from, to)[0];
         assert_eq!((one(1, 2), one(2, 1), one(4, 2), one(3, 1)), (15_000_000, 25_000_000, 1_000_000, MIN_NANOS));
     }
 
     #[test]
-    fn jitter_only_increases_a_region_latency() {
+    fn jitter_never_reduces_region_latency() {
         let names = vec!["a".into(), "b".into()];
         let regions = Regions { names, latency: vec![MS, 40 * MS, 60 * MS, MS], jitter: 0.1 };
         let all = drawn(&Latency::Regions(Arc::new(regions)), 1, 4);
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn latencies_below_the_minimum_are_raised() {
+    fn latency_is_clamped_to_the_minimum() {
         assert_eq!(drawn(&Latency::Constant(Duration::ZERO), 1, 1)[10_000], MIN_NANOS);
         assert_eq!(Duration::from_nanos(MIN_NANOS), LATENCY_MIN);
     }

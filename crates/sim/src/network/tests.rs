@@ -54,7 +54,7 @@ fn reordering_delays_a_fraction_of_the_messages() {
 }
 
 #[test]
-fn a_link_of_limited_bandwidth_queues_and_overflows() {
+fn bandwidth_limited_link_queues_until_full() {
     // 100 bytes at 8 Mbit/s take 100 µs.
     let mut network = network(Conditions { bandwidth: Some(8_000_000), ..Conditions::default() });
     let all: Vec<Fate> = (0..20_000).map(|sequence| network.fate(packet(1, 2, sequence))).collect();
@@ -82,7 +82,7 @@ fn all_links_of_a_peer_share_its_upload_bandwidth() {
 }
 
 #[test]
-fn conditions_add_delay() {
+fn configured_delay_adds_to_latency() {
     let mut network = network(Conditions { delay: Duration::from_millis(7), ..Conditions::default() });
     assert_eq!(network.fate(packet(1, 2, 0)), Fate::Arrives(ON_TIME + 7_000_000));
     apply(&mut network, Fault::Conditions(Conditions::default()));
@@ -90,7 +90,7 @@ fn conditions_add_delay() {
 }
 
 #[test]
-fn a_partition_separates_its_groups_and_the_unlisted_peers() {
+fn partition_blocks_traffic_between_groups() {
     let mut network = network(Conditions::default());
     apply(&mut network, Fault::Partition { groups: vec![numbers([1, 2]), numbers([2, 3])] });
     let mut passes = |from, to| matches!(network.fate(packet(from, to, 0)), Fate::Arrives(_));
@@ -103,7 +103,7 @@ fn a_partition_separates_its_groups_and_the_unlisted_peers() {
 }
 
 #[test]
-fn a_cut_is_one_way_unless_both_is_set() {
+fn cut_blocks_only_the_configured_directions() {
     let mut network = network(Conditions::default());
     apply(&mut network, Fault::Cut { from: numbers([1]), to: numbers([2, 3]), both: false });
     apply(&mut network, Fault::Cut { from: numbers([4]), to: numbers([5]), both: true });
@@ -113,7 +113,7 @@ fn a_cut_is_one_way_unless_both_is_set() {
 }
 
 #[test]
-fn the_latest_conditions_of_a_link_apply() {
+fn newest_link_override_takes_precedence() {
     let mut network = network(Conditions::default());
     let lossy = Conditions { loss: 1.0, ..Conditions::default() };
     let link = |conditions| Fault::Link { from: numbers([1]), to: Peers::All, conditions };

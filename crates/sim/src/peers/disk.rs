@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scan_visits_the_keys_with_its_prefix_in_order() {
+    fn prefix_scan_visits_matching_keys_in_order() {
         let mut disk: Disk<()> = Disk::default();
         disk.apply([write("b/2", "x"), write("a", "y"), write("b/1", "z"), write("c", "w"), ("a".into(), None)]);
         let mut seen = Vec::new();

@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn fail_and_err_results_are_not_successes() {
+    fn operation_outcome_is_parsed_from_json_result() {
         let results = ["null", r#"{"type":"ok","value":"fail"}"#, r#"{"type": "fail"}"#, r#"{"Err":"busy"}"#];
         assert_eq!(results.map(success_of), [Some(true), Some(true), Some(false), Some(false)]);
         assert_eq!(success_of(r#"{"type":"info"}"#), None);

@@ -57,7 +57,7 @@ fn acknowledged_writes_are_never_lost() {
 }
 
 #[test]
-fn a_server_that_does_not_persist_loses_acknowledged_writes() {
+fn acknowledged_writes_are_lost_without_persistence() {
     let (lost, _) = lost_and_kept(Order::Never, settings(1, disk(1, 0.5), DiskFate::Kept));
     assert!(lost > 30);
 }
@@ -108,7 +108,7 @@ fn with_faults(faults: &[(u64, DiskFault)]) -> Settings {
 }
 
 #[test]
-fn a_rollback_loses_the_writes_after_the_copy() {
+fn rollback_discards_writes_since_disk_copy() {
     let faults = [(30, DiskFault::Copy), (50, DiskFault::RollBack { detected: true })];
     let (lost, kept) = lost_and_kept(Order::WriteFirst, with_faults(&faults));
     assert!((18..=22).contains(&lost) && kept == 0, "one write each millisecond: {lost}, {kept}");
@@ -133,7 +133,7 @@ fn corruption_makes_exactly_one_record_unreadable() {
 }
 
 #[test]
-fn a_full_disk_stops_the_peer_before_it_acknowledges() {
+fn full_disk_crashes_peer_before_acknowledgement() {
     let settings = with_faults(&[(50, DiskFault::Fill), (79, DiskFault::Free)]);
     let mut simulation = Simulation::<Ledger>::new(Order::AcknowledgeFirst, settings.clone()).unwrap();
     simulation.run_until(Instant::from_nanos(60_000_000));
@@ -142,7 +142,7 @@ fn a_full_disk_stops_the_peer_before_it_acknowledges() {
 }
 
 #[test]
-fn a_shutdown_completes_the_pending_writes_and_a_crash_does_not() {
+fn graceful_shutdown_flushes_pending_writes() {
     let kept = |fault: Fault| {
         let mut settings = settings(1, disk(10, 0.0), DiskFate::Kept);
         settings.plan.faults[0].fault = fault;

@@ -37,7 +37,7 @@ fn drive<S: Sink>(simulation: &mut Simulation<Gossip, S>) -> (Report, Vec<u8>, V
 }
 
 #[test]
-fn both_engines_give_the_same_digest_trace_and_snapshot() {
+fn erased_and_monomorphized_engines_are_equivalent() {
     for (seed, threads) in [(1, 1), (2, 2), (3, 3)] {
         let settings = || hostile(seed, threads);
         let config = || config(&settings());

@@ -47,13 +47,13 @@ fn a_partition_at_time_zero_affects_the_first_messages() {
 }
 
 #[test]
-fn messages_in_flight_at_the_start_of_a_partition_arrive() {
+fn in_flight_messages_survive_a_partition() {
     let simulation = run(with([(205, Fault::Partition { groups: vec![peers([1])] })]));
     assert_eq!(heard(&simulation, 2, 1), [1, 2]);
 }
 
 #[test]
-fn a_cut_is_one_way_unless_both_is_set() {
+fn cut_blocks_only_the_configured_directions() {
     let cut = |both| Fault::Cut { from: peers([1]), to: peers([2]), both };
     let simulation = run(with([(250, cut(false))]));
     assert_eq!(heard(&simulation, 2, 1), [1, 2]);
@@ -63,7 +63,7 @@ fn a_cut_is_one_way_unless_both_is_set() {
 }
 
 #[test]
-fn link_conditions_apply_only_to_their_links() {
+fn link_conditions_override_network_conditions() {
     let slow = Conditions { delay: Duration::from_millis(500), ..Conditions::default() };
     let lossy = Conditions { loss: 1.0, ..Conditions::default() };
     let link = |conditions| Fault::Link { from: peers([1]), to: peers([2]), conditions };
@@ -75,7 +75,7 @@ fn link_conditions_apply_only_to_their_links() {
 }
 
 #[test]
-fn a_crashed_peer_stays_down_until_it_restarts_with_a_fresh_state() {
+fn crashed_peer_restarts_with_fresh_state() {
     let crash = Fault::Crash { peers: peers([1]) };
     let restart = Fault::Restart { peers: Peers::All, disk: DiskFate::Kept };
     let simulation = run(with([(205, crash.clone()), (555, restart)]));
@@ -110,7 +110,7 @@ fn a_resumed_peer_handles_its_queued_input() {
 }
 
 #[test]
-fn a_paused_peer_that_crashes_loses_its_backlog_and_restarts_unpaused() {
+fn crash_clears_pause_and_backlog() {
     let pause = Fault::Pause { peers: peers([1]) };
     let restart = Fault::Restart { peers: peers([1]), disk: DiskFate::Kept };
     let crash = Fault::Crash { peers: peers([1]) };
@@ -120,7 +120,7 @@ fn a_paused_peer_that_crashes_loses_its_backlog_and_restarts_unpaused() {
 }
 
 #[test]
-fn a_slow_peer_handles_its_inputs_one_at_a_time() {
+fn slow_peer_handles_inputs_sequentially() {
     let slow = |millis| Fault::Slow { peers: peers([1]), by: Duration::from_millis(millis) };
     let simulation = run(with([(150, slow(20)), (450, slow(0))]));
     let first = simulation.state(1).unwrap();
@@ -133,7 +133,7 @@ fn a_slow_peer_handles_its_inputs_one_at_a_time() {
 }
 
 #[test]
-fn clock_skew_affects_timers_until_it_is_reset() {
+fn clock_skew_affects_timers_until_reset() {
     let clock = |offset_ns, drift_ppm| Fault::Clock { peers: peers([1]), offset_ns, drift_ppm };
     let simulation = run(with([(150, clock(1_000_000_000, 250_000)), (750, clock(0, 0))]));
     let ticks = &simulation.state(1).unwrap().ticks;

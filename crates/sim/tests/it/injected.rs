@@ -113,7 +113,7 @@ proptest! {
 }
 
 #[test]
-fn a_fault_injected_at_the_time_of_an_event_follows_that_event() {
+fn injected_fault_is_ordered_after_simultaneous_events() {
     let settings = base(3, 1);
     let mut whole = new(&settings);
     whole.run();
@@ -130,7 +130,7 @@ fn a_fault_injected_at_the_time_of_an_event_follows_that_event() {
 }
 
 #[test]
-fn a_request_reaches_live_peers_and_is_the_cause_of_their_sends() {
+fn request_fault_triggers_sends_on_live_peers() {
     let request = || Fault::Request { peers: Peers::Numbers(vec![3, 4, 5]), text: "ask all".into() };
     for threads in [1, 2] {
         let mut settings = Settings { threads, ..Settings::new(1, 8) };
@@ -175,7 +175,7 @@ fn a_parameter_change_takes_effect_when_injected() {
 }
 
 #[test]
-fn an_invalid_fault_is_rejected_with_its_field_name() {
+fn invalid_fault_error_names_the_field() {
     let mut run = new(&base(1, 1));
     run.run_until(Instant::from_nanos(100_000_000));
     let mut refused = |fault| run.inject(fault).unwrap_err().to_string();
@@ -196,7 +196,7 @@ fn an_invalid_fault_is_rejected_with_its_field_name() {
 }
 
 #[test]
-fn a_saved_run_keeps_its_requests_and_changed_parameters() {
+fn snapshot_preserves_queued_requests_and_parameter_changes() {
     let mut settings = base(4, 1);
     let timed = |at, fault| Timed { at: Duration::from_millis(at), fault };
     let asked = Fault::Request { peers: Peers::All, text: "ask all".into() };

@@ -32,7 +32,7 @@ fn arrives(kind: NatKind, messages: &[(u32, u32)]) -> bool {
 }
 
 #[test]
-fn inbound_messages_need_a_mapping() {
+fn nat_drops_inbound_messages_without_a_mapping() {
     let by_kind = |messages: &[(u32, u32)]| NatKind::ALL.map(|kind| arrives(kind, messages));
     assert_eq!(by_kind(&[(2, 1)]), [true, false, false, false, false]);
     assert_eq!(by_kind(&[(1, 3), (2, 1)]), [true, true, false, false, false]);
@@ -40,7 +40,7 @@ fn inbound_messages_need_a_mapping() {
 }
 
 #[test]
-fn hole_punching_fails_only_between_a_symmetric_nat_and_a_port_filter() {
+fn hole_punching_outcome_depends_on_nat_types() {
     for (one, other) in NatKind::ALL.into_iter().flat_map(|one| NatKind::ALL.map(|other| (one, other))) {
         let simulation = run(with([(0, nat(1, one)), (0, nat(2, other))]));
         let works = !matches!((one, other), (Symmetric, PortRestricted | Symmetric) | (PortRestricted, Symmetric));
@@ -50,7 +50,7 @@ fn hole_punching_fails_only_between_a_symmetric_nat_and_a_port_filter() {
 }
 
 #[test]
-fn mappings_expire_and_a_symmetric_port_must_be_learned() {
+fn nat_mapping_requires_recent_outbound_traffic() {
     let beats = |settings| run(settings).state(1).unwrap().beats_from(2);
     for kind in [FullCone, Restricted, PortRestricted] {
         assert_eq!(beats(with([(0, nat(1, kind)), (0, cut(1, 2))])).len(), 9, "a lost message opens the mapping too");
@@ -66,7 +66,7 @@ fn mappings_expire_and_a_symmetric_port_must_be_learned() {
 }
 
 #[test]
-fn a_saved_run_keeps_its_mappings() {
+fn snapshot_preserves_nat_mappings() {
     let settings = Settings { threads: 2, ..with([(0, nat(1, Symmetric)), (0, nat(4, Restricted))]) };
     let mut simulation = Simulation::<Beacon>::new((), settings).unwrap();
     simulation.run_until(Instant::from_nanos(405_000_000));

@@ -60,7 +60,7 @@ fn a_run_fails_when_all_peers_are_permanently_down() {
 }
 
 #[test]
-fn the_outcome_at_the_time_limit_depends_on_the_stop_rule() {
+fn stop_rule_determines_outcome_at_time_limit() {
     let mut settings = Settings { time_limit: Duration::from_millis(123), ..Settings::new(1, 20) };
     let report = run(settings.clone());
     assert_eq!((report.outcome, report.virtual_time), (Outcome::TimeLimit, Duration::from_millis(123)));
@@ -154,7 +154,7 @@ fn messages_to_unknown_peers_are_dropped() {
 }
 
 #[test]
-fn a_codec_that_changes_messages_fails_the_run() {
+fn codec_round_trip_mismatch_fails_the_run() {
     let report = faulty(true, 1, 10);
     assert_eq!(report.outcome, Outcome::Failed);
     assert_eq!(report.failure.unwrap(), "Lopsided(10) does not survive its codec: decodes to Lopsided(5)");

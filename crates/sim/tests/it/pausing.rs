@@ -19,7 +19,7 @@ fn at(nanos: u64) -> Instant {
 }
 
 #[test]
-fn run_until_processes_exactly_the_events_up_to_the_given_time() {
+fn run_until_stops_exactly_at_the_given_time() {
     let new = |settings: &Settings| {
         Simulation::<Gossip, _>::recorded(config(settings), settings.clone(), Vec::new()).unwrap()
     };

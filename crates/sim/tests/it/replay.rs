@@ -43,7 +43,7 @@ fn a_replay_reproduces_each_recorded_event() {
 }
 
 #[test]
-fn an_indication_that_the_disk_held_back_keeps_its_text() {
+fn replay_preserves_text_of_disk_delayed_indications() {
     let settings = Settings { community: "gossip", ..slow_disk(4, 1) };
     let mut indications = recorded(&settings);
     indications.retain(|event| event.kind == Kind::Indicated && event.time > Instant::ZERO);
@@ -70,7 +70,7 @@ fn seeking_and_watching_do_not_affect_a_replay() {
 }
 
 #[test]
-fn before_returns_the_state_preceding_the_last_activation() {
+fn replay_exposes_state_before_last_activation() {
     let settings = chaotic(4, 20);
     let events = recorded(&settings);
     let deliveries = |event: &&Event| event.kind == Kind::Delivered && event.name == "heard" && event.peer.0 == 5;
@@ -98,7 +98,7 @@ fn heard(settings: &Settings, event: &Event) -> Option<Message> {
 }
 
 #[test]
-fn a_replay_can_stop_between_the_activations_of_a_resumed_peer() {
+fn replay_can_stop_midway_through_a_backlog() {
     let settings = chaotic(7, 40);
     let events = recorded(&settings);
     // A paused peer handles its whole backlog at once when it resumes.

@@ -72,7 +72,7 @@ fn found(search: &Search<'_>) -> Counterexample {
 }
 
 #[test]
-fn a_nemesis_varies_its_faults_and_heals_all_of_them() {
+fn nemesis_generates_varied_recoverable_fault_plans() {
     let mut mixes = std::collections::BTreeSet::new();
     for seed in 1..=30 {
         let plan = Plan::default().with_nemesis(Nemesis::new(Duration::from_secs(3)));
@@ -98,7 +98,7 @@ fn guided_search_finds_a_bug_that_random_search_misses() {
 }
 
 #[test]
-fn the_result_is_independent_of_thread_count_with_or_without_snapshots() {
+fn counterexample_is_independent_of_thread_count() {
     let json = found(&Search::new::<Ladder<3>>(1..=1000, settings).threads(1)).json;
     assert_eq!(found(&Search::new::<Ladder<3>>(1..=1000, settings).threads(3)).json, json);
     let opaque = |threads| Search::of(Subject::new(Ladder::<3>::properties()), 1..=1000, settings).threads(threads);
@@ -106,7 +106,7 @@ fn the_result_is_independent_of_thread_count_with_or_without_snapshots() {
 }
 
 #[test]
-fn a_counterexample_is_a_local_minimum_and_names_its_peer() {
+fn shrunk_counterexample_is_locally_minimal() {
     let found = found(&Search::new::<Ladder<2>>(1..=1000, settings));
     let faults = &found.settings.plan.faults;
     let crashes = faults.iter().filter(|timed| matches!(timed.fault, Fault::Crash { .. })).count();

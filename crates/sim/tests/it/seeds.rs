@@ -105,7 +105,7 @@ fn failure(settings: impl Fn(u64) -> Settings + Sync) -> String {
 }
 
 #[test]
-fn a_correct_protocol_passes_and_the_summary_counts_its_faults() {
+fn passing_search_summarizes_faults_and_activity() {
     let summary = check_seeds::<Rumor>(1..=20, |seed| settings(seed, "none")).unwrap();
     assert_eq!((summary.seeds, summary.crashes, summary.faults_applied, summary.faults_planned), (20, 60, 80, 100));
     assert!(0 < summary.dropped && summary.dropped < summary.sent, "{summary}");
@@ -125,7 +125,7 @@ fn a_safety_violation_names_the_seed_and_the_property() {
 }
 
 #[test]
-fn a_liveness_violation_is_found_and_its_seed_reproduces_it() {
+fn liveness_violation_is_reproducible_from_seed() {
     let settings = |seed| settings(seed, if seed < 7 { "none" } else { "no retry" });
     let text = failure(settings);
     assert!(text.starts_with("seed 7 failed: property heard was violated at "), "{text}");
@@ -133,7 +133,7 @@ fn a_liveness_violation_is_found_and_its_seed_reproduces_it() {
 }
 
 #[test]
-fn a_run_that_does_not_complete_fails() {
+fn check_seeds_reports_why_a_run_failed() {
     let fails_with = |text: String, expected: &str| assert!(text.contains(expected), "{text}");
     fails_with(
         failure(|seed| settings(seed, "never done")),
@@ -150,7 +150,7 @@ fn a_run_that_does_not_complete_fails() {
 }
 
 #[test]
-fn a_timer_loop_and_a_message_storm_are_violations() {
+fn timer_loops_and_message_storms_are_detected() {
     // Start from minimal settings, so that there is nothing to shrink.
     let mut plan = Plan::default();
     plan.network.latency = rumormill_core::plan::Latency::Constant(ms(10));
@@ -176,7 +176,7 @@ fn a_search_without_seeds_or_properties_fails() {
 }
 
 #[test]
-fn runs_that_end_at_time_zero_are_inconclusive_unless_allowed() {
+fn zero_length_runs_are_inconclusive_by_default() {
     let settings = |seed| Settings { plan: Plan::default(), ..settings(seed, "done at once") };
     let error = check_seeds::<Rumor>(1..=3, settings).unwrap_err();
     assert!(matches!(&error, Failure::Inconclusive(why) if why.gap == Gap::Idle), "{error}");

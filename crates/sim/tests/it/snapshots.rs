@@ -16,7 +16,7 @@ pub fn slow_disk(seed: u64, threads: u32) -> Settings {
 }
 
 #[test]
-fn a_branch_continues_like_the_original_run() {
+fn branch_from_snapshot_reproduces_original_run() {
     for (millis, threads) in [(0, 1), (233, 1), (410, 2), (777, 1), (1_200, 3)] {
         let settings = slow_disk(4, threads);
         let mut simulation = Simulation::<Gossip>::new(config(&settings), settings.clone()).unwrap();
@@ -60,7 +60,7 @@ fn a_saved_run_continues_with_any_number_of_threads() {
 }
 
 #[test]
-fn a_finished_run_keeps_its_report_when_saved_and_loaded() {
+fn final_report_survives_save_and_load() {
     let settings = chaotic(3, 30);
     let mut simulation = Simulation::<Gossip>::new(config(&settings), settings.clone()).unwrap();
     let report = simulation.run();

@@ -24,7 +24,7 @@ fn arrivals<const N: usize>(faults: [(u64, Fault); N]) -> Vec<(u32, u64)> {
 }
 
 #[test]
-fn one_message_is_dropped_delayed_or_duplicated() {
+fn intercept_drops_delays_or_duplicates_messages() {
     let next = |action| arrivals([(205, intercept(action))]);
     assert_eq!(next(Intercept::DropNext), [(1, 110), (3, 310), (4, 410), (5, 510)]);
     assert_eq!(next(Intercept::DelayNext(ms(150))), [(1, 110), (3, 310), (2, 360), (4, 410), (5, 510)]);
@@ -146,7 +146,7 @@ fn roles_are_resolved_when_the_fault_is_applied() {
 }
 
 #[test]
-fn a_trigger_fires_once_at_its_nth_occurrence() {
+fn trigger_fires_only_on_nth_occurrence() {
     for (trigger, text) in [(Trigger::Reached("the point".into()), "reach"), (Trigger::Entered("busy".into()), "busy")]
     {
         let simulation =
@@ -156,7 +156,7 @@ fn a_trigger_fires_once_at_its_nth_occurrence() {
 }
 
 #[test]
-fn a_write_survives_a_before_send_crash_but_not_an_after_write_crash() {
+fn write_durability_depends_on_crash_point() {
     let at = |trigger| {
         kept_and_acknowledged(&script([(1, crash_when(trigger, 1)), (10, ask(1, "persist")), (99, restart())]))
     };
@@ -165,7 +165,7 @@ fn a_write_survives_a_before_send_crash_but_not_an_after_write_crash() {
 }
 
 #[test]
-fn a_crash_loses_a_recent_write_behind_although_it_was_acknowledged() {
+fn write_behind_can_lose_acknowledged_writes_on_crash() {
     let crash_at = |time, text| {
         kept_and_acknowledged(&script([
             (10, ask(1, text)),

@@ -29,7 +29,7 @@ fn events_are_ordered_and_numbered_consecutively_per_peer() {
 }
 
 #[test]
-fn each_cause_precedes_and_matches_its_event() {
+fn causal_links_are_well_formed() {
     let (events, _) = recorded();
     let by_id: BTreeMap<EventId, &Event> = events.iter().map(|event| (event.id, event)).collect();
     for event in &events {

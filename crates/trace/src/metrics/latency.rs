@@ -205,7 +205,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn only_the_first_arrival_counts_and_it_may_precede_the_send() {
+    fn send_pairs_with_first_arrival_in_either_order() {
         let mut messages = InFlight::default();
         let [one, other] = [EventId::new(1, 1), EventId::new(1, 2)];
         let at = Instant::from_nanos;
@@ -231,7 +231,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn percentiles_match_those_of_the_sorted_samples(times in prop::collection::vec(0..=2_000_000_000_000_u64, 1..300)) {
+        fn histogram_approximates_exact_percentiles(times in prop::collection::vec(0..=2_000_000_000_000_u64, 1..300)) {
             let mut latencies = Latencies::default();
             times.iter().for_each(|&nanos| latencies.add(nanos));
             let mut times = times;

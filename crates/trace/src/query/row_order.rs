@@ -121,7 +121,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_peer_has_one_row_and_swaps_never_lengthen_arrows(
+        fn row_swaps_never_increase_total_arrow_length(
             links in prop::collection::btree_map((1_u32..30, 1_u32..30), 1_u64..100, 0..60)
         ) {
             let weights: Weights =

@@ -173,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_axis_has_few_ticks_at_round_values() {
+    fn axis_ticks_use_round_intervals() {
         for (most, expected) in [(10.0, 5.0), (7.0, 2.0), (0.3, 0.1), (1500.0, 500.0), (2.0, 1.0), (0.0, 1.0)] {
             assert!((tick(most) - expected).abs() < 1e-9, "{most}: {}", tick(most));
         }

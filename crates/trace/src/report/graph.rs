@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn few_peers_are_drawn_individually_and_many_as_a_heat_map() {
+    fn large_graph_falls_back_to_heat_map() {
         let few = draw(&ring(10), 10);
         assert_eq!((few.matches("<circle").count(), few.matches('Q').count()), (10, 10));
         assert!(few.contains("10 links;"));

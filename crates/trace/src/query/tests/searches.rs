@@ -116,7 +116,7 @@ proptest! {
 }
 
 #[test]
-fn a_number_must_match_a_related_peer_exactly() {
+fn related_search_matches_whole_peer_numbers() {
     let knows = |peer: u32, count, text: &str| {
         let mut event = Event::new(EventId::new(peer, count), Instant::ZERO, PeerId(peer.into()), Kind::Related);
         (event.name, event.text) = ("finger".into(), text.into());
@@ -128,7 +128,7 @@ fn a_number_must_match_a_related_peer_exactly() {
 }
 
 #[test]
-fn a_former_label_finds_events_with_either_label() {
+fn legacy_label_matches_old_and_new_names() {
     let sent = |count, name: &'static str| {
         let mut event = Event::new(EventId::new(1, count), Instant::from_nanos(count), PeerId(1), Kind::Sent);
         event.name = name.into();
@@ -141,7 +141,7 @@ fn a_former_label_finds_events_with_either_label() {
 }
 
 #[test]
-fn a_violation_is_found_by_the_name_or_the_label_of_its_property() {
+fn violation_search_accepts_property_name_or_label() {
     let named = |count, kind| {
         let mut event = Event::new(EventId::new(1, count), Instant::from_nanos(count), PeerId(1), kind);
         event.name = "journals_differ".into();

@@ -73,7 +73,7 @@ proptest! {
     }
 
     #[test]
-    fn a_cone_matches_the_happened_before_relation(
+    fn causal_cone_matches_happened_before_relation(
         steps in steps(), segments in 1_usize..4, chosen: prop::sample::Index,
     ) {
         let events = generate(&steps, 0);
@@ -107,7 +107,7 @@ proptest! {
     }
 
     #[test]
-    fn a_time_range_shows_its_events_and_messages(
+    fn spacetime_query_returns_events_and_messages_in_range(
         steps in steps(), segments in 1_usize..4, span in (0_u64..900, 0_u64..900), explicit: bool, limit in 1_usize..200,
     ) {
         let (from, to) = (span.0.min(span.1), span.0.max(span.1));
