@@ -150,7 +150,7 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_decode_or_fail_without_a_panic(bytes: Vec<u8>) {
+        fn decoding_arbitrary_bytes_does_not_panic(bytes: Vec<u8>) {
             let _ = Message::decode(&bytes);
         }
 

@@ -43,7 +43,7 @@ fn deliver_all(members: &mut [TestPeer<Flood>; 2], effects: Vec<EffectOf<Flood>>
 }
 
 #[test]
-fn a_message_is_pushed_once_to_at_most_ten_neighbors_excluding_its_sender() {
+fn a_message_is_forwarded_once_with_bounded_fanout() {
     let neighbors: Vec<u64> = (2..=30).collect();
     let mut member = member(&[0; 30], "no", 1, &neighbors);
     member.config.share_max = 1;
@@ -68,7 +68,7 @@ fn a_member_is_done_after_creating_its_messages() {
 }
 
 #[test]
-fn anti_entropy_gives_both_members_all_messages() {
+fn anti_entropy_syncs_messages_in_both_directions() {
     for signed in ["yes", "no"] {
         let mut members = [member(&[7, 5], signed, 1, &[2]), member(&[7, 5], signed, 2, &[1])];
         for member in &mut members {
@@ -92,7 +92,7 @@ fn a_sync_request_sends_a_digest_to_all_neighbors() {
 }
 
 #[test]
-fn a_restarted_member_recovers_its_messages_and_creates_only_the_rest() {
+fn message_creation_resumes_after_a_restart() {
     let mut member = member(&[3], "yes", 1, &[]);
     member.start();
     member.timer(Timer::Create);

@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn the_least_sent_update_goes_first_until_the_retransmit_limit() {
+    fn queue_prioritizes_the_least_transmitted_updates() {
         let mut queue = DisseminationQueue::default();
         (1..=3).for_each(|peer| queue.put(rumor(peer, 0)));
         assert_eq!(peers(&queue.take(2, 3)), [3, 2], "the newest first");
@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn a_later_update_about_a_peer_replaces_the_earlier_one() {
+    fn queue_keeps_only_the_latest_update_per_peer() {
         let mut queue = DisseminationQueue::default();
         queue.put(rumor(1, 0));
         queue.take(1, 9);

@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_unhealthy_member_waits_longer_and_recovers() {
+    fn timeouts_scale_with_the_local_health_score() {
         let mut health = Health::new(8);
         let second = Duration::from_secs(1);
         health.note(HealthEvent::Answered);

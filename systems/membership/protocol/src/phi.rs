@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_with_irregular_heartbeats_is_given_more_time() {
+    fn heartbeat_jitter_lowers_phi() {
         let config = PhiConfig::default();
         let phi_for = |spread: u64| {
             let (mut now, mut arrivals) = (Instant::ZERO, Arrivals::new(Instant::ZERO, Duration::from_secs(1)));

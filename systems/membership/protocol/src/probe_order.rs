@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_member_is_probed_once_in_each_round_and_rounds_differ() {
+    fn each_probe_round_is_a_new_permutation() {
         let (mut order, mut rng) = (ProbeOrder::default(), Rng::new(3));
         (1..=20).for_each(|peer| order.insert(&mut rng, PeerId(peer)));
         order.next = order.order.len();

@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn only_distinct_confirmations_up_to_the_limit_shorten_the_timeout() {
+    fn duplicate_and_excess_confirmations_are_ignored() {
         let mut suspicion = Suspicion::new(Instant::from_nanos(7), 2, PeerId(1), TIME);
         assert!(!suspicion.confirm(PeerId(1)), "the same member cannot confirm its own suspicion");
         assert_eq!(suspicion.deadline(), Instant::from_nanos(7) + TIME.max);

@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn only_an_adjoining_range_extends_the_arc() {
+    fn coverage_extends_only_by_adjoining_ranges() {
         let extended = |after: Option<u8>, (from, upto): (u8, u8)| {
             let mut record = Record { me: id(50), after: after.map(id), quorum: 1 };
             record.extend(Range { after: id(from), upto: id(upto) });

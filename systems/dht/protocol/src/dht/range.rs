@@ -71,7 +71,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn ranges_match_a_model_of_a_small_circle(after in 0..9_u8, upto in 0..9_u8, from in 0..9_u8, to in 0..9_u8) {
+        fn range_operations_match_a_set_model(after in 0..9_u8, upto in 0..9_u8, from in 0..9_u8, to in 0..9_u8) {
             let positions = |after: u8, upto: u8| -> BTreeSet<u8> {
                 let mut met = BTreeSet::new();
                 let mut at = after;

@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_authors_values_are_valid_under_a_signed_key() {
+    fn signed_key_validation_requires_the_authors_signature() {
         let (key, versions) = signed(1, "page", 5, "mine");
         assert!(versions.is_sound() && is_valid_under(key, &versions));
         let other = signed(2, "page", 6, "theirs");

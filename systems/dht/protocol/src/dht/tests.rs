@@ -135,7 +135,7 @@ fn a_blind_write_waits_for_a_replica_with_complete_data() {
 
 /// A node that has just joined a ring of one does not know its predecessor yet.
 #[test]
-fn a_write_at_a_new_node_reaches_both_replicas_or_waits() {
+fn a_joining_node_defers_writes_until_replicas_are_known() {
     let mut table = Table::with(2, &[("founders", 1)]);
     let joins = table.nodes[1].timer(Timer::Ring(ring::Timer::Join));
     table.deliver(2, joins);
@@ -192,7 +192,7 @@ fn missing_empty_and_deleted_keys_are_distinct() {
 }
 
 #[test]
-fn concurrent_writes_are_siblings_until_a_write_supersedes_both() {
+fn concurrent_writes_remain_siblings_until_superseded() {
     let mut table = Table::new(5).synchronized();
     let seen = table.put(1, "key", "old", None).unwrap();
     assert!(seen.is_some());
@@ -383,7 +383,7 @@ fn the_trace_records_the_replicas_of_a_node() {
 }
 
 #[test]
-fn traces_show_messages_by_their_standard_names() {
+fn message_debug_output_uses_standard_names() {
     let ack = Message::Kept { ticket: 7, seen: None };
     assert_eq!(format!("{ack:?}"), "ReplicateAck { ticket: 7, seen: None }");
 }

@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_value_is_reported_with_its_parameter() {
+    fn config_errors_name_the_invalid_parameter() {
         let wrong = [
             ("successors", Value::Count(0), "successors: 0 is not between 1 and 64"),
             ("founders", Value::Count(6), "founders: 6 is not between 0 and 5"),
@@ -288,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_peers_are_colluding_liars() {
+    fn liar_fraction_selects_the_highest_numbered_peers() {
         let config = config("liars", Value::Number(0.4)).unwrap();
         assert_eq!((1..=5).map(|peer| config.lies(peer)).collect::<Vec<_>>(), [false, false, false, true, true]);
         let mut known: Vec<u64> = config.colluders(Id::of(b"key"), 20).map(|node| node.peer().0).collect();

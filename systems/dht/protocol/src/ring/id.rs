@@ -171,7 +171,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn distances_add_up(a in ids(), b in ids(), c in ids()) {
+        fn clockwise_distance_is_additive(a in ids(), b in ids(), c in ids()) {
             prop_assert_eq!(sum(a.distance(b), b.distance(c)), a.distance(c));
             prop_assert_eq!(sum(a, a.distance(b)), b);
         }

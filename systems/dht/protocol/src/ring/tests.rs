@@ -103,7 +103,7 @@ fn a_peer_leaves_with_all_its_virtual_nodes() {
 }
 
 #[test]
-fn a_node_that_knows_the_whole_ring_answers_lookups_locally() {
+fn lookups_resolve_locally_in_a_fully_known_ring() {
     let mut founder = peer(1, 3);
     let mut all = [1, 2, 3].map(|peer| Node::new(PeerId(peer), 0));
     all.sort();
@@ -118,7 +118,7 @@ fn a_node_that_knows_the_whole_ring_answers_lookups_locally() {
 }
 
 #[test]
-fn the_last_hop_acknowledges_a_recursive_lookup_and_replies_to_the_initiator() {
+fn last_hop_of_recursive_lookup_replies_to_the_initiator() {
     let one_successor = [("successors", Value::Count(1))];
     let mut all = [1, 2, 3].map(|peer| Node::new(PeerId(peer), 0));
     all.sort();
@@ -132,7 +132,7 @@ fn the_last_hop_acknowledges_a_recursive_lookup_and_replies_to_the_initiator() {
 }
 
 #[test]
-fn partition_recovery_notifies_an_owner_in_another_ring_that_is_not_a_better_successor() {
+fn partition_recovery_notifies_the_owner_in_a_foreign_ring() {
     let mut founder = peer(1, 3);
     let (me, neighbors) = (founder.state.node(), founder.state.neighbors().clone());
     let foreign = (4..).map(|peer| Node::new(PeerId(peer), 0)).find(|&node| !neighbors.is_better(node)).unwrap();
@@ -153,7 +153,7 @@ fn text_requests_are_parsed() {
 }
 
 #[test]
-fn the_trace_records_routing_state_only_when_it_changes() {
+fn routing_state_is_traced_only_on_change() {
     let config = || config(3, &[]);
     let state = Ring::peer(&config(), Seat { peerid: 1, peers: 3 });
     let mut founder = TestPeer::new(state, config(), PeerId(1), &[PeerId(2), PeerId(3)]);

@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_virtual_node_that_precedes_a_key_is_found() {
+    fn predecessor_search_finds_the_closest_virtual_node() {
         let mut nodes: Vec<Node> = (0..5).map(|place| Node::new(PeerId(1), place)).collect();
         let mut virtual_nodes = VirtualNodes::new(Neighbors::alone(nodes[0], 3));
         nodes[1..].iter().for_each(|&node| virtual_nodes.add(Neighbors::alone(node, 3)));
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn owned_shares_add_up_to_the_whole_circle() {
+    fn key_space_shares_sum_to_one() {
         let mut nodes = [1, 2].map(|peer| Node::new(PeerId(peer), 0));
         nodes.sort();
         let mut one = Neighbors::alone(nodes[0], 3);

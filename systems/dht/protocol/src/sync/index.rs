@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths_that_leave_the_folder_are_invalid() {
+    fn path_validation_rejects_unsafe_paths() {
         let deep = ["a"; 65].join("/");
         for path in ["", "/etc", "a/", "a//b", "..", "a/../b", "./a", "a\0", "a/.Rumormill-Sync/state", &deep] {
             assert!(!is_valid(path.as_bytes()), "{path:?}");
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_conflict_name_keeps_the_extension_within_the_length_limit() {
+    fn conflict_names_preserve_the_file_extension() {
         let name =
             |path: &str, nth| String::from_utf8(conflict_names(path.as_bytes(), None).nth(nth).unwrap()).unwrap();
         assert_eq!(name("a.b/notes.txt", 0), "a.b/notes.conflict-00000000.txt");

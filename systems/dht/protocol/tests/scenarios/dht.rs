@@ -27,7 +27,7 @@ fn every_call_succeeds_without_faults() {
 
 /// Nodes restart with or without their disks, but never so many at once that a key loses all its replicas.
 #[test]
-fn nothing_is_lost_when_nodes_crash_in_turn() {
+fn rolling_crashes_lose_no_data() {
     for seed in seeds(1..=24) {
         let mut rng = Rng::new(seed ^ 0xd47);
         let mut world = World::new(seed, 16).with("operations", 80);

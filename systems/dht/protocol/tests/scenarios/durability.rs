@@ -25,7 +25,7 @@ fn some(rng: &mut Rng, first: u32, last: u32) -> Vec<u32> {
 }
 
 #[test]
-fn concurrent_leaves_delete_only_keys_stored_on_remaining_nodes() {
+fn concurrent_departures_lose_no_keys() {
     holds_unless_injected("leaving-nodes-store", |seed, bug| {
         let world = World::new(seed, 5).with("operations", 10).with("keys", 100).text("flaw", bug);
         let mut simulation = world.simulation::<Dht>(60, StopRule::TimeLimit);
@@ -162,7 +162,7 @@ fn cache_eviction_does_not_change_the_run_digest() {
 }
 
 #[test]
-fn a_rolled_back_node_reuses_no_dot_if_it_detects_the_rollback() {
+fn rollback_detection_prevents_dot_reuse() {
     let reuses = |detected| {
         let disk = |fault| Fault::Disk { peers: one(1), fault };
         let world = World::new(1, 1).at(1_500, disk(DiskFault::Copy)).at(2_500, disk(DiskFault::RollBack { detected }));

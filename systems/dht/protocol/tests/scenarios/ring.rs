@@ -41,7 +41,7 @@ fn every_lookup_finds_the_owner() {
 }
 
 #[test]
-fn the_ring_becomes_ideal_after_sequential_or_concurrent_joins() {
+fn ring_converges_after_sequential_or_concurrent_joins() {
     for seed in seeds(1..=40) {
         let mut world = World::new(seed, 30).with("founders", if seed.is_multiple_of(2) { 1 } else { 9 });
         if seed.is_multiple_of(3) {
@@ -105,7 +105,7 @@ fn the_ring_stays_correct_when_nodes_leave_and_rejoin() {
 
 /// The lookups run before stabilization has repaired anything.
 #[test]
-fn lookups_find_their_owners_right_after_half_of_all_nodes_failed() {
+fn lookups_succeed_right_after_half_the_nodes_crash() {
     const PEERS: u32 = 400;
     for seed in seeds(1..=4) {
         let world = World::new(seed, PEERS).with("successors", 20).with("lookups", 5).with("tries", 1);

@@ -46,7 +46,7 @@ fn wait(simulation: &mut Simulation<StorageNode>, nodes: &[u32], root: Id) -> u6
 }
 
 #[test]
-fn content_is_found_by_its_hash_even_after_the_first_seed_crashes() {
+fn shared_content_survives_a_crash_of_the_original_seed() {
     for seed in seeds(1..=8) {
         let mut world = World::new(seed, NODES);
         world.plan.network.conditions.loss = if seed.is_multiple_of(2) { 0.03 } else { 0.0 };
@@ -71,7 +71,7 @@ fn content_is_found_by_its_hash_even_after_the_first_seed_crashes() {
 }
 
 #[test]
-fn a_lost_announcement_is_soon_repeated() {
+fn a_lost_announcement_is_retried_promptly() {
     for seed in seeds(1..=4) {
         let mut simulation = World::new(seed, 6).simulation::<StorageNode>(1_000, StopRule::TimeLimit);
         simulation.run_for(Duration::from_secs(10));

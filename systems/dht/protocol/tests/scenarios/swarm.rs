@@ -34,7 +34,7 @@ fn finished(simulation: &Simulation<Swarm>, peers: u32) -> f64 {
 }
 
 #[test]
-fn eight_peers_download_a_file_near_the_bandwidth_bound() {
+fn swarm_download_time_approaches_the_bandwidth_bound() {
     // A slow seed should send each block only once, and leave the rest to the other peers.
     let cases = [(3, 5 * MBIT), (1, 20 * MBIT), (2, 20 * MBIT), (4, 100 * MBIT)];
     for (seed, source) in cases.into_iter().take(rumormill_test_kit::scaled(1, cases.len())) {
@@ -52,7 +52,7 @@ fn eight_peers_download_a_file_near_the_bandwidth_bound() {
 }
 
 #[test]
-fn downloads_are_intact_despite_crashes_loss_late_joins_and_liars() {
+fn downloads_stay_intact_despite_faults_and_malicious_peers() {
     for seed in seeds(1..=24) {
         let mut rng = Rng::new(seed ^ 0x5a17);
         let peers = 4 + rng.below(9) as u32;
@@ -79,7 +79,7 @@ fn downloads_are_intact_despite_crashes_loss_late_joins_and_liars() {
 
 /// The injected bug skips block verification, so a single liar can corrupt a download.
 #[test]
-fn accepting_an_unverified_block_is_detected() {
+fn checker_detects_skipped_block_verification() {
     let violations_with = |bug: &str| {
         let world = swarm(1, 6, 1_000, 20 * MBIT).with("liars", 1).text("flaw", bug);
         let (_, report) = run(world, 60);

@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_commands_of_bitdrizzles_client_are_parsed() {
+    fn parses_bitdrizzle_client_commands() {
         let key = Key::of("blue");
         let text = key.to_string();
         for (sent, command) in [
@@ -129,7 +129,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_value_may_be_any_text(value in "(?s)[|:\n0é]{0,9}.{0,30}") {
+        fn write_command_accepts_arbitrary_text_values(value in "(?s)[|:\n0é]{0,9}.{0,30}") {
             let key = Key::of(&value);
             let sent = format!("WRITE_DATA|{key}|{value}");
             for end in 0..sent.len() {

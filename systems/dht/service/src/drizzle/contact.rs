@@ -65,14 +65,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_contacts_claimed_hash_is_ignored() {
+    fn contact_parsing_ignores_the_claimed_hash() {
         let node = Contact::answered("0000:127.0.0.1:40000").unwrap();
         assert_eq!(node.to_string(), "127.0.0.1,40000,453CD01E55EC344B11101BF96400F33A");
         assert_eq!(Contact::answered(&node.answer()), Some(node));
     }
 
     #[test]
-    fn a_host_may_contain_colons_and_invalid_addresses_are_rejected() {
+    fn contact_parsing_validates_host_and_port() {
         assert_eq!(&*Contact::answered("0:::1:7").unwrap().host, "::1");
         for wrong in ["", ":", "a:b", "0:h:", "0:h:70000", "0:h:+7", "0:h:0", "0:h:07", "0::7", "0:h h:7", "0:h|:7"] {
             assert_eq!(Contact::answered(wrong), None, "{wrong:?}");

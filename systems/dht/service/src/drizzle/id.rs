@@ -113,20 +113,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn node_and_value_hashes_match_bitdrizzles() {
+    fn hashes_are_compatible_with_bitdrizzle() {
         assert_eq!(Id::of("127.0.0.140000").to_string(), "453CD01E55EC344B11101BF96400F33A");
         assert_eq!(Key::of("").to_string(), "D41D8CD98F00B204E9800998ECF8427E");
     }
 
     #[test]
-    fn hashes_may_be_typed_in_lower_case() {
+    fn key_parsing_accepts_lowercase_hashes() {
         assert_eq!(Key::typed("d41d8cd98f00b204e9800998ecf8427e\n"), Some(Key::of("")));
         assert_eq!(Key::typed("lh").unwrap().to_string(), "lh");
         assert_eq!([Key::typed(""), Key::typed("a|b"), Key::typed(&"a".repeat(65))], [None, None, None]);
     }
 
     #[test]
-    fn an_arc_includes_its_end_and_may_be_the_whole_circle() {
+    fn ring_intervals_are_half_open_with_wraparound() {
         let [a, b, c] = [10, 20, 30].map(Id);
         assert!(b.is_within(a, b) && b.is_within(a, c) && a.is_within(c, b));
         assert!(!a.is_within(a, b) && !b.is_within(c, a));

@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_message_may_arrive_in_fragments_without_a_terminator() {
+    async fn listener_reassembles_unterminated_message_fragments() {
         let scenario = async {
             let mut stream = TcpStream::connect(echo().await).await.unwrap();
             stream.set_nodelay(true).unwrap();

@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_value_fits_with_the_longest_host() {
+    fn the_largest_write_fits_the_message_size_limit() {
         let from = Contact::new(&"h".repeat(super::super::contact::HOST_BYTES_MAX), 65_535);
         let key = Key::exact(&"k".repeat(super::super::id::KEY_BYTES_MAX)).unwrap();
         let message = Message::Write { key, value: "v".repeat(VALUE_BYTES_MAX), only_keep: false };

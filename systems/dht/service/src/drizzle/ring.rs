@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lookup_of_a_node_id_skips_no_node() {
+    fn node_id_lookup_visits_every_intermediate_node() {
         let rings = rings(24);
         for ring in &rings {
             assert_eq!(path(&rings, ring.succ(), &ring.pred().id.into()).len(), 23);
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn setting_a_neighbor_forgets_the_members_in_between() {
+    fn setting_a_neighbor_drops_intervening_members() {
         let mut ring = rings(5).remove(2);
         let [first, second, third, fourth] = &ring.members.clone()[..] else { panic!("four others") };
         assert_eq!(ring.second_pred(), Some(third));

@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_changes_during_replication_stays_marked() {
+    fn a_key_overwritten_during_replication_stays_unreplicated() {
         let mut state = state();
         state.change(|ring| ring.set_succ(Contact::new("127.0.0.1", 2)));
         let key = Key::typed("one").unwrap();

@@ -175,7 +175,7 @@ fn the_ring_and_its_values_survive_crashes() {
 }
 
 #[test]
-fn a_node_that_was_presumed_dead_is_found_again() {
+fn ring_heals_after_a_false_failure_detection() {
     run(async {
         let nodes = ring(2).await;
         let alone = |ring: &mut Ring| *ring = Ring::new(ring.me.clone());

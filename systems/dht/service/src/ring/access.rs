@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_invitation_round_trips_as_text_and_admits_a_node_across_restarts() {
+    fn admission_by_invitation_survives_a_restart() {
         let folder = tempfile::tempdir().unwrap();
         let [founder, guest] = [1, 2].map(|seed| Identity::from_seed(&[seed; 32]));
         let pass = CapabilityChain::founder(founder.key());
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ring_is_open_unless_configured_as_closed() {
+    fn only_closed_rings_have_an_admission_policy() {
         let folder = tempfile::tempdir().unwrap();
         let founder = Identity::from_seed(&[1; 32]);
         assert!(admission(&Access::Open, folder.path(), &founder).unwrap().is_none());

@@ -20,7 +20,7 @@ fn run(seed: u64, threads: u32) -> Report {
 }
 
 #[test]
-fn the_digest_is_the_pinned_one_for_any_number_of_threads() {
+fn digest_matches_pinned_value_for_any_thread_count() {
     for threads in [1, 2, 3] {
         let report = run(7, threads);
         assert_eq!(report.outcome, Outcome::Completed);

@@ -54,7 +54,7 @@ proptest! {
 
     /// The probe order, the suspicions and the membership table agree after any messages.
     #[test]
-    fn arbitrary_messages_keep_a_members_state_consistent(
+    fn state_stays_consistent_under_arbitrary_messages(
         messages in prop::collection::vec((2_u64..9, any_message()), 0..60),
         heartbeats: bool,
     ) {
@@ -90,7 +90,7 @@ proptest! {
 
     /// Members that received the same updates agree, regardless of order and duplicates.
     #[test]
-    fn the_order_of_updates_does_not_matter(
+    fn membership_updates_are_commutative_and_idempotent(
         rumors in prop::collection::vec((2_u64..6, 0_u32..4, 0_usize..4), 1..20),
         seed: u64,
     ) {
@@ -115,7 +115,7 @@ proptest! {
 }
 
 #[test]
-fn a_full_page_fits_in_a_message_and_malformed_messages_are_rejected() {
+fn oversized_or_malformed_messages_are_rejected() {
     let far = PeerId(u64::MAX);
     let rumor = |nth: usize| MembershipUpdate::suspect(PeerId(u64::MAX - 1 - nth as u64), u32::MAX, far);
     let page = |count| Message {
@@ -133,7 +133,7 @@ fn a_full_page_fits_in_a_message_and_malformed_messages_are_rejected() {
 }
 
 #[test]
-fn mentions_visits_every_peer_in_a_message() {
+fn message_enumerates_all_referenced_peers() {
     let mut named = Vec::new();
     let message = Message { body: Body::PingReq { number: 1, target: PeerId(5) }, ..gossip(&[suspect(3, 0, 2)]) };
     message.mentions(&mut |peer| named.push(peer.0));

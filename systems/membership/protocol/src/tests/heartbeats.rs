@@ -13,7 +13,7 @@ fn watch(peer: &mut TestMember) -> Vec<Indication> {
 }
 
 #[test]
-fn heartbeats_go_to_successors_and_former_monitors_get_a_final_one() {
+fn heartbeat_targets_follow_successor_changes() {
     let mut peer = watching(&[3, 5, 7]);
     let epoch = peer.state.epoch;
     let beat = |again| Body::Heartbeat { again };

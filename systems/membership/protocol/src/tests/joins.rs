@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_peer_without_contacts_joins_immediately() {
+fn a_peer_without_contacts_sends_no_messages() {
     let mut peer = member(&[], quiet_config());
     assert_eq!(peer.state.count(), 0);
     let epoch = peer.state.epoch;
@@ -11,7 +11,7 @@ fn a_peer_without_contacts_joins_immediately() {
 }
 
 #[test]
-fn a_joining_peer_retries_until_it_receives_the_full_state() {
+fn join_is_retried_until_the_full_state_arrives() {
     let mut peer = TestPeer::new(Membership::default(), quiet_config(), PeerId(1), &[]);
     peer.start();
     assert!(peer.message(PeerId(2), plain_message(Body::Ping { number: 1 })).is_empty(), "it was not asked to join");
@@ -37,7 +37,7 @@ fn a_joining_peer_retries_until_it_receives_the_full_state() {
 }
 
 #[test]
-fn a_large_state_is_paged_and_only_the_last_page_requests_a_reply() {
+fn large_state_transfers_are_paginated() {
     let mut peer = member(&[2], quiet_config());
     for base in 0..30 {
         let newcomers: Vec<MembershipUpdate> = (0..50).map(|other| alive(100 + base * 50 + other, 0)).collect();
@@ -61,7 +61,7 @@ fn full_state_transfers_are_rate_limited() {
 }
 
 #[test]
-fn state_sync_lets_a_live_member_refute_its_reported_failure() {
+fn state_sync_lets_members_refute_false_failure_reports() {
     let mut peer = member(&[2, 3], quiet_config());
     let state = Message { body: Body::State { wants: false }, ..gossip(&[failed(3, 0), failed(9, 0)]) };
     let effects = peer.message(PeerId(2), state);
@@ -74,7 +74,7 @@ fn state_sync_lets_a_live_member_refute_its_reported_failure() {
 }
 
 #[test]
-fn a_member_announces_its_leave_and_can_rejoin() {
+fn a_member_can_rejoin_after_leaving_gracefully() {
     let mut peer = member(&[2, 3, 4, 5, 6, 7], quiet_config());
     let effects = peer.request(Request::Leave);
     assert_eq!(reported(&effects), [Indication::Left { peer: PeerId(1) }]);

@@ -65,7 +65,7 @@ fn acks_that_do_not_match_the_probe_are_ignored() {
 }
 
 #[test]
-fn without_suspicion_an_unanswered_probe_declares_a_failure() {
+fn probe_timeout_declares_failure_when_suspicion_is_disabled() {
     let mut peer = member(&[2, 3], Config { suspicion: false, ..quiet_config() });
     let (target, _) = ping(&mut peer);
     let epoch = peer.state.epoch;

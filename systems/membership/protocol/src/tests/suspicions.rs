@@ -38,7 +38,7 @@ fn a_refutation_cancels_the_suspicion() {
 }
 
 #[test]
-fn confirmations_shorten_the_timeout_and_are_disseminated() {
+fn confirmations_shorten_the_suspicion_timeout() {
     let mut peer = member(&[2, 3, 4, 5, 6], quiet_config());
     peer.message(PeerId(2), gossip(&[suspect(3, 0, 2)]));
     let timer = Timer::Suspicion { peer: PeerId(3), incarnation: 0 };
@@ -55,7 +55,7 @@ fn confirmations_shorten_the_timeout_and_are_disseminated() {
 }
 
 #[test]
-fn a_member_refutes_reports_that_it_is_suspect_or_failed() {
+fn refutation_increments_the_incarnation() {
     let mut peer = member(&[2, 3], quiet_config());
     let effects = peer.message(PeerId(2), Message { body: Body::Ping { number: 4 }, ..gossip(&[suspect(1, 0, 3)]) });
     let [(2, answer)] = &sent(&effects)[..] else { panic!("{effects:?}") };
@@ -77,7 +77,7 @@ fn a_member_refutes_reports_that_it_is_suspect_or_failed() {
 }
 
 #[test]
-fn an_update_marking_the_receiver_suspect_or_failed_is_piggybacked_first() {
+fn accusations_against_the_receiver_are_piggybacked_first() {
     let mut peer = member(&[2, 3, 4], Config { piggyback: 1, ..quiet_config() });
     let mut plain = member(&[2, 3, 4], Config { piggyback: 1, lifeguard: Lifeguard::NONE, ..quiet_config() });
     let piggybacked = |peer: &mut TestMember, from| {

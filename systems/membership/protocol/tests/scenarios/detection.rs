@@ -105,7 +105,7 @@ fn the_load_per_member_is_independent_of_the_group_size() {
 
 /// With phi accrual, a crash is detected at the first check after phi passes the threshold.
 #[test]
-fn phi_accrual_detects_a_crash_soon_after_the_threshold() {
+fn phi_accrual_detects_crashes_within_three_periods() {
     let group = Scenario::new(24, 0).with("detector", Value::Text("heartbeats".into())).flag("suspicion", false);
     let crashes = Crashes::new(group, 12);
     for seed in 0..3 {

@@ -21,7 +21,7 @@ fn kinds(peers: u32, seconds: u64) -> [Scenario; 3] {
 }
 
 #[test]
-fn all_members_detect_every_crash_in_time_without_false_positives() {
+fn all_members_detect_crashes_within_the_time_bound() {
     for seed in seeds(0..30) {
         let mut rng = Rng::new(seed);
         let peers = 4 + rng.below(20) as u32;
@@ -64,7 +64,7 @@ fn message_loss_causes_no_false_positives() {
 
 /// With 20 % message loss, suspicions are common, and are refuted.
 #[test]
-fn suspicions_are_refuted() {
+fn suspicions_caused_by_message_loss_are_refuted() {
     let (mut suspected, mut refuted) = (0, 0);
     for seed in 0..10 {
         let result = Scenario::new(16, 120).loss(0.2).run(seed);
@@ -99,7 +99,7 @@ fn a_partitioned_group_merges_after_healing() {
 }
 
 #[test]
-fn without_partition_recovery_the_halves_stay_apart() {
+fn a_split_persists_when_partition_recovery_is_disabled() {
     let halves = vec![Peers::Share { from: 0.0, to: 0.5 }, Peers::Share { from: 0.5, to: 1.0 }];
     let group = Scenario::new(20, 240).with("reconnect_every", Value::Span(Duration::ZERO));
     let result = group.at(15.0, Fault::Partition { groups: halves }).at(100.0, Fault::Heal).run(1);
@@ -124,7 +124,7 @@ fn membership_converges_after_churn() {
 }
 
 #[test]
-fn a_leave_is_disseminated_and_not_reported_as_a_failure() {
+fn graceful_departures_are_disseminated_without_failure_reports() {
     for seed in seeds(0..10) {
         for group in kinds(16, 120) {
             let ask = |text: &str| Fault::Request { peers: numbers(&[3, 9]), text: text.into() };

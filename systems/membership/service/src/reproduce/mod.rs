@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_standard_error_falls_with_the_square_root_of_the_sample_size() {
+    fn mean_and_standard_error_match_known_values() {
         assert_eq!(mean_and_error(&[]), (0.0, 0.0));
         assert_eq!(mean_and_error(&[7.0]), (7.0, 0.0));
         assert_eq!(mean_and_error(&[1.0, 3.0]), (2.0, 1.0));

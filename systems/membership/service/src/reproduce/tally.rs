@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn crash_detections_are_timed_and_other_reports_are_false_positives() {
+    fn tally_separates_crash_detections_from_false_positives() {
         let mut tally = Tally::new(2, Duration::from_secs(130));
         record(&mut tally, 40, 7, Kind::Crashed, 0);
         record(&mut tally, 42, 5, Kind::Indicated, 7);

@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn distances_converge_to_delays() {
+    fn coordinate_distances_converge_to_measured_delays() {
         let mut rng = Rng::new(5);
         let points: Vec<(f32, f32)> = (0..30).map(|_| (rng.unit() as f32 * 100.0, rng.unit() as f32 * 100.0)).collect();
         let delay = |one: usize, other: usize| {

@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn a_delay_is_the_minimum_of_recent_samples_and_silent_nodes_are_down() {
+    fn probe_rounds_track_minimum_delay_and_liveness() {
         let (near, gone) = (PeerId(1), PeerId(2));
         let mut distances = Distances::default();
         for (turn, round_trip) in [100, 20, 40, 60].into_iter().enumerate() {

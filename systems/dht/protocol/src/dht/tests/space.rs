@@ -48,7 +48,7 @@ fn rewriting_a_block_without_a_ttl_durably_clears_its_expiry() {
 }
 
 #[test]
-fn a_write_over_quota_is_refused_before_other_replicas_store_it() {
+fn over_quota_writes_do_not_accumulate_on_other_replicas() {
     let mut table = Table::with(3, &[("write", 3)]).synchronized();
     table.nodes[2].config.quota = Some(10);
     table.put(1, "kept", "0123456789", None).unwrap();
@@ -59,7 +59,7 @@ fn a_write_over_quota_is_refused_before_other_replicas_store_it() {
 }
 
 #[test]
-fn a_collection_keeps_new_blocks_and_suspends_repair_of_swept_ones() {
+fn gc_suspends_repair_of_swept_blocks() {
     let mut table = Table::new(3).synchronized();
     let [old, new] = ["old", "new"].map(|block| table.put_block(block, None));
     table.nodes.iter_mut().for_each(|node| node.state.begin_collection(node.now, 7));

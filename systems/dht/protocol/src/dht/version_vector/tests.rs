@@ -26,7 +26,7 @@ fn values(copy: &Versions) -> Vec<String> {
 }
 
 #[test]
-fn a_write_replaces_the_values_it_has_seen_and_keeps_concurrent_ones() {
+fn a_write_supersedes_only_observed_values() {
     let mut copy = Versions::default();
     put(&mut copy, 1, &VersionVector::default(), "a");
     let read = copy.seen().clone();
@@ -190,7 +190,7 @@ fn a_write_retried_at_another_replica_is_deduplicated() {
 }
 
 #[test]
-fn a_write_that_three_replicas_coordinated_survives() {
+fn merge_keeps_a_write_retried_at_three_coordinators() {
     let write =
         |again| Write { call: CallId(7), again, seen: VersionVector::default(), value: Some(("a".into(), None)) };
     let (mut first, mut late) = (Versions::default(), Versions::default());

@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_honest_path_is_enough() {
+    fn disjoint_lookup_succeeds_with_one_honest_path() {
         let key = Id::of(b"key");
         let mut nodes: Vec<Node> = (1..=40).map(|number| Node::new(PeerId(number), 0)).collect();
         nodes.sort_by_key(|node| key.distance(node.id()));

@@ -102,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fingers_are_indexed_by_power() {
+    fn finger_table_is_indexed_by_power_of_two() {
         let [one, two] = [1, 2].map(|number| Node::new(PeerId(number), 0));
         let mut fingers = Fingers::default();
         fingers.set(200, one);

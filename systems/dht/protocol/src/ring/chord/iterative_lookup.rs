@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lookup_queries_the_nearest_node_and_falls_back_on_timeout() {
+    fn lookup_queries_the_next_nearest_node_on_timeout() {
         let key = Id::of(b"key");
         let near = nodes(key);
         let mut lookup = IterativeLookup::of(key, None, [near[9], near[5], near[7]]);
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lookup_returns_the_known_successors_if_the_keys_predecessors_are_dead() {
+    fn lookup_falls_back_to_successors_when_predecessors_are_dead() {
         let key = Id::of(b"key");
         let near = nodes(key);
         let after = [near[39], near[38]];

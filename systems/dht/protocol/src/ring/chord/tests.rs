@@ -254,7 +254,7 @@ fn run_schedule(seed: u64, bug: InjectedBug, verifies_successors: bool) -> Resul
 }
 
 #[test]
-fn the_invariant_holds_in_random_schedules() {
+fn chord_invariant_holds_under_random_schedules() {
     for seed in 1..=rumormill_test_kit::scaled(150, 10_000) {
         assert_eq!(run_schedule(seed, InjectedBug::None, false), Ok(()));
     }
@@ -265,7 +265,7 @@ fn the_invariant_holds_in_random_schedules() {
 
 /// Zave's proof does not cover a stable base that is no larger than a successor list.
 #[test]
-fn a_ring_that_starts_from_one_node_becomes_ideal() {
+fn a_ring_bootstrapped_from_one_node_converges() {
     for seed in rumormill_test_kit::seeds(1..=5_000) {
         let mut circle = Circle::new(seed, 1, InjectedBug::None);
         (0..STEPS).for_each(|_| circle.step());
@@ -274,14 +274,14 @@ fn a_ring_that_starts_from_one_node_becomes_ideal() {
 }
 
 #[test]
-fn the_bugs_of_the_early_chord_papers_are_found() {
+fn random_schedules_expose_the_original_chord_bugs() {
     for bug in [InjectedBug::JoinsWithOne, InjectedBug::Trusts, InjectedBug::KeepsPredecessor] {
         assert!((1..=10_000).any(|seed| run_schedule(seed, bug, false).is_err()), "{bug:?} is not found");
     }
 }
 
 #[test]
-fn an_omitted_successor_is_kept_until_it_fails_to_respond() {
+fn stabilization_keeps_omitted_successors_until_declared_dead() {
     let mut nodes: Vec<Node> = (1..=6).map(|number| Node::new(PeerId(number), 0)).collect();
     nodes.sort();
     let [me, first, second, third, friend, last] = nodes[..] else { unreachable!() };

@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn the_nearest_nodes_match_a_full_sort() {
+    fn nearest_node_query_matches_a_full_sort() {
         let all = nodes(300);
         let me = all[77];
         let mut buckets = Buckets::default();
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_bucket_keeps_its_oldest_nodes_until_they_fail() {
+    fn a_full_bucket_replaces_only_failed_nodes() {
         let all = nodes(200);
         let (me, mut buckets) = (all[0], Buckets::default());
         all.iter().for_each(|&node| buckets.hear(me, node, 2));

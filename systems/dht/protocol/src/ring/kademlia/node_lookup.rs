@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn paths_have_no_node_in_common() {
+    fn lookup_paths_are_node_disjoint() {
         let key = Id::of(b"key");
         let near = nodes(key, 200);
         let settings = Settings { bucket: 8, alpha: 1, paths: 2 };
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lone_node_finds_itself() {
+    fn single_node_lookup_returns_the_local_node() {
         let me = Node::new(PeerId(1), 0);
         let mut lookup = NodeLookup::of(Id::of(b"key"), [], Some(me), Settings::default());
         assert_eq!(lookup.go_on(), Next::Done { before: None, owners: vec![me] });
