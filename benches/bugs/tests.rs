@@ -56,12 +56,12 @@ macro_rules! slow_bugs {
             use super::*;
 
             #[test]
-            fn is_replayed() {
+            fn saved_counterexample_reproduces_bug() {
                 assert_replays::<$protocol>($system, $bug);
             }
 
             #[test]
-            fn is_found() {
+            fn search_finds_bug() {
                 if !is_full() {
                     return skip("this search runs only with --full; a saved counterexample is replayed instead");
                 }
@@ -82,7 +82,7 @@ slow_bugs! {
 }
 
 #[test]
-fn all_other_bugs_are_found() {
+fn search_finds_every_bug_not_marked_slow() {
     let mut found = 0;
     for system in systems() {
         for bug in system.bugs.iter().filter(|bug| !SLOW.contains(&(system.name, **bug))) {
@@ -94,7 +94,7 @@ fn all_other_bugs_are_found() {
 }
 
 #[test]
-fn correct_versions_have_no_violation() {
+fn search_reports_no_violation_in_correct_protocols() {
     for system in systems() {
         let summary = system.search("none", Strategy::Guided, 1..=scaled(4, 1000)).check();
         assert!(summary.is_ok(), "{}: {summary:?}", system.name);
@@ -103,6 +103,6 @@ fn correct_versions_have_no_violation() {
 
 /// With this seed, a front end crashes between persisting a call's completion and persisting its client's token.
 #[test]
-fn a_torn_write_of_a_synthetic_client_is_not_a_violation() {
+fn torn_client_state_write_causes_no_false_positive() {
     system_named("store").search("none", Strategy::Random, 1200..=1200).check().unwrap();
 }

@@ -9,7 +9,7 @@ pub use rumormill_run as run;
 #[cfg(test)]
 mod tests {
     #[test]
-    fn a_program_that_links_only_this_crate_has_the_built_in_systems() {
+    fn compat_crate_registers_built_in_systems() {
         assert_eq!(super::Registry::new().names().count(), 10);
         assert!(super::experiment::Gallery::new().find("store-faults").is_ok());
     }

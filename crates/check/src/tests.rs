@@ -58,7 +58,7 @@ fn a_delivery_without_a_matching_send_is_a_violation() {
 }
 
 #[test]
-fn a_crashed_peer_must_not_act_until_it_restarts() {
+fn activity_between_crash_and_restart_is_a_violation() {
     let crash = |count| event(1, count, Kind::Crashed);
     let rests = [event(1, 1, Kind::Started), crash(9), event(1, 10, Kind::Dropped), event(1, 20, Kind::Restarted)];
     assert_eq!(check(NobodyActsWhileDown::default(), &rests), Ok(()));
@@ -70,7 +70,7 @@ fn a_crashed_peer_must_not_act_until_it_restarts() {
 }
 
 #[test]
-fn a_done_peer_must_meet_its_targets_at_the_end() {
+fn reporting_done_with_unmet_target_is_a_violation() {
     let progress = |count, value| Event { name: "all".into(), value, goal: 3, ..event(1, count, Kind::Progress) };
     let done = |count| event(1, count, Kind::Done);
     assert_eq!(check(DoneMeansTargetsMet::default(), &[progress(1, 1), done(2), progress(3, 3)]), Ok(()));

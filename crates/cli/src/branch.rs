@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_accept_fractions_and_units() {
+    fn duration_parser_accepts_fractions_and_units() {
         let nanos = |text: &str| span("at", text).map(|span| span.as_nanos()).map_err(|problem| problem.to_string());
         assert_eq!(nanos("1.5s"), Ok(1_500_000_000));
         assert_eq!(nanos("0.123456789s"), Ok(123_456_789));
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_names_its_target_peers() {
+    fn request_argument_requires_target_peer_prefix() {
         let parse = |text: &str| request(text).map(|fault| fault.to_string());
         assert_eq!(parse("3: sync").unwrap(), "peer 3 is asked: sync");
         assert_eq!(parse("*: sync").unwrap(), "all peers are asked: sync");

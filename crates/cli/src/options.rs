@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_options_are_rewritten_to_set() {
+    fn unknown_options_become_parameter_assignments() {
         let set = "rumormill run flood --set=loss=0.3 --set=anti_entropy=true --seed 3";
         assert_eq!(rewritten("rumormill run flood --loss 0.3 --anti-entropy --seed 3"), set);
         assert_eq!(rewritten("rumormill run flood --loss=0.3"), "rumormill run flood --set=loss=0.3");
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn a_parameter_takes_precedence_over_a_newer_option() {
+    fn experiment_parameter_shadows_option_with_same_name() {
         assert_eq!(rewritten("rumormill run split --partition 2"), "rumormill run split --set=partition=2");
         for line in ["rumormill explore split --on slurm --partition big", "rumormill explore split --keep-going"] {
             assert_eq!(rewritten(line), line);

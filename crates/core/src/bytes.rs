@@ -204,7 +204,7 @@ mod tests {
         }
 
         #[test]
-        fn long_common_prefixes_and_trailing_zeros_compare_like_slices(
+        fn comparison_handles_long_prefixes_and_trailing_zeros(
             same in prop::collection::vec(0..2_u8, 0..24),
             ends in prop::array::uniform2(prop::collection::vec(0..2_u8, 0..3)),
         ) {

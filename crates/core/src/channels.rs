@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_arrive_once_and_in_order_despite_loss_duplication_and_reordering() {
+    fn channel_delivers_exactly_once_in_order_under_faults() {
         let (mut sender, mut receiver, mut rng) = (peer(1, 0), peer(2, 0), Rng::new(1));
         let messages: Vec<_> = (0..600).map(Message::LongName).collect();
         let send = |it: &mut Peer, cx: &mut Context<'_, Peer>| {
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_packet_of_another_epoch_is_ignored() {
+    fn packet_from_stale_epoch_is_ignored() {
         let sent = packets(peer(1, 1).activate(|it, cx| it.0.send(cx, PeerId(2), Message::LongName(7))));
         let mut receiver = peer(2, 2);
         assert!(receiver.message(PeerId(1), sent[0].clone()).is_empty() && receiver.state.1.is_empty());

@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn an_inner_protocol_scans_only_its_own_disk_prefix() {
+    fn embedded_protocol_scan_is_scoped_to_key_prefix() {
         let mut peer = TestPeer::new(Outer(Counter), (1, 7), PeerId(1), &[]);
         peer.message(PeerId(2), Wrapped(Count(1)));
         let mut seen = Vec::new();

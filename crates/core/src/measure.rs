@@ -72,7 +72,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_measured_length_is_the_encoded_length(value: (u8, u32, Vec<u16>, String, Option<u64>)) {
+        fn measured_length_matches_postcard_encoding(value: (u8, u32, Vec<u16>, String, Option<u64>)) {
             let encoded = postcard::to_stdvec(&value).unwrap();
             prop_assert_eq!(measure(&value).bytes as usize, encoded.len());
         }

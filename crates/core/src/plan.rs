@@ -522,7 +522,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shares_split_the_peers_without_overlap() {
+    fn adjacent_shares_cover_all_peers_without_overlap() {
         for peers in 1..50 {
             let low = Peers::Share { from: 0.0, to: 0.5 }.resolve(1, peers);
             let high = Peers::Share { from: 0.5, to: 1.0 }.resolve(1, peers);
@@ -531,7 +531,7 @@ mod tests {
     }
 
     #[test]
-    fn a_random_selection_is_determined_by_its_seed_and_draw() {
+    fn random_peer_selection_is_deterministic() {
         let draw = |seed, draw| Peers::Random { count: 3, draw }.resolve(seed, 100);
         assert_eq!(draw(1, 0), draw(1, 0));
         assert_ne!(draw(1, 0), draw(1, 1));

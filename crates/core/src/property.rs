@@ -492,7 +492,7 @@ mod tests {
     }
 
     #[test]
-    fn a_violation_has_an_explanation() {
+    fn violated_property_returns_explanation() {
         let bounded = Property::always_each("bounded", "numbers are small", |peer: &Peer<'_, Number>| {
             if peer.state.0 <= *peer.config { Ok(()) } else { Err(format!("{} is large", peer.state.0)) }
         });

@@ -141,7 +141,7 @@ mod tests {
     use proptest::prelude::{prop_assert, prop_assert_eq, proptest};
 
     #[test]
-    fn both_versions_of_rand_draw_the_same_stream() {
+    fn both_rand_core_versions_yield_identical_bytes() {
         let (mut new, mut old) = ([0; 11], [0; 11]);
         rand_core::Rng::fill_bytes(&mut Rng::new(3), &mut new);
         rand_core_09::RngCore::fill_bytes(&mut Rng::new(3), &mut old);
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn each_seed_peer_and_activation_has_its_own_stream() {
+    fn random_stream_varies_by_seed_peer_and_activation() {
         let first = Rng::for_activation(7, PeerId(3), 11).next_u64();
         assert_ne!(first, Rng::for_activation(7, PeerId(3), 12).next_u64());
         assert_ne!(first, Rng::for_activation(7, PeerId(4), 11).next_u64());
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_below_a_bound_are_uniform() {
+    fn bounded_draws_are_uniformly_distributed() {
         let mut rng = Rng::new(1);
         let mut seen = [0_u32; 10];
         (0..100_000).for_each(|_| seen[rng.below(10) as usize] += 1);

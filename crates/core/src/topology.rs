@@ -212,7 +212,7 @@ mod tests {
         }
 
         #[test]
-        fn a_permutation_is_bijective_and_place_of_inverts_it(seed: u64, len in 1_u32..500) {
+        fn permutation_is_invertible(seed: u64, len in 1_u32..500) {
             let order = Permutation::new(seed, len);
             let mut met: Vec<u32> = (0..len).map(|place| order.at(place)).collect();
             prop_assert!((0..len).all(|place| order.place_of(order.at(place)) == place));
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn a_regular_graph_has_the_requested_degree_and_a_small_diameter() {
+    fn regular_graph_has_requested_degree_and_small_diameter() {
         for (peers, degree) in (1..70).flat_map(|peers| (2..20).map(move |degree| (peers, degree))) {
             let graph = graph(Topology::Regular { degree }, 3, peers);
             let expected = degree.min(peers - 1) as usize;

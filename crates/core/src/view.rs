@@ -233,20 +233,20 @@ mod tests {
     }
 
     #[test]
-    fn a_log_is_published_as_its_run_length_encoded_tail() {
+    fn show_log_publishes_run_length_encoded_tail() {
         assert_eq!(notes(1, |cx| cx.show_log("log", 3..=7, 4, |index| index / 5)), ["log 0 log\t3\t4\t2 0\t3 1"]);
         assert_eq!(notes(1, |cx| cx.show_log("log", 1..=1000, 0, |_| 7)), ["log 0 log\t873\t0\t128 7"]);
         assert_eq!(notes(1, |cx| cx.show_log("log", RangeInclusive::new(1, 0), 0, |_| 7)), ["log 0 log\t1\t0"]);
     }
 
     #[test]
-    fn fields_are_truncated_and_have_no_control_characters() {
+    fn view_fields_are_truncated_and_sanitized() {
         let cut = format!("role 0 a b \t{}…", "é".repeat(SHORT));
         assert_eq!(notes(1, |cx| cx.show_role("a\tb\n", "é".repeat(SHORT + 1))), [cut]);
     }
 
     #[test]
-    fn peers_above_the_limit_do_not_publish_tables() {
+    fn table_views_omit_peers_above_id_limit() {
         let publish = |cx: &mut Context<'_, Publisher>| {
             cx.show_matrix("m", PeerId(101), "x");
             cx.show_matrix("m", PeerId(2), "y");

@@ -32,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn exactly_one_fault_is_accepted() {
+    fn fault_parser_requires_exactly_one_fault() {
         assert_eq!(read_fault("crash([3, 4])"), Ok(Fault::Crash { peers: Peers::Numbers(vec![3, 4]) }));
         assert_eq!(read_fault("heal()"), Ok(Fault::Heal));
         let error_of = |text: &str| read_fault(text).unwrap_err().to_string();

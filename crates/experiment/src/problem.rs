@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_typo_suggests_the_closest_name() {
+    fn did_you_mean_suggests_closest_name() {
         assert_eq!(did_you_mean("flod", ["flood", "flood-faults", "ring"]), Some("flood"));
         assert_eq!(did_you_mean("flood-fautls", ["flood", "flood-faults", "ring"]), Some("flood-faults"));
         assert_eq!(did_you_mean("zebra", ["flood", "ring"]), None);

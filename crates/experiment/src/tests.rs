@@ -130,7 +130,7 @@ fn a_written_experiment_round_trips() {
 }
 
 #[test]
-fn explore_varies_only_parameters_that_the_user_did_not_set() {
+fn explore_varies_only_unset_parameters() {
     let experiment = read(&file("seed = 9, explore = {\"peers\": [3, 5]}")).unwrap();
     let peers = |count: u64| Values::from([("peers".to_string(), json!(count))]);
     assert_eq!(experiment.variants(&Values::new()), [peers(3), peers(5)]);
@@ -175,7 +175,7 @@ fn file_errors_have_a_line_and_a_column() {
 }
 
 #[test]
-fn resource_limits_stop_runaway_files() {
+fn resource_limits_stop_runaway_evaluation() {
     let bombs = [
         "x = \"a\" * 1000000000",
         "x = [0] * 1000000000",
@@ -246,7 +246,7 @@ fn broken_files_are_listed_with_their_errors() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
     #[test]
-    fn mutated_files_never_panic(cut in 0_usize..1_600, put in "[a-z(){}\\[\\]=,:\"0-9+*. \n-]{0,12}") {
+    fn loading_mutated_experiment_never_panics(cut in 0_usize..1_600, put in "[a-z(){}\\[\\]=,:\"0-9+*. \n-]{0,12}") {
         let mut source = rumormill_test_kit::FLOOD_EXPERIMENTS[1].1.to_string();
         let at = source.floor_char_boundary(cut.min(source.len()));
         source.insert_str(at, &put);
@@ -262,7 +262,7 @@ fn printed(lines: &str) -> String {
 }
 
 #[test]
-fn python_idioms_behave_as_in_python() {
+fn experiment_language_supports_common_python_idioms() {
     for (lines, expected) in [
         ("\u{feff}def f():\n\tif True:\n\t\treturn 'a\tb'\nprint(f(),\t1, sep = '-')", "a\tb-1"),
         ("x = 1\nx += 2 # two\nx *= 1 + 1; x -= 1\nif x: x //= 2\nprint(x)", "2"),
@@ -310,7 +310,7 @@ fn errors_in_rewritten_code_report_the_original_line() {
 }
 
 #[test]
-fn a_field_function_without_a_return_statement_is_an_error() {
+fn callback_without_return_statement_is_rejected() {
     let with = |body: &str| read(&format!("def planned(p):\n  {body}\n{}", file("faults = planned")));
     assert!(with("x = [at('1s', heal())]").unwrap_err().contains("planned(p) returned None"));
     assert!(with("if p.peers > 99:\n    return [at('1s', heal())]").unwrap().faults.is_empty());

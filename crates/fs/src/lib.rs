@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failed_write_leaves_the_old_content_and_no_temporary_file() {
+    fn failed_replace_leaves_directory_unchanged() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("run.json");
         replace(&path, "old").unwrap();

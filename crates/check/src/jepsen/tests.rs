@@ -142,7 +142,7 @@ fn counter_set_and_bank_anomalies_are_detected() {
 }
 
 #[test]
-fn each_anomaly_is_forbidden_at_its_isolation_level_and_allowed_at_a_weaker_one() {
+fn isolation_level_determines_forbidden_anomalies() {
     let long_fork = ["[:append :x 1]", "[:append :y 1]", "[:r :x [1]] [:r :y []]", "[:r :x []] [:r :y [1]]"];
     let aborted = events("0 invoke txn [[:append :x 1]] | 0 fail txn nil | 1 invoke txn [] | 1 ok txn [[:r :x [1]]]");
     let stale = events("0 invoke txn [] | 0 ok txn [[:append :x 1]] | 1 invoke txn [] | 1 ok txn [[:r :x []]]");

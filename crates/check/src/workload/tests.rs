@@ -76,7 +76,7 @@ fn losing_state_violates_linearizability() {
 }
 
 #[test]
-fn calls_at_one_peer_form_a_session() {
+fn session_checkers_run_on_recorded_workloads() {
     only_forgetting_violates::<KeyValue>(|| checked_by::<_, KeyValue>("ryw", read_your_writes));
     let unknown = violations::<Tickets>(checked_by::<_, Tickets>("ryw", read_your_writes), u64::MAX);
     assert!(unknown[0].ends_with("implement Workload::kind"), "{unknown:?}");

@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crate_is_written_completely_and_never_overwritten() {
+    fn create_instantiates_template_without_overwriting() {
         let parent = tempfile::tempdir().unwrap();
         let folder = create(&options(parent.path(), "mine")).unwrap();
         assert!(fs::read_to_string(folder.join("experiments/mine.star")).unwrap().contains("name = \"mine\""));

@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_series_is_a_curve_and_published_values_are_dashed() {
+    fn plot_separates_measured_and_published_curves() {
         let columns =
             [("links", Unit::Plain), ("policy", Unit::Plain), ("ours", Unit::Number), ("paper", Unit::Number)];
         let mut table = Table::new("Cost <beside>", &columns);

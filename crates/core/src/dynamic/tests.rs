@@ -112,14 +112,14 @@ fn link_down<P: Hosted>(config: &P::Config) -> (Vec<String>, u64) {
 }
 
 #[test]
-fn link_events_writes_and_random_numbers_are_forwarded() {
+fn type_erased_protocol_produces_identical_effects() {
     let direct = link_down::<Probe>(&());
     assert_eq!(direct.0.len(), 4);
     assert_eq!(link_down::<Dynamic<Local>>(&Config::new::<Probe>(())), direct);
 }
 
 #[test]
-fn an_erased_message_keeps_its_wire_behaviour() {
+fn type_erasure_preserves_message_encoding_and_metadata() {
     let (config, hello) = (Config::<Local>::new::<Probe>(()), Hello(PeerId(9)));
     let mut bytes = Vec::new();
     Message::<Local>::new::<Probe>(hello.clone()).encode(&mut bytes);

@@ -96,7 +96,7 @@ fn oversized_and_invalid_computations_are_rejected() {
 }
 
 #[test]
-fn an_expression_evaluates_for_a_million_peers() {
+fn evaluation_scales_to_a_million_peers() {
     let values = values("100 if peerid % 7 == 1 and peerid < peers // 2 else peerid % 10", 1_000_000).unwrap();
     assert_eq!(values.len(), 1_000_000);
     assert_eq!([values[0], values[1], values[999_998]], [100, 2, 9]);
@@ -104,12 +104,12 @@ fn an_expression_evaluates_for_a_million_peers() {
 
 proptest! {
     #[test]
-    fn arbitrary_text_never_panics(text in "[0-9a-z+*/%<>=!()\\[\\],. \n\"#-]{0,80}") {
+    fn evaluator_never_panics_on_arbitrary_text(text in "[0-9a-z+*/%<>=!()\\[\\],. \n\"#-]{0,80}") {
         fuzz_expression(text.as_bytes());
     }
 
     #[test]
-    fn arbitrary_token_sequences_never_panic(words in proptest::collection::vec(
+    fn evaluator_never_panics_on_arbitrary_tokens(words in proptest::collection::vec(
         prop::sample::select(vec!["peerid", "peers", "1", "0", "9223372036854775807", "2.5", "if", "else", "and", "or",
             "not", "in", "(", ")", "[", "]", ",", "+", "-", "*", "/", "//", "%", "<<", ">>", "==", "<", "~", "&", "|",
             "^", "range(", "min(", "max(", "sum(", "len(", "abs(", "int(", "float(", "True"]), 0..30)) {

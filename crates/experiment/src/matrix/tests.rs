@@ -64,7 +64,7 @@ fn consecutive_integer_latencies_are_not_mistaken_for_labels() {
 }
 
 #[test]
-fn an_asymmetric_matrix_of_three_sites_is_not_a_list() {
+fn three_column_matrix_is_not_mistaken_for_edge_list() {
     assert_eq!(parsed("0,10,20\n11,0,30\n10,11,0\n", None).0, [0, 10, 20, 11, 0, 30, 10, 11, 0].map(|ms| ms * 1_000));
 }
 
@@ -86,7 +86,7 @@ fn suspicious_values_produce_warnings() {
 }
 
 #[test]
-fn errors_name_their_cause() {
+fn malformed_matrices_produce_specific_errors() {
     for (text, cause) in [
         ("", "no numbers"),
         ("0,12,80\n12,0\n80,75,0\n", "line 2 has 2 times, but there are 3 rows"),
@@ -113,7 +113,7 @@ proptest! {
     }
 
     #[test]
-    fn arbitrary_text_does_not_panic(text in "([0-3]|a|,|,|,|;|\"|-| |\n|\n){0,40}") {
+    fn matrix_parser_never_panics_on_arbitrary_text(text in "([0-3]|a|,|,|,|;|\"|-| |\n|\n){0,40}") {
         let _ = read(text.as_bytes(), None);
     }
 }

@@ -27,7 +27,7 @@ fn text(verdict: &Verdict) -> &str {
 
 /// Figure 3 of Bouajjani et al., "On Verifying Causal Consistency" (POPL 2017).
 #[test]
-fn the_litmus_histories_have_their_published_verdicts() {
+fn litmus_histories_match_published_verdicts() {
     let a = history(|build| {
         build.session(1).write("x", 1).read("x", 2);
         build.session(2).write("x", 2).read("x", 1);
@@ -109,7 +109,7 @@ fn bad_patterns_are_explained_in_the_witness() {
 }
 
 #[test]
-fn reading_a_later_write_of_the_same_session_is_a_cycle() {
+fn reading_future_write_creates_causal_cycle() {
     let future = history(|build| _ = build.session(1).read("x", 1).write("x", 1));
     assert_eq!(found(&future), ["CyclicCO"; 3]);
 }
@@ -132,7 +132,7 @@ fn a_session_token_carries_the_causal_past() {
 }
 
 #[test]
-fn a_pending_write_counts_only_if_it_was_read() {
+fn pending_write_joins_causal_order_only_when_read() {
     let unread = history(|build| {
         build.session(1).write("x", 1).write("x", 2).lost().read("x", 1);
     });
@@ -210,7 +210,7 @@ fn a_history_round_trips_through_json() {
 
 /// Ensures that the differential tests exercise every ordering violation.
 #[test]
-fn random_histories_include_valid_ones_and_each_order_violation() {
+fn history_generator_covers_every_ordering_violation() {
     use proptest::strategy::ValueTree;
     let mut runner = proptest::test_runner::TestRunner::deterministic();
     let mut patterns = std::collections::BTreeMap::<&str, usize>::new();

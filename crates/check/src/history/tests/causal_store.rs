@@ -417,7 +417,7 @@ fn missing_optional_data_causes_no_false_violation() {
 
 /// The full run checks 10,000 operations, which should take well under five seconds.
 #[test]
-fn a_large_causal_history_is_decided() {
+fn checkers_reach_verdict_on_large_causal_history() {
     let history = Store::history(Bug::None, ALL, 1, rumormill_test_kit::scaled(2_000, 10_000), 50);
     for promise in promised().chain([Promise::CausalMemory]) {
         let verdict = promise.check(&history);

@@ -16,7 +16,7 @@ fn check(write: impl FnOnce(&mut Builder)) -> Verdict {
 }
 
 #[test]
-fn a_read_reflects_writes_that_returned_before_its_invocation() {
+fn linearizable_read_must_reflect_completed_writes() {
     assert!(check(|build| _ = build.session(1).write("x", 1).read("x", 1)).holds());
     let stale = check(|build| {
         build.session(1).write("x", 1);
@@ -70,7 +70,7 @@ fn concurrent_operations_may_linearize_in_any_order() {
 }
 
 #[test]
-fn operations_with_touching_intervals_are_concurrent_only_across_sessions() {
+fn session_order_breaks_timestamp_ties() {
     let touching = |session: u64| {
         check(|build| {
             build.session(1).write("x", 1).during(0, 1);
@@ -97,7 +97,7 @@ fn a_pending_operation_takes_effect_at_most_once() {
 }
 
 #[test]
-fn counters_sets_and_deletes_are_checked() {
+fn linearizability_checker_supports_counters_sets_and_deletes() {
     assert!(check(|build| _ = build.session(1).add("n", 2).add("n", -5).total("n", -3)).holds());
     assert!(check(|build| _ = build.session(1).add("n", 2).total("n", 3)).is_violated());
     assert!(check(|build| _ = build.session(1).insert("s", "b").insert("s", "a").members("s", &["b", "a"])).holds());
@@ -118,7 +118,7 @@ fn immediate_linearizability_checks_only_immediate_operations() {
 }
 
 #[test]
-fn a_search_that_exceeds_its_limit_is_undecided() {
+fn exceeding_search_limit_yields_undecided_verdict() {
     // Many concurrent additions of distinct amounts, and a total that matches no subset sum.
     let verdict = check(|build| {
         for session in 0..40 {

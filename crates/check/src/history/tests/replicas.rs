@@ -81,7 +81,7 @@ fn the_forced_order_must_respect_causality() {
 }
 
 #[test]
-fn a_later_forced_update_must_have_the_higher_version() {
+fn versions_must_increase_along_forced_order() {
     let order = |versions: [u64; 3]| {
         verdict_text(Promise::OneOrder, |build| {
             for (session, version) in (1..).zip(versions) {
@@ -117,7 +117,7 @@ fn a_final_read_must_return_the_newest_write() {
 }
 
 #[test]
-fn duplicate_and_uninvoked_executions_violate_exactly_once() {
+fn duplicate_or_spurious_execution_violates_exactly_once() {
     let once = |executed: &[(u64, u64)]| {
         verdict_text(Promise::ExactlyOnce, |build| {
             build.session(1).add("n", 1).add("n", 2).lost();
@@ -138,7 +138,7 @@ fn duplicate_and_uninvoked_executions_violate_exactly_once() {
 }
 
 #[test]
-fn a_counter_must_be_within_the_bounds_of_its_additions() {
+fn out_of_bounds_counter_read_violates_exactly_once() {
     let total = |total: i64, quiet: bool| {
         verdict_text(Promise::ExactlyOnce, |build| {
             build.session(1).add("n", 4).add("n", 3).lost().add("n", -2);
@@ -165,7 +165,7 @@ fn a_counter_must_be_within_the_bounds_of_its_additions() {
 }
 
 #[test]
-fn a_set_must_contain_its_acknowledged_inserts_and_no_unknown_member() {
+fn lost_or_spurious_set_member_violates_exactly_once() {
     let members = |members: &[&str], quiet: bool| {
         verdict_text(Promise::ExactlyOnce, |build| {
             build.session(1).insert("s", "a").insert("s", "b").lost();
@@ -223,7 +223,7 @@ fn replicas_must_converge_to_the_same_state() {
 }
 
 #[test]
-fn all_sessions_must_read_the_same_value_in_quiescence() {
+fn divergent_reads_after_quiescence_violate_convergence() {
     let reads = |second: i32| {
         verdict_text(Promise::Convergence, |build| {
             build.session(1).write("x", 1).write("x", 2);

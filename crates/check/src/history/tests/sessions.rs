@@ -29,7 +29,7 @@ fn a_consistent_history_satisfies_all_four_guarantees() {
 }
 
 #[test]
-fn a_session_that_misses_its_own_write_violates_read_your_writes() {
+fn stale_read_after_write_violates_read_your_writes() {
     let (found, text) = broken(|build| _ = build.session(3).write("x", 5).absent("x"));
     assert_eq!(found, ["ReadYourWrites"]);
     assert_eq!(
@@ -70,7 +70,7 @@ fn reading_an_older_value_violates_monotonic_reads() {
 }
 
 #[test]
-fn seeing_a_write_without_its_predecessor_violates_monotonic_writes() {
+fn reordered_session_writes_violate_monotonic_writes() {
     let (found, text) = broken(|build| {
         build.session(1).write("x", 1).write("y", 2);
         build.session(2).read("y", 2).absent("x");
@@ -85,7 +85,7 @@ fn seeing_a_write_without_its_predecessor_violates_monotonic_writes() {
 }
 
 #[test]
-fn seeing_a_write_without_its_read_dependency_violates_writes_follow_reads() {
+fn missing_read_dependency_violates_writes_follow_reads() {
     let (found, text) = broken(|build| {
         build.session(1).write("x", 1);
         build.session(2).read("x", 1).write("y", 2);
@@ -103,7 +103,7 @@ fn seeing_a_write_without_its_read_dependency_violates_writes_follow_reads() {
 }
 
 #[test]
-fn a_read_label_must_cover_the_earlier_labels_of_its_session() {
+fn regressing_vector_timestamp_violates_session_guarantees() {
     let (found, text) = broken(|build| _ = build.session(1).write("x", 1).label(&[2, 0]).absent("y").label(&[1, 5]));
     assert_eq!(found, ["ReadYourWrites"]);
     let expected = "session 1 wrote x = 1 with label [2, 0], and then found y absent from a state with label [1, 5], which \
@@ -116,7 +116,7 @@ fn a_read_label_must_cover_the_earlier_labels_of_its_session() {
 }
 
 #[test]
-fn a_replica_must_not_execute_a_write_before_its_session_dependencies() {
+fn out_of_order_execution_violates_session_guarantees() {
     let own = |executed: &[(u64, u64)]| {
         broken(|build| {
             build.session(1).write("x", 1).add("n", 1);

@@ -142,7 +142,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(400, 2_000)))]
 
     #[test]
-    fn a_set_history_with_a_valid_execution_is_never_rejected(seed in any::<u64>()) {
+    fn valid_set_histories_are_never_rejected(seed in any::<u64>()) {
         let history = small(seed);
         if is_explained(&history) {
             for promise in PROMISES {
@@ -203,7 +203,7 @@ fn a_removal_that_undoes_a_later_insert_is_detected() {
 
 /// Observing a removal adds the removal and its dependencies to the read's causal past.
 #[test]
-fn a_set_read_causally_follows_the_updates_that_it_reflects() {
+fn set_read_causally_depends_on_observed_updates() {
     let mut build = SessionHistory::build();
     build.session(1).insert("s", "a");
     build.session(2).members("s", &["a"]).write("x", 1).remove("s", "a");
@@ -219,7 +219,7 @@ fn a_set_read_causally_follows_the_updates_that_it_reflects() {
 }
 
 #[test]
-fn a_final_set_read_must_reflect_the_newest_update_of_each_member() {
+fn final_set_read_must_reflect_newest_updates() {
     let history = |members: &[&str]| {
         let mut build = SessionHistory::build();
         build.session(1).insert("s", "a").version(3).insert("s", "b").version(4);

@@ -119,7 +119,7 @@ proptest! {
 
     /// Gibbons and Korach's zone algorithm applies because no value is written twice.
     #[test]
-    fn the_zone_algorithm_agrees_with_the_search(seed in any::<u64>(), sessions in 1..6_usize, operations in 1..24_usize) {
+    fn zone_algorithm_matches_general_search(seed in any::<u64>(), sessions in 1..6_usize, operations in 1..24_usize) {
         let history = SingleCopy::history(seed, operations, sessions, 1, 20);
         let timed: Vec<Timed<Operation>> = history.operations.iter().map(|operation| {
             let Operation { id, invoked, returned, .. } = *operation;

@@ -44,7 +44,7 @@ fn corrupt(lines: &mut [String], rng: &mut Rng) {
 }
 
 #[test]
-fn corruption_never_silently_makes_an_invalid_history_valid() {
+fn file_corruption_never_silently_hides_violation() {
     let (mut tried, mut refused) = (0, 0);
     for name in [
         "cas-register",

@@ -83,7 +83,7 @@ fn malformed_events_in_a_log_are_rejected() {
 }
 
 #[test]
-fn index_and_time_fields_that_contradict_the_file_order_affect_the_verdict() {
+fn out_of_order_indices_and_timestamps_are_detected() {
     let grouped = |field: &str, stamps: [&str; 4], value: &str| {
         let events = ["0 invoke read", &format!("0 ok read :value {value}"), "1 invoke write :value 1", "1 ok write"];
         edn(&events
@@ -140,7 +140,7 @@ fn a_vacuous_history_is_not_reported_as_valid() {
 }
 
 #[test]
-fn all_forms_that_clojure_prints_are_parsed() {
+fn parser_accepts_clojure_printed_forms() {
     let printed = r#"#'a.b/c #"\d+\"" #<Foo a->b [<init>> #object[Foo 0x1f "x"] #error {:at [a$b c "d" 1]} #:a{:b 1} 1/2 1.5M
         ##-Inf \( \newline ^{:a 1} [] #inst "2020" "\f\u00e9\ud83d\ude00" #=(a b) #(inc %)"#;
     let values = Datum::parse(&format!("[{printed}]")).unwrap();
@@ -168,7 +168,7 @@ fn transactions_may_omit_process_ids_and_read_values() {
 }
 
 #[test]
-fn the_initial_option_is_honored_and_suggested_when_missing() {
+fn initial_option_sets_initial_model_state() {
     for (model, initial, history, without) in [
         ("cas-register", "0", "read 0 | cas [0 3]", "invalid: --initial"),
         ("cas-register", "0", "cas [0 3] | write 0", "invalid: --initial"),
@@ -251,7 +251,7 @@ fn every_final_read_of_a_set_is_checked() {
 }
 
 #[test]
-fn version_order_is_inferred_from_real_time_process_order_or_wfr_as_configured() {
+fn version_order_inference_follows_checker_options() {
     let stale = |reader| {
         let txns = [(0, "[:w :k 10]"), (0, "[:w :k 20]"), (reader, "[:r :k 10]")];
         Ok(events(

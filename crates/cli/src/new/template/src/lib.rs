@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_forwards_the_first_rumor_that_it_hears() {
+    fn peer_forwards_only_first_rumor() {
         let state = Gossip { is_source: false, hops: None };
         let mut peer = TestPeer::new(state, (), PeerId(1), &[PeerId(2)]);
         peer.message(PeerId(3), Rumor { hops: 3 });
