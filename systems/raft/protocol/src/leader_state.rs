@@ -108,13 +108,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn majority_is_the_highest_value_that_more_than_half_reach() {
+    fn majority_returns_the_lower_median() {
         assert_eq!([majority(vec![]), majority(vec![7]), majority(vec![7, 3])], [0, 7, 3]);
         assert_eq!([majority(vec![1, 9, 5]), majority(vec![9, 9, 1, 1]), majority(vec![9, 1, 9, 1, 9])], [5, 1, 9]);
     }
 
     #[test]
-    fn the_lease_starts_with_the_last_round_that_a_quorum_acknowledged() {
+    fn lease_starts_at_the_latest_quorum_acknowledged_round() {
         let member = |peer| Member { peer: PeerId(peer), incarnation: 0 };
         let at = |millis: u64| Instant::from_nanos(millis * 1_000_000);
         let members = [1, 2, 3].map(member);

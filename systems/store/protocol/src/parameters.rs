@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_value_is_reported_with_its_parameter() {
+    fn validation_errors_name_the_invalid_parameter() {
         let text = |text: &str| Value::Text(text.into());
         let wrong: [(&str, Value, &str); 8] = [
             ("replicas", Value::Count(0), "replicas: 0 is not between 1 and 64"),

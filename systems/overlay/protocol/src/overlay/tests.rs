@@ -103,7 +103,7 @@ fn an_overlay_heals_after_crashes_partitions_and_loss() {
 }
 
 #[test]
-fn a_cheater_fails_the_audit_of_its_neighbors() {
+fn audits_detect_inflated_link_costs() {
     let (simulation, _) = scenario(3, 20, 600).with("cheaters", Value::Count(2)).run(StopRule::TimeLimit);
     for cheater in [19, 20] {
         let linked = simulation.state(cheater).unwrap().links().to_vec();
@@ -189,7 +189,7 @@ fn links_are_not_biased_towards_the_first_responders() {
 }
 
 #[test]
-fn a_node_whose_clock_went_back_overrides_its_old_link_state() {
+fn old_link_state_is_superseded_after_a_clock_rollback() {
     let config = <Overlay as Launch>::config(&Parameters([("peers".into(), Value::Count(3))].into())).unwrap();
     let state = Overlay::peer(&config, Seat { peerid: 1, peers: 3 });
     let mut node = TestPeer::new(state, config, PeerId(1), &[2, 3].map(PeerId));
@@ -245,7 +245,7 @@ fn redundant_and_retransmitted_packets_take_node_disjoint_paths() {
 }
 
 #[test]
-fn with_open_membership_a_ping_reintroduces_a_forgotten_node() {
+fn a_ping_triggers_rediscovery_of_a_forgotten_node() {
     let parameters = [("peers".into(), Value::Count(1)), ("open".into(), Value::Flag(true))];
     let config = <Overlay as Launch>::config(&Parameters(parameters.into())).unwrap();
     let state = Overlay::peer(&config, Seat { peerid: 1, peers: 1 });
@@ -270,7 +270,7 @@ fn with_open_membership_a_ping_reintroduces_a_forgotten_node() {
 }
 
 #[test]
-fn the_ring_order_follows_peer_numbers_and_not_ids() {
+fn the_ring_is_ordered_by_peer_number() {
     let parameters =
         [("peers", Value::Count(4)), ("degree", Value::Count(1)), ("policy", Value::Text("regular".into()))];
     let parameters = Parameters(parameters.map(|(name, value)| (name.to_string(), value)).into());
@@ -291,7 +291,7 @@ fn the_ring_order_follows_peer_numbers_and_not_ids() {
 }
 
 #[test]
-fn stable_nodes_measure_less_often_and_notice_a_returning_node() {
+fn a_restarted_node_is_relinked_despite_rewiring_backoff() {
     let rewirings = |quiet: std::ops::Range<u64>| quiet.filter(|&quiet| rewires_after(quiet)).count();
     assert_eq!([rewirings(0..8), rewirings(64..128), rewirings(600..1_200)], [8, 4, 9]);
     let hour = 3_600;

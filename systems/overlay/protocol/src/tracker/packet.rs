@@ -385,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn each_packet_has_its_exact_wire_format() {
+    fn packets_match_the_golden_wire_format() {
         let hash = "0123456789abcdef0123456789abcdef01234567";
         let stamp = Some(Stamp { hash: hash.into(), number: 17 });
         let (one, two) = (node(1), node(2));

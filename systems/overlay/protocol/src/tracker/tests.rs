@@ -45,7 +45,7 @@ fn sweep(tracker: &mut Tracker, now: u64, answers: impl Fn(&Node) -> bool) {
 }
 
 #[test]
-fn live_nodes_stay_and_crashed_nodes_are_removed_despite_false_reports() {
+fn only_crashed_nodes_are_removed_despite_false_reports() {
     let node = {
         let nodes: Vec<Node> = (0..=10).map(node).collect();
         move |number: u64| nodes[number as usize].clone()
@@ -114,7 +114,7 @@ fn a_crashed_node_with_two_reports_is_removed_within_150_seconds() {
 
 /// egoTracker removed a live node after one report, ignored signs of life, and kept unreported crashed nodes.
 #[test]
-fn silence_removes_a_node_but_a_report_alone_does_not() {
+fn a_single_report_does_not_remove_a_live_node() {
     let mut tracker = registered(6);
     tracker.hear("RMV@10.0.0.2:7000@10.0.0.3:7000", "10.0.0.3", at(10));
     assert_eq!(tracker.members()[&node(2)].standing, MemberState::Suspect);
@@ -180,7 +180,7 @@ fn updates_are_accepted_after_wraparound_and_restart() {
 }
 
 #[test]
-fn a_failed_probe_and_the_reporter_are_recorded() {
+fn node_history_records_reporters_and_failed_probes() {
     let mut tracker = registered(5);
     tracker.hear("RMV@10.0.0.2:7000@10.0.0.3:7000", "10.0.0.3", at(10));
     sweep(&mut tracker, 50, |_| false);
@@ -201,7 +201,7 @@ fn malformed_and_overlong_input_gets_a_nack() {
 }
 
 #[test]
-fn only_self_reports_remove_immediately_and_the_node_limit_is_enforced() {
+fn tracker_enforces_node_limit_and_verifies_self_removal() {
     let mut tracker = Tracker::new(Config { nodes_max: 2, told_max: Some(1), ..Config::default() });
     for number in [1, 2] {
         let reply = tracker.add_overlay_node(node(number), at(0));

@@ -26,7 +26,7 @@ fn vote(term: u64, granted: bool) -> Message {
 }
 
 #[test]
-fn a_quorum_elects_a_leader_and_a_higher_term_deposes_it() {
+fn an_elected_leader_steps_down_on_a_higher_term() {
     let mut voter = voter(1, 5);
     voter.start();
     let effects = voter.timer(Timer::Patience(1));
@@ -69,7 +69,7 @@ fn a_stale_leader_receives_the_current_term() {
 }
 
 #[test]
-fn a_second_leader_is_reported_and_the_term_does_not_overflow() {
+fn a_voter_handles_duplicate_leaders_and_term_overflow() {
     let mut voter = voter(1, 1);
     voter.start();
     voter.timer(Timer::Patience(1));

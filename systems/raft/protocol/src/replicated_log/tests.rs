@@ -28,7 +28,7 @@ fn committed(effects: &[EffectOf<ReplicatedLog>]) -> Vec<ClientEntry> {
 }
 
 #[test]
-fn a_single_peer_bootstraps_leads_and_commits() {
+fn a_single_node_group_commits_entries() {
     let mut peer = test_peer(1, 1);
     peer.start();
     peer.request(Request::Found);
@@ -46,7 +46,7 @@ fn a_single_peer_bootstraps_leads_and_commits() {
 }
 
 #[test]
-fn a_follower_resends_its_entries_until_they_are_committed() {
+fn a_follower_resubmits_uncommitted_client_entries() {
     let mut peer = test_peer(2, 3);
     peer.start();
     peer.request(Request::Found);
@@ -140,7 +140,7 @@ fn requests_are_parsed_and_parameters_are_validated() {
 }
 
 #[test]
-fn messages_round_trip_and_truncated_ones_are_rejected() {
+fn codec_round_trips_messages_and_rejects_truncation() {
     let mut kept = StateMachine::default();
     kept.write(4, ClientEntry { author: 1, number: 1 });
     let members = vec![Member { peer: PeerId(1), incarnation: 0 }, Member { peer: PeerId(2), incarnation: 77 }];

@@ -18,7 +18,7 @@ fn vote_responses(group: &mut Group) -> Vec<(u64, bool)> {
 }
 
 #[test]
-fn a_quorum_elects_one_leader_and_all_members_learn_of_it() {
+fn leader_election_requires_a_quorum() {
     let mut group = Group::with_leader(5);
     let leader = Some(member(1, 0));
     for peer in 1..=5 {
@@ -37,7 +37,7 @@ fn a_quorum_elects_one_leader_and_all_members_learn_of_it() {
 }
 
 #[test]
-fn a_partitioned_member_does_not_depose_the_leader_when_it_rejoins() {
+fn pre_vote_prevents_disruption_by_a_rejoining_member() {
     let mut group = Group::with_leader(3);
     group.isolated.insert(3);
     for _ in 0..5 {
@@ -57,7 +57,7 @@ fn a_partitioned_member_does_not_depose_the_leader_when_it_rejoins() {
 }
 
 #[test]
-fn members_with_a_leader_vote_only_in_a_leadership_transfer() {
+fn only_leadership_transfer_overrides_leader_stickiness() {
     let mut group = Group::with_leader(3);
     group.receive(3, 2, request_vote(7, false, false));
     assert_eq!((vote_responses(&mut group), group.raft(2).term()), (vec![(3, false)], 1), "the term is ignored too");

@@ -119,7 +119,7 @@ fn protocol_violations_are_reported_and_leave_the_log_unchanged() {
 }
 
 #[test]
-fn a_leader_refuses_commands_beyond_its_limits() {
+fn a_leader_enforces_backlog_and_command_size_limits() {
     let mut group = Group::with_leader(3);
     group.peer(1).config.uncommitted_max = 4;
     group.isolated = BTreeSet::from([2, 3]);
@@ -133,7 +133,7 @@ fn a_leader_refuses_commands_beyond_its_limits() {
 }
 
 #[test]
-fn read_index_waits_for_a_round_that_starts_after_the_request() {
+fn read_index_waits_for_a_fresh_heartbeat_round() {
     let mut group = Group::with_leader(3);
     group.propose(1, [7]);
     group.request(1, Request::Confirm { id: 1 });

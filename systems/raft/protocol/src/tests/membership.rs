@@ -10,7 +10,7 @@ fn lose_disk(group: &mut Group, peer: u64) -> Member {
 }
 
 #[test]
-fn a_peer_that_lost_its_disk_counts_only_after_it_is_readmitted() {
+fn a_wiped_peer_is_excluded_from_quorums_until_readmitted() {
     let mut group = Group::with_leader(3);
     group.propose(1, [7]);
     let new = lose_disk(&mut group, 3);
@@ -46,7 +46,7 @@ fn a_peer_that_lost_its_disk_counts_only_after_it_is_readmitted() {
 }
 
 #[test]
-fn the_vote_of_a_new_incarnation_does_not_count() {
+fn votes_from_unadmitted_incarnations_are_ignored() {
     let mut group = Group::with_leader(3);
     lose_disk(&mut group, 3);
     group.isolated.insert(1);
@@ -60,7 +60,7 @@ fn the_vote_of_a_new_incarnation_does_not_count() {
 }
 
 #[test]
-fn an_incarnation_survives_a_restart_but_not_a_lost_disk() {
+fn incarnation_changes_only_after_disk_loss() {
     let mut group = Group::with_leader(3);
     let new = lose_disk(&mut group, 3);
     group.boot(3);
@@ -69,7 +69,7 @@ fn an_incarnation_survives_a_restart_but_not_a_lost_disk() {
 }
 
 #[test]
-fn a_removed_member_learns_of_its_removal_and_sends_no_join_requests() {
+fn a_removed_member_sends_no_join_requests() {
     let mut group = Group::with_leader(3);
     group.request(1, Request::Change(Change::Remove(member(3, 0))));
     group.deliver();
@@ -124,7 +124,7 @@ fn invalid_membership_changes_are_refused() {
 }
 
 #[test]
-fn bootstrap_takes_effect_once_and_only_at_initial_members() {
+fn bootstrap_is_ignored_by_initialized_or_unlisted_peers() {
     let mut group = Group::bootstrapped(3);
     let before = group.raft(1).clone();
     group.request(1, Request::Found { members: vec![PeerId(1), PeerId(2)] });
@@ -153,7 +153,7 @@ fn with_uncommitted_member() -> (Group, Member) {
 }
 
 #[test]
-fn a_member_whose_addition_was_lost_asks_to_join_again() {
+fn an_uncommitted_member_repeats_its_join_request() {
     let (mut group, new) = with_uncommitted_member();
     group.timer(4, Timer::Patience);
     group.deliver();
@@ -161,7 +161,7 @@ fn a_member_whose_addition_was_lost_asks_to_join_again() {
 }
 
 #[test]
-fn a_snapshot_that_undoes_an_uncommitted_addition_is_not_a_removal() {
+fn snapshot_install_does_not_mark_a_pending_member_removed() {
     let (mut group, _) = with_uncommitted_member();
     let metadata = group.raft(2).snapshot_metadata_at(group.raft(2).commit()).unwrap();
     group.request(4, Request::Installed(metadata));

@@ -25,7 +25,7 @@ fn a_restart_replays_the_entries_after_the_snapshot() {
 }
 
 #[test]
-fn a_follower_behind_the_compacted_log_catches_up_from_a_snapshot() {
+fn a_lagging_follower_catches_up_from_a_snapshot() {
     let mut group = Group::with_leader(3);
     group.isolated.insert(3);
     group.propose(1, 0..10);
@@ -48,7 +48,7 @@ fn a_follower_behind_the_compacted_log_catches_up_from_a_snapshot() {
 }
 
 #[test]
-fn installing_a_snapshot_keeps_later_entries_only_if_the_log_matches() {
+fn snapshot_install_keeps_only_a_matching_log_suffix() {
     let bootstrapped = || {
         let mut group = Group::bootstrapped(3);
         let entries = [1, 1, 1].map(|term| Entry { term, payload: Payload::Command(5) }).to_vec();
@@ -68,7 +68,7 @@ fn installing_a_snapshot_keeps_later_entries_only_if_the_log_matches() {
 }
 
 #[test]
-fn a_crash_between_writes_leaves_a_log_without_a_gap() {
+fn log_stays_contiguous_after_a_crash_between_writes() {
     let mut group = Group::with_leader(3);
     group.isolated = BTreeSet::from([2, 3]);
     group.propose(1, 0..5);
@@ -110,7 +110,7 @@ fn a_crash_between_writes_leaves_a_log_without_a_gap() {
 }
 
 #[test]
-fn a_disk_that_cannot_be_decoded_is_set_aside() {
+fn corrupt_persistent_state_is_quarantined() {
     for key in ["id", "vote", "mark", "entry/\0\0\0\0\0\0\0\u{2}", "entry/\0\0\0\0\0\0\0\u{9}", "entry/"] {
         let mut group = Group::with_leader(3);
         group.propose(1, [7]);
@@ -131,7 +131,7 @@ fn a_disk_that_cannot_be_decoded_is_set_aside() {
 }
 
 #[test]
-fn snapshot_metadata_is_available_beyond_the_commit_index_after_a_restart() {
+fn snapshot_metadata_is_available_right_after_restart() {
     let mut group = Group::with_leader(3);
     group.propose(1, 0..10);
     let metadata = group.raft(1).snapshot_metadata_at(12);

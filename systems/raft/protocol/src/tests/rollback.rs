@@ -25,13 +25,13 @@ fn election_after_a_rollback(guarded: bool) -> Group {
 }
 
 #[test]
-fn without_the_guard_a_rolled_back_member_elects_a_leader_that_lacks_a_committed_entry() {
+fn an_unguarded_disk_rollback_violates_leader_completeness() {
     let group = election_after_a_rollback(false);
     assert!(group.raft(3).role() == Role::Leader && group.committed(3).is_empty());
 }
 
 #[test]
-fn with_the_guard_a_rolled_back_member_votes_only_for_an_up_to_date_log() {
+fn the_rollback_guard_preserves_committed_entries() {
     let mut group = election_after_a_rollback(true);
     assert_ne!(group.raft(3).role(), Role::Leader);
     group.isolated.clear();

@@ -50,7 +50,7 @@ fn elected(events: &[Event]) -> Result<BTreeMap<String, u64>, String> {
 }
 
 #[test]
-fn under_faults_each_term_has_at_most_one_leader_and_peers_converge() {
+fn elections_are_safe_and_live_under_faults() {
     let mut elections = 0;
     for seed in 0..SEEDS {
         let (outcome, events) = elect(seed, NO_PEERS);
@@ -64,7 +64,7 @@ fn under_faults_each_term_has_at_most_one_leader_and_peers_converge() {
 
 /// Shows that the test above can fail: a peer that loses its disk votes twice in a term.
 #[test]
-fn a_vote_forgotten_after_disk_loss_allows_two_leaders_in_a_term() {
+fn disk_loss_can_violate_election_safety() {
     let broken = (0..20 * SEEDS).find(|&seed| elected(&elect(seed, Peers::All).1).is_err());
     assert!(broken.is_some(), "no seed shows it");
 }

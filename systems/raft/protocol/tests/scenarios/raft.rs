@@ -317,7 +317,7 @@ impl Monitor for FreshReads {
 }
 
 #[test]
-fn under_faults_logs_agree_and_every_entry_is_applied() {
+fn log_replication_is_safe_and_live_under_faults() {
     let work = Arc::new(Mutex::new(Work::default()));
     let (shared, mut properties) = (Arc::clone(&work), ReplicatedLog::properties());
     properties.push(Property::on_trace("reads_are_fresh", "no read is stale, and no peer misbehaves", move || {
@@ -340,7 +340,7 @@ fn find_violation(bug: &str) -> (u64, Violation) {
 }
 
 #[test]
-fn the_adversary_finds_no_violation_without_an_injected_bug() {
+fn correct_raft_withstands_the_adversary() {
     for seed in seeds(0..SEEDS / 2) {
         let result = Adversary::new(seed, "none").run();
         assert_eq!(result.violations, [], "seed {seed}");
@@ -349,7 +349,7 @@ fn the_adversary_finds_no_violation_without_an_injected_bug() {
 }
 
 #[test]
-fn no_injected_bug_trips_an_assertion() {
+fn injected_bugs_do_not_cause_panics() {
     for (_, bug) in InjectedBug::ALL {
         for seed in seeds(0..4) {
             let random = finish(simulation(random_settings(seed, bug)));
@@ -378,7 +378,7 @@ fn reusing_an_incarnation_after_disk_loss_is_detected() {
 }
 
 #[test]
-fn faults_match_pre_votes_by_current_or_former_message_kind() {
+fn intercepts_match_pre_votes_by_current_or_legacy_name() {
     let count_sent = |dropped: &str, kind: &str| {
         let messages = Messages { from: Peers::All, to: Peers::All, kind: Some(dropped.into()) };
         let drop = Fault::Intercept { messages, action: Intercept::DropFor(Duration::from_secs(2)) };

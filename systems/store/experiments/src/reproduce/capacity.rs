@@ -89,19 +89,19 @@ mod tests {
     }
 
     #[test]
-    fn capacity_that_does_not_grow_fails_its_claim() {
+    fn scaling_claims_fail_when_capacity_is_flat() {
         assert_eq!(holds(|replicas| replicas, 1.0), [true, true, true]);
         assert_eq!(holds(|_| 1, 1.0), [false, true, false]);
     }
 
     #[test]
-    fn mispredicted_update_costs_fail_the_claims() {
+    fn capacity_claims_fail_when_update_costs_are_mispredicted() {
         assert_eq!(holds(|replicas| replicas, 0.0), [true, false, false]);
         assert_eq!(holds(|replicas| replicas, 4.0), [true, true, false]);
     }
 
     #[test]
-    fn the_gain_follows_from_the_message_counts() {
+    fn expected_capacity_gain_accounts_for_gossip_overhead() {
         let setting = |updates| Setting { updates, ..Setting::new(5) };
         assert_eq!([expected(&setting(0.0), 1.0), expected(&Setting::new(1), 1.0)], [5.0, 1.0]);
         // Each call costs 2 messages, plus 0.5 updates * 4 receivers * 0.1 messages at both sender and receiver.

@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn operations_that_exceed_the_formula_fail_their_claim() {
+    fn message_count_claim_fails_on_excess_gossip() {
         let all = || operations(true).into_iter();
         let table = |gossip| operations_table(&all().map(|setting| measured(setting, gossip)).collect::<Vec<_>>());
         assert_eq!(holds(&table(1))[..2], [true, true], "{:#?}", table(1).rows);
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn batching_that_saves_nothing_fails_its_claim() {
+    fn batching_claim_fails_without_message_savings() {
         let all = || batches(true).into_iter();
         let good = batches_table(&all().map(|setting| measured(setting, 1)).collect::<Vec<_>>());
         assert_eq!(holds(&good), [true, true], "{:#?}", good.rows);

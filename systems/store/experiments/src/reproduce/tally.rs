@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn gossip_counts_only_updates_not_yet_sent_to_its_receiver() {
+    fn gossiped_updates_are_counted_once_per_receiver() {
         let tally = play(&[
             (1, 3, 1, "update", None),
             (11, 3, 1, "update", None),
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_caused_by_consensus_are_not_periodic() {
+    fn messages_triggered_by_consensus_count_as_consensus_traffic() {
         let tally = play(&[
             (20, 1, 2, "AppendEntries", None),
             (21, 2, 1, "AppendEntriesResponse", Some(0)),
@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn the_busiest_replica_has_the_most_work_per_call() {
+    fn busiest_returns_the_highest_weighted_work_per_call() {
         let tally = play(&[
             (11, 3, 1, "query", None),
             (12, 1, 3, "reply", Some(0)),

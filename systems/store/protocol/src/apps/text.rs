@@ -216,7 +216,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn typed_operations_are_parsed() {
+    fn text_commands_parse_into_operations() {
         let set = kv::Update::Set([("x".into(), "5".into())].into());
         assert_eq!(parse(" SET x  5 "), Ok(Op::Update(Update::Kv(set))));
         assert_eq!(parse("get x"), Ok(Op::Query(Query::Kv(kv::Query::Get("x".into())))));

@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn a_waiter_wakes_when_its_entry_is_covered() {
+    fn waiters_wake_when_their_dependency_is_satisfied() {
         let mut waiting = Waiting::default();
         waiting.wait((slot(1), 5), Waiter::Chain(1));
         waiting.wait((slot(1), 5), Waiter::Chain(2));
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn the_shortfall_is_the_first_uncovered_entry() {
+    fn shortfall_returns_the_first_unmet_dependency() {
         let label: Timestamp = [(slot(1), 3), (slot(2), 2)].into_iter().collect();
         let value: Timestamp = [(slot(1), 3), (slot(3), 9)].into_iter().collect();
         assert_eq!(shortfall(&label, &value), Some((slot(2), 2)));

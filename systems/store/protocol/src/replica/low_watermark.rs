@@ -132,7 +132,7 @@ mod tests {
     use crate::Slot;
 
     #[test]
-    fn a_low_watermark_applies_once_its_updates_are_executed() {
+    fn low_watermark_advances_only_after_older_updates_execute() {
         let clock = |count| -> Timestamp { [(Slot::FORCED, count)].into_iter().collect() };
         let (mut low_watermark, mut next) = (0, None);
         advance(&mut low_watermark, &mut next, Some((10, &clock(5))), |needs| clock(4).covers(needs));

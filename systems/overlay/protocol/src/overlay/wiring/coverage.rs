@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn links_maximize_coverage() {
+    fn coverage_policy_maximizes_nodes_within_the_hop_limit() {
         // Nodes form a ring, and nodes 1 and 4 also link to 3.
         let mut graph = Graph::new(7);
         (0..7).for_each(|node| graph.set(node, [((node + 1) % 7, 1.0)]));

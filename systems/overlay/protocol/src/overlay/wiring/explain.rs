@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_utility_of_a_link_is_the_extra_cost_of_the_detour() {
+    fn link_utility_equals_the_extra_cost_of_the_detour() {
         // Node 0 links to 1 and 2, which link to each other. Only 2 links to 3.
         let mut graph = Graph::new(4);
         graph.set(1, [(2, 5.0)]);

@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn delay_is_additive_and_bandwidth_is_limited_by_the_bottleneck() {
+    fn path_cost_is_total_delay_or_bottleneck_bandwidth() {
         let graph = ring();
         assert_eq!(graph.costs(Metric::Delay, 0, None), [0.0, 1.0, 3.0, 6.0]);
         assert_eq!(graph.path(Metric::Delay, 0, 3), Some(vec![0, 1, 2, 3]));
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn removing_a_nodes_links_can_disconnect_the_graph() {
+    fn removing_outgoing_links_can_disconnect_the_graph() {
         let mut graph = ring();
         assert_eq!(graph.costs(Metric::Delay, 1, Some(2)), [f64::INFINITY, 0.0, 2.0, f64::INFINITY]);
         assert_eq!(graph.in_degrees(0), [1, 0, 1, 1]);

@@ -305,7 +305,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_best_swap_is_optimal_and_has_the_predicted_cost(seed: u64, links in 1_usize..6, worst: bool) {
+        fn best_swap_matches_brute_force_search(seed: u64, links in 1_usize..6, worst: bool) {
             let offers = random_matrix(seed, 9, if worst { Objective::Worst } else { Objective::Sum });
             let chosen: Vec<usize> = (0..links).collect();
             let (out, into, cost) = offers.best_swap(&chosen, 0).unwrap();

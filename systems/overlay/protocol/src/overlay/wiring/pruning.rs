@@ -61,7 +61,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn pruning_keeps_the_optimum_if_it_saves_enough(seed: u64, epsilon in 0.0..0.3, metric in 0..2, worst: bool) {
+        fn pruning_preserves_gains_above_epsilon(seed: u64, epsilon in 0.0..0.3, metric in 0..2, worst: bool) {
             let (mut rng, nodes) = (Rng::new(seed), 14);
             let metric = [Metric::Delay, Metric::Bandwidth][metric as usize];
             let mut cost = || metric.heard(1 + rng.below(100_000) as u32);

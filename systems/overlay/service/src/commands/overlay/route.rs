@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_detour_can_be_faster_than_the_direct_path() {
+    fn route_reports_both_overlay_and_direct_delay() {
         let contact = |seed| Contact {
             key: Identity::from_seed(&[seed; 32]).key(),
             address: ([127, 0, 0, 1], 7_400 + u16::from(seed)).into(),

@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn chunks_are_small_and_hold_all_rows_in_order() {
+    fn imports_are_split_into_ordered_size_limited_chunks() {
         let movie = |id: u32| Movie {
             id: MovieId(id),
             title: "x".repeat(id as usize % 300),

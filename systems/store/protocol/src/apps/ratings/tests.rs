@@ -245,7 +245,7 @@ fn a_movie_without_ratings_has_no_average() {
 }
 
 #[test]
-fn an_import_neither_overwrites_ratings_nor_restores_deleted_ones() {
+fn reimport_preserves_user_ratings_and_deletions() {
     let mut state = Ratings::default();
     let row = |user, time, stars| Row { user: UserId(user), movie: MovieId(1), score: score(stars), time };
     let data = Update::Import { movies: vec![movie(1, "Heat", 1995)], ratings: vec![row(1, 10, 2.0), row(2, 10, 2.0)] };
@@ -263,7 +263,7 @@ fn an_import_neither_overwrites_ratings_nor_restores_deleted_ones() {
 }
 
 #[test]
-fn title_search_tries_exact_then_case_insensitive_then_word_matches() {
+fn title_search_falls_back_from_exact_to_looser_matches() {
     let mut state = Ratings::default();
     let movies = vec![
         movie(1, "Emma", 1996),

@@ -46,7 +46,7 @@ fn pending_calls_per_front_end_are_limited() {
 }
 
 #[test]
-fn idle_sessions_are_evicted_and_new_ones_inherit_their_labels() {
+fn new_sessions_inherit_the_labels_of_evicted_sessions() {
     let mut harness = Harness::new();
     for first in (0..MAX_SESSIONS as u128).step_by(1_024) {
         let output = harness.submit((first..first + 1_024).map(|session| get(0, session)).collect());

@@ -80,7 +80,7 @@ fn an_overloaded_replica_still_gets_the_next_call() {
 }
 
 #[test]
-fn a_call_that_all_replicas_refuse_is_retried_with_backoff_until_its_timeout() {
+fn refused_calls_are_retried_with_backoff_until_timeout() {
     let mut harness = Harness::new();
     let calls = harness.submit(vec![set(1, 7)]).only().1.calls.clone();
     for round in 0..3 {
@@ -108,7 +108,7 @@ fn a_call_that_all_replicas_refuse_is_retried_with_backoff_until_its_timeout() {
 }
 
 #[test]
-fn with_a_zero_timeout_each_replica_is_tried_once_in_order() {
+fn zero_timeout_tries_each_replica_once_in_order() {
     let mut harness = Harness::new();
     let calls = harness.submit(vec![set(1, 7)]).only().1.calls.clone();
     harness.refuse(1, &calls, Refusal::Offline);
@@ -123,7 +123,7 @@ fn with_a_zero_timeout_each_replica_is_tried_once_in_order() {
 }
 
 #[test]
-fn with_a_zero_timeout_each_unresponsive_replica_is_tried_once() {
+fn zero_timeout_tries_each_unresponsive_replica_once() {
     let mut harness = Harness::new();
     harness.submit(vec![ClientCall { patience: Duration::ZERO, ..set(2, 8) }]);
     assert_eq!(harness.wait(millis(100)).to(), 2);
@@ -132,7 +132,7 @@ fn with_a_zero_timeout_each_unresponsive_replica_is_tried_once() {
 }
 
 #[test]
-fn forced_calls_follow_the_primary() {
+fn forced_calls_are_routed_to_the_primary() {
     let mut harness = Harness::new();
     let forced = |ticket, session| ClientCall { order: Order::Forced, ..set(ticket, session) };
     let calls = harness.submit(vec![forced(1, 7), set(2, 7)]).only().1.calls.clone();
@@ -157,7 +157,7 @@ fn redirects_to_the_primary_do_not_loop() {
 }
 
 #[test]
-fn a_late_update_has_an_unknown_outcome_and_a_late_query_gets_a_new_time() {
+fn only_queries_get_a_new_timestamp_when_refused_as_late() {
     let mut harness = Harness::new();
     let calls = harness.submit(vec![set(1, 7), get(2, 7)]).only().1.calls.clone();
     assert_eq!(harness.refuse(1, &calls, Refusal::Late).to(), 2, "the next replica's clock may accept the call");
@@ -172,7 +172,7 @@ fn a_late_update_has_an_unknown_outcome_and_a_late_query_gets_a_new_time() {
 }
 
 #[test]
-fn a_call_that_depends_on_lost_updates_fails_without_a_retry() {
+fn calls_with_lost_dependencies_fail_without_retry() {
     let mut harness = Harness::new();
     let calls = harness.submit(vec![get(1, 7)]).only().1.calls.clone();
     let lost = Refusal::Lost(Slot { replica: PeerId(2), incarnation: 0 }, 5);
@@ -181,7 +181,7 @@ fn a_call_that_depends_on_lost_updates_fails_without_a_retry() {
 }
 
 #[test]
-fn an_oversized_answer_fails_only_its_own_query() {
+fn an_oversized_answer_does_not_fail_other_queries() {
     let mut harness = Harness::new();
     let calls = harness.submit(vec![get(1, 7), get(2, 7)]).only().1.calls.clone();
     let output = harness.refuse(1, &calls[..1], Refusal::Large);
@@ -218,7 +218,7 @@ fn a_newer_membership_is_adopted() {
 }
 
 #[test]
-fn new_timestamps_exceed_every_time_seen() {
+fn replies_advance_the_hybrid_logical_clock() {
     let mut harness = Harness::new();
     let calls = harness.submit(vec![set(1, 7)]).only().1.calls.clone();
     harness.reply(1, Replies { time: 1_000_000, ..answers(&calls, &label(&[(1, 1)])) });

@@ -26,7 +26,7 @@ fn a_call_carries_the_label_of_its_session() {
 }
 
 #[test]
-fn calls_queued_behind_a_chain_are_sent_as_the_next_chain() {
+fn queued_calls_are_batched_into_the_next_chain() {
     let mut harness = Harness::new();
     let first = harness.submit(vec![set(1, 7)]).only().1.calls.clone();
     assert!(harness.submit(vec![set(2, 7), get(3, 7)]).sent().is_empty(), "the first is not answered yet");
@@ -57,7 +57,7 @@ fn answers_are_delivered_in_call_order() {
 }
 
 #[test]
-fn the_labels_of_late_replies_are_merged_too() {
+fn late_replies_advance_the_session_label() {
     let mut harness = Harness::new();
     let calls = harness.submit(vec![set(1, 7)]).only().1.calls.clone();
     assert_eq!(harness.wait(millis(150)).to(), 2, "the same to another replica");
@@ -84,7 +84,7 @@ fn a_token_carries_dependencies_from_another_front_end() {
 }
 
 #[test]
-fn a_forged_token_fails_only_its_own_call() {
+fn a_forged_token_does_not_poison_the_session() {
     let mut harness = Harness::new();
     let late = Token { label: Timestamp::new(), time: u64::MAX };
     let output = harness.submit(vec![ClientCall { seen: late.into_seen(), ..set(1, 7) }]);
@@ -98,7 +98,7 @@ fn a_forged_token_fails_only_its_own_call() {
 }
 
 #[test]
-fn labels_whose_merge_has_too_many_entries_are_refused() {
+fn oversized_merged_labels_are_rejected() {
     let mut harness = Harness::new();
     let many = |from: u64| label(&(from..from + MAX_SLOTS as u64).map(|replica| (replica, 1)).collect::<Vec<_>>());
     let calls = harness.submit(vec![set(1, 7)]).only().1.calls.clone();
@@ -130,7 +130,7 @@ fn completed_updates_are_acknowledged_to_the_replicas() {
 }
 
 #[test]
-fn a_closed_session_ends_with_its_last_call_and_is_acknowledged() {
+fn closing_a_session_drains_pending_calls() {
     let mut harness = Harness::new();
     let calls = harness.submit(vec![set(1, 7)]).only().1.calls.clone();
     harness.peer.request(Request::Close(SessionId(7)));

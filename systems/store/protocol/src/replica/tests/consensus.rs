@@ -27,7 +27,7 @@ fn sent(effects: &Effects, kind: &str) -> usize {
 }
 
 #[test]
-fn the_primary_orders_forced_updates_and_others_redirect_to_it() {
+fn only_the_primary_orders_forced_updates() {
     let mut replicas = three(Ack::Fsync);
     let lost = ask(&mut replicas, 1, ordered(Order::Forced, update(id(1, 1), 100)));
     assert_eq!(lost[0].0.result, Err(Refusal::NotPrimary(None)), "there is no primary yet");
@@ -48,7 +48,7 @@ fn the_primary_orders_forced_updates_and_others_redirect_to_it() {
 }
 
 #[test]
-fn an_immediate_call_sees_every_update_answered_at_any_replica() {
+fn an_immediate_call_sees_all_acknowledged_updates() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     write(&mut replicas[1], 1);
@@ -65,7 +65,7 @@ fn an_immediate_call_sees_every_update_answered_at_any_replica() {
 }
 
 #[test]
-fn a_stopped_replica_delays_calls_until_the_barrier_ends_even_after_a_crash() {
+fn a_barrier_keeps_blocking_calls_after_a_restart() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     let effects = replicas[0].message(FRONT, ordered(Order::Immediate, update(id(1, 1), 100)));
@@ -92,7 +92,7 @@ fn a_stopped_replica_delays_calls_until_the_barrier_ends_even_after_a_crash() {
 
 /// The next barrier may be aborted before this one's updates have arrived.
 #[test]
-fn an_aborted_barrier_does_not_release_a_replica_that_lacks_earlier_updates() {
+fn barrier_abort_does_not_resume_a_lagging_replica() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     let barrier = |number| BarrierId { term: 1, number };
@@ -115,7 +115,7 @@ fn an_aborted_barrier_does_not_release_a_replica_that_lacks_earlier_updates() {
 }
 
 #[test]
-fn an_update_timestamped_before_an_immediate_call_needs_a_new_timestamp() {
+fn updates_older_than_the_last_barrier_are_refused() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     ask(&mut replicas, 0, ordered(Order::Immediate, update(id(1, 1), 105)));
@@ -127,7 +127,7 @@ fn an_update_timestamped_before_an_immediate_call_needs_a_new_timestamp() {
 }
 
 #[test]
-fn no_replica_stops_for_a_barrier_that_cannot_succeed() {
+fn immediate_calls_fail_fast_when_members_are_unresponsive() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     advance_time(&mut replicas, Duration::from_secs(3));
@@ -138,7 +138,7 @@ fn no_replica_stops_for_a_barrier_that_cannot_succeed() {
 }
 
 #[test]
-fn an_unresponsive_replica_is_evicted_and_notified_when_it_returns() {
+fn an_evicted_replica_is_fenced_on_reconnect() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     write(&mut replicas[2], 5);
@@ -234,7 +234,7 @@ fn the_caller_is_notified_if_raft_refuses_a_forced_update() {
 
 /// A primary starts no barrier until the first command of its term is applied.
 #[test]
-fn a_primary_whose_first_command_was_refused_can_run_barriers_later() {
+fn barriers_work_after_raft_refuses_the_first_proposal() {
     let mut replicas = three(Ack::Fsync);
     replicas[0].config.council.uncommitted_max = 0;
     make_primary(&mut replicas, 0);
@@ -249,7 +249,7 @@ fn immediate(call: Call<Ledger>) -> Call<Ledger> {
 }
 
 #[test]
-fn an_admission_that_raft_refuses_is_retried() {
+fn adding_a_replica_is_retried_after_a_refused_proposal() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     assert_eq!(manage(&mut replicas, AdminCommand::Remove(PeerId(3))), Ok(()));
@@ -302,7 +302,7 @@ fn a_repeated_removal_is_applied_once() {
 
 /// Without the refusal, the front end would have to treat the outcome as unknown.
 #[test]
-fn a_deposed_primary_refuses_the_calls_it_has_not_proposed() {
+fn a_deposed_primary_refuses_pending_immediate_calls() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     let both = [update(id(1, 1), 103), query(id(2, 1))].map(immediate).to_vec();
@@ -337,7 +337,7 @@ fn the_status_reports_an_expired_lease() {
 
 /// The first barrier retires only the incarnation that the update waits for, so a second one must follow.
 #[test]
-fn an_update_that_depends_on_two_lost_incarnations_does_not_stop_the_store() {
+fn dependencies_on_two_lost_incarnations_do_not_deadlock() {
     let (mut replicas, mut label) = (three(Ack::Memory), Timestamp::new());
     for index in [1, 2] {
         let call = calls(&Timestamp::new(), vec![update(id(index as u64, 1), 100)]);

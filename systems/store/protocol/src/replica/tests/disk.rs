@@ -23,7 +23,7 @@ fn save(replica: &mut Replica) -> Effects {
 
 /// Every prefix of a checkpoint's writes leaves a consistent disk with all acknowledged updates.
 #[test]
-fn a_crash_between_any_two_checkpoint_writes_loses_nothing() {
+fn a_crash_during_a_checkpoint_loses_no_updates() {
     let mut replica = replica(1, Ack::Fsync);
     (1..=5).for_each(|number| drop(write(&mut replica, number)));
     let before = replica.host.disk.borrow().clone();
@@ -61,7 +61,7 @@ fn a_crash_between_any_two_checkpoint_writes_loses_nothing() {
 
 /// One update arrives before each slice is written.
 #[test]
-fn a_checkpoint_includes_updates_that_arrive_while_it_is_written() {
+fn a_checkpoint_includes_concurrent_updates() {
     let mut replica = replica(1, Ack::Fsync);
     let put = |replica: &mut Replica, number: u64, key: u64| {
         let write = Write { key: key as u8, value: number, seen: Vec::new() };
@@ -84,7 +84,7 @@ fn a_checkpoint_includes_updates_that_arrive_while_it_is_written() {
 }
 
 #[test]
-fn batches_are_deleted_once_all_members_hold_their_records() {
+fn fully_replicated_log_batches_are_deleted() {
     let mut replicas = three(Ack::Fsync);
     (1..=9).for_each(|number| drop(write(&mut replicas[0], number)));
     (0..3).for_each(|_| drop(gossip_round(&mut replicas)));
@@ -100,7 +100,7 @@ fn batches_are_deleted_once_all_members_hold_their_records() {
 }
 
 #[test]
-fn a_restart_replays_more_incarnations_than_a_vector_clock_holds() {
+fn recovery_replays_incarnations_beyond_the_vector_clock_limit() {
     let mut replica = replica(1, Ack::Fsync);
     let mut disk = replica.host.disk.borrow().clone();
     for number in 1..=crate::MAX_SLOTS as u64 + 5 {
@@ -119,7 +119,7 @@ fn a_restart_replays_more_incarnations_than_a_vector_clock_holds() {
 }
 
 #[test]
-fn a_restart_that_loses_unwritten_updates_begins_a_new_incarnation() {
+fn losing_unflushed_updates_starts_a_new_incarnation() {
     let mut replica = replica(1, Ack::Memory);
     write(&mut replica, 1);
     replica.timer(crate::Timer::Replica(super::super::Timer::Flush));
@@ -132,7 +132,7 @@ fn a_restart_that_loses_unwritten_updates_begins_a_new_incarnation() {
 }
 
 #[test]
-fn after_disk_loss_a_replica_refuses_calls_until_it_has_a_snapshot() {
+fn a_wiped_replica_recovers_from_a_snapshot_before_serving() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 1);
     (1..=9).for_each(|number| drop(write(&mut replicas[0], number)));
@@ -226,7 +226,7 @@ fn an_undecodable_disk_puts_the_replica_into_recovery() {
 
 /// Until the new incarnation is committed, a barrier could be decided without this replica.
 #[test]
-fn after_disk_loss_a_replica_refuses_calls_until_its_new_incarnation_is_committed() {
+fn a_wiped_replica_stays_in_recovery_until_readmission_commits() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 1);
     replicas[0].host.disk.borrow_mut().clear();

@@ -33,7 +33,7 @@ fn gossip_makes_replicas_converge_and_empties_their_logs() {
 
 /// Each message's `since` equals the previous message's `upto`.
 #[test]
-fn gossip_batches_are_bounded_and_their_timestamps_match_their_records() {
+fn a_gossip_backlog_is_split_into_contiguous_batches() {
     let mut replicas = three(Ack::Fsync);
     fill(&mut replicas[0], 20_000);
     let effects = replicas[0].request(Request::Gossip);
@@ -50,7 +50,7 @@ fn gossip_batches_are_bounded_and_their_timestamps_match_their_records() {
 }
 
 #[test]
-fn a_replica_pulls_the_updates_it_missed_when_gossip_is_lost() {
+fn a_replica_pulls_missing_updates_after_lost_gossip() {
     let mut replicas = three(Ack::Fsync);
     fill(&mut replicas[0], 1);
     let lost = replicas[0].request(Request::Gossip);
@@ -62,7 +62,7 @@ fn a_replica_pulls_the_updates_it_missed_when_gossip_is_lost() {
 }
 
 #[test]
-fn stale_and_duplicate_gossip_is_harmless_and_forged_gossip_is_reported() {
+fn stale_duplicate_or_forged_gossip_is_not_applied() {
     let mut replica = replica(1, Ack::Fsync);
     let records = |numbers: std::ops::RangeInclusive<u64>| -> Vec<_> {
         numbers.map(|number| record(slot(2), number, Timestamp::new(), id(1, number))).collect()
@@ -89,7 +89,7 @@ fn stale_and_duplicate_gossip_is_harmless_and_forged_gossip_is_reported() {
 }
 
 #[test]
-fn an_update_is_neither_answered_nor_visible_until_a_write_quorum_holds_it() {
+fn replies_and_visibility_wait_for_the_write_quorum() {
     let mut replicas = three(Ack::Replicas(1));
     let quick = Call { wait: false, ..update(id(2, 1), 100) };
     let effects = replicas[0].message(FRONT, calls(&Timestamp::new(), vec![update(id(1, 1), 100), quick]));

@@ -86,7 +86,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(500, 40_000)))]
 
     #[test]
-    fn in_order_answers_match_the_model((updates, _) in cases()) {
+    fn in_order_execution_matches_the_model((updates, _) in cases()) {
         let (mut state, mut model) = (KeyValue::default(), Timed::default());
         for (time, update) in &updates {
             prop_assert_eq!(state.update(hlc(*time), update, &mut Changed::default()), model.execute(*time, update));
@@ -94,7 +94,7 @@ proptest! {
     }
 
     #[test]
-    fn any_order_matches_the_model_despite_compaction_and_restarts(
+    fn reordered_execution_matches_the_model_across_compaction_and_restarts(
         (updates, order) in cases(),
         compact_from in 0_usize..30,
         restart in prop::bool::weighted(0.3),
@@ -129,7 +129,7 @@ proptest! {
     }
 
     #[test]
-    fn parts_restore_in_any_order((updates, order) in cases(), seed: u64) {
+    fn parts_can_be_restored_in_any_order((updates, order) in cases(), seed: u64) {
         let mut state = KeyValue::default();
         for index in order {
             state.update(hlc(updates[index].0), &updates[index].1, &mut Changed::default());
@@ -157,7 +157,7 @@ fn a_late_persist_revokes_an_expiry() {
 }
 
 #[test]
-fn the_digest_covers_deadlines_and_is_unaffected_by_compacting_expired_keys() {
+fn digest_includes_deadlines_and_ignores_expired_keys() {
     let with = |ms| {
         let mut state = KeyValue::default();
         at(&mut state, 1, &Update::Put(Box::new(put("n", ms))));
@@ -171,7 +171,7 @@ fn the_digest_covers_deadlines_and_is_unaffected_by_compacting_expired_keys() {
 }
 
 #[test]
-fn a_busy_counter_with_a_sliding_deadline_merges_without_replays() {
+fn late_increments_with_a_sliding_ttl_avoid_quadratic_replay() {
     // A replay for each late update would visit 10^10 writes.
     let (mut state, count) = (KeyValue::default(), 50_000);
     let hit = Update::Transaction(vec![Op::Update(add("n")), Op::Update(expire("n", 1_000))]);

@@ -99,7 +99,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(400, 6_000)))]
 
     #[test]
-    fn in_order_answers_match_the_redis_model((updates, _, _) in cases()) {
+    fn in_order_execution_matches_the_redis_model((updates, _, _) in cases()) {
         let (mut state, mut model) = (KeyValue::default(), Model::default());
         for (time, update) in &updates {
             let answer = state.update(hlc(*time), update, &mut Changed::default());
@@ -164,7 +164,7 @@ proptest! {
     }
 
     #[test]
-    fn parts_restore_the_state_in_any_order((updates, order, _) in cases(), seed: u64, compacted in 0_usize..14) {
+    fn parts_can_be_restored_in_any_order((updates, order, _) in cases(), seed: u64, compacted in 0_usize..14) {
         let mut state = KeyValue::default();
         for place in order {
             state.update(hlc(updates[place].0), &updates[place].1, &mut Changed::default());

@@ -50,7 +50,7 @@ fn out_of_order_updates_are_answered_from_the_visible_state() {
 }
 
 #[test]
-fn a_scan_returns_every_key_that_existed_throughout() {
+fn scan_returns_all_stable_keys_despite_concurrent_writes() {
     let mut state = KeyValue::default();
     for number in 1..=1_000 {
         at(&mut state, number, &set(&format!("key:{number}"), "v"));
@@ -87,7 +87,7 @@ fn a_scan_returns_every_key_that_existed_throughout() {
 }
 
 #[test]
-fn a_counter_with_many_out_of_order_increments_stays_fast_and_compacts() {
+fn a_hot_counter_has_bounded_part_size_and_compaction_work() {
     let (mut state, mut changed) = (KeyValue::default(), Changed::default());
     let count = 200_000;
     // Increments from two replicas, those of the second arriving late, and one write of another kind.
