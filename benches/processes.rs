@@ -7,7 +7,7 @@ pub fn program() -> PathBuf {
     if let Some(program) = std::env::var_os("RUMORMILL_BENCH_PROGRAM") {
         return program.into();
     }
-    // A bench runs as target/release/deps/NAME-….
+    // Benchmark binaries are built as `target/release/deps/NAME-…`.
     let here = std::env::current_exe().unwrap();
     let program = here.parent().unwrap().parent().unwrap().join("rumormill");
     assert!(program.exists(), "{} is not there: cargo build --release", program.display());

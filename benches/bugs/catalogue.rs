@@ -41,7 +41,6 @@ pub struct System {
     source: Source,
 }
 
-/// The source of a system's search settings.
 enum Source {
     /// The text of an experiment file, and a function that validates the protocol's parameters.
     Experiment(&'static str, fn(&Parameters) -> bool),
@@ -62,7 +61,7 @@ fn experiment<P: Launch>(source: &'static str) -> Source {
     Source::Experiment(source, |parameters| P::config(parameters).is_ok())
 }
 
-/// All systems.
+/// Returns every system in the catalogue.
 #[must_use]
 pub fn systems() -> Vec<System> {
     let ms = Duration::from_millis;

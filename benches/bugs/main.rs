@@ -64,7 +64,7 @@ fn search(system: &System, bug: &str, strategy: Strategy, start: u64, budget: f6
     Ok(Hit { seconds: found.get().map_or(0.0, Duration::as_secs_f64), events: findings.summary.events, size })
 }
 
-/// Returns the upper median of `starts` values. Missing values count as infinite.
+/// Returns the upper median over `starts` searches. A search without a value counts as infinite.
 fn median(values: impl Iterator<Item = f64>, starts: u64) -> Option<f64> {
     let mut values: Vec<f64> = values.collect();
     values.sort_by(f64::total_cmp);
@@ -74,7 +74,7 @@ fn median(values: impl Iterator<Item = f64>, starts: u64) -> Option<f64> {
 /// Prints one table cell, and returns the median number of events, or a lower bound for it.
 fn measure(system: &System, bug: &str, strategy: Strategy, budget: f64, starts: u64) -> f64 {
     let (mut hits, mut misses) = (Vec::new(), Vec::new());
-    // Stop once half of the searches have missed, because the median is then a miss.
+    // Stop once half of the searches have missed the bug, because the median then exceeds the budget.
     while ((hits.len() + misses.len()) as u64) < starts && (misses.len() as u64) < starts.div_ceil(2) {
         match search(system, bug, strategy, (hits.len() + misses.len()) as u64, budget) {
             Ok(hit) => hits.push(hit),

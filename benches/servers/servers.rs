@@ -181,7 +181,7 @@ fn pair(folder: &Path, fsync: &str) -> (u16, Vec<Child>, Vec<u32>) {
         let port = port.to_string();
         quiet(Command::new("redis-server").args(["--port", &port, "--bind", "127.0.0.1", "--save", ""]))
             .args(["--appendonly", "yes", "--appendfsync", fsync])
-            // Otherwise the primary waits five seconds for more replicas, and is measured without one.
+            // By default the primary delays the initial sync by five seconds, so it would be measured unreplicated.
             .args(["--repl-diskless-sync-delay", "0"])
             .args(more)
             .arg("--dir")

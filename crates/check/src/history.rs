@@ -82,7 +82,7 @@ pub struct Replica {
 pub enum Step {
     /// The replica executed this update.
     Executed(OperationId),
-    /// State transfer: the replica installed another replica's state, which reflects this unordered set of calls.
+    /// State transfer: the replica installed another replica's state. Holds the calls in that state, in any order.
     Received(Vec<OperationId>),
 }
 

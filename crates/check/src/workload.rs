@@ -94,7 +94,7 @@ pub struct Record<W: Workload> {
     pub completed: Option<(Instant, W::Reply)>,
 }
 
-/// The property `linearizable`: every call appears to take effect atomically between its invocation and its reply.
+/// Creates the `linearizable` property: every call appears to take effect atomically between invocation and reply.
 #[must_use]
 pub fn linearizable<P: Protocol, W: Workload>() -> Property<P> {
     let about = "every operation appears to take effect at one instant between its call and its reply";
@@ -110,8 +110,8 @@ pub fn linearizable<P: Protocol, W: Workload>() -> Property<P> {
     })
 }
 
-/// A property that applies a checker of [`history`](crate::history), such as
-/// [`read_your_writes`](crate::history::session::read_your_writes), to a workload that implements [`Workload::kind`].
+/// Creates a property from a [`history`](crate::history) checker, such as
+/// [`read_your_writes`](crate::history::session::read_your_writes). The workload must implement [`Workload::kind`].
 #[must_use]
 pub fn checked_by<P: Protocol, W: Workload>(
     name: &'static str,
@@ -128,7 +128,7 @@ pub fn checked_by<P: Protocol, W: Workload>(
     })
 }
 
-/// A property of the typed history, checked at the end of a run.
+/// Creates a property that checks the typed history at the end of a run.
 #[must_use]
 pub fn on_history<P: Protocol, W: Workload, V: rumormill_core::property::CheckResult>(
     name: &'static str,

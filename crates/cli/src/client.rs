@@ -57,7 +57,7 @@ impl From<ClientError> for Failure {
     }
 }
 
-/// Configures an HTTP client that sends the token of this process, and waits `within` for each response.
+/// Configures an HTTP client that sends this process's access token. `within` is the response timeout.
 pub fn config(within: Duration) -> ureq::config::ConfigBuilder<ureq::typestate::AgentScope> {
     let config = agent_config().timeout_connect(Some(CONNECT_TIMEOUT)).timeout_recv_response(Some(within));
     // The read timeout also covers the wait for the response, so it must be at least `within`.
@@ -88,8 +88,8 @@ impl Server {
         Ok(Self { url, agent: config(within).build().into() })
     }
 
-    /// Creates a client for the `named` server or else for the first server on the loopback `ports` that satisfies the
-    /// predicate. If there is none, the error suggests the command `start`.
+    /// Creates a client for the `named` server. Without a name, scans the loopback `ports` for the first server that
+    /// satisfies `predicate`. If none does, the error suggests running the command `start`.
     pub fn find(
         named: Option<&str>,
         ports: Range<u16>,

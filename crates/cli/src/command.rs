@@ -49,7 +49,7 @@ impl Context {
         Ok(Workbench { gallery, registry: self.registry.clone().on_warning(crate::output::warning), peer })
     }
 
-    /// Builds the workbench on a remote host, ignoring experiments in the working directory, which are not the user's.
+    /// Builds the workbench on a remote host. Ignores that host's working directory, whose experiments are unrelated.
     pub(crate) fn remote_workbench(&self) -> Result<Workbench, Failure> {
         Ok(Workbench { gallery: self.gallery.clone(), ..self.workbench()? })
     }

@@ -165,7 +165,7 @@ fn timeline_name(file: &Path) -> String {
     file.file_stem().filter(|stem| *stem != "-").map_or("history".into(), |stem| stem.display().to_string())
 }
 
-/// Checks one history, and returns it with the exit code. The report is returned if `is_json`, and printed otherwise.
+/// Checks one file, and returns its history, an exit code and, if `is_json`, the report. Otherwise prints the report.
 fn check_file(
     args: &HistoryArgs,
     is_json: bool,

@@ -56,7 +56,7 @@ pub fn generate() -> anyhow::Result<String> {
     Ok(format!("{:032x}", u128::from_le_bytes(bytes)))
 }
 
-/// Uses the token saved in a service's folder, unless this process already has one.
+/// Loads the token saved in a service's folder, unless this process already has a token.
 pub fn adopt(folder: &Path) -> Result<(), Failure> {
     if current().is_none()
         && let Some(saved) = token::load(folder).map_err(Failure::input)?

@@ -58,7 +58,7 @@ pub struct Channels<M> {
 struct Channel<M> {
     acknowledged: u64,
     unacknowledged: VecDeque<M>,
-    /// The number of messages that had been sent at the last retransmission.
+    /// The next sequence number as of the last `retransmit`. Unacknowledged messages below it are overdue.
     overdue: u64,
     delivered: u64,
     early: BTreeMap<u64, M>,
@@ -71,7 +71,7 @@ impl<M> Default for Channels<M> {
 }
 
 impl<M> Channels<M> {
-    /// Creates empty channels, which ignore the packets of every other epoch.
+    /// Creates empty channels for `epoch`. Packets from any other epoch are ignored.
     #[must_use]
     pub const fn new(epoch: u64) -> Self {
         Self { epoch, peers: BTreeMap::new() }
@@ -124,7 +124,7 @@ impl<M: Wire> Channels<M> {
         ready
     }
 
-    /// Resends messages sent before the previous call and still unacknowledged. Call it at most once per round trip.
+    /// Resends unacknowledged messages that predate the previous call. Call this at most once per round trip.
     pub fn retransmit<P: Protocol<Message = Packet<M>>>(&mut self, cx: &mut Context<'_, P>) {
         for (&to, channel) in &mut self.peers {
             let overdue = (channel.acknowledged..channel.overdue).zip(&channel.unacknowledged);

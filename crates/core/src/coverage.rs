@@ -23,7 +23,7 @@ pub struct Coverage<P: Protocol> {
 
 /// The measurement that a [`Coverage`] records.
 pub enum Probe<P: Protocol> {
-    /// Whether a peer calls [`Context::reach`](crate::Context::reach) with the name.
+    /// Whether any peer calls [`Context::reach`](crate::Context::reach) with this item's name.
     Reachable,
     /// Whether the function ever reports a value.
     Sometimes(Arc<Abstraction<P>>),
@@ -31,7 +31,7 @@ pub enum Probe<P: Protocol> {
     States(Arc<Abstraction<P>>),
 }
 
-/// Reports hashes of the global state as seen from the peer that was just activated.
+/// A function that maps the activated peer and the global state to abstract states, and reports their hashes.
 pub type Abstraction<P> = dyn Fn(&Peer<'_, P>, &World<'_, P>, &mut dyn FnMut(u64)) + Send + Sync;
 
 impl<P: Protocol> Coverage<P> {
@@ -49,8 +49,8 @@ impl<P: Protocol> Coverage<P> {
         Self { probe, ..Self::reachable(name) }
     }
 
-    /// An abstract state, computed after each activation from that peer and the global state. Leave out counters and ids:
-    /// hundreds of values guide a search far better than tens of thousands.
+    /// Tracks an abstract state, computed from the activated peer and the global state after each activation. Omit
+    /// counters and ids: hundreds of distinct values guide a search far better than tens of thousands.
     #[must_use]
     pub fn states<S: Hash>(
         name: &'static str,
@@ -60,8 +60,8 @@ impl<P: Protocol> Coverage<P> {
         Self { probe, ..Self::reachable(name) }
     }
 
-    /// An abstract state of a pair of peers, such as which has the longer log, computed for the activated peer and each
-    /// other peer. Unlike a global state, it has the same number of possible values at any cluster size.
+    /// Tracks a relation between the activated peer and each other peer, such as which has the longer log. Unlike a
+    /// global state, a relation has the same number of possible values at any cluster size.
     #[must_use]
     pub fn pairs<S: Hash>(name: &'static str, relation: impl Fn(&P, &P) -> S + Send + Sync + 'static) -> Self {
         let probe = Probe::States(Arc::new(move |peer, world, report| {

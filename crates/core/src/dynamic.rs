@@ -127,13 +127,13 @@ impl<T: Threading> Dynamic<T> {
         Self(T::state(state))
     }
 
-    /// The concrete state, for code that does not know its type.
+    /// Returns the concrete state as `Any`, for code that does not know its type.
     #[must_use]
     pub fn as_any(&self) -> &dyn Any {
         self.0.as_any()
     }
 
-    /// The concrete state.
+    /// Downcasts to the concrete state.
     #[inline]
     #[must_use]
     pub fn downcast_ref<P: 'static>(&self) -> &P {
@@ -159,7 +159,7 @@ impl<T: Threading> Config<T> {
         Self(T::config(TypedConfig(config)))
     }
 
-    /// The concrete configuration.
+    /// Downcasts to the concrete configuration.
     #[inline]
     #[must_use]
     pub fn downcast_ref<P: Protocol + 'static>(&self) -> &P::Config {
@@ -176,7 +176,7 @@ impl<T: Threading> Message<T> {
         Self(T::message(TypedMessage(message)))
     }
 
-    /// The concrete message.
+    /// Downcasts to the concrete message.
     #[inline]
     #[must_use]
     pub fn downcast_ref<P: Protocol + 'static>(&self) -> &P::Message {
@@ -193,7 +193,7 @@ impl<T: Threading> Timer<T> {
         Self(T::timer(TypedTimer(timer)))
     }
 
-    /// The concrete timer.
+    /// Downcasts to the concrete timer.
     #[inline]
     #[must_use]
     pub fn downcast_ref<P: Protocol + 'static>(&self) -> &P::Timer {

@@ -1,4 +1,4 @@
-//! Whether a run exercised a property, and the reasons for which a search can be inconclusive.
+//! Vacuity tracking: whether a run exercised a property, and why a search may be inconclusive.
 
 use serde::{Deserialize, Serialize};
 
@@ -17,7 +17,7 @@ pub enum Evidence {
 }
 
 impl Evidence {
-    /// Returns `Seen` or `Absent`.
+    /// Returns `Seen` if `is_seen`, and `Absent` otherwise.
     #[must_use]
     pub const fn seen_if(is_seen: bool) -> Self {
         if is_seen { Self::Seen } else { Self::Absent }
@@ -40,7 +40,7 @@ impl Evidence {
 pub enum Gap {
     /// A property checks the clients' history, but no client made a call.
     NoClients,
-    /// No operation succeeded, or none of a kind that a history property needs.
+    /// The history lacks successful operations, either entirely or of a kind that a property needs.
     NoSuccess,
     /// The runs ended at time zero with timers or messages pending, or nothing happened after `on_start`.
     Idle,

@@ -64,14 +64,14 @@ pub trait Launch: Protocol {
 
     // The remaining methods support out-of-process protocols, which are reachable only through their configuration.
 
-    /// Like [`Launch::config`], when the parameters of a run change.
+    /// Like [`Launch::config`], but called when parameters change during a run.
     #[doc(hidden)]
     fn config_after(old: &Self::Config, parameters: &Parameters) -> Result<Self::Config, ParameterError> {
         let _ = old;
         Self::config(parameters)
     }
 
-    /// Like [`Launch::request`]. Runtimes call only this.
+    /// Like [`Launch::request`], but also receives the configuration. Runtimes call only this method.
     #[doc(hidden)]
     fn request_with(config: &Self::Config, text: &str) -> Option<Self::Request> {
         let _ = config;

@@ -42,7 +42,7 @@ pub fn declared_name<'a>(parameters: &Parameters, name: &'a str) -> &'a str {
     former.map_or(name, |&(former, _)| former)
 }
 
-/// Returns the declared parameter whose former name is `name`, unless `name` itself is declared.
+/// Maps a former parameter name to its current name, if only the current name is declared.
 #[must_use]
 pub fn current_name(name: &str, is_declared: impl Fn(&str) -> bool) -> Option<&'static str> {
     let found = RENAMED.iter().find(|&&(former, current)| former == name && is_declared(current));

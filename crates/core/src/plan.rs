@@ -273,7 +273,7 @@ pub enum Fault {
     Nemesis(Nemesis),
     /// Starts clients.
     Clients(Clients),
-    /// Puts each of the peers behind a NAT of its own, which starts without mappings. [`Fault::Heal`] does not end it.
+    /// Puts each peer behind a separate NAT with no initial mappings. [`Fault::Heal`] does not remove the NATs.
     Nat {
         /// The affected peers.
         peers: Peers,
@@ -328,9 +328,9 @@ pub const LOST_COMMITS_MAX: u32 = 16;
 pub enum DiskFault {
     /// Copies the durable contents, for a later [`DiskFault::RollBack`]. Replaces an earlier copy.
     Copy,
-    /// Replaces the contents with the last copy, or with nothing if none was made.
+    /// Restores the last copy, or empties the disk if no copy was made.
     RollBack {
-        /// Whether [`Context::is_rolled_back`](crate::Context::is_rolled_back) reports it at the next start.
+        /// Whether [`Context::is_rolled_back`](crate::Context::is_rolled_back) returns true at the next start.
         detected: bool,
     },
     /// Undoes the last durable commits, like a truncated journal. Each commit holds one activation's writes. The loss

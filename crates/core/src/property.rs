@@ -138,7 +138,7 @@ pub trait Monitor {
 }
 
 impl<P: Protocol> Property<P> {
-    /// An invariant of the global state.
+    /// Creates an invariant over the global state.
     #[must_use]
     pub fn always<V: CheckResult>(
         name: &'static str,
@@ -151,7 +151,7 @@ impl<P: Protocol> Property<P> {
         Self { name, about, rule: Rule::Always(Arc::new(check)) }
     }
 
-    /// An invariant of each peer's state. It is cheap, because only the activated peer is checked.
+    /// Creates a per-peer invariant. It is cheap, because only the activated peer is checked.
     #[must_use]
     pub fn always_each<V: CheckResult>(
         name: &'static str,
@@ -164,8 +164,8 @@ impl<P: Protocol> Property<P> {
         Self { name, about, rule: Rule::Each(Arc::new(check)) }
     }
 
-    /// A stateful global invariant. The check also receives the peer that was just activated, and its own state `S`,
-    /// which survives crashes. It can therefore refer to the run's history and skip unchanged peers.
+    /// Creates a stateful global invariant. The check also receives the activated peer and a state `S` that survives
+    /// crashes, so it can refer to the run's history and skip unchanged peers.
     #[must_use]
     pub fn incremental<S: Clone + Default + Send + Sync + 'static, V: CheckResult>(
         name: &'static str,
@@ -178,7 +178,7 @@ impl<P: Protocol> Property<P> {
         Self { name, about, rule: Rule::Incremental(Arc::new(Stateful(S::default(), Arc::new(check)))) }
     }
 
-    /// A condition on the global state that must never be true.
+    /// Asserts that a condition on the global state is never true.
     #[must_use]
     pub fn never<S: Sighting>(
         name: &'static str,
@@ -192,7 +192,7 @@ impl<P: Protocol> Property<P> {
         Self { name, about, rule: Rule::Always(Arc::new(check)) }
     }
 
-    /// A condition that must never be true of any peer. It is cheap, because only the activated peer is checked.
+    /// Asserts that a condition is never true of any peer. This is cheap, because only the activated peer is checked.
     #[must_use]
     pub fn never_each<S: Sighting>(
         name: &'static str,
@@ -206,7 +206,7 @@ impl<P: Protocol> Property<P> {
         Self { name, about, rule: Rule::Each(Arc::new(check)) }
     }
 
-    /// A condition on the global state that must hold when the run completes or reaches its time limit.
+    /// Asserts that a condition on the global state holds when the run completes or reaches its time limit.
     #[must_use]
     pub fn eventually<V: CheckResult>(
         name: &'static str,
@@ -219,7 +219,7 @@ impl<P: Protocol> Property<P> {
         Self { name, about, rule: Rule::Eventually(Arc::new(check)) }
     }
 
-    /// A condition that must hold at the end of the run for every peer that is up.
+    /// Asserts that a condition holds for every live peer at the end of the run.
     #[must_use]
     pub fn eventually_each<V: CheckResult>(
         name: &'static str,
@@ -241,7 +241,7 @@ impl<P: Protocol> Property<P> {
         })
     }
 
-    /// A trace property, checkable in every mode and on recorded runs. `monitor` is called once per run.
+    /// Creates a trace property, checkable in every mode and on recorded runs. `monitor` is called once per run.
     #[must_use]
     pub fn on_trace<M: Monitor + Send + 'static>(
         name: &'static str,

@@ -39,7 +39,7 @@ pub struct Entry {
 }
 
 impl Gallery {
-    /// The experiments of every system that is linked into this program; see [`Experiments`].
+    /// Creates a gallery with the experiments of every system linked into this program; see [`Experiments`].
     #[must_use]
     pub fn new() -> Self {
         inventory::iter::<Experiments>().fold(Self::empty(), |gallery, files| gallery.with_embedded(files.0))

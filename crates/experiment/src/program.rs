@@ -62,7 +62,7 @@ impl Experiment {
 }
 
 impl Written {
-    /// Replaces the generated file's protocol with `program`. Paths are made relative to `folder`, its destination.
+    /// Sets the generated file's protocol to `program`. Paths are relative to `folder`, where the file will be saved.
     #[must_use]
     pub fn naming(self, program: &Program, folder: &Path) -> Self {
         let words = program.command.iter().map(|word| quote(word)).collect::<Vec<_>>().join(", ");

@@ -121,7 +121,7 @@ impl Process {
         }
     }
 
-    /// Signals the group that [`Process::spawn`] created. Its watchdog keeps running after SIGSTOP.
+    /// Signals the group that [`Process::spawn`] created, then resumes the watchdog in case the signal stopped it.
     pub fn signal_group(&self, signal: Signal) {
         if let Some(Watchdog(leader)) = &self.leader {
             _ = kill_process_group(Pid::from_child(leader), signal);
@@ -137,7 +137,7 @@ impl Drop for Process {
             self.wait(GRACE_PERIOD);
         }
         self.signal_group(Signal::KILL);
-        // The program may have left the group, or have no leader.
+        // Also kill the child directly, in case it has left the group or has no group watchdog.
         self.signal(Signal::KILL);
         self.terminator.take().into_iter().for_each(Watchdog::disarm);
         _ = self.child.wait();

@@ -55,7 +55,7 @@ struct Checker<'i, 'a> {
 #[derive(Default)]
 struct State {
     executed: BTreeSet<OperationId>,
-    /// For each chain, the length of the prefix whose required updates are known to have been executed.
+    /// For each chain, the number of leading operations whose dependencies are known to have been executed.
     complete: Vec<u32>,
 }
 

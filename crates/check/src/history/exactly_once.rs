@@ -155,7 +155,7 @@ fn counter<'a>(
     Err(Verdict::violated("WrongTotal", text, &[read]))
 }
 
-/// Checks that a quiescent read is no older than the newest required write. The flags in `asked` mark required updates.
+/// Checks that a final read is not stale. The flags in `asked` mark the updates that the read must reflect.
 fn newest<'a>(
     read: &'a Operation,
     (value, from): (Option<&Value>, Option<OperationId>),
@@ -177,7 +177,7 @@ fn newest<'a>(
     Err(Verdict::violated("Lost", text, &[newest, read]))
 }
 
-/// The time bounds on the updates that a set read may and must reflect.
+/// Time bounds that determine which updates a set read may reflect and which it must.
 struct TimeBounds {
     /// The read's response time.
     upto: Instant,

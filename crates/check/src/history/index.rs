@@ -35,7 +35,7 @@ pub(super) struct Index<'a> {
     pub chains: Vec<Vec<Node>>,
     /// Each operation's predecessor in its session.
     pub before: Vec<Option<Node>>,
-    /// For each operation, the operation of another session that precedes it through a session token.
+    /// Each operation's cross-session dependency through a session token, if any.
     pub after: Vec<Option<Node>>,
     pub source: Vec<Source>,
     /// Each operation's key, as an index.
@@ -191,7 +191,7 @@ impl<'a> Index<'a> {
     }
 }
 
-/// Returns the insert of each observed member that was inserted only once. It took effect even if it never returned.
+/// Returns inserts that must have taken effect: a read returned the member, and no other operation inserted it.
 fn observed_inserts(operations: &[&Operation], sets: &Sets<'_>) -> BTreeSet<OperationId> {
     let mut seen = BTreeSet::new();
     for read in operations.iter().filter(|operation| operation.is_answered()) {

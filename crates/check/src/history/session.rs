@@ -130,7 +130,7 @@ impl Guarantee {
         }
     }
 
-    /// Returns whether the guarantee concerns the session's own past, rather than the pasts of the writers it observed.
+    /// Returns whether the guarantee constrains the session's own reads, rather than other observers of its writes.
     fn is_own(self) -> bool {
         matches!(self, Self::ReadYourWrites | Self::MonotonicReads)
     }

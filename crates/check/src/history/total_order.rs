@@ -46,7 +46,7 @@ struct Sequence<'a> {
 }
 
 impl<'a> Sequence<'a> {
-    /// Merges the replicas' executions, deferring any replica whose state transfer contains updates not yet ordered.
+    /// Merges the replicas' executions. A replica is deferred until the updates in its snapshots have been ordered.
     fn read_all(&mut self, replicas: &[Replica]) -> Result<usize, Verdict> {
         let mut checked = 0;
         let mut open: Vec<&Replica> = replicas.iter().collect();
@@ -71,7 +71,7 @@ impl<'a> Sequence<'a> {
         Ok(checked)
     }
 
-    /// Merges one replica's execution. Returns `None` if it received a state with updates beyond the known prefix.
+    /// Merges one replica's execution. Returns `None` if it installed a snapshot with updates beyond the known prefix.
     fn read(&mut self, replica: &Replica) -> Result<Option<usize>, Verdict> {
         let (mut at, mut checked) = (0, 0);
         for step in &replica.steps {

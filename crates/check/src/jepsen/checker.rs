@@ -146,7 +146,7 @@ impl Checker {
         Ok(())
     }
 
-    /// Returns whether the verdict depends on real-time order and on process order.
+    /// Returns which orders the verdict depends on: real-time order, process order, both or neither.
     fn orders(&self) -> Orders {
         let any = |has: fn(Consistency) -> bool| self.consistency.iter().copied().any(has);
         let is_register = self.model == Model::RwRegister;

@@ -2,7 +2,7 @@
 
 use super::{Analysis, BadInput, Checker, Datum, Entry, Outcome};
 
-/// A read must include every addition that completed before it began, and may include those that overlap it.
+/// Checks that each read includes all additions that completed before it began. Concurrent additions are optional.
 pub(super) fn counter(checker: &Checker, entries: &[Entry<'_>], analysis: &mut Analysis) -> Result<(), BadInput> {
     let initial = i128::from(checker.initial.int().unwrap_or(0));
     let (mut invoked, mut completed, mut reads) = (Vec::new(), Vec::new(), Vec::new());

@@ -212,7 +212,7 @@ impl Events {
 struct Pairing {
     history: History,
     unknown: Vec<String>,
-    /// For each operation: whether it has a value, and its unknown fields.
+    /// For each operation: whether it has a value, and a bit set of its unknown fields.
     fields: Vec<(bool, u32)>,
     /// The successful reads without a value.
     nil_reads: Tally,
@@ -262,7 +262,7 @@ impl Pairing {
         if let Type::Completion(outcome) = kind {
             let is_nil_read = outcome == Outcome::Ok && !has_value && operation.is_read();
             history.complete(process, outcome, event.value, time);
-            // JSON writers often omit nulls. But if the completion adds an unknown field, it may be a misnamed `value`.
+            // JSON writers often omit nulls, but an unknown field new in the completion may be a misnamed `value`.
             let added = event.unknown & !self.fields[index].1;
             self.fields[index].1 |= event.unknown;
             if is_nil_read && added != 0 {

@@ -4,7 +4,7 @@ use super::BadInput;
 use super::events::{Event, Events, Type};
 use super::syntax::Reader;
 
-/// The functions of all models.
+/// The operation names (`:f`) used by any model.
 const FUNCTIONS: [&str; 12] =
     ["read", "write", "cas", "get", "put", "append", "acquire", "release", "add", "broadcast", "transfer", "txn"];
 

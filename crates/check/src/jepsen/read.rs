@@ -60,7 +60,7 @@ impl History {
                 (event_start, largest) = (values, largest.max(values - event_start));
             }
         }
-        // Without invocations, each completion is stored twice: once as its own invocation.
+        // If the file has no invocations, one is synthesized from each completion, which doubles the memory.
         let copies = if bytes.windows(6).any(|word| word == b"invoke") { 1 } else { 2 };
         copies * (values + containers + bytes.len() as u64 + 3 * largest.max(values - event_start))
     }

@@ -107,7 +107,7 @@ fn final_reads<'a>(model: Model, entries: &'a [Entry<'a>]) -> BTreeMap<usize, &'
     reads.into_iter().map(|read| (read.index, read)).collect()
 }
 
-/// Returns the operation that was acknowledged first, if either was.
+/// Returns whichever operation completed first, ignoring `other` unless it succeeded.
 fn earlier<'a>(known: Option<&'a Entry<'a>>, other: &'a Entry<'a>) -> Option<&'a Entry<'a>> {
     known.into_iter().chain(other.is_ok().then_some(other)).min_by_key(|entry| entry.operation.completed)
 }

@@ -60,7 +60,7 @@ impl Model {
 }
 
 impl Checker {
-    /// Returns a property that checks the client history. It is named `linearizable` or `valid_history`, by model.
+    /// Returns a property that checks the client history, named `linearizable` or `valid_history` to suit the model.
     #[must_use]
     pub fn property<P: Protocol>(&self) -> Property<P> {
         let checker = self.clone();

@@ -28,7 +28,7 @@ impl<W: Workload> Recorder<W> {
     }
 
     fn invoke(&mut self, Call { id, operation }: Call<W>, invoked: Instant) -> Result<(), String> {
-        // Until it completes, a call is a session of its own.
+        // Each pending call forms a separate session.
         let record = Record { id: OperationId { session: id, number: id }, operation, invoked, completed: None };
         match self.records.insert(id, record) {
             Some(_) => Err(format!("two calls have the id #{id}; give each its own")),

@@ -50,7 +50,7 @@ pub(crate) struct ClusterArgs {
 }
 
 impl ClusterArgs {
-    /// The cluster that `--on` names. Each Slurm task gets `threads` CPUs.
+    /// Returns the cluster selected by `--on`. Each Slurm task gets `threads` CPUs.
     pub(crate) fn cluster(&self, threads: Option<u32>) -> Result<Option<Cluster>, Problem> {
         let Some(engine) = self.on.clone() else { return Ok(None) };
         let mut cluster = Cluster::new(engine);

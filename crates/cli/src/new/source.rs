@@ -39,7 +39,7 @@ impl Source {
         package.map(Self::Path).ok_or_else(|| NewError::Checkout { path: folder.into() })
     }
 
-    /// The source that this program was installed from, or else the checkout that it was built in.
+    /// Returns the source this program was installed from, falling back to the checkout it was built in.
     ///
     /// # Errors
     /// When neither is known.

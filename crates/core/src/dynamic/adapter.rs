@@ -58,7 +58,7 @@ impl Threading for Local {
     type Timer = dyn AnyTimer<Self>;
 }
 
-/// The methods of [`Erase`]: identical for both implementations, which differ only in the coercion.
+/// Generates the methods of [`Erase`]. Its two implementations differ only in the target of the unsizing coercion.
 macro_rules! box_each {
     () => {
         fn state(state: P) -> Box<Self::State> {

@@ -97,7 +97,7 @@ impl<P: Protocol> Effects<P> for Log {
     }
 }
 
-/// The effects of one link event, and the next random number after it.
+/// Delivers a link-down event, and returns its effects and the next random number.
 fn link_down<P: Hosted>(config: &P::Config) -> (Vec<String>, u64) {
     let (mut log, host) = (Log(Vec::new()), TestHost::default());
     let parts = Activation { me: PeerId(1), now: Instant::ZERO, neighbors: &[], rng: Rng::new(5), config, host: &host };

@@ -13,7 +13,7 @@ use super::Peers;
 /// of state or a [named point](crate::Context::reach).
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Nemesis {
-    /// How long the nemesis injects faults. Then it recovers from all of them.
+    /// How long the nemesis injects faults before it heals them.
     pub duration: Duration,
     /// The minimum length of the fault-free period that follows, in which liveness can be checked.
     pub settle: Duration,
@@ -104,7 +104,7 @@ pub struct Clients {
 }
 
 impl Clients {
-    /// Clients that call any peer, with a timeout of half a second.
+    /// Creates clients that call any peer, with a timeout of half a second.
     #[must_use]
     pub const fn new(count: u32, duration: Duration) -> Self {
         Self { count, duration, timeout: Duration::from_millis(500), peers: Peers::All }

@@ -21,7 +21,7 @@ impl Messages {
     /// All messages.
     pub const ALL: Self = Self { from: Peers::All, to: Peers::All, kind: None };
 
-    /// The messages of this kind between any peers.
+    /// Selects all messages of this kind, between any peers.
     #[must_use]
     pub fn of_kind(kind: &str) -> Self {
         Self { kind: Some(kind.into()), ..Self::ALL }
@@ -45,7 +45,7 @@ pub enum Intercept {
     HoldFor(Duration),
     /// Holds all selected messages until [`Intercept::Release`].
     Hold,
-    /// Ends the holds of the same selection, or all holds for [`Messages::ALL`], and delivers their messages.
+    /// Ends any hold with the same selection and delivers the held messages. [`Messages::ALL`] ends every hold.
     Release,
 }
 
@@ -74,7 +74,7 @@ pub(super) fn nested<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<T
 }
 
 impl Fault {
-    /// Returns whether the simulator decides during the run what this fault does, and to which peers.
+    /// Returns whether the fault's effect or its target peers are determined at run time.
     #[must_use]
     pub fn is_adaptive(&self) -> bool {
         matches!(self, Self::Nemesis(_) | Self::Clients(_) | Self::When { .. })
@@ -115,7 +115,7 @@ macro_rules! selections {
 
 impl Fault {
     selections!(
-        /// Returns the selections of peers that the fault names, in order, without those of nested faults.
+        /// Returns the fault's peer selections in order, excluding those of nested faults.
         peers
     );
     selections!(

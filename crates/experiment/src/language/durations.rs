@@ -55,7 +55,7 @@ fn equals<'v>(left: Value<'v>, right: Value<'v>) -> starlark::Result<bool> {
     nanos(left).zip(nanos(right)).map_or_else(|| left.equals(right), |(left, right)| Ok(left == right))
 }
 
-/// Calls the standard `min`, `max` or `sorted`. Without a `key`, duration strings are compared by their length of time.
+/// Calls the standard `min`, `max` or `sorted`. Without a `key`, duration strings are compared as durations.
 fn ordering<'v>(
     name: &str,
     values: &[Value<'v>],

@@ -134,7 +134,7 @@ fn read_scenario(file: &str, source: &str, values: &Parameters) -> Result<(Scena
     })
 }
 
-/// Whether a statement contains a `return`. Also appends the name of each function without one to `procedures`.
+/// Returns whether a statement contains a `return`. Collects the names of functions that lack one in `procedures`.
 fn has_return(statement: &AstStmt, procedures: &mut Vec<String>) -> bool {
     let mut found = matches!(statement.node, StmtP::Return(_));
     statement.visit_stmt(|inner| found |= has_return(inner, procedures));

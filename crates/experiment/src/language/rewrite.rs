@@ -15,7 +15,7 @@ pub(super) fn rewrite(source: &str, dialect: &Dialect) -> String {
     let tokens: Vec<_> =
         lexer.map_while(Result::ok).filter(|(_, token, _)| !matches!(token, Token::Comment(_))).collect();
     let mut edits: Vec<(Range<usize>, String)> = Vec::new();
-    // For each bracket level, the offset at which the operand before the current token starts.
+    // For each bracket level, the start offset of the most recent operand.
     let mut operands = vec![0];
     let (mut statement, mut closing, mut previous) = (0, "", (&Token::Newline, 0));
     for (index, (start, token, end)) in tokens.iter().enumerate() {

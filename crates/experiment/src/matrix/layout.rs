@@ -47,7 +47,7 @@ fn is_list(rows: &[Row]) -> bool {
     }
     let pairs = rows.iter().map(|row| BTreeSet::from([label(&row.cells[0]), label(&row.cells[1])]));
     let pairs: BTreeSet<_> = pairs.filter(|pair| pair.len() == 2).collect();
-    // With two to four rows, three columns may also be a small matrix.
+    // A file with three columns and two to four rows could also be a small matrix.
     let is_triangle = pairs.len() == 3 && pairs.iter().flatten().collect::<BTreeSet<_>>().len() == 3;
     let has_zero_diagonal = rows.iter().zip(0..3).all(|(row, column)| row.cells[column].integer() == Some(0));
     !(2..=4).contains(&rows.len())

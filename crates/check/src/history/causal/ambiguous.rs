@@ -71,9 +71,9 @@ fn is_possible(order: &Relation<'_, '_>, read: Node, source: Source) -> bool {
     !after && overwritten(order, read, source).is_none()
 }
 
-/// Returns the candidate that agrees with the store's versions and adds least to the causal order. The preference is:
-/// the latest write already in the read's past; the initial state; and, among the writes invoked before the read
-/// returned, the one with the lowest winning version, or else the earliest.
+/// Guesses a read's source. Prefers candidates that agree with the store's versions, then those that add the fewest
+/// causal dependencies: first the latest write in the read's past, then the initial state, then a write invoked before
+/// the read returned (by lowest version, then by earliest invocation).
 fn most_likely(order: &Relation<'_, '_>, read: Node, candidates: &[Source]) -> Source {
     let operations = &order.index.operations;
     let answered = operations[read as usize].returned;

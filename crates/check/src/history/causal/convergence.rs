@@ -17,8 +17,8 @@ pub(super) fn find(order: &Relation<'_, '_>) -> Result<(), Verdict> {
     }
 }
 
-/// Returns the conflict edges that these reads imply and that are not in the causal order. Only the last write of each
-/// chain in a read's past needs an edge; the others follow by transitivity.
+/// Returns the conflict edges implied by `reads`, omitting those already in the causal order. Only each chain's last
+/// write in a read's past needs an edge; the others follow by transitivity.
 pub(super) fn conflicts(order: &Relation<'_, '_>, reads: impl Iterator<Item = Node>) -> Vec<Edge> {
     let mut edges = Vec::new();
     for read in reads {
@@ -30,7 +30,7 @@ pub(super) fn conflicts(order: &Relation<'_, '_>, reads: impl Iterator<Item = No
     edges
 }
 
-/// Returns the edges of each key's reported version order that are not in the causal order.
+/// Returns the edges implied by the store's reported versions, omitting those already in the causal order.
 fn versions(order: &Relation<'_, '_>) -> Vec<Edge> {
     let index = order.index;
     let version = |write: Node| index.operations[write as usize].version;

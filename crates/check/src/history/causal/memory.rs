@@ -78,7 +78,7 @@ impl<'o, 'i, 'a> HappenedBefore<'o, 'i, 'a> {
         !self.contradicts && !self.absent.iter().any(unexpected)
     }
 
-    /// Orders every write of the key in a read's past before the read's source. Returns whether anything changed.
+    /// Orders the read's source after all other same-key writes in the read's past. Returns whether anything changed.
     fn infer_from_read(&mut self, read: Node, place: usize) -> bool {
         let preferred = self.read[place];
         let mut others: Vec<Node> = self.order.last_writes_in(&self.known(read), read).collect();

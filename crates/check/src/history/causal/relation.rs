@@ -17,9 +17,9 @@ pub(in super::super) enum Why {
     Token,
     /// The second operation read the first one's write.
     Reads,
-    /// Both operations write one key. This read returned the second write's value with the first in its causal past.
+    /// Both operations write the same key. The given read returned the second with the first in its causal past.
     Conflict(Node),
-    /// Both write one key, and the second has the higher version.
+    /// Both operations write the same key, and the second has the higher version.
     Version,
 }
 
@@ -107,12 +107,12 @@ impl<'i, 'a> Relation<'i, 'a> {
         past[chain as usize] > place
     }
 
-    /// Returns each chain's last write of this operation's key in the operation's past.
+    /// For each chain, returns the last write to `node`'s key in the past of `node`.
     pub fn last_writes(&self, node: Node) -> impl Iterator<Item = Node> {
         self.last_writes_in(self.past(node), node)
     }
 
-    /// Returns each chain's last write of this operation's key that the vector clock `past` covers.
+    /// Like `last_writes`, but searches the past given by the vector clock `past`.
     pub fn last_writes_in(&self, past: &[u32], node: Node) -> impl Iterator<Item = Node> {
         let key = self.index.key[node as usize] as usize;
         let writes = self.index.writes[key].iter();
@@ -174,7 +174,7 @@ impl<'i, 'a> Relation<'i, 'a> {
         if order.len() == self.index.len() { Ok(order) } else { Err(stuck()) }
     }
 
-    /// Finds any cycle, then tries to find one with fewer cross-session edges through the edges into its nodes.
+    /// Finds a cycle with few cross-session edges, by searching from the edges that enter an arbitrary cycle's nodes.
     fn short_cycle(&self, stuck: &[bool]) -> Vec<Edge> {
         const TRIED_MAX: usize = 64;
         let mut best = Vec::new();

@@ -33,7 +33,7 @@ enum Event {
 /// A memoized configuration: the set of linearized completed operations, and the state after them.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Configuration<S> {
-    /// The length of the prefix of completed operations that are all linearized.
+    /// The first `upto` completed operations are all linearized.
     upto: usize,
     /// A bit set of the linearized operations after that prefix.
     further: Vec<u64>,

@@ -103,7 +103,7 @@ fn conflict<'c, 'a>(clusters: Vec<&'c Cluster<'a>>) -> Option<(&'c Cluster<'a>, 
     })
 }
 
-/// Returns whether an operation is invoked at the instant at which its session's previous one returns.
+/// Returns whether any operation's invocation time equals the response time of its session predecessor.
 fn has_session_tie(operations: &[&Operation]) -> bool {
     operations
         .windows(2)

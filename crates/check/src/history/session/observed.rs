@@ -42,7 +42,7 @@ impl<'a> Search<'_, '_, 'a> {
     }
 
     fn session(&self, chain: &[Node]) -> Result<(), Verdict> {
-        // For each chain, the length of the prefix whose required writes the session must reflect.
+        // For each chain, the number of leading operations that constrain this session's reads.
         let mut upto: BTreeMap<u32, u32> = BTreeMap::new();
         for &node in chain {
             let (own, place) = self.index().place[node as usize];
@@ -147,7 +147,7 @@ impl<'a> Search<'_, '_, 'a> {
         Verdict::violated(self.guarantee.name(), text, &operations)
     }
 
-    /// Among the writes observed before `read` in its session, returns the last that follows `origin` in session order.
+    /// Finds the write that made `read` depend on `origin`: the last one observed that follows `origin` in its session.
     fn seen_of(&self, origin: Node, read: Node) -> Node {
         let index = self.index();
         let (chain, place) = index.place[read as usize];

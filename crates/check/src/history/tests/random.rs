@@ -59,7 +59,7 @@ pub(super) fn with_versions() -> impl Strategy<Value = SessionHistory> {
     let clocks = prop::collection::vec(prop::option::weighted(0.7, 0..8_u64), 32);
     (reads_and_writes(), clocks, any::<bool>()).prop_map(|(mut history, clocks, in_time)| {
         for (place, (operation, clock)) in history.operations.iter_mut().zip(clocks).enumerate() {
-            // Versions in invocation order agree with what the sessions had observed.
+            // Assigning versions in invocation order keeps them consistent with reads of earlier writes.
             let clock = clock.map(|clock| if in_time { place as u64 } else { clock });
             let OperationId { session, number } = operation.id;
             operation.version = clock.filter(|_| operation.is_update()).map(|clock| Version(clock, session, number));

@@ -17,7 +17,7 @@ enum Stage {
 
 pub(super) struct SingleCopy {
     rng: Rng,
-    /// Each key's successive values. `totals` holds the counter's.
+    /// The successive values of each key. `totals` is the equivalent for the counter.
     values: Vec<Vec<u64>>,
     totals: Vec<i64>,
     /// The percentage of reads that return an older value.

@@ -53,7 +53,7 @@ impl<'a> Cell<'a> {
         })
     }
 
-    /// Returns the first value read if no write explains it, which suggests a different initial value.
+    /// Guesses the real initial value: returns the first value read if neither `initial` nor a write explains it.
     pub(super) fn other_initial(&self) -> Option<&'a str> {
         let (read, value, end) = self.reads().min_by_key(|(.., end)| *end)?;
         let explains = |(entry, _, written): &(&Entry<'_>, _, Option<&str>)| {

@@ -81,7 +81,7 @@ impl<'a> Specification<'a> for Registers<'a> {
         let start = if is_from_start { self.initial.clone() } else { vec![ANY; self.initial.len()] };
         let calls =
             calls.iter().filter(|call| call.completed.is_some() || call.access.iter().any(|step| step.is_write));
-        // The search's memory limit does not count the state's size, so scale it down for large states.
+        // The search does not count states toward its memory limit, so lower the limit for large states.
         let limit = limit / (1 + start.len() / 24);
         search(&Start(start, is_from_start), calls.map(|call| (call, call.access)), limit)
     }

@@ -43,8 +43,8 @@ struct Edge {
     key: u32,
 }
 
-/// The dependency graph. Nodes below `txns` are transactions. The rest chain the completions in time order, which
-/// encodes real-time order in O(n) edges.
+/// The dependency graph. Nodes below `txns` are transactions. The others are auxiliary nodes that link completions in
+/// time order, so that real-time order needs only O(n) edges.
 pub(super) struct Graph {
     txns: u32,
     edges: Vec<Edge>,
@@ -178,8 +178,8 @@ fn describe(edge: &Edge, entries: &[Entry<'_>], keys: &[&Datum]) -> String {
     }
 }
 
-/// The graph restricted to the edge kinds in `kinds`. A search state is `2 * node`, plus 1 if `separates_rw` is set and
-/// the node was reached by an anti-dependency, which forbids taking another one next.
+/// The graph restricted to the edge kinds in `kinds`. A search state is `2 * node`. With `separates_rw`, a node reached
+/// by an anti-dependency has state `2 * node + 1`, from which a second anti-dependency cannot be taken.
 struct View<'a> {
     graph: &'a Graph,
     kinds: u8,
@@ -206,8 +206,8 @@ impl View<'_> {
             .all(|state| self.steps(state).all(|(_, next)| components[next] != components[state]))
     }
 
-    /// Finds a short cycle that begins with an edge of kind `first` and continues with edges of the kinds `rest`. The
-    /// search is complete if `rest` has all kinds.
+    /// Finds a short cycle whose first edge has a kind in `first` and whose other edges have kinds in `rest`. The
+    /// search may miss a cycle unless `rest` includes every kind in the view.
     fn cycle(&self, components: &[u32], first: u8, rest: u8) -> Option<Vec<Edge>> {
         let candidates = (0..2 * self.graph.txns as usize).flat_map(|state| {
             let closes =

@@ -76,7 +76,7 @@ pub(super) fn infer(txns: &mut Txns<'_>, checker: &Checker) {
         else {
             continue;
         };
-        // Omit edges inferred from a read inside a version cycle, or a stale read would be reported as a write cycle.
+        // Skip edges inferred from reads within a version cycle: they would misreport a stale read as a write cycle.
         if !is_read || components[2 * from as usize] != components[2 * to as usize] {
             txns.graph.add(earlier, later, WW, key);
             readers[from as usize].iter().for_each(|&reader| txns.graph.add_all(reader, &[later], RW, key));
@@ -149,7 +149,7 @@ fn infer_version_order(txns: &mut Txns<'_>, accesses: &[Access], order: u8, prec
         let mut ends: Vec<_> =
             chain.iter().filter_map(|access| Some((operation(access).acknowledged()?, *access))).collect();
         ends.sort_unstable_by_key(|(end, _)| *end);
-        // The frontier: the completed transactions that precede no other completed one.
+        // The frontier holds the completed transactions that have no completed successor.
         let mut frontier = 0..0;
         for later in chain {
             while let Some((_, access)) = ends.get(frontier.end).filter(|(end, _)| *end < operation(later).invoked) {

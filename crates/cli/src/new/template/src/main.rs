@@ -1,4 +1,4 @@
-//! Serves this crate's protocol to `rumormill`, which starts this program as `experiments/gossip.star` says.
+//! Serves this crate's protocol to `rumormill`, which launches this program as configured in `experiments/gossip.star`.
 
 fn main() -> Result<(), String> {
     rumormill::sim::lock_step::serve::<gossip::Gossip>()
