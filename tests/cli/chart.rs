@@ -25,7 +25,7 @@ fn a_chart_is_exported_in_every_format() {
 }
 
 #[test]
-fn the_chart_of_a_recorded_run_shows_the_observed_transitions() {
+fn recorded_run_chart_shows_observed_transitions() {
     let folder = folder();
     run(folder.path(), ["run", "election", "--peers", "3", "--record", "runs"]).expect(0);
     let output = run(folder.path(), ["chart", "latest"]).expect(0);

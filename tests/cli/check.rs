@@ -59,7 +59,7 @@ fn a_recorded_run_is_checked_against_trace_properties() {
 }
 
 #[test]
-fn properties_are_selected_by_name_or_label_but_reported_by_name() {
+fn check_flag_resolves_labels_to_property_names() {
     for (name, label) in [
         ("journals_differ", "state_machine_safety"),
         ("committed_for_good", "one_entry_per_index"),
@@ -74,7 +74,7 @@ fn properties_are_selected_by_name_or_label_but_reported_by_name() {
 }
 
 #[test]
-fn a_property_that_does_not_exist_is_refused() {
+fn unknown_property_is_rejected() {
     let arguments = ["run", "flood", "--check", "evryone_has_all", "--no-record"];
     run(folder().path(), arguments).expect(2).expect_stderr(&["evryone_has_all", "did you mean eventual_delivery?"]);
     let file = folder();

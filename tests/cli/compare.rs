@@ -15,7 +15,7 @@ fn record(folder: &Path, seed: &str, more: &[&str]) -> String {
 }
 
 #[test]
-fn runs_agree_for_equal_seeds_and_differ_otherwise() {
+fn compare_reports_divergence_only_for_different_seeds() {
     let folder = folder();
     let one = record(folder.path(), "7", &[]);
     let again = record(folder.path(), "7", &["--threads", "2"]);
@@ -39,7 +39,7 @@ fn runs_agree_for_equal_seeds_and_differ_otherwise() {
 }
 
 #[test]
-fn a_simulated_run_is_compared_with_a_real_one_peer_by_peer() {
+fn compare_aligns_simulated_and_real_runs_by_peer() {
     let folder = folder();
     let simulated = record(folder.path(), "7", &[]);
     let real = record(folder.path(), "7", &["--as", "processes"]);
@@ -52,7 +52,7 @@ fn a_simulated_run_is_compared_with_a_real_one_peer_by_peer() {
 }
 
 #[test]
-fn missing_or_too_few_runs_are_rejected() {
+fn compare_requires_two_existing_runs() {
     let folder = folder();
     let one = record(folder.path(), "7", &[]);
     assert!(run(folder.path(), ["compare", &one, "nothing"]).expect(2).err.contains("nothing: no such run"));

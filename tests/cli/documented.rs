@@ -69,7 +69,7 @@ fn shortened(words: &[String]) -> Vec<String> {
 }
 
 #[test]
-fn runs_and_searches_succeed_unless_they_inject_a_bug() {
+fn documented_simulations_exit_with_expected_code() {
     let commands: Vec<_> =
         commands().into_iter().filter(|words| is_simulation(words) && !is_bug_search(words)).collect();
     assert!(commands.len() > 20, "{commands:?}");
@@ -125,7 +125,7 @@ mod bug_searches {
 
 /// These commands need servers, earlier runs or placeholder values, so only their syntax is checked here.
 #[test]
-fn all_other_commands_parse() {
+fn documented_non_simulation_commands_parse() {
     let folder = folder();
     let is_complete = |words: &Vec<String>| !words.iter().any(|word| word.contains("...") || word.starts_with('$'));
     for words in commands().into_iter().filter(|words| !is_simulation(words)).filter(is_complete) {

@@ -31,7 +31,7 @@ fn an_unknown_experiment_gets_a_suggestion() {
 }
 
 #[test]
-fn an_unknown_parameter_is_named() {
+fn error_names_unknown_parameter() {
     flood(&["--set", "mesages=1"]).expect(2).expect_stderr(&["mesages", "messages"]);
     flood(&["--set", "peers"]).expect(2).expect_stderr(&["peers"]);
 }
@@ -92,7 +92,7 @@ fn an_invalid_experiment_file_is_reported_with_its_location() {
 }
 
 #[test]
-fn a_broken_experiment_is_listed_not_hidden() {
+fn list_includes_broken_experiments() {
     let folder = folder();
     fs::create_dir(folder.path().join("experiments")).unwrap();
     fs::write(folder.path().join("experiments/broken.star"), "experiment(").unwrap();

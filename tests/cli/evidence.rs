@@ -43,7 +43,7 @@ fn a_passing_search_reports_its_activity_statistics() {
 }
 
 #[test]
-fn a_vacuous_search_is_inconclusive_unless_its_gap_is_allowed() {
+fn vacuous_search_is_inconclusive_by_default() {
     let register = |handler: &str| format!("{REGISTER}def on_request(self, cx, call):\n    {handler}");
     let early = |start: &str| format!("def on_start(self, cx): {start}; cx.done()");
     let begun = "def on_start(self, cx): cx.begin_operation(1, 'get a'); cx.set_timer(1)\n\
@@ -140,7 +140,7 @@ fn a_misspelled_handler_gets_a_suggestion() {
 }
 
 #[test]
-fn a_time_limit_names_the_peers_that_did_not_call_done() {
+fn time_limit_error_names_unfinished_peers() {
     let folder = folder();
     let stop = "stop = targets_met(within = '1s')";
     write(folder.path(), "pass", stop);

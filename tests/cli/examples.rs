@@ -25,7 +25,7 @@ macro_rules! examples {
             use super::*;
 
             #[test]
-            fn passes_unless_its_bug_is_injected() {
+            fn search_fails_only_with_injected_bug() {
                 holds($name, $seeds);
                 finds($name, $bug, $property);
             }
@@ -55,7 +55,7 @@ examples! {
 }
 
 #[test]
-fn folder_sync_loses_no_edit_unless_a_bug_is_injected() {
+fn folder_sync_search_fails_only_with_injected_bugs() {
     holds("folder-sync", 40);
     finds("folder-sync", "overwrites", "no_edit_is_lost");
     for bug in ["bug=skips-flush", "bug=trusts-timestamps"] {
@@ -87,19 +87,19 @@ fn swept(arguments: &str, measure: &str) -> Vec<f64> {
 }
 
 #[test]
-fn overlays_have_their_known_diameters() {
+fn overlay_diameters_match_theory() {
     let arguments = "topology --peers=9 --crash-root=false --switch-to=none --sweep shape=ring,chord,grid,tree,star";
     assert_eq!(swept(arguments, "diameter"), [4.0, 2.0, 4.0, 5.0, 2.0]);
 }
 
 #[test]
-fn greedy_routes_are_longer_with_exponent_6_than_with_exponent_2() {
+fn steep_small_world_exponent_lengthens_greedy_routes() {
     let hops = swept("small-world --peers=400 --routes=1 --sweep exponent=2,6", "hops per 100 routes");
     assert!(hops[0] < 0.75 * hops[1], "{hops:?}");
 }
 
 #[test]
-fn rumor_mongering_matches_demers() {
+fn rumor_mongering_traffic_matches_demers_paper() {
     let part = if is_full() { &[][..] } else { &["push"] };
     let json = run(folder().path(), [&["reproduce", "demers"], part, &["--quick", "--json"]].concat()).expect(0).json();
     let traffic: Vec<f64> =

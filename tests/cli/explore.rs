@@ -13,7 +13,7 @@ fn a_passing_search_saves_no_files() {
 }
 
 #[test]
-fn the_summary_says_what_was_checked() {
+fn summary_lists_checked_properties() {
     let explore = |options: &[&str]| {
         run(folder().path(), [&["explore", "flood", "--seeds", "1..2"], options].concat()).expect(0).out
     };
@@ -22,7 +22,7 @@ fn the_summary_says_what_was_checked() {
 }
 
 #[test]
-fn a_single_seed_that_looks_like_a_count_gets_a_note() {
+fn single_seed_argument_prints_range_hint() {
     let explore = |seeds| run(folder().path(), ["explore", "flood", "--seeds", seeds]).expect(0);
     let output = explore("100").expect_stderr(&["runs only seed 100", "--seeds 1..100"]);
     assert!(output.out.starts_with("1 seed completed"), "{output:#?}");
@@ -32,13 +32,13 @@ fn a_single_seed_that_looks_like_a_count_gets_a_note() {
 }
 
 #[test]
-fn a_search_in_which_no_run_ended_is_inconclusive() {
+fn search_without_finished_runs_is_inconclusive() {
     let output = run(folder().path(), ["explore", "flood", "--time-budget", "1ns"]).expect(3);
     assert!(output.out.contains("inconclusive: nothing was checked"), "{output:#?}");
 }
 
 #[test]
-fn latest_selects_the_last_of_runs_started_in_the_same_second() {
+fn latest_selects_newest_run_within_same_second() {
     let folder = folder();
     for seed in ["30", "2", "1"] {
         run(folder.path(), ["run", "flood", "--peers", "2", "--seed", seed]).expect(0);

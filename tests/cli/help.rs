@@ -10,7 +10,7 @@ const COMMANDS: &str = "lab,list,run,explore,collect,merge,check,maelstrom,maels
                         community undo,community grant,community revoke,community open,community close";
 
 #[test]
-fn every_help_text_has_an_example_and_matches_its_snapshot() {
+fn help_texts_match_snapshots() {
     let folder = folder();
     for command in COMMANDS.split(',').chain([""]) {
         let arguments: Vec<&str> = command.split(' ').chain(["--help"]).filter(|word| !word.is_empty()).collect();

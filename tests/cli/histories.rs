@@ -25,12 +25,12 @@ fn check_verdicts(histories: &Path) -> usize {
 }
 
 #[test]
-fn sample_histories_get_their_known_verdicts() {
+fn sample_histories_match_expected_verdicts() {
     assert!(check_verdicts(&root().join("tests/cli/histories")) >= 20);
 }
 
 #[test]
-fn public_histories_get_their_known_verdicts() {
+fn public_histories_match_expected_verdicts() {
     let histories = root().join("../shared/data/histories");
     if !histories.join("expected.csv").exists() {
         return rumormill_test_kit::skip("there is no ../shared/data/histories");
@@ -39,7 +39,7 @@ fn public_histories_get_their_known_verdicts() {
 }
 
 #[test]
-fn each_verdict_has_its_exit_code() {
+fn exit_code_reflects_verdict() {
     let folder = folder();
     let check = |model: &str, text: &str| {
         fs::write(folder.path().join("h.log"), text).unwrap();
@@ -67,7 +67,7 @@ fn each_verdict_has_its_exit_code() {
 }
 
 #[test]
-fn consistency_models_decide_which_anomalies_count() {
+fn write_skew_verdict_depends_on_consistency_model() {
     let folder = folder();
     let write_skew = "0 :ok :txn [[:r :x []] [:append :y 1]]\n1 :ok :txn [[:r :y []] [:append :x 1]]\n";
     fs::write(folder.path().join("h.log"), write_skew).unwrap();
@@ -78,7 +78,7 @@ fn consistency_models_decide_which_anomalies_count() {
 }
 
 #[test]
-fn options_that_do_not_fit_the_model_are_rejected() {
+fn options_incompatible_with_model_are_rejected() {
     let check =
         |arguments: &str| run(folder().path(), ["check", "h.edn", "-m"].into_iter().chain(arguments.split(' ')));
     check("set --initial 0").expect(2).expect_stderr(&["--initial"]);
@@ -118,7 +118,7 @@ fn every_test_in_a_jepsen_store_directory_is_checked() {
 }
 
 #[test]
-fn a_history_that_may_not_fit_into_memory_is_refused() {
+fn history_too_large_for_memory_limit_is_rejected() {
     let folder = folder();
     fs::write(folder.path().join("h.json"), format!(r#"[{{"type":"ok","value":[{}0]}}]"#, "[],".repeat(1 << 20)))
         .unwrap();

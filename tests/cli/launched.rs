@@ -40,7 +40,7 @@ fn the_udp_flood_completes() {
 }
 
 #[test]
-fn peers_get_five_arguments_exit_together_and_have_their_output_saved() {
+fn launcher_passes_arguments_and_captures_peer_output() {
     let folder = folder();
     // Peer 1 refers to peer 2 before peer 2 has reported, and can exit only after peer 2 has ended.
     let code = "\
@@ -94,7 +94,7 @@ fn a_failure_shows_the_last_lines_of_program_output() {
 }
 
 #[test]
-fn no_process_outlives_a_killed_run_even_if_it_is_paused_or_a_grandchild() {
+fn killing_run_terminates_paused_peers_and_grandchildren() {
     let folder = folder();
     let code = "\
 child = subprocess.Popen(['sleep', '600'])

@@ -26,7 +26,7 @@ fn anomalies(results: &Value) -> Vec<&str> {
 }
 
 #[test]
-fn correct_nodes_pass_and_broken_ones_show_their_anomaly() {
+fn workloads_distinguish_correct_from_broken_nodes() {
     let folder = folder();
     for (workload, anomaly) in [
         ("echo", "wrong-echo"),
@@ -51,7 +51,7 @@ fn correct_nodes_pass_and_broken_ones_show_their_anomaly() {
 }
 
 #[test]
-fn the_nemesis_and_latency_take_effect_and_are_recorded() {
+fn recording_reflects_nemesis_and_latency() {
     let folder = folder();
     let flags =
         "-w broadcast --node-count 3 --nemesis partition,pause --nemesis-interval 0.3 --latency 100 --time-limit 3";
@@ -72,7 +72,7 @@ fn the_nemesis_and_latency_take_effect_and_are_recorded() {
 }
 
 #[test]
-fn kills_affect_node_state_and_availability_but_not_services() {
+fn kill_nemesis_affects_nodes_but_not_services() {
     let folder = folder();
     let flags = "--nemesis kill --nemesis-interval 0.7 --time-limit 4 --rate 50 --concurrency 100";
     let stateless = example(folder.path(), &format!("-w txn-list-append --availability total {flags}"), ["txn", ""]);
@@ -131,7 +131,7 @@ fn a_misbehaving_node_is_reported_with_the_offending_output() {
 }
 
 #[test]
-fn missed_broadcasts_are_detected_on_nodes_with_or_without_clients() {
+fn final_reads_detect_missed_broadcasts_on_any_node() {
     let code = "\
 if b['type'] == 'read': reply(m, messages=seen); continue
 seen.append(b['message'])
@@ -144,7 +144,7 @@ if b['type'] == 'broadcast': [send(to, type='gossip', message=b['message']) for 
 }
 
 #[test]
-fn a_missing_echo_is_an_anomaly_unless_the_node_is_down() {
+fn missing_echo_is_anomaly_only_on_live_nodes() {
     for code in [11, 13] {
         let results =
             scripted("-w echo", &format!("reply(m, type='error', code={code}) if n == 1 else {ECHO}")).expect(1).json();
@@ -155,7 +155,7 @@ fn a_missing_echo_is_an_anomaly_unless_the_node_is_down() {
 }
 
 #[test]
-fn a_workload_that_exercised_nothing_is_undecided() {
+fn vacuous_workload_is_undecided() {
     let refuse = "reply(m, type='error', code=11)";
     let only_n0 = |code: &str| format!("if me == 'n1': {refuse}; continue\n{code}");
     let set = only_n0("if b['type'] == 'add': seen.append(b['element']); reply(m)\nelse: reply(m, value=seen)");
@@ -205,7 +205,7 @@ fn reporting_a_written_key_as_missing_is_not_linearizable() {
 }
 
 #[test]
-fn an_error_without_a_code_is_indefinite_and_unusual_messages_get_warnings() {
+fn nonstandard_messages_are_tolerated_with_warnings() {
     let code = "\
 send('lin-kv', type='delete')
 reply(m, type='error', text='timed out') if n == 1 else reply(m, id=n, note='x')";
@@ -236,7 +236,7 @@ fn each_requested_fault_is_injected_and_listed() {
 }
 
 #[test]
-fn messages_between_nodes_wait_until_all_have_answered_init() {
+fn inter_node_messages_are_held_until_init_completes() {
     // n0 greets n1 at once. n1 first makes a round trip to a service, whose reply must be its next message.
     let node = format!(
         "{PRELUDE}\

@@ -68,7 +68,7 @@ fn invalid_input_and_failed_operations_have_different_exit_codes() {
 }
 
 #[test]
-fn repeat_counts_the_calls_that_find_all_servers_busy() {
+fn repeat_flag_counts_busy_failures() {
     let arguments = ["--overload", "0.2", "--seed", "1", "--repeat", "2000", "average", "#1", "--json"];
     let report = movies(&arguments).expect(0).json();
     assert_eq!(report["calls"], 2000);
@@ -84,7 +84,7 @@ fn data(movies: &str, ratings: &str) -> tempfile::TempDir {
 }
 
 #[test]
-fn searches_ignore_accents_and_printed_titles_are_sanitized() {
+fn find_handles_accents_and_control_characters() {
     let folder = data("1,Cafe\u{301} Bru\u{302}le\u{301}\n2,\"Misérables, Les\"\n3,Evil \x1b[2J\n", "1,99,4\n");
     let find = |title| run(folder.path(), ["movies", "--data", ".", "find", title]).expect(0);
     for (title, found) in [("Café Brûlé", "movie 1"), ("cafe brule", "movie 1"), ("Les Miserables", "movie 2")] {
@@ -95,7 +95,7 @@ fn searches_ignore_accents_and_printed_titles_are_sanitized() {
 }
 
 #[test]
-fn an_ambiguous_title_is_resolved_only_by_a_listed_choice() {
+fn ambiguous_title_prompts_for_valid_choice() {
     let folder = data("2,Jumanji (1995)\n838,Emma (1996)\n26958,Emma (1996)\n", "1,26958,3\n");
     fs::write(folder.path().join("keys"), "average\nEmma (1996)\n3\n#2\n2\n").unwrap();
     let mut command = crate::support::rumormill(folder.path());
@@ -109,7 +109,7 @@ fn an_ambiguous_title_is_resolved_only_by_a_listed_choice() {
 }
 
 #[test]
-fn large_data_is_imported_on_demand_with_the_same_answers() {
+fn on_demand_import_returns_correct_ratings() {
     let ratings: String = (0..30_000).map(|user| format!("{user},{},{}\n", 1 + user % 10, 2 + user / 10 % 2)).collect();
     let folder = data(&(1..=10).map(|id| format!("{id},Part {id}\n")).collect::<String>(), &ratings);
     let movies = |arguments: &[&str]| run(folder.path(), [&["movies", "--data", "."], arguments].concat());

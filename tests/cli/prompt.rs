@@ -75,7 +75,7 @@ impl Terminal {
 }
 
 #[test]
-fn tab_completes_actions_and_titles_and_lists_candidates() {
+fn tab_completes_actions_and_titles() {
     let mut terminal = Terminal::open("movies");
     terminal.shows(&["your user id: "]);
     terminal.press("f\t");
@@ -126,7 +126,7 @@ fn arrow_up_recalls_earlier_answers_to_the_same_prompt() {
 }
 
 #[test]
-fn ctrl_c_cancels_the_current_action_and_then_exits() {
+fn ctrl_c_exits_only_at_top_level_prompt() {
     let mut terminal = Terminal::open("movies --user 7");
     terminal.shows(&["action: "]);
     terminal.press("find\r");
@@ -138,7 +138,7 @@ fn ctrl_c_cancels_the_current_action_and_then_exits() {
 }
 
 #[test]
-fn without_a_terminal_only_results_are_printed() {
+fn piped_session_prints_only_results() {
     let folder = folder();
     let mut command = rumormill(folder.path());
     let mut child = command.args(["movies", "--user", "7"]).stdin(Stdio::piped()).spawn().unwrap();

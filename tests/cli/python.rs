@@ -30,7 +30,7 @@ fn explore(handler: &str) -> CommandOutput {
 }
 
 #[test]
-fn the_missing_write_back_is_found_shrunk_and_replayed() {
+fn abd_write_back_bug_yields_replayable_counterexample() {
     let (folder, examples) = (folder(), root().join("examples/python"));
     assert!(fs::read_to_string(examples.join("abd.py")).unwrap().lines().count() < 100);
     let command =
@@ -45,7 +45,7 @@ fn the_missing_write_back_is_found_shrunk_and_replayed() {
 }
 
 #[test]
-fn an_exception_is_a_failure_with_its_traceback_and_seed() {
+fn exception_is_reported_with_traceback_and_seed() {
     let words = [
         "seed 1: ",
         "no_panic",
@@ -61,7 +61,7 @@ fn an_exception_is_a_failure_with_its_traceback_and_seed() {
 }
 
 #[test]
-fn a_hang_and_an_exit_are_failures() {
+fn hanging_or_exiting_handler_fails_the_search() {
     explore("while True: pass").expect(1).expect_stdout(&[
         "seed 1: ",
         "did not reply in time",
@@ -75,7 +75,7 @@ fn a_hang_and_an_exit_are_failures() {
 }
 
 #[test]
-fn nondeterminism_is_reported_but_printing_and_hash_order_are_harmless() {
+fn determinism_check_flags_only_real_nondeterminism() {
     let send = |value| format!("if message == 'ping': cx.send(2, ['pong', {value}])");
     explore(&send("list({'a', 'b', 'c', 'd'}), print('x'), os.write(1, b'{'), os.system('cat')"))
         .expect(0)
@@ -103,7 +103,7 @@ fn a_startup_failure_is_reported_with_its_cause() {
 }
 
 #[test]
-fn properties_of_every_scope_can_fail() {
+fn violations_are_reported_for_every_property_scope() {
     let folder = folder();
     let body = "\
 def on_start(self, cx): self.me = cx.me; cx.done()

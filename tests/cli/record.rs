@@ -29,7 +29,7 @@ fn recorded(folder: &Path) -> (PathBuf, Value) {
 }
 
 #[test]
-fn a_run_folder_has_a_run_file_segments_and_a_report() {
+fn run_folder_contains_metadata_segments_and_report() {
     let folder = folder();
     let (run_folder, report) = recorded(folder.path());
     let named = PathBuf::from(report["run"].as_str().unwrap());
@@ -46,7 +46,7 @@ fn a_run_folder_has_a_run_file_segments_and_a_report() {
 }
 
 #[test]
-fn a_run_is_shown_and_replayed_to_the_same_digest() {
+fn replay_reproduces_recorded_digest() {
     let folder = folder();
     let (run_folder, report) = recorded(folder.path());
     let name = run_folder.file_name().unwrap().to_str().unwrap();

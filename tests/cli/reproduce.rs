@@ -43,7 +43,7 @@ fn an_unknown_reproduction_or_part_is_rejected() {
 }
 
 #[test]
-fn lazy_replication_costs_match_the_paper_except_for_ordered_updates() {
+fn lazy_replication_reproduction_deviates_only_for_ordered_updates() {
     let folder = folder();
     let arguments = ["reproduce", "lazy-replication", "--quick", "--seed", "3", "--json"];
     let output = run(folder.path(), arguments).expect(1);
@@ -115,7 +115,7 @@ fn swim_detection_times_match_the_papers() {
 }
 
 #[test]
-fn chord_balances_keys_and_lookups_take_half_log_n_hops() {
+fn chord_load_balance_and_path_length_match_paper() {
     let found = reproduced("chord", "balance");
     let tops = column(&found, "Keys per node", "99th percentile");
     assert!(tops[0] > 3.5 && tops[4] < 2.0, "{tops:?}");
@@ -139,7 +139,7 @@ fn kademlia_lookups_succeed_despite_colluding_nodes() {
 }
 
 #[test]
-fn egoist_under_churn_is_not_reproduced() {
+fn egoist_churn_claim_is_reported_as_not_reproduced() {
     let output = run(folder().path(), ["reproduce", "egoist", "churn", "--quick"]).expect(1);
     assert!(output.out.contains("✗ not reproduced: HybridBR overtakes best response"), "{}", output.out);
     assert!(output.out.contains("✓ HybridBR is more efficient than k-Random"), "{}", output.out);

@@ -10,7 +10,7 @@ fn flood(more: &[&str]) -> Value {
 }
 
 #[test]
-fn a_run_reports_every_field() {
+fn json_report_contains_all_fields() {
     let report = flood(&["--seed", "7"]);
     assert_eq!(report["experiment"], "flood");
     assert_eq!(report["mode"], "sim");
@@ -37,7 +37,7 @@ fn a_run_reports_every_field() {
 }
 
 #[test]
-fn the_digest_depends_on_the_seed_but_not_on_the_thread_count() {
+fn seed_determines_digest_regardless_of_thread_count() {
     let digest = |more: &[&str]| flood(more)["digest"].as_str().unwrap().to_string();
     let first = digest(&["--seed", "7"]);
     assert_eq!(first, digest(&["--seed", "7"]), "the same run twice");
@@ -85,7 +85,7 @@ fn a_hundred_thousand_peers_complete_in_under_400_mb() {
 }
 
 #[test]
-fn the_experiments_are_listed() {
+fn list_shows_built_in_experiments() {
     let list = run(folder().path(), ["list", "--json"]).expect(0).json();
     let experiments = list.as_array().or_else(|| list["experiments"].as_array()).unwrap();
     let names: Vec<&str> = experiments.iter().map(|experiment| experiment["name"].as_str().unwrap()).collect();
@@ -95,7 +95,7 @@ fn the_experiments_are_listed() {
 }
 
 #[test]
-fn a_run_shows_experiment_output_warnings_and_unreached_faults() {
+fn run_prints_experiment_diagnostics() {
     let folder = folder();
     let source = "print('hello')\nexperiment(title = 'T', protocol = 'flood', parameters = [count('peers', 2), expression('messages', '2')], \
                   network = latency(matrix = 'rtt.csv'), faults = [at('1ms', heal()), at('50s', heal())])";

@@ -39,7 +39,7 @@ fn merged_shards_match_an_unsharded_run() {
 }
 
 #[test]
-fn a_missing_damaged_or_foreign_shard_is_never_counted() {
+fn merge_detects_missing_damaged_and_foreign_shards() {
     let folder = folder();
     let run = |line: &str| run(folder.path(), line);
     run("merge .").expect(2).expect_stderr(&["no .shard files"]);
@@ -56,7 +56,7 @@ fn a_missing_damaged_or_foreign_shard_is_never_counted() {
 }
 
 #[test]
-fn an_experiment_that_changed_between_shards_is_refused() {
+fn merge_rejects_shards_of_modified_experiment() {
     let folder = folder();
     for (shard, peers) in [(1, 3), (2, 4)] {
         let text = format!(

@@ -8,7 +8,7 @@ use rumormill_mesh::{Cause, Keys, Links, Message, Network, Publisher, Stamp};
 use crate::support::{Running, folder, run};
 
 #[test]
-fn keygen_creates_a_key_and_snoop_requires_one() {
+fn snoop_requires_key_in_keygen_format() {
     let folder = folder();
     let key = run(folder.path(), ["keygen"]).expect(0).out.trim().to_string();
     assert_eq!(key.len(), 44, "{key}");
@@ -46,7 +46,7 @@ fn snoop_exits_when_its_output_pipe_closes() {
 }
 
 #[test]
-fn lan_prints_the_known_brokers_without_their_password() {
+fn lan_redacts_broker_passwords() {
     let folder = folder();
     let known = r#"{"addresses": ["127.0.0.2"], "amqp_urls": [], "time_out_in_minutes": 30}"#;
     std::fs::write(folder.path().join(".miros_rabbitmq_lan_cache.json"), known).unwrap();
@@ -85,7 +85,7 @@ async fn publish_trace(links: Links, keys: Keys) {
 }
 
 #[test]
-fn snooped_messages_are_recorded_and_drawn_as_a_sequence_diagram() {
+fn snoop_produces_recording_and_sequence_diagram() {
     let (folder, key) = (folder(), Keys::generate());
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let links = Links::open(folder.path().join("links"), ([127, 0, 0, 1], 0).into(), &[]);
@@ -104,7 +104,7 @@ fn snooped_messages_are_recorded_and_drawn_as_a_sequence_diagram() {
 }
 
 #[test]
-fn a_subnet_scan_finds_a_broker_or_reports_that_there_is_none() {
+fn subnet_scan_detects_listening_broker() {
     let folder = folder();
     let listener = TcpListener::bind("127.0.0.77:0").unwrap();
     let broker = format!("amqp://guest:guest@127.0.0.1:{}", listener.local_addr().unwrap().port());
@@ -117,7 +117,7 @@ fn a_subnet_scan_finds_a_broker_or_reports_that_there_is_none() {
 }
 
 #[test]
-fn watch_conflicts_with_mermaid_and_requires_a_key() {
+fn invalid_watch_arguments_are_rejected() {
     let folder = folder();
     run(folder.path(), ["snoop", "both", "--watch", "--mermaid"]).expect(2).expect_stderr(&["--watch", "--mermaid"]);
     run(folder.path(), ["snoop", "both", "--watch"]).expect(2).expect_stderr(&["--key", "SNOOP_TRACE_ENCRYPTION_KEY"]);

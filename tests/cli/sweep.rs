@@ -60,7 +60,7 @@ fn a_sweep_lists_its_failing_seeds() {
 }
 
 #[test]
-fn sweeps_that_cannot_run_are_refused() {
+fn invalid_sweeps_are_rejected() {
     for (arguments, words) in [
         (&["--sweep", "peers=10,0"][..], &["at peers = 0", "between 1"][..]),
         (&["--sweep", "pears=10"], &["pears", "no such parameter", "did you mean"]),

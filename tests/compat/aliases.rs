@@ -33,7 +33,7 @@ fn json(directory: &Path, line: &str) -> Value {
 }
 
 #[test]
-fn former_names_work_as_flags_and_in_older_files() {
+fn parameter_aliases_work_in_flags_and_old_files() {
     let directory = folder();
     let listed = json(directory.path(), "list");
     let digest = |arguments: String| {
@@ -61,7 +61,7 @@ fn former_names_work_as_flags_and_in_older_files() {
 }
 
 #[test]
-fn former_names_work_in_sweeps_searches_and_branches() {
+fn parameter_aliases_work_in_sweeps_searches_and_branches() {
     let directory = folder();
     json(directory.path(), "run raft --sweep lines=1,2");
     json(directory.path(), "explore raft --lines 3 --seeds 1..1 --no-guidance");
@@ -79,7 +79,7 @@ fn former_names_work_in_sweeps_searches_and_branches() {
 }
 
 #[test]
-fn a_parameter_cannot_be_set_under_both_names() {
+fn setting_both_parameter_and_alias_is_rejected() {
     run(folder().path(), ["run", "raft", "--lines=1", "--entries=2"])
         .expect(2)
         .expect_stderr(&["former name of entries"]);

@@ -35,7 +35,7 @@ fn is_own_flag(directory: &Path, command: &str, flag: &str, takes_value: bool) -
 }
 
 #[test]
-fn every_command_line_parses() {
+fn released_command_lines_still_parse() {
     let directory = folder();
     let mut rejected = Vec::new();
     for row in fixture::rows("commands.txt") {
@@ -53,7 +53,7 @@ fn every_command_line_parses() {
 }
 
 #[test]
-fn unknown_words_do_not_parse() {
+fn unknown_commands_and_flags_are_rejected() {
     let directory = folder();
     for line in ["no-such-command", "store no-such-command", "list --no-such-flag", "list extra", "run flood --as x"] {
         assert!(parse(directory.path(), &line.split(' ').collect::<Vec<_>>()).is_err(), "{line}");
@@ -135,7 +135,7 @@ fn rumormill_log_sets_the_log_filter() {
 }
 
 #[test]
-fn token_interpreter_and_host_address_come_from_the_environment() {
+fn environment_sets_token_python_path_and_host_address() {
     let directory = folder();
     let protocol = fixture::path("protocol.star");
     let with = |variable: &str, value: &str, words: &[&str]| {

@@ -7,7 +7,7 @@ use rumormill::experiment::{Experiment, Values};
 use crate::fixture;
 
 #[test]
-fn every_function_resolves_to_the_same_plan() {
+fn released_starlark_functions_produce_unchanged_plans() {
     let path = fixture::path("functions.star");
     let experiment = Experiment::read("functions", fixture::text("functions.star"), Some(path)).unwrap();
     assert_eq!((experiment.topic().as_str(), experiment.seed()), ("Tests", Some(7)));

@@ -127,12 +127,12 @@ fn check(name: &str) {
 }
 
 #[test]
-fn run_output_keeps_its_fields() {
+fn run_json_retains_all_released_fields() {
     check("runs");
 }
 
 #[test]
-fn search_and_history_output_keeps_its_fields() {
+fn search_and_history_json_retains_all_released_fields() {
     check("searches");
 }
 
@@ -142,21 +142,21 @@ fn lab_json_retains_all_released_fields() {
 }
 
 #[test]
-fn the_store_keeps_its_fields() {
+fn store_json_retains_all_released_fields() {
     check("store");
 }
 
 #[test]
-fn the_ring_keeps_its_fields() {
+fn ring_json_retains_all_released_fields() {
     check("ring");
 }
 
 #[test]
-fn the_overlay_keeps_its_fields() {
+fn overlay_json_retains_all_released_fields() {
     check("overlay");
 }
 
 #[test]
-fn the_community_keeps_its_fields() {
+fn community_json_retains_all_released_fields() {
     check("community");
 }

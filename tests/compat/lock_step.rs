@@ -40,7 +40,7 @@ fn assert_received(project: &TempDir, commands: &str) {
 }
 
 #[test]
-fn a_simulation_matches_the_pinned_digest_and_records_every_effect() {
+fn v1_child_reproduces_pinned_digest_and_effects() {
     let project = project();
     assert_eq!(output(&project, "run batches --seed 7 --no-record", 0)["digest"], DIGEST);
     assert_eq!(output(&project, "run child --seed 7 --no-record", 0)["digest"], DIGEST);
@@ -59,7 +59,7 @@ fn a_simulation_matches_the_pinned_digest_and_records_every_effect() {
 }
 
 #[test]
-fn a_search_checks_the_properties_and_reports_an_error_reply() {
+fn search_reports_v1_child_verdicts_and_errors() {
     let project = project();
     // The child's one client makes too few calls for a verdict on its register.
     let found = output(&project, "explore child --seeds 1..2 --threads 1", 3);
@@ -70,7 +70,7 @@ fn a_search_checks_the_properties_and_reports_an_error_reply() {
 }
 
 #[test]
-fn the_lab_shows_the_state_of_a_child() {
+fn lab_inspects_v1_child_state() {
     let project = project();
     let lab = Server::start(project.path(), "lab --no-open --listen 127.0.0.1:0");
     let started = lab.request("POST", "/api/runs", Some(&json!({"experiment": "child", "speed": "max"}))).json();
@@ -81,7 +81,7 @@ fn the_lab_shows_the_state_of_a_child() {
 }
 
 #[test]
-fn the_child_runs_as_real_processes() {
+fn v1_child_runs_in_process_mode() {
     let project = project();
     output(&project, "run child --as processes --faults false --check none --no-record", 0);
     assert_received(&project, "link");

@@ -36,31 +36,31 @@ fn check(name: &str, command_line: &str) {
 }
 
 #[test]
-fn the_lab_keeps_its_routes() {
+fn lab_serves_all_released_routes() {
     check("lab", "lab --no-open --listen 127.0.0.1:0");
 }
 
 #[test]
-fn a_store_front_end_keeps_its_routes() {
+fn store_front_end_serves_all_released_routes() {
     check("store", "store up --replicas 1 --json");
 }
 
 #[test]
-fn a_ring_node_keeps_its_routes() {
+fn ring_node_serves_all_released_routes() {
     check("ring", "ring node --listen 127.0.0.1:0 --json");
 }
 
 #[test]
-fn an_overlay_node_keeps_its_routes() {
+fn overlay_node_serves_all_released_routes() {
     check("overlay", "overlay node --listen 127.0.0.1:0 --json");
 }
 
 #[test]
-fn the_tracker_keeps_its_routes() {
+fn tracker_serves_all_released_routes() {
     check("tracker", "tracker --listen 127.0.0.1:0 --json");
 }
 
 #[test]
-fn a_community_node_keeps_its_routes() {
+fn community_node_serves_all_released_routes() {
     check("community", "community create --listen 127.0.0.1:0 --json");
 }

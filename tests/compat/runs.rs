@@ -29,7 +29,7 @@ fn read(directory: &Path, name: &str, peers: u32) -> Value {
 }
 
 #[test]
-fn a_simulated_run_is_read_and_replayed_to_the_same_digest() {
+fn old_simulated_run_replays_to_recorded_digest() {
     let directory = fixture::unpack("runs.tar.gz");
     let stored = read(directory.path(), "simulated", 6);
     let replay = run(directory.path(), ["replay", "simulated", "--json"]).expect(0).json();
@@ -43,7 +43,7 @@ fn a_run_recorded_with_real_processes_is_readable() {
 }
 
 #[test]
-fn recorded_python_and_maelstrom_runs_and_a_saved_failure_still_load() {
+fn old_python_and_maelstrom_artifacts_still_load() {
     let directory = fixture::unpack("programs.tar.gz");
     for file in ["protocol.py", "protocol.star"] {
         fs::copy(fixture::path(file), directory.path().join("experiments").join(file)).unwrap();
@@ -58,7 +58,7 @@ fn recorded_python_and_maelstrom_runs_and_a_saved_failure_still_load() {
 }
 
 #[test]
-fn a_saved_failure_fails_in_the_same_way() {
+fn old_saved_failure_still_reproduces() {
     let file = fixture::path("failure.star");
     let words = ["run", file.to_str().unwrap(), "--seed", "1", "--no-record", "--json"];
     assert_eq!(run(folder().path(), words).expect(1).json()["digest"], "5490d04b5f7c6062f9b18875b59ca692");

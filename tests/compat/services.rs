@@ -43,7 +43,7 @@ fn unpack_store(name: &str) -> tempfile::TempDir {
 }
 
 #[test]
-fn a_store_directory_and_a_backup_of_format_2_keep_their_deadlines() {
+fn v2_store_directory_and_backup_preserve_key_expiry() {
     let directory = unpack_store("store-2.tar.gz");
     fs::copy(fixture::path("store-2.backup"), directory.path().join("backup")).unwrap();
     run(directory.path(), ["store", "restore", "backup", "--dir", "restored"]).expect(0);
@@ -61,7 +61,7 @@ fn a_store_directory_and_a_backup_of_format_2_keep_their_deadlines() {
 }
 
 #[test]
-fn a_store_directory_serves_its_data_and_accepts_its_session_token() {
+fn old_store_directory_and_session_token_still_work() {
     let directory = unpack_store("store.tar.gz");
     let store = Server::start(directory.path(), "store up --dir store --json");
 
@@ -93,7 +93,7 @@ fn a_store_directory_serves_its_data_and_accepts_its_session_token() {
 }
 
 #[test]
-fn a_session_token_is_decoded() {
+fn old_session_token_still_decodes() {
     let token: Token = fixture::text("session-token.txt").parse().unwrap();
     let parts: Vec<_> = token.label.parts().map(|(slot, count)| (slot.replica.0, slot.incarnation, count)).collect();
     assert_eq!(
@@ -104,7 +104,7 @@ fn a_session_token_is_decoded() {
 }
 
 #[test]
-fn a_synchronized_folder_keeps_its_versions_and_its_content_on_the_ring() {
+fn old_sync_folder_resumes_without_conflicts() {
     let directory = fixture::unpack("sync.tar.gz");
     let node = Server::start(directory.path(), "ring node --listen 127.0.0.1:0 --json --dir node");
     let sync = |folder: &str| {
@@ -127,7 +127,7 @@ fn a_synchronized_folder_keeps_its_versions_and_its_content_on_the_ring() {
 }
 
 #[test]
-fn a_version_2_sync_folder_restores_a_file_that_is_no_longer_ignored() {
+fn v2_sync_folder_restores_unignored_file() {
     let directory = fixture::unpack("sync-2.tar.gz");
     let node = Server::start(directory.path(), "ring node --listen 127.0.0.1:0 --json --dir node");
     fs::write(directory.path().join("notes/.ringignore"), "").unwrap();
@@ -139,7 +139,7 @@ fn a_version_2_sync_folder_restores_a_file_that_is_no_longer_ignored() {
 }
 
 #[test]
-fn ring_node_folders_serve_their_data_and_accept_their_invitation() {
+fn old_ring_folders_and_invitation_still_work() {
     let directory = fixture::unpack("ring.tar.gz");
     let start =
         |flags: &str| Server::start(directory.path(), &format!("ring node --listen 127.0.0.1:0 --json {flags}"));
@@ -172,7 +172,7 @@ fn ring_node_folders_serve_their_data_and_accept_their_invitation() {
 }
 
 #[test]
-fn an_invitation_is_decoded_and_its_signature_verifies() {
+fn old_invitation_still_decodes_and_verifies() {
     let Invitation { right, contacts } = fixture::text("invitation.txt").parse().unwrap();
     assert_eq!(contacts.iter().map(ToString::to_string).collect::<Vec<_>>(), [format!("{FOUNDER}@127.0.0.1:39835")]);
     assert_eq!(right.pass().network().to_string(), FOUNDER);
@@ -181,7 +181,7 @@ fn an_invitation_is_decoded_and_its_signature_verifies() {
 }
 
 #[test]
-fn a_key_file_gives_the_same_identity() {
+fn old_key_file_yields_unchanged_identity() {
     let directory = folder();
     fs::copy(fixture::path("key"), directory.path().join("key")).unwrap();
     let identity = Identity::load_or_create(directory.path()).unwrap();
@@ -219,7 +219,7 @@ fn backups_from_a_release_can_be_restored() {
 }
 
 #[test]
-fn a_v2_tracker_journal_that_spans_a_restart_is_replayed() {
+fn v2_tracker_journal_replays_across_restart() {
     let directory = folder();
     fs::copy(fixture::path("tracker-2.jsonl"), directory.path().join("tracker.jsonl")).unwrap();
     let replayed = run(directory.path(), ["tracker", "--replay", "."]).expect(0).out;
@@ -227,7 +227,7 @@ fn a_v2_tracker_journal_that_spans_a_restart_is_replayed() {
 }
 
 #[test]
-fn a_community_folder_keeps_its_master_messages_and_permissions() {
+fn old_community_folder_preserves_identity_and_messages() {
     let directory = fixture::unpack("community.tar.gz");
     let node = Server::start(directory.path(), "community node --dir board --listen 127.0.0.1:0 --json");
     let status = node.get("/v1/community");

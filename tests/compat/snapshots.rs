@@ -35,21 +35,21 @@ fn a_simulator_snapshot_resumes_to_the_same_digest() {
 }
 
 #[test]
-fn a_simulator_snapshot_of_format_3_resumes_and_completes() {
+fn v3_simulator_snapshot_resumes_to_completion() {
     let mut simulation = load("flood-3.snapshot", 3, 1);
     assert_eq!(simulation.run().outcome, Outcome::Completed);
     assert!((1..=6).all(|peer| simulation.state(peer).unwrap().held().len() == 12));
 }
 
 #[test]
-fn a_simulator_snapshot_of_format_4_keeps_its_held_messages() {
+fn v4_simulator_snapshot_preserves_held_messages() {
     let mut simulation = load("flood-4.snapshot", 4, 1);
     let report = simulation.run();
     assert!(report.outcome == Outcome::Completed && report.virtual_time.as_secs_f64() > 9.0, "{report:?}");
 }
 
 #[test]
-fn a_saved_counterexample_fails_in_the_same_way() {
+fn old_counterexample_still_reproduces_violation() {
     let failure = rumormill::sim::testing::replay::<Flood>(fixture::path("counterexample.json")).unwrap_err();
     assert!(failure.to_string().contains("property eventual_delivery was violated"), "{failure}");
 }

@@ -3,7 +3,7 @@
 use crate::client::Lab;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_page_requires_the_token_and_then_accepts_its_cookie() {
+async fn page_exchanges_token_for_auth_cookie() {
     let lab = Lab::new().await;
     let (host, token) = (lab.host(), lab.token.clone());
     let get = |path: &str, more: &str| format!("GET {path} HTTP/1.1\r\nHost: {host}{more}");
@@ -49,7 +49,7 @@ async fn dns_rebinding_and_cross_site_requests_are_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn static_assets_are_public_and_cacheable_and_the_page_has_security_headers() {
+async fn page_and_assets_set_cache_and_security_headers() {
     let lab = Lab::new().await;
     let page = lab.ask("GET", "/", None).await;
     assert_eq!(page.header("cache-control"), Some("no-cache"));

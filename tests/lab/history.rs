@@ -28,7 +28,7 @@ fn ids_of<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<EventId> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_spacetime_diagram_covers_every_event_and_message_in_its_time_range() {
+async fn spacetime_diagram_matches_recorded_events() {
     let lab = Lab::new().await;
     let (run, events) = recorded(&lab, "flood-faults", json!({ "peers": 12 })).await;
     let reply = lab.get(&format!("{run}/spacetime?limit=20000&rows=500")).await;
@@ -66,7 +66,7 @@ async fn a_spacetime_diagram_covers_every_event_and_message_in_its_time_range() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_causal_cone_contains_the_past_of_its_event() {
+async fn causal_cone_includes_transitive_causes() {
     let lab = Lab::new().await;
     let (run, events) = recorded(&lab, "flood", json!({ "peers": 20, "messages": "1 if peerid == 1 else 0" })).await;
     let last = events.iter().rfind(|event| event.kind == Kind::Delivered && event.name == "push").unwrap();
@@ -123,7 +123,7 @@ async fn a_link_reports_its_message_latencies() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_search_is_paginated_and_matches_patterns() {
+async fn event_search_supports_pagination_and_patterns() {
     let lab = Lab::new().await;
     let (run, events) = recorded(&lab, "flood-faults", json!({ "peers": 12 })).await;
     let is_wanted = |event: &&Event| event.kind == Kind::Delivered && event.peer.0 == 3;
@@ -158,7 +158,7 @@ async fn a_search_is_paginated_and_matches_patterns() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_chart_shows_the_states_that_peers_are_in() {
+async fn chart_reports_active_peer_states() {
     let lab = Lab::new().await;
     let (run, events) = recorded(&lab, "election", json!({ "peers": 5 })).await;
     let reply = lab.get(&format!("{run}/chart")).await;

@@ -31,7 +31,7 @@ async fn failing_seeds(lab: &Lab, experiment: &str, values: &Value, seeds: [u64;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_injected_bug_is_found_shrunk_recorded_and_saved() {
+async fn exploration_saves_shrunk_counterexample() {
     let lab = Lab::new().await;
     let values = json!({ "anti_entropy": false, "loss": 0.1, "crashes": 0 });
     let order = json!({ "experiment": "flood-faults", "values": values, "seeds": [1, 12] });
@@ -77,7 +77,7 @@ async fn an_exploration_without_failures_saves_no_experiment() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jobs_are_limited_and_can_be_stopped() {
+async fn stopping_jobs_frees_concurrency_slots() {
     let lab = Lab::new().await;
     let values = json!({ "peers": 50, "messages": "3" });
     let order = json!({ "experiment": "flood", "values": values, "seeds": [1, 10_000] });
@@ -239,7 +239,7 @@ async fn potato_lab() -> Lab {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_violating_event_of_a_large_run_is_found_by_rerunning() {
+async fn rerun_locates_violating_event_in_large_run() {
     let lab = potato_lab().await;
     for seed in 1..30 {
         let order = json!({ "experiment": "potato", "values": { "peers": 400 }, "seed": seed });

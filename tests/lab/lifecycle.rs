@@ -96,7 +96,7 @@ impl Launch for Broken {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_protocol_panic_fails_only_its_own_run() {
+async fn protocol_panic_does_not_affect_other_runs() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::create_dir(folder.path().join("experiments")).unwrap();
     let experiment = "experiment(title = \"Broken\", about = \"\", protocol = \"broken\", \

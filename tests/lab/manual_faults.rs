@@ -108,7 +108,7 @@ async fn manually_paused_peers_are_shown_live_and_in_playback() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_invalid_fault_is_rejected_with_its_field() {
+async fn invalid_fault_error_names_offending_field() {
     let lab = Lab::new().await;
     let run = lab.start(json!({ "speed": "0.00001" })).await;
     for (fault, field) in [

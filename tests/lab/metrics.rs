@@ -36,7 +36,7 @@ async fn live_and_recorded_metrics_agree() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_live_run_has_metrics_and_invalid_queries_are_rejected() {
+async fn live_run_serves_metrics_for_valid_queries() {
     let lab = Lab::new().await;
     let run = lab.start(json!({ "speed": "0.05", "record": false })).await;
     let mut sent = 0;

@@ -60,7 +60,7 @@ async fn join(lab: &Lab, wanted: Value) -> (u16, Value) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_joined_network_is_a_live_run_until_stopped() {
+async fn joined_network_appears_as_live_run() {
     let lab = Lab::new().await;
     let (status, joined) = join(&lab, json!({ "place": "here", "hears": "trace", "key": KEY })).await;
     assert_eq!(status, 201, "{joined}");

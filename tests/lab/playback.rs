@@ -128,7 +128,7 @@ async fn stepping_forward_and_back_matches_the_reference_model() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn playback_pauses_and_stops_at_the_end() {
+async fn playback_can_pause_and_resume_to_end() {
     let lab = Lab::new().await;
     let (run, events) = recorded(&lab).await;
     let span = lab.end(&run).await["virtual_seconds"].as_f64().unwrap();
@@ -151,7 +151,7 @@ async fn playback_pauses_and_stops_at_the_end() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn playback_of_a_live_run_catches_up_and_goes_live() {
+async fn playback_switches_to_live_after_catching_up() {
     let lab = Lab::new().await;
     let run = lab.start(json!({ "experiment": "flood-faults", "speed": "0.05", "values": { "peers": PEERS } })).await;
     let mut page = Page::open(&lab, &run).await;

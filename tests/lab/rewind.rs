@@ -30,7 +30,7 @@ async fn past_peer_states_and_messages_can_be_inspected() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_run_with_a_nemesis_shows_its_concrete_faults() {
+async fn run_plan_expands_nemesis_into_concrete_faults() {
     let lab = Lab::new().await;
     let values = json!({ "peers": 3, "entries": "2", "nemesis": "1s" });
     let run = lab.start(json!({ "experiment": "raft", "values": values })).await;
@@ -39,7 +39,7 @@ async fn a_run_with_a_nemesis_shows_its_concrete_faults() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_branch_records_its_parent_and_diverges_only_if_changed() {
+async fn branch_diverges_from_parent_only_when_modified() {
     let lab = Lab::new().await;
     let (run, parent) = faults_run(&lab).await;
     let branch = async |order: Value| {

@@ -9,7 +9,7 @@ fn endless() -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_page_sees_a_run_from_beginning_to_end() {
+async fn websocket_streams_entire_run() {
     let lab = Lab::new().await;
     let run =
         lab.start(json!({ "speed": "1", "values": { "peers": 10, "messages": "100 if peerid == 1 else 0" } })).await;
@@ -140,7 +140,7 @@ async fn an_ended_run_can_be_deleted_with_its_recording() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn live_frames_of_a_200_peer_run_stay_within_the_size_limit() {
+async fn large_run_frames_respect_size_limit() {
     let lab = Lab::new().await;
     let values = json!({ "peers": 200, "messages": "1", "signed": "no" });
     let run = lab.start(json!({ "speed": "0.02", "values": values, "record": false })).await;

@@ -7,7 +7,7 @@ use crate::client::{Lab, options};
 use crate::mock_service::Service;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_list_has_announced_and_manually_added_services() {
+async fn service_list_includes_announced_and_manual_entries() {
     let folder = tempfile::tempdir().unwrap();
     let mut options = options(&folder);
     let named = NamedService { kind: ServiceKind::Store, address: "127.0.0.1:40001".parse().unwrap() };
@@ -52,7 +52,7 @@ async fn the_list_has_announced_and_manually_added_services() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_trackers_overlay_is_fetched_and_summarized() {
+async fn tracker_status_summarizes_overlay() {
     let lab = Lab::new().await;
     let [one, other, gone] = ["10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000"];
     let node = |name: &str, member_state: &str, event: &str, by: Value| {

@@ -103,7 +103,7 @@ async fn store_routes_require_the_token() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_invalid_response_is_reported_as_no_answer() {
+async fn invalid_response_marks_store_unresponsive() {
     let lab = Lab::new().await;
     let other = Service::with_json(&json!({ "replicas": [] })).await;
     let redirect = format!("HTTP/1.1 302 Found\r\nLocation: http://{}/\r\nContent-Length: 0\r\n\r\n", other.address);
@@ -127,7 +127,7 @@ async fn an_invalid_response_is_reported_as_no_answer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_unreachable_store_is_a_status_rather_than_an_error() {
+async fn status_request_succeeds_for_unreachable_store() {
     let lab = Lab::new().await;
     let unused = rumormill_test_kit::reserve_address();
     let reply = lab.get(&status(&unused.to_string())).await;
@@ -142,7 +142,7 @@ async fn an_unreachable_store_is_a_status_rather_than_an_error() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_front_ends_error_message_is_forwarded() {
+async fn front_end_errors_are_forwarded() {
     let lab = Lab::new().await;
     let body = json!({ "error": { "message": "no replica \"9\"; they are numbered 1 to 3", "field": null } });
     let front = Service::with_response(http("404 Not Found", &body.to_string())).await;

@@ -9,7 +9,7 @@ use serde_json::json;
 use crate::client::Lab;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_tree_of_first_deliveries_matches_the_recording() {
+async fn dissemination_tree_matches_recording() {
     let lab = Lab::new().await;
     let values = json!({ "peers": 30, "messages": "1 if peerid == 4 else 0" });
     let (run, ended) = lab.complete(json!({ "values": values })).await;
@@ -36,7 +36,7 @@ async fn the_tree_of_first_deliveries_matches_the_recording() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_run_that_is_not_recorded_has_no_tree() {
+async fn tree_query_rejects_unrecorded_run() {
     let lab = Lab::new().await;
     let (run, _) = lab.complete(json!({ "record": false })).await;
     let answer = lab.ask("GET", &format!("/api/runs/{run}/tree"), None).await.expect(409);

@@ -26,7 +26,7 @@ fn cargo_test(folder: &Path) -> (bool, String) {
 }
 
 #[test]
-fn a_generated_crate_passes_its_tests_until_a_bug_is_injected() {
+fn generated_crate_tests_catch_injected_bug() {
     let folder = folder();
     run(folder.path(), ["new", "hear-say", "--path", root().to_str().unwrap()]).expect(0);
     let new = folder.path().join("hear-say");
@@ -108,7 +108,7 @@ fn a_new_crate_can_depend_on_a_git_revision() {
 }
 
 #[test]
-fn new_writes_nothing_if_the_folder_exists_or_the_input_is_invalid() {
+fn failed_new_command_writes_no_files() {
     let folder = folder();
     fs::create_dir(folder.path().join("mine")).unwrap();
     run(folder.path(), ["new", "mine"]).expect(2).expect_stderr(&["mine", "exists"]);

@@ -17,7 +17,7 @@ fn pids(report: &Value) -> Vec<u32> {
 }
 
 #[test]
-fn ten_peers_run_as_ten_processes_that_all_exit() {
+fn each_peer_runs_in_a_separate_process() {
     let folder = folder();
     let mut command = rumormill(folder.path());
     command.args(["run", "flood", "--as", "processes", "--peers", "10", "--messages", "100 if peerid == 1 else 0"]);
@@ -43,7 +43,7 @@ fn several_peers_can_share_a_process() {
 }
 
 #[test]
-fn a_killed_peer_recovers_from_its_disk_and_the_run_completes() {
+fn run_completes_after_killed_peer_restarts() {
     let folder = folder();
     let lab = Lab::start(folder.path(), &[]);
     let run = lab.launch(&order());
@@ -69,7 +69,7 @@ fn simulation_and_processes_reach_the_same_verdict() {
 }
 
 #[test]
-fn an_overlay_of_processes_converges_to_the_simulated_links() {
+fn real_and_simulated_overlays_converge_to_same_links() {
     let links = |mode: &str| {
         let folder = folder();
         let arguments = ["run", "overlay", "--as", mode, "--peers", "12", "--policy", "regular", "--seconds", "15"];

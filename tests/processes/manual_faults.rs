@@ -189,7 +189,7 @@ fn disturb_peers(injector: &mut Injector) {
 }
 
 #[test]
-fn manual_faults_take_effect_and_are_added_to_the_plan() {
+fn manual_faults_are_applied_and_recorded() {
     let folder = folder();
     let mut injector = begin(folder.path());
     break_links(&mut injector);

@@ -51,7 +51,7 @@ fn peers_exit_when_the_lab_is_killed() {
 }
 
 #[test]
-fn the_lab_stops_its_runs_before_it_exits() {
+fn lab_shutdown_stops_peer_processes() {
     let folder = folder();
     let mut lab = Lab::start(folder.path(), &[]);
     lab.launch(&order());

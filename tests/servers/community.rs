@@ -49,7 +49,7 @@ impl<'a> Node<'a> {
 }
 
 #[test]
-fn a_revoke_waits_for_the_node_to_catch_up() {
+fn revocation_waits_for_initial_sync() {
     let folder = folder();
     let folder = folder.path();
     let alice = Node::start(folder, "create --dir alice");
@@ -116,7 +116,7 @@ fn revocation_undoes_the_posts_of_a_disconnected_member() {
 }
 
 #[test]
-fn a_long_board_is_read_completely_with_control_characters_escaped() {
+fn read_lists_all_posts_with_control_characters_escaped() {
     let folder = folder();
     let alice = Node::start(folder.path(), "create");
     let address = alice.get("http").trim_start_matches("http://");

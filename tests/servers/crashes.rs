@@ -26,12 +26,12 @@ const BURST: u32 = 5;
 const PAUSE_MS: std::ops::Range<u64> = 20..400;
 
 #[test]
-fn no_write_acknowledged_after_fsync_is_lost() {
+fn writes_survive_crashes_with_fsync_acks() {
     survives(&["--ack", "fsync"], 3, 1);
 }
 
 #[test]
-fn no_write_acknowledged_by_f_plus_1_replicas_is_lost() {
+fn writes_survive_crashes_with_f_plus_1_acks() {
     survives(&["--ack", "f+1", "--separate-front-ends"], 5, 2);
 }
 

@@ -114,7 +114,7 @@ fn a_killed_replica_is_unreachable_until_it_restarts() {
 }
 
 #[test]
-fn a_store_prints_a_url_that_the_lab_accepts_with_its_store_flag() {
+fn lab_accepts_url_printed_by_store_up() {
     let folder = folder();
     let mut up = Running::spawn(rumormill(folder.path()).args(["store", "up"]));
     let mut lines: Vec<String> = Vec::new();

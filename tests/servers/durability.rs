@@ -66,7 +66,7 @@ fn journal(replica: &Path) -> (PathBuf, Vec<u8>) {
 }
 
 #[test]
-fn rollback_truncation_and_bit_flips_of_one_replica_lose_nothing() {
+fn writes_survive_disk_corruption_on_one_replica() {
     let folder = folder();
     let up = || Store::up(folder.path(), &["--dir", "store", "--ack", "f+1", "--front-ends", "3"]);
     let (mut ledger, mut rng, saved) = (Ledger::default(), Rng::new(28), folder.path().join("saved"));
@@ -94,7 +94,7 @@ fn rollback_truncation_and_bit_flips_of_one_replica_lose_nothing() {
 }
 
 #[test]
-fn an_unreadable_database_is_set_aside_unless_it_is_the_only_copy() {
+fn damaged_database_is_quarantined_only_if_replicated() {
     let folder = folder();
     let damage = |store: &str| fs::write(folder.path().join(store).join("replica-1/disk/version"), "damaged").unwrap();
     let mut ledger = Ledger::default();
@@ -137,7 +137,7 @@ fn a_full_disk_loses_no_acknowledged_write() {
 }
 
 #[test]
-fn a_backup_of_a_running_store_restores_to_a_working_one() {
+fn online_backup_restores_to_working_store() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--front-ends", "3"]);
     let mut ledger = Ledger::default();
@@ -164,7 +164,7 @@ fn a_backup_of_a_running_store_restores_to_a_working_one() {
 }
 
 #[test]
-fn clients_beyond_the_open_file_limit_are_refused_without_a_crash() {
+fn connections_beyond_open_file_limit_are_refused() {
     let folder = folder();
     let mut limited = Command::new("sh");
     limited

@@ -87,7 +87,7 @@ fn every_documented_operation_is_served() {
 }
 
 #[test]
-fn a_token_carries_a_session_to_another_front_end() {
+fn session_token_ensures_read_your_writes_across_front_ends() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--front-ends", "2", "--gossip-every", "5s"]);
     let [here, there] = [0, 1].map(|place| store.http(place));
@@ -104,7 +104,7 @@ fn a_token_carries_a_session_to_another_front_end() {
 }
 
 #[test]
-fn an_invalid_request_is_rejected_with_its_field() {
+fn invalid_request_error_names_offending_field() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     let address = store.http(0);

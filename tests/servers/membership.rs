@@ -72,7 +72,7 @@ fn replicas_join_and_leave_under_load() {
 }
 
 #[test]
-fn a_front_end_finds_new_replicas_after_all_original_ones_have_left() {
+fn front_end_survives_replacement_of_all_replicas() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--replicas", "1", "--spares", "1"]);
     assert_eq!(Client::to(&store.redis(0)).ask(&["SET", "kept", "yes"]), "+OK");
@@ -166,7 +166,7 @@ fn invalid_membership_changes_are_reported() {
 }
 
 #[test]
-fn the_only_local_store_is_found_without_an_address() {
+fn status_auto_discovers_sole_local_store() {
     let folder = folder();
     let announced = folder.path().join("announced");
     std::fs::create_dir(&announced).unwrap();

@@ -70,7 +70,7 @@ fn immediate_reads_see_writes_from_every_replica() {
 }
 
 #[test]
-fn immediate_updates_are_seen_at_once_and_counted_once() {
+fn immediate_increments_are_visible_across_front_ends() {
     let folder = folder();
     let store = Store::up(folder.path(), &[&["--front-ends", "2"], &SLOW_GOSSIP[..]].concat());
     let mut clients = [0, 1].map(|front_end| client(&store, front_end, "immediate"));

@@ -85,14 +85,14 @@ fn python_cache_and_session_libraries_work_with_their_defaults() {
 }
 
 #[test]
-fn node_clients_and_connect_redis_work_with_their_defaults() {
+fn nodejs_redis_libraries_work_with_default_settings() {
     let Some(passed) = libraries("libraries.mjs", |_| "node".into()) else { return };
     assert_eq!(passed, "node-redis\nioredis\nconnect-redis\n");
 }
 
 /// Covers the commands that those libraries use, even when the libraries are not installed.
 #[test]
-fn the_commands_of_cache_and_session_libraries_work() {
+fn commands_used_by_cache_libraries_are_supported() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--token", "pw"]);
     let mut client = Client::to(&store.redis(0));
@@ -213,7 +213,7 @@ fn memory(store: &Store) -> u64 {
 }
 
 #[test]
-fn a_client_that_does_not_read_causes_bounded_buffering_and_loses_no_reply() {
+fn a_client_that_does_not_read_gets_backpressure() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--separate-front-ends"]);
     let mut client = Client::to(&store.redis(0));
@@ -237,7 +237,7 @@ fn a_client_that_does_not_read_causes_bounded_buffering_and_loses_no_reply() {
 }
 
 #[test]
-fn a_pipeline_longer_than_the_pending_limit_is_fully_executed() {
+fn pipeline_exceeding_pending_limit_completes() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     let mut client = Client::to(&store.redis(0));
@@ -283,7 +283,7 @@ fn http_requests_to_the_redis_port_execute_no_commands() {
 }
 
 #[test]
-fn a_protocol_error_closes_only_its_own_connection() {
+fn protocol_error_closes_only_offending_connection() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     let mut other = Client::to(&store.redis(0));

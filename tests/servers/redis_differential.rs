@@ -127,7 +127,7 @@ fn words(line: &str) -> Vec<String> {
 }
 
 #[test]
-fn every_supported_command_gets_the_same_reply_as_from_redis() {
+fn replies_match_redis_for_all_supported_commands() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--ack", "memory", "--token", "pw"]);
     let address = rumormill_test_kit::reserve_address();

@@ -11,7 +11,7 @@ use crate::support::lab::Lab;
 use crate::support::{eventually, finish, folder, rumormill, run};
 
 #[test]
-fn a_store_requires_its_token_on_both_protocols_and_after_a_restart() {
+fn restarted_store_requires_token_for_http_and_redis() {
     let folder = folder();
     let folder = folder.path();
     fs::write(folder.join("secret"), "-s3cret\r\n").unwrap();
@@ -58,7 +58,7 @@ fn an_invalid_token_is_rejected_without_being_printed() {
 }
 
 #[test]
-fn every_non_loopback_listener_without_a_token_warns_even_with_json() {
+fn unauthenticated_non_loopback_listeners_print_warning() {
     let Some(hosts) = Hosts::new(1) else { return };
     for (command, exposed) in [
         ("store up --replicas 1 --http 0.0.0.0:8001 --redis 0.0.0.0:8002", &["0.0.0.0:8001", "0.0.0.0:8002"][..]),
@@ -102,7 +102,7 @@ fn a_restricted_ring_refuses_clients_without_its_token() {
 }
 
 #[test]
-fn a_tracker_admits_only_overlay_nodes_with_its_token() {
+fn tracker_requires_token_from_overlay_nodes() {
     let Some(hosts) = Hosts::new(2) else { return };
     hosts.serve(1, "rumormill tracker --listen 0.0.0.0:61223 --http 0.0.0.0:80 --dir kept --token s3cret", "log");
     let node = |port, more| format!("rumormill overlay node --listen 10.77.0.2:{port} --tracker h1:61223 {more}");

@@ -67,7 +67,7 @@ fn a_killed_tracker_recovers_its_overlay_from_the_journal() {
 }
 
 #[test]
-fn the_tracker_exits_cleanly_and_reports_invalid_input() {
+fn tracker_exits_cleanly_on_signal_or_invalid_input() {
     let folder = folder();
     let mut tracker = Tracker::start(folder.path());
     let address = tracker.ready["address"].as_str().unwrap().to_string();

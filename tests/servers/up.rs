@@ -38,7 +38,7 @@ fn the_ready_line_lists_all_processes_and_addresses() {
 }
 
 #[test]
-fn the_store_is_ready_only_when_every_replica_has_the_data() {
+fn store_up_waits_for_import_to_replicate() {
     let folder = folder();
     // Unless `store up` waits for gossip, only one replica has the sample data.
     let store = Store::up(folder.path(), &["--sample", "--gossip-every", "2s"]);
@@ -73,7 +73,7 @@ fn resuming_a_store_with_a_different_replica_count_is_refused() {
 }
 
 #[test]
-fn a_restart_replaces_a_port_that_is_in_use() {
+fn restart_reassigns_occupied_port() {
     let folder = folder();
     let mut first = Store::up(folder.path(), &["--dir", "shop"]);
     let before = first.line["replicas"].clone();
@@ -140,7 +140,7 @@ fn invalid_options_are_rejected_before_any_process_starts() {
 }
 
 #[test]
-fn no_process_outlives_the_store_after_any_signal() {
+fn terminating_store_leaves_no_orphans() {
     let folder = folder();
     for by in ["INT", "TERM", "KILL"] {
         let mut store = Store::up(folder.path(), &[]);

@@ -41,7 +41,7 @@ fn none_lost(counts: &mut BTreeMap<u32, u64>, peer: &Peer<'_, Flood>, world: &Wo
 }
 
 #[test]
-fn peers_hold_only_created_messages_lose_none_and_complete() {
+fn flood_neither_fabricates_nor_loses_messages() {
     let mut properties = Flood::properties();
     properties.push(Property::incremental("none_lost", "peers hold only created messages and lose none", none_lost));
     properties.push(Property::eventually(

@@ -27,7 +27,7 @@ fn push_alone_completes_a_fault_free_flood() {
 }
 
 #[test]
-fn a_partition_keeps_the_halves_apart_until_it_heals() {
+fn partition_blocks_delivery_until_healed() {
     let mut case = Case::new(2, 10, 2);
     case.plan.faults = vec![fault(0, halves()), fault(5_000, Fault::Heal)];
     let mut run = case.simulation();
@@ -145,7 +145,7 @@ fn a_permanently_crashed_peer_does_not_block_the_others() {
 }
 
 #[test]
-fn the_same_case_gives_the_same_report() {
+fn simulation_report_is_deterministic() {
     let case = crate::chaos::case(11);
     assert_eq!(case.run(), case.run());
     let other = Case { seed: 12, ..case.clone() };

@@ -114,13 +114,13 @@ fn the_sdk_and_the_protocols_link_no_runtime() {
 }
 
 #[test]
-fn a_new_protocol_compiles_at_most_60_crates() {
+fn sdk_depends_on_fewer_than_60_crates() {
     let sdk = compiled("rumormill", &["--no-default-features"]);
     assert!(sdk.len() < 60 && sdk.iter().any(|name| name.starts_with("rumormill-sim ")), "{sdk:#?}");
 }
 
 #[test]
-fn the_lab_feature_links_no_system() {
+fn lab_feature_excludes_system_crates() {
     let lab = compiled("rumormill", &["--no-default-features", "--features=lab"]);
     let links = |package: &Value| lab.iter().any(|name| name.split(' ').next() == package["name"].as_str());
     let linked: Vec<String> = packages().into_iter().filter(|(_, it)| links(it)).map(|(folder, _)| folder).collect();
@@ -128,7 +128,7 @@ fn the_lab_feature_links_no_system() {
 }
 
 #[test]
-fn the_workbench_feature_links_every_experiment_and_no_server() {
+fn workbench_feature_links_experiments_without_servers() {
     let workbench = compiled("rumormill", &["--no-default-features", "--features=workbench"]);
     let links = |name: &str| workbench.iter().any(|linked| linked.split(' ').next() == Some(name));
     for (folder, package) in packages() {

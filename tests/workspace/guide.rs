@@ -11,7 +11,7 @@ fn first_block(markdown: &str) -> String {
 }
 
 #[test]
-fn the_guide_and_a_new_crate_show_the_same_protocol() {
+fn guide_example_matches_crate_template() {
     let guide = first_block(&text(Path::new("docs/first-protocol.md")));
     let template = text(Path::new("crates/cli/src/new/template/src/lib.rs"));
     assert!(template.contains(&guide), "rumormill new writes another protocol than the guide explains");
@@ -20,7 +20,7 @@ fn the_guide_and_a_new_crate_show_the_same_protocol() {
 }
 
 #[test]
-fn every_page_of_the_guide_is_in_its_index() {
+fn guide_index_lists_every_page() {
     let index = text(Path::new("docs/README.md"));
     for page in crate::code::files("docs", &[".md"]) {
         let name = page.file_name().unwrap().to_string_lossy().into_owned();

@@ -21,7 +21,7 @@ fn every_package_has_both_licences() {
 }
 
 #[test]
-fn every_package_has_the_metadata_that_a_registry_shows() {
+fn published_packages_have_registry_metadata() {
     for (folder, package) in packages().into_iter().filter(|(_, it)| it["publish"].is_null()) {
         for field in ["description", "license", "readme", "rust_version", "keywords", "categories"] {
             assert!(package[field].is_string() || package[field][0].is_string(), "{folder} has no {field}");

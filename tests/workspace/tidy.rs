@@ -8,7 +8,7 @@ const CODE: [&str; 9] = [".rs", ".ts", ".tsx", ".mjs", ".css", ".star", ".py", "
 const LINES_MAX: usize = 600;
 
 #[test]
-fn no_file_is_too_long() {
+fn source_files_respect_line_limit() {
     let long: Vec<String> = files("", &CODE)
         .iter()
         .filter(|file| file.extension().is_some_and(|ending| ending != "md"))

@@ -87,7 +87,7 @@ fn many_peers_complete_after_a_partition_between_hosts() {
 }
 
 #[test]
-fn the_lab_follows_the_run_and_injects_faults() {
+fn lab_monitors_and_injects_faults_into_cluster_run() {
     let Some(cluster) = Cluster::new() else { return };
     write_flood(&cluster, 3, "stop = time_limit('10m')");
     let run = cluster.spawn(&format!("rumormill run e.star --as cluster --on {SSH} {INSTALLED} --watch >log 2>&1"));
@@ -108,7 +108,7 @@ fn the_lab_follows_the_run_and_injects_faults() {
 }
 
 #[test]
-fn a_host_that_dies_shows_as_crashed_peers() {
+fn host_failure_is_recorded_as_peer_crashes() {
     let Some(mut cluster) = Cluster::new() else { return };
     let run = spawn(&cluster, SLURM, "time_limit('10m')");
     cluster.power_off(3);

@@ -27,7 +27,7 @@ fn slurm_searches_and_sweeps_match_local_results() {
 }
 
 #[test]
-fn shards_of_a_powered_off_host_are_rerun_and_counted_once() {
+fn lost_host_shards_are_rerun_without_double_counting() {
     let Some(mut cluster) = Cluster::new() else { return };
     let command = "rumormill explore flood-faults --seeds 1..60 --json";
     let local = cluster.submit(command).expect(0).json();
@@ -42,7 +42,7 @@ fn shards_of_a_powered_off_host_are_rerun_and_counted_once() {
 }
 
 #[test]
-fn a_job_ends_with_its_coordinator() {
+fn coordinator_exit_terminates_slurm_job() {
     let Some(cluster) = Cluster::new() else { return };
     for (signal, code) in [("INT", Some(130)), ("KILL", None)] {
         let search = cluster.spawn(&format!("{ENDLESS} --hosts 1 --shards 2 --partition short"));
@@ -88,7 +88,7 @@ fn results_survive_squeue_errors() {
 }
 
 #[test]
-fn a_job_on_another_cluster_is_tracked_with_its_pending_reason() {
+fn federated_job_reports_pending_reason() {
     let Some(cluster) = Cluster::new() else { return };
     // Real federation needs slurmdbd. These scripts mock a second cluster, and reject commands not addressed to it.
     for name in ["sbatch", "sinfo", "squeue", "scancel"] {

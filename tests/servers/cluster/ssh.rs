@@ -4,7 +4,7 @@ use super::{Cluster, EXPLORE, INSTALLED};
 use crate::support::finish;
 
 #[test]
-fn an_ssh_search_matches_a_local_one_and_rejects_invalid_hosts() {
+fn ssh_search_succeeds_only_on_usable_hosts() {
     let Some(cluster) = Cluster::new() else { return };
     assert_eq!(cluster.equals_local(EXPLORE, "ssh://root@h3:22,alias", 0)["held"], 12);
     cluster
@@ -29,7 +29,7 @@ fn an_ssh_search_matches_a_local_one_and_rejects_invalid_hosts() {
 }
 
 #[test]
-fn remote_hosts_use_the_active_venv_and_reject_a_python_version_mismatch() {
+fn remote_python_must_match_active_venv() {
     let Some(cluster) = Cluster::new() else { return };
     cluster.write_python("import only_in_venv");
     let create = "${RUMORMILL_PYTHON:-python3} -m venv --without-pip venv && cd venv/lib/*/site-packages";
@@ -59,7 +59,7 @@ fn a_mix_of_ipv4_and_ipv6_gets_a_warning() {
 }
 
 #[test]
-fn surviving_hosts_take_over_the_shards_of_a_powered_off_host() {
+fn shards_fail_over_to_surviving_hosts() {
     let Some(mut cluster) = Cluster::new() else { return };
     // On h3 a run never ends.
     cluster.write_python("os.uname()[1] == 'h3' and subprocess.run('touch /run/started; sleep 1000', shell=True)");

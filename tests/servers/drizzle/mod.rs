@@ -46,7 +46,7 @@ impl Ports {
 }
 
 #[test]
-fn a_node_reports_its_address_and_leaves_gracefully() {
+fn departing_node_hands_off_values() {
     let (folder, ports) = (folder(), Ports::claim());
     let one = Ours::start(folder.path(), ports.free(), None);
     let other = Ours::start(folder.path(), ports.free(), Some(one.port()));
@@ -72,7 +72,7 @@ fn invalid_addresses_are_rejected() {
 }
 
 #[test]
-fn our_nodes_form_a_ring_with_bitdrizzle_nodes() {
+fn ring_interoperates_with_bitdrizzle_nodes() {
     let Some(source) = std::env::var_os("RUMORMILL_BITDRIZZLE") else {
         return rumormill_test_kit::skip("RUMORMILL_BITDRIZZLE does not name a folder with BitDrizzle's source");
     };
@@ -80,7 +80,7 @@ fn our_nodes_form_a_ring_with_bitdrizzle_nodes() {
 }
 
 #[test]
-fn our_nodes_form_a_ring_with_a_model_of_bitdrizzle() {
+fn ring_interoperates_with_bitdrizzle_model() {
     mixed_ring(&root().join("tests/servers/drizzle/model"));
 }
 

@@ -60,7 +60,7 @@ fn check(node: &Node, when: &str) {
 }
 
 #[test]
-fn no_key_is_lost_when_any_subset_of_five_nodes_restarts() {
+fn keys_survive_restart_of_any_node_subset() {
     let folder = folder();
     let mut nodes = filled(folder.path(), 5);
     let all = ["TERM", "INT", "KILL"].into_iter().flat_map(|how| (1..32).map(move |set| (how, set)));
@@ -77,7 +77,7 @@ fn no_key_is_lost_when_any_subset_of_five_nodes_restarts() {
 }
 
 #[test]
-fn a_node_that_restarts_alone_is_unavailable_and_a_damaged_one_recovers() {
+fn restarted_ring_serves_reads_only_with_quorum() {
     let folder = folder();
     drop(filled(folder.path(), 3));
     let first = restart(folder.path(), 0).ready();
@@ -94,7 +94,7 @@ fn a_node_that_restarts_alone_is_unavailable_and_a_damaged_one_recovers() {
 }
 
 #[test]
-fn keys_survive_graceful_departures_and_a_backup_and_restore() {
+fn keys_survive_scale_down_and_restore_from_backup() {
     let folder = folder();
     let mut nodes = filled(folder.path(), 4);
     let leave =
@@ -110,7 +110,7 @@ fn keys_survive_graceful_departures_and_a_backup_and_restore() {
 }
 
 #[test]
-fn a_full_disk_stops_a_node_with_a_hint_and_no_data_loss() {
+fn full_disk_stops_node_without_data_loss() {
     let folder = folder();
     let Some(disk) = SmallDisk::mount(folder.path(), "8m") else { return };
     drop(filled(disk.0, 1));
@@ -125,7 +125,7 @@ fn a_full_disk_stops_a_node_with_a_hint_and_no_data_loss() {
 }
 
 #[test]
-fn a_node_of_a_newer_version_is_refused_with_a_hint() {
+fn newer_peer_version_logs_upgrade_hint() {
     let folder = folder();
     let mut node = Node::with_stderr(folder.path(), &["--dir", "0"], Stdio::piped()).ready();
     let contact: Contact = node.line["contact"].as_str().unwrap().parse().unwrap();

@@ -8,7 +8,7 @@ use super::Node;
 use crate::support::folder;
 
 #[test]
-fn get_preserves_the_type_and_mode_of_its_output_file() {
+fn get_preserves_output_file_type_and_mode() {
     let folder = folder();
     let path = |name: &str| folder.path().join(name);
     let node = Node::start(folder.path(), &[]);
@@ -39,7 +39,7 @@ fn get_preserves_the_type_and_mode_of_its_output_file() {
 }
 
 #[test]
-fn get_writes_into_a_device() {
+fn get_does_not_replace_device_file() {
     let folder = folder();
     let null = folder.path().join("null");
     if !Command::new("cp").args(["-R", "/dev/null"]).arg(&null).status().unwrap().success()
@@ -85,7 +85,7 @@ fn symlinks_and_key_changes_do_not_corrupt_a_stored_folder() {
 }
 
 #[test]
-fn a_folder_of_many_files_is_stored_completely() {
+fn folder_with_many_files_round_trips() {
     let folder = folder();
     let node = Node::start(folder.path(), &[]);
     // Use more files than there are connections, and one that is too large for concurrent transfer.

@@ -30,7 +30,7 @@ fn counts(text: &str) -> Value {
 }
 
 #[test]
-fn the_result_equals_a_local_run_even_when_nodes_hang_or_crash() {
+fn map_matches_local_result_despite_node_failures() {
     let (folder, text) = (folder(), text());
     let (folder, job) = (folder.path(), word_count());
     fs::write(folder.join("text"), &text).unwrap();
@@ -96,7 +96,7 @@ fn module(import: &str, map: &str) -> String {
 }
 
 #[test]
-fn jobs_that_are_invalid_or_exceed_a_limit_are_rejected() {
+fn invalid_or_over_limit_jobs_are_rejected() {
     let folder = folder();
     let map = |job: &[u8], input: &str| {
         fs::write(folder.path().join("job"), job).unwrap();

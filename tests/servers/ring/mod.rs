@@ -43,7 +43,7 @@ fn http(prompt: &mut Prompt) -> String {
 }
 
 #[test]
-fn a_ring_of_24_nodes_keeps_its_values_through_crashes_and_a_leave() {
+fn large_ring_retains_values_under_churn() {
     let folder = folder();
     let mut prompt = Prompt::open(folder.path());
     assert_eq!(prompt.send_line("MM").0, "24 of 24 nodes are up, 24 on the ring");
@@ -113,7 +113,7 @@ fn grouped(number: usize) -> String {
 }
 
 #[test]
-fn the_prompt_runs_a_script_from_stdin_and_continues_after_errors() {
+fn piped_script_continues_after_errors() {
     let folder = folder();
     fs::write(folder.path().join("test_file.txt"), "0123456789".repeat(300)).unwrap();
     let script = "MM 1\nSZ\nMM 2\nSZ\nJN\nSZ\n\n# a file in pieces, on the ring and here\nW test_file.txt 512\nR\nWL\nRL\nLD\n\
@@ -179,7 +179,7 @@ impl Node {
 }
 
 #[test]
-fn a_folder_put_on_one_node_is_read_from_another_after_its_restart() {
+fn stored_folder_is_readable_from_restarted_node() {
     let folder = folder();
     let one = Node::start(folder.path(), &["--dir", "one"]);
     let two = Node::start(folder.path(), &["--dir", "two", "--join", one.address()]);
@@ -212,7 +212,7 @@ fn a_folder_put_on_one_node_is_read_from_another_after_its_restart() {
 }
 
 #[tokio::test]
-async fn embedded_nodes_share_values_and_hand_them_off_when_leaving() {
+async fn embedded_node_hands_off_values_on_leave() {
     let folder = folder();
     let settings = |name: &str| Settings::new(folder.path().join(name), ([127, 0, 0, 1], 0).into());
     let one = ring::Node::start(settings("one")).await.unwrap();
@@ -242,7 +242,7 @@ async fn embedded_nodes_share_values_and_hand_them_off_when_leaving() {
 }
 
 #[test]
-fn a_closed_ring_admits_invited_nodes_until_they_are_revoked() {
+fn closed_ring_enforces_invitations_and_revocation() {
     let folder = folder();
     let one = Node::start(folder.path(), &["--dir", "one", "--closed"]);
     let invited = one.run_json(&["invite", "--for", "1h"]).expect(0).json();

@@ -6,7 +6,7 @@ use crate::support::hosts::Hosts;
 use crate::support::within;
 
 #[test]
-fn nodes_on_two_hosts_discover_each_other_and_share_a_file() {
+fn discovery_and_file_transfer_work_across_hosts() {
     let Some(hosts) = Hosts::new(2) else { return };
     if hosts.run(1, "tc qdisc add dev eth0 root netem delay 20ms loss 2%").code != Some(0) {
         eprintln!("the link between the hosts is a good one: this system has no netem");

@@ -63,7 +63,7 @@ fn a_refused_join_reports_the_reason() {
 }
 
 #[test]
-fn a_node_outside_the_allow_list_reports_why_it_was_refused() {
+fn unlisted_node_reports_allow_list_rejection() {
     let folder = folder();
     let folder = folder.path();
     fs::write(folder.join("allowed"), Identity::from_seed(&[7; 32]).key().to_string()).unwrap();
@@ -73,7 +73,7 @@ fn a_node_outside_the_allow_list_reports_why_it_was_refused() {
 }
 
 #[test]
-fn a_node_that_is_revoked_or_has_expired_acknowledges_no_write() {
+fn revoked_or_expired_node_rejects_writes() {
     let folder = folder();
     let folder = folder.path();
     fs::write(folder.join("file"), "text").unwrap();

@@ -36,7 +36,7 @@ fn collect(node: &Node, options: &[&str]) -> u64 {
 }
 
 #[test]
-fn values_stay_on_disk_and_their_space_is_reclaimed() {
+fn values_stay_on_disk_until_garbage_collected() {
     let folder = folder();
     let (path, size) = (folder.path(), scaled(12_000_000, 1_000_000_000));
     let node = restart(path, 0).ready();
@@ -100,7 +100,7 @@ fn gc_keeps_referenced_blocks_even_when_nodes_are_offline() {
 }
 
 #[tokio::test]
-async fn collection_waits_for_an_upload_that_has_no_key_yet() {
+async fn gc_waits_for_in_flight_upload() {
     let folder = folder();
     let node = ring::Node::start(Settings::new(folder.path(), ([127, 0, 0, 1], 0).into())).await.unwrap();
     let write = async |byte: u8| {
@@ -120,7 +120,7 @@ async fn collection_waits_for_an_upload_that_has_no_key_yet() {
 }
 
 #[test]
-fn a_quota_refuses_writes_until_there_is_room() {
+fn quota_blocks_writes_until_space_is_freed() {
     let folder = folder();
     let path = folder.path();
     run(path, ["ring", "node", "--quota", "much"]).expect(2).expect_stderr(&["--quota", "much"]);

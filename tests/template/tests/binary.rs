@@ -45,7 +45,7 @@ fn the_template_completes_in_simulation_and_as_processes() {
 
 /// Together these cases cover timers, the disk, signatures, requests and stateful properties.
 #[test]
-fn linked_and_lock_step_runs_have_the_same_digests_and_violations() {
+fn linked_and_lock_step_runs_are_identical() {
     let raft = "run --peers 3 --entries 3 --nemesis 2s --seed 3";
     for (system, file, line, outcome) in [
         ("flood", "flood-faults", "run --peers 6 --messages 2", "completed"),

@@ -187,7 +187,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn covering_is_independent_of_the_representation(have in timestamps(), need in timestamps()) {
+        fn covers_treats_pruned_and_explicit_entries_alike(have in timestamps(), need in timestamps()) {
             let names_all = meaning(&have).iter().zip(meaning(&need)).all(|(have, need)| *have >= need);
             let passed = have.get(Slot::RETIRED) >= need.get(Slot::RETIRED);
             prop_assert_eq!(retirements().covers(&have, &need), names_all && passed);

@@ -95,14 +95,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_token_round_trips_through_its_text(token in tokens()) {
+        fn token_round_trips_through_string(token in tokens()) {
             let text = token.to_string();
             prop_assert!(text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte)), "{text}");
             prop_assert_eq!(text.parse(), Ok(token));
         }
 
         #[test]
-        fn parsing_never_panics(text in ".{0,300}", body in "[A-Za-z0-9_-]{0,300}") {
+        fn token_parsing_never_panics(text in ".{0,300}", body in "[A-Za-z0-9_-]{0,300}") {
             let _ = text.parse::<Token>();
             let _ = format!("rm1.{body}").parse::<Token>();
         }

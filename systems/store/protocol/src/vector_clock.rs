@@ -223,7 +223,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn merging_is_the_least_upper_bound(a in timestamps(), b in timestamps(), c in timestamps()) {
+        fn merge_computes_least_upper_bound(a in timestamps(), b in timestamps(), c in timestamps()) {
             let merged = |left: &Timestamp, right: &Timestamp| { let mut all = left.clone(); all.merge(right); all };
             let both = merged(&a, &b);
             prop_assert!(both.covers(&a) && both.covers(&b));
@@ -245,7 +245,7 @@ mod tests {
         }
 
         #[test]
-        fn a_timestamp_round_trips_through_its_encoding(a in timestamps()) {
+        fn timestamp_round_trips_through_postcard(a in timestamps()) {
             let bytes = postcard::to_stdvec(&a).unwrap();
             prop_assert_eq!(postcard::from_bytes::<Timestamp>(&bytes).unwrap(), a);
         }

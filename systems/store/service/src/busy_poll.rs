@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn polling_backs_off_while_it_fails_and_resumes_once_it_succeeds() {
+    async fn polling_backs_off_exponentially_until_success() {
         let mut busy_poll = BusyPoll::new(Duration::from_micros(1));
         assert_eq!(polls(&mut busy_poll, 1_024, false).await, [0, 2, 6, 14, 30, 62, 126, 254, 510, 766, 1_022]);
         polls(&mut busy_poll, 512, true).await;

@@ -367,7 +367,7 @@ mod tests {
     }
 
     #[test]
-    fn an_ack_level_that_needs_more_replicas_than_exist_is_rejected() {
+    fn ack_level_exceeding_replica_count_is_rejected() {
         let cluster = |ack| cluster(Settings { ack, ..Settings::default() }, Vec::new());
         assert_eq!(cluster(Ack::Replicas(2)).unwrap().settings.ack, Ack::Replicas(2));
         let why = cluster(Ack::Replicas(3)).unwrap_err();
@@ -375,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn spares_are_numbered_last_and_can_be_looked_up_as_replicas() {
+    fn spares_are_numbered_after_front_ends() {
         let cluster = |spares| cluster(Settings::default(), spares);
         let with = cluster(vec![place(5), place(6)]).unwrap();
         assert_eq!((with.config(true).spares, with.members().len()), (2, 6));

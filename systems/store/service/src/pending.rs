@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_session_closed_right_after_its_only_call_is_not_leaked() {
+    async fn closing_session_with_queued_call_does_not_leak() {
         let folder = tempfile::tempdir().unwrap();
         let cluster = cluster(folder.path());
         let scenario = async {

@@ -34,7 +34,7 @@ impl Setup {
 }
 
 #[test]
-fn files_removed_while_ignored_or_skipped_are_downloaded_again() {
+fn files_deleted_while_untracked_are_downloaded_again() {
     let setup = Setup::new();
     ["videos/1", "videos/2", "linked/3", "text"].iter().for_each(|path| setup.write(format!("a/{path}"), path));
     setup.sync("a b");
@@ -66,7 +66,7 @@ fn an_unmounted_subdirectory_causes_no_deletions() {
 }
 
 #[test]
-fn restoring_a_partial_or_torn_backup_deletes_and_reverts_no_files() {
+fn restoring_inconsistent_backup_loses_no_data() {
     let setup = Setup::new();
     ["a/video.mp4", "a/notes"].iter().for_each(|path| setup.write(path, path));
     setup.sync("a b");
@@ -90,7 +90,7 @@ fn mass_deletion_detection_excludes_ignored_files() {
 }
 
 #[test]
-fn the_trash_restores_deleted_and_replaced_files_within_its_limits() {
+fn trash_keeps_files_restorable_within_retention_limits() {
     let setup = Setup::new();
     ["private/key", "plan.txt", "stays"].iter().for_each(|path| setup.write(format!("a/{path}"), path));
     setup.sync("a b");
@@ -119,7 +119,7 @@ fn the_trash_restores_deleted_and_replaced_files_within_its_limits() {
 }
 
 #[test]
-fn a_full_disk_empties_the_trash_and_still_applies_deletions() {
+fn sync_purges_trash_when_disk_is_full() {
     let setup = Setup::new();
     let folder = setup.at("b");
     let Some(disk) = SmallDisk::mount(&folder, "1m") else { return };
@@ -180,7 +180,7 @@ fn a_node_data_directory_is_never_synchronized() {
 }
 
 #[test]
-fn an_edit_through_a_memory_map_is_picked_up() {
+fn sync_detects_mmap_writes() {
     let setup = Setup::new();
     setup.write("a/db", [0; 4096]);
     fs::set_permissions(setup.at("a/db"), fs::Permissions::from_mode(0o644)).unwrap();

@@ -105,7 +105,7 @@ fn random(bytes: usize) -> Vec<u8> {
 }
 
 #[test]
-fn changes_sync_in_both_directions_and_survive_garbage_collection() {
+fn bidirectional_sync_survives_garbage_collection() {
     let setup = Setup::new();
     let longest = "n".repeat(255);
     let names = ["empty", "with space/ž\n.txt", "-rf", &longest].map(OsStr::new);
@@ -189,7 +189,7 @@ fn a_copied_or_rolled_back_folder_loses_no_edit() {
 }
 
 #[test]
-fn an_emptied_or_unmounted_folder_deletes_nothing() {
+fn emptied_or_unmounted_folder_does_not_propagate_deletions() {
     let setup = Setup::new();
     (0..12).for_each(|number| setup.write(format!("a/files/{number}"), number.to_string()));
     setup.write("a/.hidden", "stays");
@@ -224,7 +224,7 @@ fn an_emptied_or_unmounted_folder_deletes_nothing() {
 }
 
 #[test]
-fn ignored_paths_and_symbolic_links_are_left_alone() {
+fn sync_skips_ignored_paths_and_symlinks() {
     let setup = Setup::new();
     ["a/build/out", "a/x.log", "a/keep.log", "a/link/through"].iter().for_each(|path| setup.write(path, "of a"));
     setup.write("a/.ringignore", "\u{feff}build/\r\n*.log\r\n!keep.log\r\n");

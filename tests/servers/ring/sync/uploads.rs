@@ -111,7 +111,7 @@ fn an_index_missing_from_the_ring_is_republished() {
 }
 
 #[test]
-fn content_that_was_published_without_its_blocks_is_repaired() {
+fn sync_repairs_missing_blocks_of_published_file() {
     for is_upgrade in [false, true] {
         let setup = Setup::new();
         // Garbage is collected at the checkpoint after 16 MiB, so the index stays intact.
@@ -131,7 +131,7 @@ fn content_that_was_published_without_its_blocks_is_repaired() {
 }
 
 #[test]
-fn devices_that_start_at_once_are_all_registered() {
+fn concurrently_started_devices_all_register() {
     let setup = Setup::new();
     let names = ["c", "d", "e", "f", "g", "h"];
     thread::scope(|scope| {
@@ -146,7 +146,7 @@ fn devices_that_start_at_once_are_all_registered() {
 }
 
 #[test]
-fn an_over_quota_file_uses_no_space_and_does_not_block_other_files() {
+fn over_quota_file_does_not_block_other_uploads() {
     let setup = Setup::new();
     let contact = setup.node.line["contact"].as_str().unwrap();
     let other = Node::start(setup.root.path(), &["--dir", "other", "--join", contact, "--quota=1MB"]);
@@ -163,7 +163,7 @@ fn an_over_quota_file_uses_no_space_and_does_not_block_other_files() {
 }
 
 #[test]
-fn an_interrupted_upload_blocks_no_small_file_and_resumes_after_a_collection() {
+fn interrupted_upload_resumes_after_gc() {
     let setup = Setup::new();
     setup.write("a/large", random(24_000_000));
     setup.write("a/notes", "small");

@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn the_known_prefix_of_a_stream_is_the_minimum_over_all_members() {
+    fn known_prefix_is_minimum_across_members() {
         let mut members = three();
         assert_eq!((members.known(slot(1)), members.known(slot(2))), (5, 0));
         assert_eq!([1, 2, 3, 4].map(|quorum| members.held_by(quorum, slot(1), 11)), [11, 9, 5, 0]);
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_incarnation_resets_the_row_and_an_earlier_one_is_ignored() {
+    fn only_new_incarnations_reset_timestamp_table_row() {
         let mut members = three();
         let row = members.row(PeerId(2)).unwrap();
         row.low_watermark = 7;

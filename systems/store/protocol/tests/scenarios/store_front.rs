@@ -77,7 +77,7 @@ fn settle(peers: &mut [TestPeer<Peer>], first: Vec<EffectOf<Peer>>) -> Vec<Answe
 
 /// A client tries each of three servers once, and each is overloaded one time in five.
 #[test]
-fn calls_fail_as_busy_with_the_probability_that_all_replicas_are_overloaded() {
+fn busy_rate_matches_joint_overload_probability() {
     let config = Config { overload: 0.2, ..config() };
     let mut peers: Vec<_> = (1..=4).map(|number| peer(&config, number)).collect();
     let (mut calls, mut busy) = (0, 0);
@@ -155,14 +155,14 @@ fn slot(replica: u64) -> rumormill_store_protocol::Slot {
 }
 
 #[test]
-fn a_front_end_answers_every_call_of_many_sessions_and_long_pipelines() {
+fn front_end_answers_all_concurrent_pipelined_calls() {
     for (sessions, pipeline, rounds) in [(50, 1, 4_000), (50, 16, 400), (10_000, 1, 20)] {
         assert_eq!(answered_in_batches(sessions, pipeline, rounds), sessions * pipeline * rounds);
     }
 }
 
 #[test]
-fn a_typed_request_parses_as_a_call_or_an_admin_command() {
+fn text_requests_parse_as_calls_or_admin_commands() {
     let request = <Peer as rumormill_core::Launch>::request;
     let order = |text: &str| match request(text) {
         Some(Request::Calls(client_calls)) => client_calls[0].order,

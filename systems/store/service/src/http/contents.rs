@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn divergence_is_reported_only_for_equal_updates_with_different_digests() {
+    fn digest_mismatch_is_divergence_only_for_identical_updates() {
         let of = |count: Option<u64>, digest| Contents {
             held: Timestamp::new(),
             executed: count.map(|count| [(Slot::FORCED, count)].into_iter().collect()),

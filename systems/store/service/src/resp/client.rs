@@ -100,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tokens_of_other_stores_cannot_grow_a_label_without_bound() {
+    fn foreign_token_merge_respects_label_size_limit() {
         let mut client = Client::new(Rc::new(Server::new(([127, 0, 0, 1], 6_379).into(), || 0)), SessionId(1));
         let token = |store: u64| {
             let slot = |nth: u64| Slot { replica: rumormill_core::PeerId(1_000 * store + nth), incarnation: 0 };

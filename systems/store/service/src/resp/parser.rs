@@ -191,7 +191,7 @@ mod tests {
         }
 
         #[test]
-        fn arbitrary_bytes_parse_as_commands_or_an_error(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
+        fn parser_never_panics_on_arbitrary_bytes(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
             super::super::fuzz(&bytes);
         }
     }
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_array_has_no_words() {
+    fn empty_array_parses_as_empty_command() {
         for empty in [&b"*0\r\n"[..], b"*-1\r\n"] {
             let found = CommandParser::default().next(empty).unwrap().unwrap();
             assert_eq!((found.words.len(), found.length), (0, empty.len()));
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_value_is_not_scanned_until_it_is_complete() {
+    fn parser_defers_scanning_incomplete_bulk_string() {
         let mut line = CommandParser::default();
         let read = b"*2\r\n$3\r\nGET\r\n$500000\r\n";
         assert_eq!(line.next(read).unwrap(), None);

@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn the_queue_admits_many_short_replies_but_few_long_ones() {
+    fn queue_capacity_adapts_to_reply_size() {
         let replies = Replies::new();
         let first = fill(&replies);
         assert!((64..=128).contains(&first.len()), "{}", first.len());
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn replies_are_written_in_command_order_regardless_of_answer_order() {
+    fn out_of_order_answers_are_written_in_command_order() {
         let (replies, mut client, mut out) = (Replies::new(), client(), BytesMut::new());
         let newest = |client: &mut Client| Reply::Integer(client.token.time as i64);
         let numbers: Vec<u64> = (0..3).map(|_| replies.open(V2, Format::Plain, 20)).collect();

@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn integers_of_any_length_have_no_trailing_bytes() {
+    fn integer_replies_are_encoded_without_padding() {
         let around = (0..19).map(|digits| 10_i64.pow(digits)).flat_map(|power| [power - 1, power, 1 - power, -power]);
         for number in around.chain([i64::MIN, i64::MAX]) {
             for version in [Version::Resp2, Version::Resp3] {

@@ -36,7 +36,7 @@ fn forced_records_are_executed_in_order_and_then_truncated() {
 }
 
 #[test]
-fn nothing_waits_for_the_lost_updates_of_a_retired_incarnation() {
+fn retirement_unblocks_dependents_of_lost_updates() {
     let mut replica = replica(1, Ack::Fsync);
     let lost = record(slot(2), 1, clock(&[(3, 9)]), id(1, 1));
     replica.message(PeerId(2), gossip(2, &Timestamp::new(), vec![lost]));

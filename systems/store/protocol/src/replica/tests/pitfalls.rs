@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_retry_of_a_truncated_call_is_answered_with_the_value_timestamp() {
+fn retry_after_log_truncation_returns_value_timestamp() {
     let mut replicas = three(Ack::Fsync);
     let call = calls(&Timestamp::new(), vec![update(id(1, 1), 100)]);
     let first = answers(&replicas[0].message(FRONT, call.clone()));
@@ -21,7 +21,7 @@ fn a_retry_of_a_truncated_call_is_answered_with_the_value_timestamp() {
 }
 
 #[test]
-fn an_update_accepted_by_two_replicas_runs_once_and_covers_both_timestamps() {
+fn update_accepted_by_two_replicas_executes_once() {
     let mut replicas = three(Ack::Fsync);
     let call = calls(&Timestamp::new(), vec![update(id(1, 1), 100)]);
     let mut label = label_of(&replicas[0].message(FRONT, call.clone()));
@@ -51,7 +51,7 @@ fn updates_and_queries_wait_for_their_dependencies() {
 
 /// Two records become ready at once, and one depends on the other.
 #[test]
-fn records_that_become_ready_together_are_executed_in_timestamp_order() {
+fn simultaneously_ready_records_execute_in_causal_order() {
     let mut replica = replica(1, Ack::Fsync);
     let cause = record(slot(2), 1, clock(&[(3, 1)]), id(1, 5));
     let mut effect = record(slot(2), 2, clock(&[(2, 1), (3, 1)]), id(1, 6));
@@ -64,7 +64,7 @@ fn records_that_become_ready_together_are_executed_in_timestamp_order() {
 }
 
 #[test]
-fn duplicates_are_executed_once_and_late_calls_are_refused() {
+fn deduplication_window_ensures_at_most_once_execution() {
     let mut replicas = three(Ack::Fsync);
     let call = calls(&Timestamp::new(), vec![update(id(1, 1), 100)]);
     for _ in 0..3 {
@@ -85,7 +85,7 @@ fn duplicates_are_executed_once_and_late_calls_are_refused() {
 }
 
 #[test]
-fn calls_leave_the_call_table_only_after_the_deduplication_window() {
+fn call_table_entries_expire_after_deduplication_window() {
     let mut replicas = three(Ack::Fsync);
     let call = calls(&Timestamp::new(), vec![update(id(1, 1), 100)]);
     replicas[0].message(FRONT, call.clone());

@@ -14,7 +14,7 @@ fn entry(slot: Slot, number: u64) -> Entry<Ledger> {
 }
 
 #[test]
-fn the_log_rejects_gaps_and_truncates_only_executed_and_replicated_records() {
+fn log_truncates_only_executed_and_replicated_prefix() {
     let mut log = Log::default();
     assert_eq!(log.fits(slot(1), 2), Err(AppendError::Gap));
     (1..=5).for_each(|number| log.append(entry(slot(1), number)));
@@ -34,7 +34,7 @@ fn the_log_rejects_gaps_and_truncates_only_executed_and_replicated_records() {
 }
 
 #[test]
-fn records_between_two_vector_clocks_come_in_hlc_order() {
+fn log_range_iterates_in_hlc_order() {
     let mut log = Log::default();
     for number in 1..=4 {
         log.append(entry(slot(1), number));
@@ -56,7 +56,7 @@ fn executed(table: &mut CallTable<Ledger>, session_number: u64, number: u64, sec
 }
 
 #[test]
-fn a_call_is_remembered_until_no_duplicate_can_arrive() {
+fn call_table_retains_calls_until_low_watermark_passes() {
     let mut table = CallTable::default();
     executed(&mut table, 1, 1, 10);
     executed(&mut table, 1, 3, 20);
@@ -78,7 +78,7 @@ fn a_call_is_remembered_until_no_duplicate_can_arrive() {
 
 /// A long-lived session does not accumulate gaps, because calls below the low watermark never arrive.
 #[test]
-fn gaps_in_call_numbers_close_below_the_low_watermark() {
+fn compaction_closes_call_number_gaps_below_low_watermark() {
     let mut table = CallTable::default();
     for number in 1..=4000 {
         executed(&mut table, 1, 2 * number, number);
@@ -90,7 +90,7 @@ fn gaps_in_call_numbers_close_below_the_low_watermark() {
 }
 
 #[test]
-fn call_table_rows_round_trip_and_invalid_ones_are_rejected() {
+fn call_table_rows_round_trip_with_validation() {
     let mut table = CallTable::default();
     executed(&mut table, 5, 1, 10);
     assert!(!table.has_changed(), "changes are not tracked yet");
@@ -115,7 +115,7 @@ fn call_table_rows_round_trip_and_invalid_ones_are_rejected() {
 }
 
 #[test]
-fn a_session_has_one_parked_chain_and_an_answer_is_deferred_once() {
+fn parked_chains_and_deferred_answers_are_deduplicated() {
     let mut parked = Parked::default();
     let chain = |number| {
         let calls = [(Timestamp::new(), query(id(1, number)))].into();
@@ -154,7 +154,7 @@ fn updates_with_the_same_label_share_a_reply_label() {
 }
 
 #[test]
-fn an_answer_that_is_too_large_for_a_message_is_refused_at_once() {
+fn outbox_refuses_oversized_query_answer() {
     let mut replica = replica(1, Ack::Fsync);
     let entries = |count| Ok(Some(Answer::Entries(vec![HlcTimestamp { time: 0, call: id(1, 0) }; count])));
     let size = |count| postcard::to_stdvec(&entries(count).unwrap()).unwrap().len();

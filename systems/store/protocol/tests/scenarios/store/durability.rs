@@ -40,7 +40,7 @@ fn f_plus_1_acks_tolerate_any_single_disk_fault() {
 }
 
 #[test]
-fn reusing_an_incarnation_after_a_disk_rollback_is_caught() {
+fn checker_detects_incarnation_reuse_after_disk_rollback() {
     let world = |seed| damaged(5 * seed + 3).with_bug("reused-incarnation");
     assert!((1..=100).any(|seed| world(seed).simulation::<Cells>(seed).run().outcome != Outcome::Completed));
 }
@@ -61,7 +61,7 @@ fn a_graceful_shutdown_loses_no_updates_with_memory_acks() {
 
 /// Updates made after the latest disk backup are lost, but the replicas must agree on the rest.
 #[test]
-fn replicas_that_were_all_rolled_back_to_different_points_converge() {
+fn replicas_converge_after_independent_disk_rollbacks() {
     for seed in 1..=scaled(6, 300) {
         let mut rng = Rng::new(seed);
         let mut world = busy("f+1");

@@ -100,7 +100,7 @@ fn the_store_survives_many_successive_disk_losses() {
 }
 
 #[test]
-fn replicas_converge_after_many_crashes_that_lose_unwritten_updates() {
+fn replicas_converge_after_repeated_crashes_with_memory_acks() {
     for seed in rumormill_test_kit::seeds(2..6) {
         let mut simulation = store(seed, "memory");
         let most = crash(&mut simulation, seed, DiskFate::Kept);

@@ -32,12 +32,12 @@ fn all_properties_hold_without_faults() {
 }
 
 #[test]
-fn all_properties_hold_with_memory_acks_if_no_replica_crashes() {
+fn memory_acks_are_safe_without_crashes() {
     check(up_to(50), |_| World::new().with_unreliable_network().with("ack", Value::Text("memory".into())));
 }
 
 #[test]
-fn all_properties_hold_under_all_faults() {
+fn properties_hold_under_random_faults() {
     let world = |seed: u64| {
         let world = World::new().with_unreliable_network().with_random_faults(seed);
         let world = if seed.is_multiple_of(2) { world.with("ack", Value::Text("f+1".into())) } else { world };
@@ -47,7 +47,7 @@ fn all_properties_hold_under_all_faults() {
 }
 
 #[test]
-fn all_properties_hold_under_all_faults_and_a_lost_disk() {
+fn properties_hold_under_random_faults_with_disk_loss() {
     let world = |seed| {
         World::new()
             .with_unreliable_network()
@@ -67,7 +67,7 @@ fn are_caught(bugs: &[(&str, &[&str])], world: impl Fn(u64) -> World + Sync) {
 }
 
 #[test]
-fn ignored_dependencies_and_mishandled_duplicates_are_caught() {
+fn checker_detects_dependency_and_deduplication_bugs() {
     let bugs: [(_, &[_]); 3] = [
         ("no-prev", &["causal", "causal_delivery", "read_your_writes"]),
         ("no-call-table", &["exactly_once"]),
@@ -78,7 +78,7 @@ fn ignored_dependencies_and_mishandled_duplicates_are_caught() {
 
 /// Messages delayed by seconds arrive after the buggy call table has forgotten their calls.
 #[test]
-fn a_deduplication_window_that_is_too_short_is_caught() {
+fn checker_detects_undersized_deduplication_window() {
     let slow = Conditions { duplication: 0.3, reordering: 0.3, reordering_by: seconds(3), ..Conditions::default() };
     let world = |_| {
         let mut world = World::new();
@@ -89,7 +89,7 @@ fn a_deduplication_window_that_is_too_short_is_caught() {
 }
 
 #[test]
-fn reusing_an_incarnation_is_caught() {
+fn checker_detects_incarnation_reuse_after_disk_loss() {
     let world = |seed| World::new().with_unreliable_network().with_lost_disk(seed, millis(900));
     are_caught(&[("reused-incarnation", &["nothing_lost", "convergence", "read_your_writes", "answered"])], world);
 }
@@ -98,7 +98,7 @@ fn reusing_an_incarnation_is_caught() {
 /// at the partitioned replica 3. That front end's clients have seen none of these and must not wait for them, even
 /// after a late duplicate of a call is answered.
 #[test]
-fn answering_with_the_replica_timestamp_is_caught() {
+fn checker_detects_replies_labeled_with_replica_timestamp() {
     let late = Conditions { duplication: 0.3, reordering: 0.2, reordering_by: seconds(3), ..Conditions::default() };
     let dead = Conditions { loss: 1.0, ..Conditions::default() };
     let cut = |from: u32, to: &[u32]| Fault::Cut { from: one(from), to: Peers::Numbers(to.into()), both: true };
@@ -129,7 +129,7 @@ fn with_sets(seed: u64) -> World {
 }
 
 #[test]
-fn bugs_in_the_removal_of_set_members_are_caught() {
+fn checker_detects_set_removal_bugs() {
     check_with::<KeyValue>(up_to(60), &with_sets);
     // The bugs must show in the clients' histories, and not only in the replicas' states.
     let by = ["causal", "read_your_writes", "monotonic_reads", "exactly_once"];
@@ -141,7 +141,7 @@ fn bugs_in_the_removal_of_set_members_are_caught() {
 
 /// The bundle is the application that real servers run.
 #[test]
-fn all_properties_hold_for_the_bundle() {
+fn properties_hold_for_production_application() {
     check_with::<Bundle>(up_to(40), &|seed| World::new().with_unreliable_network().with_random_faults(seed));
 }
 
@@ -165,7 +165,7 @@ fn forced_and_immediate_ordering_holds_without_faults() {
 }
 
 #[test]
-fn stricter_orders_hold_under_all_faults() {
+fn forced_and_immediate_ordering_survives_random_faults() {
     let world = |seed: u64| {
         let world = strict(World::new().with_unreliable_network().with_random_faults(seed));
         let world = if seed.is_multiple_of(2) { world.with("ack", Value::Text("f+1".into())) } else { world };
@@ -175,7 +175,7 @@ fn stricter_orders_hold_under_all_faults() {
 }
 
 #[test]
-fn stricter_orders_hold_with_a_lost_disk() {
+fn forced_and_immediate_ordering_survives_disk_loss() {
     let world = |seed| {
         let world =
             World::new().with_unreliable_network().with_random_faults(seed).with_lost_disk(seed, AFTER_BOOTSTRAP);
@@ -219,7 +219,7 @@ fn a_removed_replica_can_rejoin() {
 
 /// With `f+1`, evicting a dead replica loses no update.
 #[test]
-fn a_dead_member_is_evicted_and_another_takes_its_place() {
+fn dead_member_can_be_evicted_and_replaced() {
     let world = |seed: u64| {
         let dead = 1 + (seed % 3) as u32;
         changing(strict(World::new().with_unreliable_network()), &format!("evict {dead} at 5s, add 6 at 6s"))
@@ -251,7 +251,7 @@ fn succeeded(simulation: &Simulation<Store<KeyValue>>) -> Vec<bool> {
 
 /// Typed calls have a shorter timeout than synthetic ones, and the user sees their failure.
 #[test]
-fn a_failed_typed_call_violates_no_property() {
+fn failed_manual_call_is_not_a_violation() {
     let away = Fault::Cut { from: one(4), to: Peers::Numbers(vec![1, 2, 3]), both: true };
     let world = World::new().at(millis(0), away).at(seconds(6), Fault::Heal);
     assert_eq!(succeeded(&typed(world, &["set x 5"])), [false]);
@@ -259,7 +259,7 @@ fn a_failed_typed_call_violates_no_property() {
 
 /// Typed calls may overwrite a counter or increment a string, which synthetic clients never do.
 #[test]
-fn typed_removals_and_overwrites_violate_no_property() {
+fn manual_removals_and_overwrites_are_not_violations() {
     let world = World::new().with("calls", Value::Count(100));
     let calls =
         ["sadd set:4 here", "srem set:4 here", "set counter:3 1000", "forced set text:0 7", "forced incr text:0"];

@@ -80,7 +80,7 @@ fn deliver(
 /// A session's updates alternate between two replicas, so each depends on one in the other stream. A third replica
 /// that has received none of them then gets a query that depends on all.
 #[test]
-fn catching_up_on_100_000_updates_for_a_read_takes_few_messages() {
+fn catch_up_batches_large_backlog_into_few_messages() {
     const UPDATES: u64 = 100_000;
     let mut replicas = [1, 2, 3].map(|number| replica(number, Ack::Fsync));
     let mut label = Timestamp::new();

@@ -320,13 +320,13 @@ fn replicas_converge_under_message_loss_and_clock_skew() {
 }
 
 #[test]
-fn no_acknowledged_update_is_lost_in_crashes_that_keep_disks() {
+fn fsync_acknowledged_updates_survive_crashes() {
     let case = |seed: u64| Case { skew: seed.is_multiple_of(2), ..Case::new(seed, Ack::Fsync, Restarts::Kept) };
     all_hold(1000..1200, case, false);
 }
 
 #[test]
-fn updates_on_two_disks_survive_the_loss_of_one() {
+fn replicated_updates_survive_single_disk_loss() {
     let case = |seed: u64| Case { skew: seed.is_multiple_of(2), ..Case::new(seed, Ack::Replicas(1), Restarts::Lost) };
     all_hold(2000..2200, case, false);
 }

@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn no_port_is_chosen_twice_even_before_it_is_bound() {
+    fn concurrent_stores_reserve_distinct_ports() {
         let mut stores = [from(RANGE.end - 9), from(RANGE.end - 9)];
         let chosen: BTreeSet<u16> = (0..40).map(|nth| next(&mut stores[nth % 2]).port()).collect();
         assert_eq!(chosen.len(), 40);
