@@ -6,7 +6,7 @@ use rumormill_test_kit::is_full;
 
 use crate::support::{folder, root, run};
 
-/// The arguments of every `rumormill` command in a code block, up to a comment, a pipe or a redirection.
+/// Extracts the arguments of each `rumormill` command in a code block, up to any comment, pipe or redirection.
 fn commands() -> Vec<Vec<String>> {
     let pages = fs::read_dir(root().join("docs")).unwrap().map(|entry| entry.unwrap().path());
     let pages = pages.filter(|path| path.extension().is_some_and(|it| it == "md")).chain([root().join("README.md")]);

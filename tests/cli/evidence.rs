@@ -1,4 +1,4 @@
-//! `rumormill explore` reports what it exercised, and does not pass a protocol that did nothing.
+//! Tests that `rumormill explore` reports its coverage and treats a vacuous search as inconclusive.
 
 use serde_json::json;
 

@@ -119,7 +119,7 @@ fn chord_load_balance_and_path_length_match_paper() {
     let found = reproduced("chord", "balance");
     let tops = column(&found, "Keys per node", "99th percentile");
     assert!(tops[0] > 3.5 && tops[4] < 2.0, "{tops:?}");
-    // Kademlia's test also measures Chord's hops, with fewer sizes.
+    // Only in full runs: the Kademlia test already measures Chord's path length, for fewer ring sizes.
     if is_full() {
         let paths = column(&found, "Path length", "ours");
         assert!(

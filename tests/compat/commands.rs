@@ -141,7 +141,7 @@ fn environment_sets_token_python_path_and_host_address() {
     let with = |variable: &str, value: &str, words: &[&str]| {
         let mut command = rumormill(directory.path());
         let mut child = command.env(variable, value).args(words).stdin(Stdio::piped()).spawn().unwrap();
-        // An agent's first line names its channel. The other commands may have exited already.
+        // `agent` reads its channel name from stdin. Ignore errors, since the other commands may have exited.
         let _ = child.stdin.take().unwrap().write_all(b"stdio\n");
         finish(child)
     };

@@ -1,4 +1,4 @@
-//! Every built-in experiment produces the digest that it produced in the release.
+//! Checks that each built-in experiment still produces its released digest.
 
 use crate::fixture;
 use crate::support::{folder, run};

@@ -1,4 +1,4 @@
-//! Servers start from the directories, tokens, invitations and keys that the release wrote, and serve their contents.
+//! Checks that servers still accept directories, tokens, invitations and keys written by earlier releases.
 
 use std::fs;
 use std::io::{Read as _, Write as _};
@@ -65,7 +65,7 @@ fn old_store_directory_and_session_token_still_work() {
     let directory = unpack_store("store.tar.gz");
     let store = Server::start(directory.path(), "store up --dir store --json");
 
-    // The token names every write, so this read waits until a replica has all of them.
+    // The token covers every write, so this read blocks until a replica has executed them all.
     let mut stream = TcpStream::connect(&store.http).unwrap();
     let token = fixture::text("session-token.txt");
     write!(stream, "GET /v1/keys/late?patience_ms=60000 HTTP/1.0\r\nRumormill-Session: {token}\r\n\r\n").unwrap();

@@ -1,4 +1,4 @@
-//! The built-in systems register their experiments.
+//! Checks that the gallery lists and loads all built-in experiments.
 
 use rumormill::experiment::Gallery;
 

@@ -1,4 +1,4 @@
-//! Playback at any position shows the state that the run had at that point.
+//! Checks the state shown at each playback position against a reference model.
 
 use std::path::Path;
 

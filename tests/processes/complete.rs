@@ -1,4 +1,4 @@
-//! Runs that complete successfully.
+//! Tests that runs with real processes complete successfully.
 
 use std::collections::BTreeMap;
 

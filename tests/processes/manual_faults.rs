@@ -170,7 +170,7 @@ fn disturb_peers(injector: &mut Injector) {
         // Its timers still fire, although messages arrive faster than it handles them.
         injector.intervals(2, at).get(1)?;
         let gaps = injector.gaps(2, at);
-        // The peer stays fast until the fault reaches it, so check only the last gaps.
+        // The fault takes time to reach the peer, so check only the most recent gaps.
         let last = &gaps[gaps.len().checked_sub(4)?..];
         last.iter().all(|&gap| gap >= by.as_secs_f64()).then_some(())
     });

@@ -1,4 +1,4 @@
-//! No orphan process remains, whichever process dies first.
+//! Tests that no process is orphaned, regardless of which one dies first.
 
 use std::time::Duration;
 

@@ -23,7 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 struct Ledger(BTreeSet<String>);
 
 impl Ledger {
-    /// Adds members through each front end, and so at each replica.
+    /// Adds set members through every front end, so that every replica originates writes.
     fn write(&mut self, store: &Store) {
         for front_end in 0..store.line["front_ends"].as_array().unwrap().len() {
             let mut client = Client::to(&store.redis(front_end));

@@ -105,7 +105,7 @@ fn membership_survives_a_restart() {
     first.stop();
     let second = Store::up(folder.path(), &arguments);
     assert_eq!(Client::to(&second.redis(0)).ask(&["GET", "kept"]), "yes");
-    // The last membership change becomes known again once a primary is elected.
+    // After the restart, the latest membership is reported only once a primary is elected.
     assert!(within(Duration::from_secs(30), || members(&second) == [2, 3, 5]), "{:?}", second.rows());
     let response: Value = manage(folder.path(), &second, &["status", "--json"]).expect(0).json();
     assert_eq!((&response["replicas"][0]["member"], &response["replicas"][3]["member"]), (&json!(false), &json!(true)));

@@ -40,7 +40,7 @@ fn the_ready_line_lists_all_processes_and_addresses() {
 #[test]
 fn store_up_waits_for_import_to_replicate() {
     let folder = folder();
-    // Unless `store up` waits for gossip, only one replica has the sample data.
+    // With gossip this slow, only one replica would have the sample data if `store up` did not wait.
     let store = Store::up(folder.path(), &["--sample", "--gossip-every", "2s"]);
     let response = request(&store.http(0), "", "GET", "/v1/replicas", None).json();
     let lines: Vec<Value> = response["replicas"].as_array().unwrap().iter().map(|one| one["lines"].clone()).collect();

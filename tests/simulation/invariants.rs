@@ -10,8 +10,8 @@ use rumormill_sim::search::{Search, Subject};
 use crate::case::seeds;
 use crate::chaos::{self, MESSAGES, PEERS};
 
-/// Checks that every message a peer holds was created, and is held by its author if that is `first_author` or higher.
-/// An author pushes a message only once it is durable, so a crash cannot lose one that another peer holds.
+/// Checks that `peer` holds no fabricated message, and that authors from `first_author` on still hold the originals.
+/// Authors push only durable messages, so a crash cannot lose a message that another peer has received.
 fn check_messages(peer: &Peer<'_, Flood>, world: &World<'_, Flood>, first_author: u32) -> Result<(), String> {
     let (held, mut created) = (peer.state.held(), 0_u64);
     for author in 1..=PEERS {

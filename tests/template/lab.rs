@@ -1,4 +1,4 @@
-//! A lab with the template's protocol linked in, and a lock-step child for built-in protocols.
+//! Test binary that runs as a lab with the template's protocol linked in, or as a lock-step child.
 
 mod register;
 

@@ -1,4 +1,4 @@
-//! The manual is consistent with the code.
+//! Checks that the manual is consistent with the code.
 
 use std::path::Path;
 

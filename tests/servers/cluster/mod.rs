@@ -17,7 +17,7 @@ use crate::support::{CommandOutput, eventually};
 
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// Uses the installed binary on each host. Copying takes seconds, so only the tests of copying omit this flag.
+/// Flag that skips the slow step of copying the binary to each host. Only tests of that step omit it.
 const INSTALLED: &str = "--remote-binary $(command -v rumormill)";
 const EXPLORE: &str = "rumormill explore flood-faults --peers 6 --seeds 1..12";
 

@@ -31,7 +31,7 @@ fn lost_host_shards_are_rerun_without_double_counting() {
     let Some(mut cluster) = Cluster::new() else { return };
     let command = "rumormill explore flood-faults --seeds 1..60 --json";
     let local = cluster.submit(command).expect(0).json();
-    // On h3 a task never ends.
+    // The wrapper hangs every task on h3.
     let wrapper = "[ $(uname -n) = h3 ] && touch $SLURM_SUBMIT_DIR/started && sleep 1000; exec rumormill \"$@\"";
     cluster.write_script("wrapper", wrapper);
     let search = cluster.spawn(&format!("{command} --on slurm --shards 6 --remote-binary $PWD/bin/wrapper"));

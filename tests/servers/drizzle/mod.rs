@@ -34,8 +34,8 @@ impl Ports {
         claimed.expect("a free block of ports")
     }
 
-    /// Returns the highest free port. BitDrizzle takes the lowest ones, and moves up while those have connections in
-    /// `TIME_WAIT`.
+    /// Returns the highest free port. BitDrizzle allocates from the lowest port upward, skipping any that have
+    /// connections in `TIME_WAIT`.
     fn free(&self) -> u16 {
         (self.first..self.first + 24).rev().find(|&port| Self::is_free(port)).unwrap()
     }
@@ -133,7 +133,7 @@ fn mixed_ring(source: &Path) {
     all_read(&mut theirs, &ours, &left);
 }
 
-/// Writes a long text through a BitDrizzle node in pieces that fit. Text that the node would truncate is rejected.
+/// Checks that a long text round-trips through a BitDrizzle node in chunks, and that text it would truncate is refused.
 fn in_pieces(local: u16) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {

@@ -9,7 +9,7 @@ import { route } from "../state/route";
 import { Services } from "../systems/services/list";
 import { PanelToggle } from "./panel-toggle";
 
-/** Whether the gallery takes the full width. It does unless the Runs or Services tab is open. */
+/** Whether the gallery takes the full width: the Experiments tab is open and nothing is selected. */
 export function isGalleryAlone(): boolean {
   const at = route.value;
   return at.at === "bench" && at.experiment === null && leftTab.value === "experiments";

@@ -81,19 +81,19 @@ impl RetiredIncarnations {
         }
     }
 
-    /// Returns whether a timestamp covers the first `count` updates of a stream, or all of it if it is retired.
+    /// Returns whether `timestamp` covers a stream up to `count`, capped at the final length of a retired stream.
     pub(super) fn covers_entry(&self, timestamp: &Timestamp, slot: Slot, count: u64) -> bool {
         let named = timestamp.get(slot);
         named >= count
             || self.get(slot).is_some_and(|ended| named >= ended.last || timestamp.get(Slot::RETIRED) >= ended.nth)
     }
 
-    /// Returns whether `have` covers all updates of `need` that are not lost, in any representation.
+    /// Returns whether `have` covers `need`, ignoring lost updates. Either timestamp may be pruned.
     pub(super) fn covers(&self, have: &Timestamp, need: &Timestamp) -> bool {
         have.covers(need) || !self.is_empty() && need.parts().all(|(slot, count)| self.covers_entry(have, slot, count))
     }
 
-    /// Adds an explicit entry for each of `slots` that the timestamp covers through its `Slot::RETIRED` count.
+    /// Restores the explicit entries for `slots` that were pruned into the `Slot::RETIRED` count.
     pub(super) fn expand(&self, timestamp: &mut Timestamp, slots: impl IntoIterator<Item = Slot>) {
         let passed = timestamp.get(Slot::RETIRED);
         for ended in slots.into_iter().filter_map(|slot| self.get(slot)).filter(|ended| ended.nth <= passed) {
@@ -117,7 +117,7 @@ impl RetiredIncarnations {
         need.raise(Slot::RETIRED, removed);
     }
 
-    /// Replaces lost updates in a timestamp with the retirement that declared them lost.
+    /// Caps each entry that includes lost updates at its stream's final length, and raises `Slot::RETIRED` to match.
     pub(super) fn without_lost(&self, timestamp: &mut Timestamp) {
         if self.is_empty() {
             return;

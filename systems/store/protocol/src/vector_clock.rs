@@ -114,7 +114,7 @@ impl Timestamp {
         }
     }
 
-    /// Raises this timestamp to the entrywise maximum of both, their least upper bound.
+    /// Merges `other` into this timestamp by taking the entrywise maximum (the least upper bound).
     #[inline]
     pub fn merge(&mut self, other: &Self) {
         if self.is_empty() {

@@ -231,7 +231,7 @@ impl Callers {
     fn half(&mut self, cluster: &mut Cluster) {
         for _ in 0..rounds() {
             cluster.advance_time(ROUND);
-            // Each generation calls a different replica, so it depends on the group's updates at the previous one.
+            // Each generation of sessions moves to the next replica, which creates cross-replica dependencies.
             let shift = (self.round / GENERATION) as usize;
             for group in 0..3 {
                 let calls = self.calls(cluster.now, group, Order::Causal, UPDATES);

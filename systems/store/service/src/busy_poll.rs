@@ -22,7 +22,7 @@ pub(crate) struct BusyPoll {
 }
 
 impl BusyPoll {
-    /// A `limit` of zero disables polling.
+    /// Creates a poller. A `limit` of zero disables polling.
     pub fn new(limit: Duration) -> Self {
         Self { limit, backoff: 0, skipped: 0 }
     }

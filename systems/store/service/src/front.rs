@@ -1,4 +1,4 @@
-//! A front end as a process: serves clients over HTTP and the Redis protocol, and reaches replicas over network links.
+//! Runs a front end, which serves HTTP and Redis clients and forwards their calls to replicas.
 
 use std::net::SocketAddr;
 use std::path::Path;

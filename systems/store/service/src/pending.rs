@@ -20,8 +20,8 @@ pub(crate) const MAX_WAITING: usize = 1 << 16;
 /// Maximum number of calls in one request to the front end.
 const MAX_BATCH: usize = 4_096;
 
-/// With remote replicas, a new batch waits for a response to the previous one, but at most this long. This batches the
-/// calls of many clients without letting a slow call delay the others.
+/// Maximum time that a batch for remote replicas waits for a response to the previous batch. Waiting coalesces the
+/// calls of many clients; the limit keeps one slow call from delaying the rest.
 const BATCH_DELAY: Duration = Duration::from_millis(1);
 
 /// Maximum number of administrative requests in flight. At the limit, the oldest is abandoned.

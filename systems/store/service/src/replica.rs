@@ -1,4 +1,4 @@
-//! A replica as a process.
+//! Runs a replica as a network server.
 
 use std::net::SocketAddr;
 use std::path::Path;

@@ -129,7 +129,7 @@ impl Supervisor {
                 return Err(error);
             }
             let retry = launch(&spec, cluster, &nodes).await;
-            // The store runs without a replica that still fails. Its front ends get processes of their own.
+            // If the retry failed too, run without this replica and start its front ends as separate processes.
             let orphans = if retry.is_err() { nodes.split_off(1) } else { Vec::new() };
             for front_end in orphans {
                 let (child, ready) = launch(&spec, cluster, std::slice::from_ref(&front_end)).await?;

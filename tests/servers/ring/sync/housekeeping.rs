@@ -1,4 +1,4 @@
-//! Tests the trash, and that ignore rules, mounts, backups and permissions never make sync delete or expose a file.
+//! Tests of the trash, ignore rules, mounts, backups and permissions. Sync must never lose or expose a file.
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};

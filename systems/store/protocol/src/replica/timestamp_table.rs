@@ -34,7 +34,7 @@ pub(super) struct Row {
     pub(super) holds: Timestamp,
     /// The value timestamp that the member last reported.
     pub(super) value: Timestamp,
-    /// The updates sent to the member since that report.
+    /// The updates sent to the member since its last report.
     pub(super) sent: Timestamp,
     /// When the updates in `sent` were sent. Meaningful only if `sent` exceeds `holds`.
     pub(super) sent_at: Instant,
@@ -48,10 +48,10 @@ pub(super) struct Row {
     /// This replica's timestamp in the last message to the member.
     #[serde(rename = "told")]
     pub(super) gossiped: Timestamp,
-    /// The time of that message.
+    /// When the last message was sent to the member.
     #[serde(rename = "told_at")]
     pub(super) gossiped_at: Instant,
-    /// The low watermark in that message.
+    /// The low watermark last sent to the member.
     #[serde(rename = "told_floor")]
     pub(super) gossiped_low_watermark: u64,
     /// The time of the last pull request to the member.
@@ -91,13 +91,13 @@ impl Members {
         self.rows.get_mut(&peer)
     }
 
-    /// Returns the length of the stream's prefix that all other members hold.
+    /// Returns how many updates of a stream are replicated on all other members.
     pub(super) fn known(&self, slot: Slot) -> u64 {
         let ended = self.ended.get(slot);
         self.rows.values().map(|row| row.held_of(slot, ended)).min().unwrap_or(u64::MAX)
     }
 
-    /// Returns the length of the stream's prefix that at least `quorum` members hold, given that this one holds `own`.
+    /// Returns how many updates of a stream are held by at least `quorum` members. `own` is the local count.
     pub(super) fn held_by(&self, quorum: usize, slot: Slot, own: u64) -> u64 {
         let ended = self.ended.get(slot);
         let mut held: SmallVec<[u64; 8]> = self.rows.values().map(|row| row.held_of(slot, ended)).collect();
@@ -106,13 +106,13 @@ impl Members {
         quorum.checked_sub(1).and_then(|index| held.get(index)).copied().unwrap_or(0)
     }
 
-    /// Returns the length of the stream's longest prefix that any other member has reported.
+    /// Returns the highest update count that any other member has reported for a stream.
     pub(super) fn max_held(&self, slot: Slot) -> u64 {
         let ended = self.ended.get(slot);
         self.rows.values().map(|row| row.held_of(slot, ended)).max().unwrap_or(0)
     }
 
-    /// Prunes each row's vector-clock entries that its `Slot::RETIRED` count already covers.
+    /// Prunes retired incarnations from each row's vector clocks, where `Slot::RETIRED` already covers them.
     pub(super) fn shorten(&mut self) {
         for row in self.rows.values_mut() {
             row.sent.raise(Slot::RETIRED, row.holds.get(Slot::RETIRED));
@@ -135,7 +135,7 @@ impl Members {
 }
 
 impl Row {
-    /// Returns the length of the stream's prefix that the member holds.
+    /// Returns how many updates of a stream the member holds.
     fn held_of(&self, slot: Slot, ended: Option<RetiredIncarnation>) -> u64 {
         let holds_all = ended.is_some_and(|ended| self.holds.get(Slot::RETIRED) >= ended.nth);
         if holds_all { u64::MAX } else { self.holds.get(slot) }

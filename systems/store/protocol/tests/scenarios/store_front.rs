@@ -128,7 +128,7 @@ impl Typed for Peer {
     }
 }
 
-/// Returns the number of answers that a front end gives when calls and replies arrive in batches.
+/// Feeds a front end batches of calls and replies, and returns the number of calls that it answers.
 fn answered_in_batches(sessions: u64, pipeline: u64, rounds: u64) -> u64 {
     let config = config();
     let mut front = peer(&config, 4);

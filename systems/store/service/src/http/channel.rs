@@ -63,7 +63,7 @@ pub(super) struct RequestChannel {
 }
 
 impl RequestChannel {
-    /// `replicas` lists the numbers of all replicas and spares. `timeout` applies to membership changes.
+    /// Opens the channel. `replicas` lists all replica and spare numbers; `timeout` applies to membership changes.
     pub fn open(pending: Rc<PendingCalls<Bundle>>, replicas: &[u32], timeout: Duration) -> Self {
         let replicas = replicas.iter().filter_map(|&number| Some((number, pending.peer_of(number)?))).collect();
         let node = pending.node().clone();

@@ -43,13 +43,13 @@ pub(super) fn unreached(replica: u32) -> Problem {
     Problem::new(StatusCode::BAD_GATEWAY, message)
 }
 
-/// The response for a membership change that has not started.
+/// Builds the error for a membership change that did not start.
 pub(super) fn not_changed(why: &str) -> Problem {
     let message = format!("the membership is unchanged: {why}");
     Problem::new(StatusCode::SERVICE_UNAVAILABLE, message)
 }
 
-/// The response for a membership change that has started but timed out.
+/// Builds the error for a membership change that started but timed out.
 pub(super) fn not_yet(why: &str) -> Problem {
     let message = format!("the change has begun but is not complete: {why}; repeat the request to keep waiting");
     Problem::new(StatusCode::GATEWAY_TIMEOUT, message)
@@ -60,7 +60,7 @@ pub(super) fn stopped() -> Problem {
     Problem::new(StatusCode::SERVICE_UNAVAILABLE, message)
 }
 
-/// The response for an answer whose type does not match the request.
+/// Builds the error for an answer whose type does not match the request.
 pub(super) fn mismatched_response() -> Problem {
     let message = "the response does not match the request; the replicas and the front end have different versions";
     Problem::new(StatusCode::BAD_GATEWAY, message)

@@ -140,7 +140,7 @@ pub(super) async fn read(
         Kind::Hash => Query::HashAll(name),
         Kind::Set => Query::Members(name),
     };
-    // The second query must see at least what the first did.
+    // Pass on the session token, so that the second query reads state at least as new as the first.
     ask(&channel, Session::after(token), query, |answer| match answer {
         Answer::Value(Some(value)) => Some(Entry::String { key, value: text(&value) }),
         Answer::Fields(fields) => Some(Entry::Hash { key, value: pairs(&fields) }),

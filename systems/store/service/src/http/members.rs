@@ -38,8 +38,8 @@ struct NewMember {
     dead: bool,
 }
 
-/// Returns the timeout of a membership change. It allows for an eviction, which waits one lease duration from the
-/// current primary's election.
+/// Returns the timeout of a membership change. It includes the lease duration, because a newly elected primary must
+/// wait that long before it evicts a replica.
 pub(super) fn timeout(settings: &Settings) -> Duration {
     CHANGE_TIMEOUT + Duration::from_millis(settings.lease_ms.unwrap_or(0)) * 5 / 4
 }

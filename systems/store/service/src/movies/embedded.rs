@@ -83,7 +83,7 @@ impl Embedded {
         self.catch_up();
         self.calls += 1;
         let (ticket, session, seen) = (self.calls, self.session, None);
-        // Each server is tried once, so that the user sees when all are busy.
+        // A zero timeout tries each server only once, so that the user sees the error when all are busy.
         let patience = Duration::ZERO;
         let ask = ClientCall { ticket, session, seen, order: Order::Causal, wait: true, op, patience };
         self.simulation.request(FRONT_END, Request::Calls(vec![ask]));

@@ -19,7 +19,7 @@ pub(crate) struct OnDemand {
 }
 
 impl OnDemand {
-    /// `servers` must already have the catalogue.
+    /// Wraps `servers`, which must already hold the catalogue.
     pub(crate) fn new(servers: Embedded, spool: Spool) -> Self {
         Self { servers, spool, imported: BTreeSet::new() }
     }

@@ -38,12 +38,12 @@ impl Format {
         !matches!(self, Self::Logged)
     }
 
-    /// The reply for the result of a call.
+    /// Converts a call's result to a reply.
     pub fn reply(self, result: Result<Option<BundleAnswer>, Failure>) -> Reply {
         match result {
             Ok(Some(BundleAnswer::Kv(answer))) => self.of(answer),
             Ok(None) if !self.needs_result() => Reply::OK,
-            // The wording must not suggest a retry.
+            // The command was already executed, so the error must not suggest a retry.
             Ok(None) => {
                 Reply::Error("ERR an earlier attempt executed the command, and its result is no longer known".into())
             }

@@ -159,7 +159,7 @@ pub(super) fn find(name: &[u8]) -> Option<&'static Command> {
 /// Returns the effect of a command. `words` must not be empty.
 pub(super) fn effect(words: &[&[u8]], client: &mut Client) -> Effect {
     client.server.commands.set(client.server.commands.get() + 1);
-    // A command that is rejected here, rather than when it is executed, aborts its transaction.
+    // An error at queueing time aborts the open transaction, whereas an error during `EXEC` does not.
     try_effect(words, client).unwrap_or_else(|why| {
         client.transaction.iter_mut().for_each(|transaction| transaction.is_aborted = true);
         Effect::Reply(Reply::Error(why))

@@ -121,7 +121,7 @@ impl Replies {
         self.waiting.borrow().len() < MAX_WAITING && self.bytes.get() < MAX_BYTES
     }
 
-    /// Encodes the ready replies at the head of the queue. Returns false if it stopped at about `most` bytes.
+    /// Encodes the ready replies into `out`. Returns false if it stopped because `out` reached `most` bytes.
     pub fn write(&self, out: &mut BytesMut, most: usize) -> bool {
         let mut waiting = self.waiting.borrow_mut();
         while out.len() < most {

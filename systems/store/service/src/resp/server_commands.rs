@@ -73,7 +73,7 @@ fn row(command: &Command) -> Reply {
 /// Describes a command for COMMAND DOCS. redis-cli requires a map for each.
 fn docs(command: &Command) -> (Reply, Reply) {
     let summary = match command.name {
-        // Redis has no such command to link to.
+        // `SESSION` is Rumormill's extension, so it has no page on redis.io.
         "session" => "SESSION GET returns this connection's session token, and SESSION SET token resumes from \
              one; SESSION ORDER causal|forced|immediate sets the ordering of later commands"
             .into(),

@@ -69,7 +69,7 @@ impl Writer {
         self.stream.writable().await
     }
 
-    /// Waits until the connection's task has work: a write did not complete or, if `is_waiting`, replies were written.
+    /// Waits until a write is left incomplete or, if `is_waiting` is set, until replies have been written.
     /// Safe to cancel.
     pub async fn woken(&self, is_waiting: bool) {
         self.is_waiting.set(is_waiting);

@@ -181,7 +181,7 @@ fn make_primary(replicas: &mut [Replica], index: usize) {
     assert_eq!(inner(&replicas[index]).status().primary, Some(replicas[index].me));
 }
 
-/// Makes a replica whose incarnation is not in the consensus group send a join request.
+/// Fires the election timer of a replica outside the consensus group, so that it sends a join request.
 fn request_join(replicas: &mut [Replica], index: usize) {
     advance_time(replicas, Duration::from_secs(3));
     let effects = replicas[index].timer(crate::Timer::Replica(super::Timer::Council(raft::Timer::Patience)));

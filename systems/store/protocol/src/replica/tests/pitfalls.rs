@@ -56,7 +56,7 @@ fn simultaneously_ready_records_execute_in_causal_order() {
     let cause = record(slot(2), 1, clock(&[(3, 1)]), id(1, 5));
     let mut effect = record(slot(2), 2, clock(&[(2, 1), (3, 1)]), id(1, 6));
     effect.update.seen = vec![(1, cause.stamp)];
-    // The effect starts waiting for stream 3 before its cause does.
+    // `effect` starts waiting for stream 3 before `cause` does.
     let other = record(slot(3), 1, Timestamp::new(), id(1, 4));
     replica.message(PeerId(2), gossip(2, &Timestamp::new(), vec![cause, effect]));
     replica.message(PeerId(3), gossip(3, &Timestamp::new(), vec![other]));
@@ -128,7 +128,7 @@ fn calls_within_a_session_are_processed_in_order() {
     assert_eq!(ids, [(false, id(1, 1)), (true, id(1, 2)), (false, id(1, 2))]);
     let (_, label) = &answers(&then)[1];
     assert!(label.covers(&clock(&[(1, 3), (2, 1)])), "the write follows what was read: {label:?}");
-    // When one call is refused, so are the following ones.
+    // Refusing a call also refuses the later calls of its session.
     let refused = vec![update(id(3, 1), 1), update(id(3, 2), 100)];
     let results: Vec<_> = answers(&replica.message(FRONT, calls(&Timestamp::new(), refused)))
         .into_iter()

@@ -104,7 +104,7 @@ impl Workload for Cells {
         }
         let own = format!("{}.{nth}", { session.0 });
         Op::Update(match key % 3 {
-            // No deletes, because a read of an absent value could not be matched to one write.
+            // Never generate deletes: the checker could not attribute a read of an absent value to a unique write.
             0 => Change::Write(key, Some(own)),
             1 => Change::Add(key, [1, 2, -1][rng.below(3) as usize]),
             _ => Change::Insert(key, own),

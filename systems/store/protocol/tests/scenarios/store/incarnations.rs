@@ -74,7 +74,7 @@ fn crash(simulation: &mut Simulation<Store<Cells>>, seed: u64, disk: DiskFate) -
     most
 }
 
-/// Finishes the run and returns its violations. Asserts that more than `incarnations` were retired and pruned.
+/// Finishes the run and returns its violations. The number of pruned incarnations must exceed `incarnations`.
 fn end(simulation: &mut Simulation<Store<Cells>>, seed: u64, incarnations: usize) -> Vec<String> {
     let report = simulation.run();
     for peer in 1..=REPLICAS {
@@ -87,7 +87,7 @@ fn end(simulation: &mut Simulation<Store<Cells>>, seed: u64, incarnations: usize
         assert!(ended > incarnations as u64, "seed {seed}: only {ended} incarnations have retired");
     }
     let wrong = report.violations.iter().map(|violation| format!("{}: {}", violation.property, violation.text));
-    // Once every replica has lost its disk, no history shows the order of the earliest executions.
+    // Causal delivery may be undecided: the earliest execution history is gone once every replica has lost its disk.
     wrong.filter(|wrong| !wrong.starts_with("causal_delivery: undecided")).collect()
 }
 

@@ -18,10 +18,10 @@ use world::{World, check, check_with, millis, seconds};
 
 use rumormill_test_kit::world::one;
 
-/// A replica that boots this late with an empty disk does not bootstrap, whatever its clock skew.
+/// A time past the bootstrap window, even with clock skew. After it, a replica with an empty disk never bootstraps.
 const AFTER_BOOTSTRAP: std::time::Duration = millis(5_000);
 
-/// Seeds 1 to `last` under `cargo xtask test --full`, and otherwise the first tenth of them.
+/// Returns seeds 1 to `last` under `cargo xtask test --full`, and only the first tenth otherwise.
 fn up_to(last: u64) -> std::ops::RangeInclusive<u64> {
     1..=rumormill_test_kit::scaled(last / 10, last)
 }
@@ -145,7 +145,7 @@ fn properties_hold_for_production_application() {
     check_with::<Bundle>(up_to(40), &|seed| World::new().with_unreliable_network().with_random_faults(seed));
 }
 
-/// Adds forced updates and immediate calls. They need a majority or all replicas, so timeouts outlast the faults.
+/// Enables forced and immediate calls. They need a majority or all replicas, so timeouts must outlast the faults.
 fn strict(world: World) -> World {
     world
         .with("forced", Value::Number(0.3))
@@ -229,7 +229,7 @@ fn dead_member_can_be_evicted_and_replaced() {
     check(up_to(60), world);
 }
 
-/// Runs a key-value store and submits `calls` to a front end as typed requests, one per second.
+/// Runs a key-value store and submits `calls` to a front end as manual requests, one per second.
 fn typed(world: World, calls: &[&str]) -> Simulation<Store<KeyValue>> {
     let mut simulation = world.simulation(1);
     simulation.run_for(millis(10));
@@ -242,14 +242,14 @@ fn typed(world: World, calls: &[&str]) -> Simulation<Store<KeyValue>> {
     simulation
 }
 
-/// Returns whether each typed call succeeded.
+/// Returns whether each manual call succeeded.
 fn succeeded(simulation: &Simulation<Store<KeyValue>>) -> Vec<bool> {
     let Some(Store::FrontEnd(front)) = simulation.state(4) else { panic!("a front end") };
     let typed = front.history().iter().filter(|entry| !entry.is_of_client());
     typed.map(|entry| entry.end.as_ref().unwrap().result.is_ok()).collect()
 }
 
-/// Typed calls have a shorter timeout than synthetic ones, and the user sees their failure.
+/// Manual calls have a shorter timeout than synthetic ones, and their failures are reported to the user.
 #[test]
 fn failed_manual_call_is_not_a_violation() {
     let away = Fault::Cut { from: one(4), to: Peers::Numbers(vec![1, 2, 3]), both: true };
@@ -257,7 +257,7 @@ fn failed_manual_call_is_not_a_violation() {
     assert_eq!(succeeded(&typed(world, &["set x 5"])), [false]);
 }
 
-/// Typed calls may overwrite a counter or increment a string, which synthetic clients never do.
+/// Manual calls may overwrite a counter or increment a string, which synthetic clients never do.
 #[test]
 fn manual_removals_and_overwrites_are_not_violations() {
     let world = World::new().with("calls", Value::Count(100));

@@ -73,7 +73,7 @@ impl World {
         self
     }
 
-    /// Adds a nemesis, and skews the replicas' clocks for the whole run. The history needs exact clocks at front ends.
+    /// Adds a nemesis and permanent clock skew at replicas. Front ends keep exact clocks to timestamp the history.
     pub fn with_random_faults(mut self, seed: u64) -> Self {
         let mut rng = Rng::new(seed ^ 0x0073_746f_7265);
         let ms = 1_000_000_i64;

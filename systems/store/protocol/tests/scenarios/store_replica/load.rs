@@ -55,7 +55,7 @@ fn answers(effects: &[EffectOf<Store<Cells>>]) -> Vec<(Timestamp, Option<Answer>
     each.collect()
 }
 
-/// Delivers messages between the replicas until none remain. Returns the answers of `first` and the message count.
+/// Delivers messages until none remain. Returns the answers sent by replica `first`, and the message count.
 fn deliver(
     replicas: &mut [Replica],
     first: usize,
@@ -96,7 +96,7 @@ fn catch_up_batches_large_backlog_into_few_messages() {
         if let Some((seen, _)) = answers(&effects).pop() {
             label.merge(&seen);
         } else {
-            // The update waits for the other stream, but its label is predictable.
+            // The update is blocked on the other stream, so compute its label instead of waiting for the answer.
             let slot = label.parts().map(|(slot, _)| slot).find(|slot| slot.replica.0 == number % 2 + 1);
             let slot =
                 slot.unwrap_or(rumormill_store_protocol::Slot { replica: PeerId(number % 2 + 1), incarnation: 0 });

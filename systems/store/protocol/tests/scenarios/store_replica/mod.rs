@@ -186,8 +186,8 @@ fn plan(case: &Case) -> Plan {
             );
         }
     }
-    // Where calls must not be refused, outages stay shorter than δ minus the skew: after δ, a replica cannot tell an
-    // unreachable update from an unknown one.
+    // Except with memory acks, keep outages shorter than δ minus the skew, so that no call is refused: after δ, a
+    // replica cannot tell an unreachable update from a nonexistent one.
     let (starts, length): (&[f64], _) = if case.ack == Ack::Memory { (&[1.0], 15) } else { (&[1.0, 7.0, 13.0], 4) };
     let mut nemesis = Nemesis::new(Duration::from_secs(length));
     nemesis.peers = Peers::Numbers((1..=case.replicas).collect());
@@ -221,7 +221,7 @@ fn run(case: &Case) -> Run {
     Run { simulation, case: case.clone() }
 }
 
-/// Makes a replica lose its disk every few seconds, provided that all have recovered.
+/// Wipes a random replica's disk every few seconds, unless a replica is still down or recovering.
 fn lose_disks(simulation: &mut Simulation<Peer>, case: &Case) {
     let mut rng = Rng::new(case.seed ^ 0xd15c);
     for _ in 0..6 {

@@ -46,7 +46,7 @@ struct ClockEntry {
 /// The number of updates per stream, by replica and incarnation.
 type Counts = BTreeMap<(Option<u32>, u32), u64>;
 
-/// The updates that every replica must execute: those that any replica holds at the start.
+/// The convergence target: the union of the updates that the replicas hold when the wait begins.
 struct Goal(Counts);
 
 impl Goal {
@@ -113,7 +113,7 @@ fn await_convergence_within(http: SocketAddr, bar: &Bar, stall_timeout: Duration
 }
 
 fn replicas(http: SocketAddr) -> anyhow::Result<Vec<Replica>> {
-    // A new client has no pooled connection to a front end that has since restarted.
+    // Use a fresh client, because a pooled connection would be stale after a front end restart.
     let front_end = Server { url: format!("http://{http}"), agent: client::config(TIMEOUT).build().into() };
     let ReplicaList { mut replicas } = front_end.json("/v1/replicas")?;
     // Spares receive no updates until they are added.
@@ -148,7 +148,7 @@ mod tests {
         address
     }
 
-    /// Builds a response from how many of replica 1's updates each replica has executed. `None` means unreachable.
+    /// Builds a status response. `executed` has each replica's progress on stream 1, or `None` if it is unreachable.
     fn statuses(executed: &[Option<u64>]) -> Option<Value> {
         let held = executed.iter().flatten().max();
         let replica = |(executed, number): (&Option<u64>, u32)| match executed {

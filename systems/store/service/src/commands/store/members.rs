@@ -12,7 +12,7 @@ use super::args::{ChangeArgs, StatusArgs};
 use super::server::Server;
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 
-/// A change that takes longer than this prints a progress note.
+/// How long a membership change may run before a progress note is printed.
 const PROGRESS_NOTE_AFTER: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
