@@ -9,7 +9,7 @@ use crate::Access;
 /// The name of the token file.
 pub const FILE: &str = "token";
 
-/// The environment variable with the token that commands send, and that new services require.
+/// The environment variable that sets the access token for client commands and newly created services.
 pub const VARIABLE: &str = "RUMORMILL_TOKEN";
 
 const MAX_BYTES: usize = 8 << 10;

@@ -19,7 +19,7 @@ mod run_manager;
 pub mod server;
 pub mod view;
 
-/// Appends the start time to a run or job ID. IDs restart from 1 in each lab, so they are not unique on their own.
+/// Builds a permalink name from a run or job ID and its start time. IDs alone repeat when the lab restarts.
 fn link_name(id: &str, started: &str) -> String {
     format!("{id}-{}", started.replace(|c: char| !c.is_ascii_digit(), ""))
 }

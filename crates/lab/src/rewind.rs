@@ -1,4 +1,4 @@
-//! The simulations that are open for rewinding; each is re-executed on demand.
+//! A cache of simulations that are re-executed on demand to inspect their past states.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -14,7 +14,7 @@ const REMEMBERED_MAX: usize = 8_192;
 /// Maximum number of keys that one issuer can revoke.
 const REVOKED_MAX: usize = 1_024;
 
-/// A node's own capability chain, and the revocations that it checks other chains against. Clones share their state.
+/// A node's capability chain and the revocation list for checking other nodes' chains. Clones share their state.
 #[derive(Clone, Debug)]
 pub struct AdmissionPolicy {
     own: CapabilityChain,
@@ -97,7 +97,7 @@ impl AdmissionPolicy {
         Ok(Duration::from_secs(granted.until.saturating_sub(now())))
     }
 
-    /// Returns the issuers whose revocations count: those in the chain of this node or of an admitted node.
+    /// Returns the issuers allowed to revoke keys: those in this node's chain or in an admitted node's chain.
     #[must_use]
     pub fn inviters(&self) -> BTreeSet<PeerKey> {
         let state = self.state();

@@ -63,7 +63,7 @@ pub struct TrackerAddress {
     pub key: PeerKey,
 }
 
-/// The supervisor's control endpoint, and the credentials with which a process identifies itself there.
+/// The supervisor's control endpoint and the process's credentials for it.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ControlAddress {
     /// The supervisor's TCP address.

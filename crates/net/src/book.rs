@@ -17,7 +17,7 @@ pub const MAX_RECORDS: usize = 65_536;
 pub enum Origin {
     /// The tracker. It sends each record to all peers, so the record need not be piggybacked on messages.
     Tracker,
-    /// A peer that piggybacked it on a message. Other peers may lack the record.
+    /// Another peer, which piggybacked the record on a message. The record may not have reached all peers.
     Peer,
 }
 

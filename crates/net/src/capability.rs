@@ -65,14 +65,14 @@ pub struct Granted {
     pub until: u64,
 }
 
-/// The grants that a key in a chain may issue.
+/// The delegation rights of a key in a chain.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Issuer {
-    /// Any grant up to its own right, including bearer grants.
+    /// May delegate its own right or a lower one, including as a bearer grant.
     Admin,
-    /// A grant up to its own right, but no bearer grant.
+    /// May delegate its own right or a lower one, but not as a bearer grant.
     Bearer,
-    /// No grants.
+    /// May not delegate.
     Leaf,
 }
 
@@ -222,7 +222,7 @@ impl CapabilityChain {
     }
 }
 
-/// A bearer capability, which its holder turns into a chain for its own key.
+/// A bearer capability that an invitee redeems for a chain ending at the invitee's key.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Invitation {
     chain: CapabilityChain,

@@ -1,4 +1,4 @@
-//! A node's address and public key, in a form that a user can type.
+//! Contacts: a node's public key and address, with a text form for the command line.
 
 use std::fmt;
 use std::net::SocketAddr;

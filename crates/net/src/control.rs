@@ -23,7 +23,7 @@ pub(crate) enum Up {
     Hello { token: [u8; 32], unit: u32, generation: u32 },
     /// All peers of the process have registered with the tracker and can boot.
     Ready,
-    /// Part of the trace; `dropped` events before these were lost because the supervisor did not keep up.
+    /// A batch of trace events. `dropped` counts earlier events lost because the supervisor fell behind.
     Trace { events: Vec<Event>, dropped: u64 },
     /// The progress of the process's peers. Sent after a change, at most once every [`REPORT_EVERY`].
     Status(Vec<PeerStatus>),

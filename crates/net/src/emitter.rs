@@ -221,7 +221,7 @@ mod tests {
         let (events, dropped) = outbox.borrow_mut().take_events(1_000).unwrap();
         assert_eq!((events.len(), dropped), (1_000, 5));
         assert_eq!(events[999].id, EventId::new(3, 999));
-        // Batches are also bounded in bytes, so the rest takes several.
+        // Batches also have a byte limit, so draining the outbox takes several calls.
         let mut rest = 0;
         while let Some((events, dropped)) = outbox.borrow_mut().take_events(usize::MAX) {
             rest += events.len();

@@ -37,11 +37,11 @@ const MEASURE_EVERY: Duration = Duration::from_millis(250);
 /// Maximum number of reports queued for the supervisor.
 const MAX_REPORTS: usize = 64;
 
-/// Maximum number of concurrent dials in one process. When all peers dial each other, more would only time out.
+/// Maximum number of concurrent dials per process. A higher limit causes timeouts when all peers dial each other.
 const MAX_DIALS: usize = 16;
 
-/// Maximum number of concurrent tracker registrations from one process. Hundreds at once would overflow the tracker's
-/// socket buffer, and wait for retransmissions.
+/// Maximum number of concurrent tracker registrations per process. Hundreds at once would overflow the tracker's socket
+/// buffer and force retransmissions.
 const MAX_REGISTRATIONS: usize = 4;
 
 /// How long a process may take to exit after it is told to stop.

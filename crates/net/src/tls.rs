@@ -72,7 +72,7 @@ fn certified(identity: &Identity) -> Result<Arc<CertifiedKey>, Error> {
     Ok(Arc::new(CertifiedKey::new(vec![CertificateDer::from(public)], signer)))
 }
 
-/// Returns the server name for a key: its hexadecimal digits in two labels, as a label has at most 63 characters.
+/// Encodes a key as a hexadecimal server name, split in two because DNS labels are limited to 63 characters.
 pub(crate) fn server_name(key: &PeerKey) -> String {
     let digits = blake3::Hash::from_bytes(key.0).to_hex();
     let (high, low) = digits.split_at(32);

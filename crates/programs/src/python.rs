@@ -29,7 +29,7 @@ for name, source in json.loads(os.environ.pop('RUMORMILL_SDK')):
 sys.modules['rumormill._child'].main(sys.argv[1])
 ";
 
-/// Prints the version, and in a virtual environment the interpreter's path.
+/// A script that prints the Python version and, inside a virtual environment, the interpreter's path.
 const PROBE: &str = "\
 import sys
 print('%s %d.%d' % (sys.implementation.name.replace('cpython', 'Python'), *sys.version_info[:2]))
@@ -60,7 +60,7 @@ fn of_own_environment() -> Option<String> {
 fn interpreter() -> String {
     let selected = SELECTED.read().ok().and_then(|selected| selected.clone());
     let name = selected.or_else(configured).or_else(of_own_environment).unwrap_or_else(|| "python3".into());
-    // A relative path is relative to the user's working directory, not to the experiment.
+    // Resolve a relative path against the user's working directory, not the experiment's folder.
     match std::path::absolute(&name) {
         Ok(path) if name.contains('/') => path.to_string_lossy().into(),
         _ => name,

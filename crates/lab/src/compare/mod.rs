@@ -23,7 +23,7 @@ pub struct Compared {
     pub runs: Vec<RunLine>,
     /// Each run's totals, and their ratios to the baseline's.
     pub totals: Vec<Total>,
-    /// The first divergence from the baseline, in the first run that diverges.
+    /// The first non-null entry of `differences`.
     pub difference: Option<Difference>,
     /// For each run after the baseline, its first divergence; `null` if it does not diverge.
     pub differences: Vec<Option<Difference>>,

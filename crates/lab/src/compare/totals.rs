@@ -73,7 +73,7 @@ fn series<'a>(metrics: &'a Metrics, id: &str) -> Option<&'a Series> {
 /// Returns a counter's total: its rate times the width of the single column.
 fn counter_total(metrics: &Metrics, id: &str) -> Option<f64> {
     let rates = series(metrics, id)?.values.iter().flatten();
-    // The count is an integer; rounding removes the error of the division.
+    // The count is an integer, so round away the floating-point error.
     Some((rates.sum::<f64>() * metrics.dt).round())
 }
 

@@ -1,4 +1,4 @@
-//! Follows a joined external network as a live run, until it ends.
+//! Presents the events of an external network as a live run.
 
 use std::cell::{RefCell, RefMut};
 use std::rc::Rc;

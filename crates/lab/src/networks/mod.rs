@@ -112,7 +112,7 @@ impl fmt::Debug for Secret {
 
 impl<'de> Deserialize<'de> for Secret {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        // Serde's own type error would quote the value.
+        // Discard serde's type error, which would leak the secret by quoting it.
         let text = Option::<String>::deserialize(deserializer).ok().flatten();
         text.map(Self).ok_or_else(|| serde::de::Error::custom("expected a string"))
     }

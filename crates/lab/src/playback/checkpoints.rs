@@ -1,4 +1,4 @@
-//! Snapshots of a run's view at intervals, so that a seek replays only a few events.
+//! Periodic snapshots of a run's view, so that a seek replays only a few events.
 
 use std::sync::Arc;
 

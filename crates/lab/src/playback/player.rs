@@ -14,7 +14,7 @@ use crate::view::log::LogLine;
 use crate::view::playhead::Playhead;
 use crate::view::{RunLine, View};
 
-/// The time budget for replaying events in one frame. Beyond it, playback falls below the requested speed.
+/// The time budget for replaying events in one frame. If it runs out, playback lags the requested speed.
 const TICK_MAX: Duration = Duration::from_millis(40);
 
 /// Number of events read between deadline checks.
@@ -54,7 +54,7 @@ pub(crate) struct Player {
     event: Event,
     focus: Vec<u32>,
     speed: f64,
-    /// Whether the position is a time rather than an event, so that late events up to that time are still applied.
+    /// Whether the playhead is at a time rather than an event. If so, late events up to that time are still applied.
     holds_time: bool,
     /// Whether a `hello` message is due.
     needs_hello: bool,

@@ -29,7 +29,7 @@ pub(super) fn blank() -> Event {
 #[derive(Default)]
 struct Batch {
     events: Vec<Event>,
-    /// Number of valid events; the rest are kept to reuse their allocations.
+    /// Number of valid events. Entries past this count are stale, and kept only to reuse their allocations.
     count: usize,
     position: EventPosition,
     damage: Vec<String>,

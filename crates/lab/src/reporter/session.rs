@@ -14,7 +14,7 @@ pub const PEERS_MAX: usize = 10_000;
 /// Maximum number of notes about skipped records per run; further ones are only counted.
 const NOTES_MAX: u64 = 100;
 
-/// Dispersy's abstract base class, which peers report although it is not a community.
+/// Dispersy's abstract base class. Peers report it as a community, but it is not a real one.
 const NO_COMMUNITY: &str = "ABCMeta";
 
 /// Identifies a client connection.

@@ -1,4 +1,4 @@
-//! A cache of the metrics of the most recently viewed recordings.
+//! An LRU cache of per-recording metrics.
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use rumormill_trace::{Meter, OpenError, Run, State};
 
-/// Maximum number of cached meters, each of at most a few megabytes.
+/// Maximum number of cached meters. Each uses at most a few megabytes.
 const KEPT_MAX: usize = 8;
 
 /// Minimum interval between reads of a growing recording, as a multiple of the last read's duration.

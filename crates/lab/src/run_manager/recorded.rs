@@ -54,7 +54,7 @@ impl Recordings {
         lines
     }
 
-    /// Opens the named recording. Its events load on a background thread, and pages can watch meanwhile.
+    /// Opens the named recording. Events load on a background thread; pages can subscribe before loading ends.
     ///
     /// # Errors
     /// Fails if there is no such recording, or if its description cannot be read.

@@ -1,4 +1,4 @@
-//! The statechart route: the states that peers were in and the transitions that they took.
+//! The route that reports peers' statechart states and transitions.
 
 use std::sync::Arc;
 

@@ -25,7 +25,7 @@ pub(super) enum ClientMessage {
     Focus(Vec<u32>),
 }
 
-/// The wire form of a client message; each type uses some of the fields.
+/// The wire form of a client message. Which fields are set depends on the message type.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RawMessage {

@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::LabStartError;
 use rumormill_experiment::{Problem, Problems};
 
-/// An HTTP error response that states what is wrong, where, and what to do next.
+/// An HTTP error response, with the problem, its location and a suggested remedy.
 #[derive(Clone, Debug)]
 pub struct ApiError {
     status: StatusCode,

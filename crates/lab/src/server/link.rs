@@ -1,4 +1,4 @@
-//! The route for the message latencies of one link.
+//! The route that reports a link's message latencies.
 
 use std::sync::Arc;
 

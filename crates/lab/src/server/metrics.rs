@@ -19,7 +19,7 @@ use crate::view::State as RunState;
 /// The allowed range for the number of time buckets.
 const WIDTHS: std::ops::RangeInclusive<usize> = 1..=2_400;
 
-/// Maximum number of series returned with values if the request selects none; the rest are listed without values.
+/// Maximum number of series with data in an unfiltered response. Further series are listed without values.
 const SERIES_MAX: usize = 200;
 
 /// Maximum number of series requested by name.

@@ -39,7 +39,7 @@ impl Observer for ViewObserver {
         let mut view = self.run.view.lock();
         view.set_clock(now);
         view.set_run(|line| {
-            // Messages and targets are not copied: the view counts them from the trace, which reports them earlier.
+            // Skip the message and target counts: the view derives more recent ones from the trace.
             line.state = State::Running;
             line.wall_seconds = progress.wall_seconds;
             line.events = progress.events;

@@ -151,7 +151,7 @@ fn delete_run(lab: &Lab, id: &str) -> Result<(), ApiError> {
     if let Some(name) = name {
         rumormill_trace::delete(name, lab.manager.runs_dir())?;
         lab.history.forget(name);
-        // A run that this lab executed may also be open for playback, under its recording's name.
+        // The run may also be open for playback under its recording's name, so evict that entry too.
         lab.manager.forget(name);
     }
     lab.manager.forget(id);

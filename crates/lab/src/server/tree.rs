@@ -53,7 +53,7 @@ pub(super) async fn tree(
     .await?
 }
 
-/// Reads the run until every peer but one has a parent.
+/// Builds the dissemination tree, stopping once every peer except the root has a parent.
 fn grow(run: &Run, params: &TreeParams) -> Result<Tree, ReadError> {
     let peers = run.file().peers;
     let mut reached = vec![false; peers as usize + 1];

@@ -59,7 +59,7 @@ impl View {
         changed
     }
 
-    /// Handles a fault. If a pause or resume names no peer, the peers come from the next matching fault in the plan.
+    /// Handles a fault event. For a pause or resume without a peer, looks up the affected peers in the plan.
     pub(super) fn note_fault(&mut self, event: &Event, peerid: u32) -> bool {
         self.operations.add(event);
         let paused = match &*event.name {
@@ -164,7 +164,7 @@ impl View {
             return;
         }
         let community = self.names.communities.number(&event.community);
-        // A drop is traced at the sender, or at the receiver if its cause is another peer's event.
+        // A drop caused by another peer's event was traced at the receiver; all others at the sender.
         let at_receiver = event.cause.is_some_and(|cause| u64::from(cause.peerid()) != event.peer.0);
         let at_receiver = event.kind == Kind::Dropped && at_receiver;
         let (from, to) = if at_receiver { (other, peerid) } else { (peerid, other) };

@@ -13,7 +13,7 @@ const CHUNK: usize = 4096;
 pub(super) struct Chunks<T, const N: usize = CHUNK> {
     len: usize,
     chunks: Vec<Chunk<T>>,
-    /// The chunk of default values that all unwritten chunks share.
+    /// A chunk of default values, shared by all unwritten chunks.
     blank: Arc<Vec<T>>,
 }
 
@@ -71,7 +71,7 @@ impl<T: Copy + Default, const N: usize> Chunks<T, N> {
         }
         let chunk = self.chunks.get_mut(index / N)?;
         if let Chunk::Shared(shared) = chunk {
-            // The last reference to a chunk can take it without copying.
+            // Avoid the copy if this is the only reference to the chunk.
             let own = Arc::get_mut(shared).map(std::mem::take).unwrap_or_else(|| shared.to_vec());
             *chunk = Chunk::Own(own);
         }

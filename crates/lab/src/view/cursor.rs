@@ -1,4 +1,4 @@
-//! The changes that have not yet been sent to one page.
+//! Per-page tracking of unsent changes.
 
 use super::View;
 use super::dirty::Dirty;

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-/// A FIFO set of indices. A queued index keeps its position, so none starves however often the others change.
+/// A FIFO set of indices. Reinserting an index keeps its position, so frequent updates cannot starve other indices.
 #[derive(Debug, Default)]
 pub struct Dirty {
     queue: VecDeque<u32>,

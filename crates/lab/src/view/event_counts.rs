@@ -48,7 +48,7 @@ impl EventCounts {
         }
     }
 
-    /// Makes later clones share the current data.
+    /// Marks the data as copy-on-write, so that later clones share it.
     pub fn share(&mut self) {
         self.counts.share();
     }

@@ -40,22 +40,22 @@ pub const FRAME_BYTES_MAX: usize = 100_000;
 /// Maximum number of log lines per frame.
 const LOG_LINES_MAX: usize = 40;
 
-/// No log lines are added beyond this frame size. A line has at most a few hundred bytes.
+/// The frame size at which to stop adding log lines. Each line takes at most a few hundred bytes.
 const LOG_BYTES_MAX: usize = 30_000;
 
-/// No labels are added beyond this frame size.
+/// The frame size at which to stop adding labels.
 const LABEL_BYTES_MAX: usize = 40_000;
 
-/// No positions, owned ranges or published values are added beyond this frame size.
+/// The frame size at which to stop adding positions, owned ranges and published values.
 const POSITION_BYTES_MAX: usize = 50_000;
 
-/// No gauges or operations are added beyond this frame size.
+/// The frame size at which to stop adding gauges and operations.
 const GAUGE_BYTES_MAX: usize = 60_000;
 
-/// No relations are added beyond this frame size.
+/// The frame size at which to stop adding relations.
 const RELATED_BYTES_MAX: usize = 66_000;
 
-/// No links are added beyond this frame size while peer updates are pending, to leave room for the updates.
+/// The frame size at which to stop adding links, if pending peer updates need the remaining space.
 const EDGE_BYTES_MAX: usize = 70_000;
 
 /// Bytes reserved for the field names and brackets that close a frame.
@@ -196,7 +196,7 @@ fn labels(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     }
 }
 
-/// Writes the changed positions that fit. Grouped peers have no individual positions.
+/// Writes as many position updates as fit in the frame. Grouped peers have no individual positions.
 fn positions(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     let positions = view.peers.places();
     if view.groups.is_some() {
@@ -209,7 +209,7 @@ fn positions(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     }
 }
 
-/// Writes the changed owned ranges that fit.
+/// Writes as many key range updates as fit in the frame.
 fn ranges(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     if cursor.ranges < view.ranges.changes() {
         let changed = view.ranges.since(cursor.ranges);
@@ -253,7 +253,7 @@ fn deliveries(cursor: &mut Cursor, frame: &mut Frame) {
     links.keep_busiest(EDGES_WAIT_MAX);
 }
 
-/// Writes the changed gauges that fit.
+/// Writes as many gauge updates as fit in the frame.
 fn gauges(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     let (changes, left_out) = &mut cursor.gauges;
     if *changes < view.gauges.changes() {
@@ -268,7 +268,7 @@ fn gauges(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     }
 }
 
-/// Writes the changed relations that fit.
+/// Writes as many relation updates as fit in the frame.
 fn related(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     let (changes, totals) = &mut cursor.relations;
     if *changes < view.relations.changes() {
@@ -304,7 +304,7 @@ fn peers(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     peer_rows(view, "peers", &mut cursor.waiting.units, frame);
 }
 
-/// Writes the changed peers of the page's expanded groups.
+/// Writes updates for the peers in the page's expanded groups.
 fn members(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     peer_rows(view, "members", &mut cursor.waiting.members, frame);
 }

@@ -1,4 +1,4 @@
-//! A compact, insertion-ordered list of small integers for each of many peers.
+//! Compact per-peer lists of small integers, in insertion order.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -79,7 +79,7 @@ impl Lists {
         true
     }
 
-    /// Makes later clones share the current data.
+    /// Marks the data as copy-on-write, so that later clones share it.
     pub fn share(&mut self) {
         self.of.share();
     }

@@ -123,7 +123,7 @@ impl Log {
         self.seen += 1;
     }
 
-    /// Appends an event without copying it, by swapping it with the evicted one if the log is full.
+    /// Appends an event. If the log is full, swaps `event` with the evicted entry to avoid a copy.
     pub(super) fn push_by_swap(&mut self, event: &mut Event) {
         if self.lines.len() < LINES_MAX {
             return self.push(event);

@@ -15,7 +15,7 @@ const TABLES_MAX: usize = 4;
 /// Cells per chunk. It is small because in some runs a group sends only to its neighbors.
 const CHUNK: usize = 256;
 
-/// The traffic per link between groups, for a bounded number of links.
+/// A bounded matrix of the traffic between groups.
 #[derive(Clone, Debug)]
 pub(super) struct Matrix {
     /// Peers per group.
@@ -119,7 +119,7 @@ impl Matrix {
         cells.chain(self.others.iter())
     }
 
-    /// Makes later clones share the current data.
+    /// Marks the data as copy-on-write, so that later clones share it.
     pub fn share(&mut self) {
         self.tables.iter_mut().for_each(|table| table.cells.share());
     }

@@ -85,7 +85,7 @@ pub struct View {
     groups: Option<Groups>,
     names: NameTables,
     links: Totals,
-    /// Deliveries per link, summed over all kinds and counted in `sent`. Empty if peers are grouped.
+    /// Deliveries per link across all message kinds, stored in `Traffic::sent`. Empty if peers are grouped.
     deliveries: Links,
     /// Whether link traffic is streamed to pages as it occurs.
     streams_links: bool,
@@ -102,7 +102,7 @@ pub struct View {
     spread: Option<Spread>,
     log: Log,
     timeline: Timeline,
-    /// The message totals from the trace so far, which are also the run's totals until it ends.
+    /// Message totals counted from the trace. Shown as the run's totals while the run is active.
     totals: Messages,
     event_counts: EventCounts,
     /// Incremented when a rollback replaces the view, which forces pages to reset.
@@ -339,7 +339,7 @@ impl View {
             self.changed(peerid);
         }
         if !Self::may_change_peer(event) && self.is_member(event, peerid) {
-            // Fast path for most events. It skips the peer's state, a likely CPU cache miss with a million peers.
+            // Fast path: avoid touching the peer's state, which is a likely cache miss with a million peers.
             match event.kind {
                 Kind::Sent | Kind::Delivered | Kind::Dropped => self.note_message(event, peerid),
                 Kind::Measured => self.note_measure(event, peerid),

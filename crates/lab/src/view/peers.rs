@@ -235,7 +235,7 @@ impl Peers {
             + self.labels.len() * 64
     }
 
-    /// Makes later clones share the current data.
+    /// Marks the data as copy-on-write, so that later clones share it.
     pub(super) fn share(&mut self) {
         self.states.share();
         self.communities.share();

@@ -20,7 +20,7 @@ const RESET: &str = "reset";
 /// The peer, the note's name, and the leading fields that identify the value.
 type Key = (u32, &'static str, Arc<str>);
 
-/// The text of each value's latest note, with the sequence number of that change.
+/// The latest text of each published value, with the sequence number of its last update.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Published {
     values: BTreeMap<Key, (u64, Arc<str>)>,

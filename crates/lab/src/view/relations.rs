@@ -77,7 +77,7 @@ impl Relations {
         Self { peers, counts: Vec::new(), totals: Vec::new(), blocks, links: 0, changes: 0 }
     }
 
-    /// Replaces a peer's neighbors in a relation: there are `count` of them, and `text` lists their numbers.
+    /// Replaces a peer's neighbors in a relation. `count` is the neighbor count and `text` lists their peer numbers.
     pub fn set(&mut self, peerid: u32, name: u8, count: u64, text: &str) {
         if name >= RELATIONS_MAX || !(1..=self.peers).contains(&peerid) {
             return;
@@ -133,7 +133,7 @@ impl Relations {
         changed
     }
 
-    /// Makes later clones share the current data.
+    /// Marks the data as copy-on-write, so that later clones share it.
     pub(super) fn share(&mut self) {
         self.counts.iter_mut().for_each(Chunks::share);
     }

@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use super::chunks::Chunks;
 
-/// The number of peers reached at one hop count, with the first and last arrival times in seconds.
+/// A histogram bucket: the number of peers reached, and the first and last arrival times in seconds.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub(super) struct Hop(u32, f64, f64);
 
@@ -15,7 +15,7 @@ pub(super) struct Spread {
     reached: Chunks<u8>,
     hops: Vec<Hop>,
     peers: u32,
-    /// The last delivery and its sender. The events that a delivery causes directly follow it in the trace.
+    /// The latest delivery and its sender. One is enough, because a delivery's effects are next in the trace.
     delivery: (EventId, u32),
 }
 
@@ -28,7 +28,7 @@ impl Spread {
         self.delivery = (event, from);
     }
 
-    /// Records a peer's first progress, one hop past the sender that caused it. Without such a sender, the hop is 0.
+    /// Records the hop count of a peer's first progress: the sender's plus one, or 0 if no message caused it.
     pub fn progress(&mut self, event: &Event, peerid: u32) {
         if event.value == 0 || self.reached.get(peerid as usize) != Some(0) {
             return;
@@ -55,7 +55,7 @@ impl Spread {
         &self.hops
     }
 
-    /// Makes later clones share the current data.
+    /// Marks the data as copy-on-write, so that later clones share it.
     pub fn share(&mut self) {
         self.reached.share();
     }

@@ -40,7 +40,7 @@ pub enum MarkKind {
 }
 
 impl MarkKind {
-    /// The mark limit for each kind that can repeat. Including target and done marks, at most 500 are kept.
+    /// Per-kind limits for repeatable marks. Together with the target and done marks, they add up to 500.
     const MANY: [(Self, usize); 5] =
         [(Self::Violated, 60), (Self::Fault, 160), (Self::Crash, 80), (Self::Restart, 60), (Self::Note, 100)];
 
@@ -167,14 +167,14 @@ impl Timeline {
             && (kind != MarkKind::Note
                 || !(NOTES.contains(&&*event.name) || [POSITION, RANGES].contains(&&*event.name)))
         {
-            // Client requests are marked as notes, so that many of them do not displace the real faults.
+            // Mark client requests as notes, so that they cannot crowd out real faults.
             let kind = if kind == MarkKind::Fault && event.name == "request" { MarkKind::Note } else { kind };
             let index = MarkKind::MANY.iter().position(|&(known, _)| known == kind).unwrap_or(0);
             self.marks[index].push(Mark::new(event, kind), MarkKind::MANY[index].1);
         }
     }
 
-    /// Sets a target's mark at this event if all its peers have met it, and removes the mark otherwise.
+    /// Marks this event as the target's completion if `is_met`; otherwise removes the target's mark.
     pub fn target(&mut self, event: &Event, target: u8, is_met: bool) {
         if !is_met {
             self.targets.remove(&target);

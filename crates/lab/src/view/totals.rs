@@ -53,7 +53,7 @@ impl Totals {
         }
     }
 
-    /// Makes later clones share a matrix's data. A sparse map is always copied.
+    /// Marks a matrix as copy-on-write, so that later clones share it. A sparse map is always copied.
     pub fn share(&mut self) {
         if let Self::Groups(links) = self {
             links.share();

@@ -17,10 +17,10 @@ use rumormill_core::PeerId;
 use rumormill_net::{Identity, Indications, Member, Node, NodeHandle, NodeSettings, Usage, usage};
 use tokio::task::LocalSet;
 
-/// The environment variable that passes the two nodes' parent folder to the child process.
+/// The environment variable that tells the child process where the nodes' folders are.
 const RECEIVER: &str = "RUMORMILL_LOAD_RECEIVER";
 
-/// The environment variable that passes the child process its listen address.
+/// The environment variable that holds the child process's listen address.
 const ADDRESS: &str = "RUMORMILL_LOAD_ADDRESS";
 
 /// Maximum number of application requests in flight.
@@ -186,7 +186,7 @@ impl<'a> Meter<'a> {
     }
 }
 
-/// Measures a workload that the protocol drives by itself.
+/// Measures a workload generated inside the protocol, without per-message application requests.
 async fn measure(name: &str, work: &Work, child: &Child, node: &NodeHandle<Load>, indications: &mut Indications<Load>) {
     let meter = Meter::new(child);
     node.request(Request::Work(work.clone())).await.unwrap();

@@ -20,7 +20,7 @@ const ADDRESS: &str = "RUMORMILL_HOST_ADDRESS";
 pub async fn attach() -> io::Result<Channel> {
     let mut input = File::from(io::stdin().as_fd().try_clone_to_owned()?);
     let mut output = File::from(io::stdout().as_fd().try_clone_to_owned()?);
-    // A protocol that prints must not corrupt the channel.
+    // Redirect stdout, so that a protocol's print output cannot corrupt the channel.
     rustix::stdio::dup2_stdout(io::stderr())?;
     let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
     output.write_all(format!("{MARK}{} {host}\n", super::build()?).as_bytes())?;

@@ -36,7 +36,7 @@ const SCRIPT: &str = "read -r b || exit; c=${XDG_CACHE_HOME:-$HOME/.cache}/rumor
 /// The timeout for each bootstrap step once the script is running.
 pub(super) const STEP_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Appends an explanation and a remedy if a host's output shows why this machine's executable cannot run there.
+/// Appends troubleshooting advice if `output` shows that the executable is incompatible with the host.
 #[must_use]
 pub fn with_advice(output: &str) -> String {
     let advice = if output.contains("GLIBC_") && output.contains("not found") {
@@ -70,7 +70,7 @@ impl Program<'_> {
 #[derive(Debug)]
 pub struct Launchers {
     pub(super) processes: Vec<Process>,
-    /// The socket that agents have dialled.
+    /// Keeps the agents' QUIC connections open.
     pub(super) _endpoint: Option<quinn::Endpoint>,
 }
 

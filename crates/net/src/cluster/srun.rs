@@ -28,7 +28,7 @@ const BEYOND_LIMITS: &str = "Requested partition configuration not available";
 /// The initial and maximum interval for polling a queued job. The interval doubles after each poll.
 const POLL_INTERVAL: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
 
-/// The approximate delay before the user is told that a job step inside an allocation has not started.
+/// Approximate delay before warning that a job step is still waiting to start within its allocation.
 const STEP_NOTICE: Duration = Duration::from_secs(8);
 
 /// A message from `srun` that explains why the tasks have not started.
@@ -74,7 +74,7 @@ async fn explain_wait(notices: &mut mpsc::UnboundedReceiver<Notice>, clusters: O
                         Ok(Ok(ArrayState { pending: Some(reason), .. })) => format!("the job is pending: {reason}"),
                         _ => continue,
                     },
-                    // srun gives its reason only after a timeout of its own, a minute or more.
+                    // `srun` takes a minute or more to report the reason, so suggest the likely one now.
                     (None, Ok(id)) if delay > STEP_NOTICE => format!(
                         "still waiting for a step in Slurm job {id}; if its other steps hold the CPUs, end them or \
                          pass --slurm-option=--overlap"

@@ -33,7 +33,7 @@ async fn login(
     host: &str,
     program: &Program<'_>,
 ) -> Result<(usize, (Hello, Channel), Process), ClusterError> {
-    // ssh stays in the terminal's process group for its prompts, but Ctrl-C is for the coordinator alone.
+    // `ssh` needs the terminal's process group to prompt. It ignores SIGINT, so only the coordinator handles Ctrl-C.
     let mut command = Command::new("/bin/sh");
     command.args(["-c", "trap '' INT; exec ssh -T -- \"$@\"", "ssh"]);
     command.arg(if host.contains(':') { format!("ssh://{host}") } else { host.into() });

@@ -14,7 +14,7 @@ const ORIGIN: &str = "disk.origin";
 
 pub(super) struct Mark(File);
 
-/// The information in a folder's mark.
+/// The decoded contents of a commit mark.
 #[derive(Default)]
 pub(super) struct Evidence {
     /// A lower bound on the number of commits that were durable.

@@ -46,7 +46,7 @@ pub(crate) struct DiskError {
     pub kind: ErrorKind,
 }
 
-/// The state of the stored data after a [`DiskError`].
+/// The category of a [`DiskError`], which indicates whether the stored data is damaged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorKind {
     /// Another handle to the database exists.
@@ -93,7 +93,7 @@ pub(crate) struct Disk {
     waiting_bytes: usize,
     /// The ticket of the newest awaited write.
     newest: u64,
-    /// Whether effects are held for any of the waiting writes.
+    /// Whether any held effect depends on a write in `waiting`.
     is_awaited: bool,
     running: Option<Running>,
     /// Recent commit latency. Present only if fast commits may run inline.
@@ -227,7 +227,7 @@ mod tests {
         (key.to_vec(), Some(value.to_vec()))
     }
 
-    /// Returns the last ticket of a commit that was polled once and may have finished already.
+    /// Finishes a commit whose first poll returned `begun`, and returns its last ticket.
     async fn first(disk: &mut Disk, begun: Option<Result<u64, DiskError>>) -> u64 {
         match begun {
             Some(ended) => ended.unwrap(),

@@ -99,7 +99,7 @@ fn keep(folder: &Path, damaged: &Path) -> io::Result<PathBuf> {
     Ok(kept)
 }
 
-/// Returns the regular files directly in a directory.
+/// Lists the regular files in a directory, without recursing.
 fn files(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let paths = fs::read_dir(directory)?.map(|entry| entry.map(|entry| entry.path()));
     Ok(paths.collect::<io::Result<Vec<_>>>()?.into_iter().filter(|path| path.is_file()).collect())

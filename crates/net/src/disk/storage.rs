@@ -105,7 +105,7 @@ impl StorageEngine {
         sync_directory(folder)?;
         let open = self.open_at(&self.path)?;
         std::fs::remove_file(&marker)?;
-        // If the marker reappeared after a power failure, later commits would be wiped.
+        // Sync the removal: a marker that reappeared after a power failure would wipe later commits.
         sync_directory(folder)?;
         Ok(open)
     }

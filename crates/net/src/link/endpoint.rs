@@ -21,7 +21,7 @@ const STREAM_WINDOW: u32 = 256 << 10;
 /// The flow control window of a connection, in bytes.
 const CONNECTION_WINDOW: u32 = 512 << 10;
 
-/// The initial RTT estimate. A lost first packet is retransmitted after three times this.
+/// The initial RTT estimate. A lost first packet is retransmitted after three RTTs.
 const INITIAL_RTT: Duration = Duration::from_millis(100);
 
 /// The QUIC idle timeout.
@@ -121,8 +121,8 @@ impl ResetKey {
     }
 }
 
-/// Generates random connection ids. With its default generator, quinn recognizes the ids of an earlier incarnation as
-/// invalid, and drops their packets without a reset.
+/// Generates random connection IDs. Quinn's default generator would reject the IDs of an earlier incarnation, and so
+/// drop their packets without sending a stateless reset.
 struct ConnectionIds;
 
 const ID_BYTES: usize = 8;
@@ -157,7 +157,7 @@ impl HmacKey for ResetKey {
     }
 
     fn verify(&self, data: &[u8], signature: &[u8]) -> Result<(), CryptoError> {
-        // Hashes compare in constant time.
+        // Comparing `blake3::Hash` values takes constant time.
         let claimed = <[u8; blake3::OUT_LEN]>::try_from(signature).map_err(|_| CryptoError)?;
         if blake3::keyed_hash(&self.0, data) == claimed { Ok(()) } else { Err(CryptoError) }
     }

@@ -234,7 +234,7 @@ impl Links {
         tokio::task::spawn_local(reader::accept(Rc::clone(&self.0)));
     }
 
-    /// Makes this peer send its own record to other peers, because there is no tracker to do so.
+    /// Enables piggybacking of this peer's own record, for networks without a tracker.
     pub fn introduce(&self, record: PeerRecord) {
         self.0.book.learn(record, Origin::Peer);
         self.0.introduces.set(true);
@@ -276,7 +276,7 @@ impl Links {
         }
     }
 
-    /// Returns why the last connection with `peer` was refused, if no message has come from it since.
+    /// Returns why the last connection with `peer` was refused. Receiving a message from `peer` clears this.
     pub fn refusal(&self, peer: PeerId) -> Option<Refusal> {
         self.0.slot(peer)?.refusal.get()
     }
@@ -343,7 +343,7 @@ impl Links {
         }
     }
 
-    /// Closes all connections, notifying their peers, and the endpoint.
+    /// Closes the endpoint and all connections, notifying the remote peers.
     pub fn close(&self) {
         self.0.closed.set(true);
         self.0.inbox.close();
@@ -412,7 +412,7 @@ impl Inner {
         }
     }
 
-    /// Forgets which records `remote` was sent, because they may have been lost with the previous connection.
+    /// Clears the set of records sent to `remote`, which may have been lost with the previous connection.
     fn forget_sent_records(&self, remote: PeerId) {
         if let Some(entry) = self.links.borrow_mut().get_mut(&remote) {
             entry.sent_records.clear();

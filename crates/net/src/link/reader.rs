@@ -53,12 +53,12 @@ pub(super) enum EstablishError {
 }
 
 impl EstablishError {
-    /// Returns the refusal with which the TLS handshake or the other side ended the connection.
+    /// Returns the refusal reason, if the connection was rejected by TLS or by the remote peer.
     pub(super) fn refusal(&self) -> Option<Refusal> {
         if let Self::Lost(error) = self { Refusal::of(error) } else { None }
     }
 
-    /// Returns this side's refusal of the other side's capability chain.
+    /// Returns the refusal reason, if the remote peer's capability chain was missing or rejected.
     fn own_refusal(&self) -> Option<Refusal> {
         match self {
             Self::Pass(error) => Some(error.into()),
@@ -136,7 +136,7 @@ pub(super) async fn establish(
             if let Some(reason) = connection.close_reason().filter(|reason| Refusal::of(reason).is_some()) {
                 return Err(reason.into());
             }
-            // Dials repeat, so the warning is rate-limited.
+            // Rate-limit the warning, because dials are retried.
             let is_due = inner.warned_at.get().is_none_or(|at| at.elapsed() > WARN_EVERY);
             if matches!(error, EstablishError::Version(_)) && is_due {
                 inner.warned_at.set(Some(tokio::time::Instant::now()));
@@ -165,8 +165,8 @@ pub(super) async fn establish(
     let before = slot.current();
     if slot.offer(&established, inner.me, remote) {
         inner.forget_sent_records(remote);
-        // Messages from before the other side's reboot are stale. In contrast, the loser of a simultaneous open is read
-        // to its end.
+        // Close the old connection only if the remote peer has rebooted, which makes its messages stale. A connection
+        // that lost a simultaneous open is drained instead.
         if let Some(before) = before.filter(|before| before.boot < hello.boot) {
             CloseCode::Replaced.close(&before.connection, "rebooted");
         }
@@ -246,7 +246,7 @@ async fn read(
     };
     match end {
         End::Bad(error) => inner.bad_frame(remote, &link.connection, &error.to_string()),
-        // The other side has switched to another connection. Data still in flight to it may yet arrive.
+        // The remote peer has switched connections. Allow a grace period for our in-flight data to reach it.
         End::Finished => {
             slot.lose(&link);
             let _ = timeout(GRACE, link.connection.closed()).await;
@@ -306,7 +306,7 @@ async fn read_stream(inner: &Inner, remote: PeerId, slot: &Slot, link: &Establis
     }
 }
 
-/// Whether a frame is a capability chain although this node is not in a closed network.
+/// Whether the frame carries a capability chain that this node, having no admission policy, does not expect.
 fn is_unexpected_chain(inner: &Inner, bytes: &[u8]) -> bool {
     inner.trust.admission_policy().is_none() && matches!(Frame::decode(bytes, 0), Ok(Frame::Pass(_)))
 }

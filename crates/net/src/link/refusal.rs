@@ -62,7 +62,7 @@ impl Refusal {
         connection.close((self as u32).into(), self.name().as_bytes());
     }
 
-    /// Returns the refusal that ended a connection or a TLS handshake, whichever side ended it.
+    /// Extracts the refusal reason from a local or remote connection error, including TLS handshake failures.
     pub(super) fn of(error: &ConnectionError) -> Option<Self> {
         let code = match error {
             ConnectionError::ApplicationClosed(closed) => {

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use rumormill_core::{Link, PeerId};
 use tokio::sync::Notify;
 
-/// A connection whose two hellos have been exchanged.
+/// A connection that has completed the hello exchange.
 pub(super) struct Established {
     pub connection: quinn::Connection,
     pub dialler: PeerId,
@@ -33,7 +33,7 @@ pub(super) struct Slot {
     pub changed: Notify,
     /// Whether the link must always have a connection.
     pub kept: Cell<bool>,
-    /// Why the last connection was refused, if no message has come since.
+    /// Why the last connection was refused. Cleared when a message arrives.
     pub refusal: Cell<Option<super::Refusal>>,
     reported: Cell<Option<Link>>,
 }
@@ -62,7 +62,7 @@ impl Slot {
         !keeps
     }
 
-    /// Gives up a connection and returns whether it was the current one.
+    /// Releases a connection. Returns whether it was the current one.
     pub fn lose(&self, lost: &Rc<Established>) -> bool {
         let uses = self.uses(lost);
         if uses {

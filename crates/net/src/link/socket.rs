@@ -89,7 +89,7 @@ impl AsyncUdpSocket for LinkSocket {
     }
 
     fn max_receive_segments(&self) -> usize {
-        // Packets coalesced by GRO are together no larger than one UDP packet.
+        // The total size of a GRO batch cannot exceed the maximum UDP packet size.
         self.state.gro_segments().min((MAX_PACKET / LOOPBACK_PACKET as usize).max(1))
     }
 }

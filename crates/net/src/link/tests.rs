@@ -355,7 +355,7 @@ fn idle_detection_requires_a_responsive_peer() {
         let link = one.links.0.slot(two.id()).unwrap().current().unwrap();
         link.used.set(tokio::time::Instant::now() - IDLE_AFTER);
         assert!(one.links.0.is_idle(&link));
-        // No packet can arrive between the two calls, as if the peer had crashed.
+        // No packet arrives between the two calls, so the peer appears to have crashed.
         assert!(!one.links.0.is_idle(&link));
     });
 }

@@ -63,7 +63,7 @@ impl Writer {
         if self.connected() {
             return self.write().await;
         }
-        // Only messages that have not expired justify another dial.
+        // Drop expired messages first, and redial only if any messages remain.
         let now = self.inner.clock.borrow().now();
         let stale = |message: &Outgoing| now.since(message.at) >= TIMEOUT;
         while self.failures > 0
@@ -86,7 +86,7 @@ impl Writer {
         while left < BATCH_BYTES
             && let Some(message) = self.queue.take()
         {
-            // A datagram has no length prefix. Frames that are too large for one go on the stream.
+            // Datagrams omit the length prefix. A frame too large for a datagram falls back to the stream.
             if message.may_be_lost && message.frame.len() - 4 <= largest {
                 let _ = link.connection.send_datagram(message.frame.slice(4..));
                 continue;
@@ -116,7 +116,7 @@ impl Writer {
         }
     }
 
-    /// Switches to the link's current connection, closing it if the peer has since rebooted. Returns whether connected.
+    /// Returns whether the link has a usable connection. Closes a connection that predates the peer's last reboot.
     fn connected(&mut self) -> bool {
         self.switch_connection();
         let newest = self.inner.book.record(self.remote).map_or(0, |record| record.sequence());
@@ -195,7 +195,7 @@ impl Writer {
 
 /// Waits for a dial permit, then tries the peer's addresses in order until one connects.
 async fn dial(inner: Rc<Inner>, contact: Contact) {
-    // A refusal arrives after the handshake has succeeded, so it does not count as a failed dial.
+    // Back off here after a refusal: it arrives after a successful handshake, so the normal backoff misses it.
     if inner.slot(contact.key.id()).is_some_and(|slot| slot.refusal.get().is_some()) {
         sleep(BACK_OFF_MAX).await;
     }

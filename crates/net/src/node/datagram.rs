@@ -25,7 +25,7 @@ use crate::peer::open_disk;
 use crate::process::panic_message;
 use crate::{Identity, PeerKey};
 
-/// Maximum number of datagrams, and of calls, that share one commit.
+/// Maximum number of datagrams per commit. The same limit applies to calls.
 const BATCH: usize = 64;
 
 /// Returns the id of the peer at this address.
@@ -42,10 +42,10 @@ pub fn address(peer: PeerId) -> SocketAddrV4 {
 
 /// The wire format of a protocol's messages.
 pub trait Codec<P: Protocol>: Send + 'static {
-    /// Returns the datagram for a message.
+    /// Encodes a message as a datagram.
     fn encode(&mut self, state: &P, identity: &Identity, to: SocketAddrV4, message: P::Message) -> Vec<u8>;
 
-    /// Returns the message in a datagram, or `None` to drop it.
+    /// Decodes a datagram. Returning `None` drops it.
     fn decode(&mut self, state: &mut P, from: SocketAddrV4, datagram: &[u8]) -> Option<P::Message>;
 
     /// Returns the key, the signed bytes and the signature in a datagram, if they may be batch-verified ahead of

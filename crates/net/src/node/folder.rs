@@ -70,7 +70,7 @@ impl Folder {
         let path = self.path.join(BOOT_FILE);
         let failed = |source| NodeError::Folder { path: path.clone(), source };
         let last = match fs::read_to_string(&path) {
-            // The file is replaced atomically, so invalid contents were not written by a node.
+            // Nodes replace the file atomically, so invalid contents cannot come from a torn write.
             Ok(text) => text
                 .trim()
                 .parse()

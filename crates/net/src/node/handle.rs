@@ -188,11 +188,11 @@ impl<P: Protocol> NodeHandle<P> {
     pub async fn ended(&self) -> Result<(), Arc<NodeError>> {
         let mut ended = self.ended.clone();
         let end = ended.wait_for(Option::is_some).await.map(|end| end.clone());
-        // Without a result, the node's thread has exited.
+        // If the channel closed without a result, the node's thread has exited.
         end.ok().flatten().unwrap_or_else(|| Err(Arc::new(NodeError::Stopped)))
     }
 
-    /// Returns a receiver of the node's result that does not keep the node alive.
+    /// Subscribes to the node's result without keeping the node alive.
     pub(super) fn watch(&self) -> watch::Receiver<End> {
         self.ended.clone()
     }

@@ -192,7 +192,7 @@ async fn run_to_end<P: Launch + 'static>(
 ) {
     let Handle { commands, links } = inner;
     let _ = commands.try_send(Command::Go { clock: RunClock::new(monotonic_ns()) });
-    // The node's own sender would keep it alive when all handles are gone.
+    // Drop this sender, so that the node stops when the last handle is dropped.
     drop(commands);
     let result = match AssertUnwindSafe(peer.run()).catch_unwind().await {
         Ok(result) => result.map_err(NodeError::from),

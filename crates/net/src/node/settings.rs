@@ -102,7 +102,7 @@ impl NodeSettings {
         }
     }
 
-    /// Returns the addresses for the node's record, given that its socket is bound to `bound`.
+    /// Returns the addresses to advertise, defaulting to the socket's `bound` address.
     pub(super) fn advertised(&self, bound: SocketAddr) -> Vec<SocketAddr> {
         if self.advertise.is_empty() { vec![bound] } else { self.advertise.clone() }
     }

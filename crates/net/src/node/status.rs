@@ -44,6 +44,6 @@ pub struct LinkStatus {
     pub connected: bool,
     /// The number of messages queued for the link.
     pub waiting: usize,
-    /// Why the last connection was refused, if no message has come from the peer since.
+    /// Why the last connection was refused. Cleared when a message arrives from the peer.
     pub refusal: Option<Refusal>,
 }

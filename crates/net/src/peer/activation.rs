@@ -40,10 +40,10 @@ pub(crate) enum Observed {
 pub(crate) struct EffectBuffer<P: Protocol> {
     pub timers: Vec<(Duration, P::Timer)>,
     pub writes: Vec<Write>,
-    /// Whether the other effects wait for the writes. It is false if all writes were write-behind.
+    /// Whether the other effects must wait for the writes to become durable. False if all are write-behind.
     pub is_awaited: bool,
     pub rest: Vec<Effect<P>>,
-    /// Why the protocol halts, if it does.
+    /// The halt reason, if the protocol has halted.
     pub halted: Option<String>,
     recording: bool,
 }

@@ -51,8 +51,8 @@ pub(super) struct Parts<P: Hosted> {
     pub channel: Option<RequestChannel<P>>,
 }
 
-/// Maximum number of messages or requests that are handled before yielding to the links, which then send the resulting
-/// messages in one write each. It is far below the capacity of a link's queue.
+/// Maximum number of messages or requests handled before yielding, so that each link can flush its output in one write.
+/// This is far below the capacity of a link's queue.
 pub(super) const AT_ONCE: usize = 256;
 
 pub(super) struct Driver<P: Hosted> {
@@ -66,7 +66,7 @@ pub(super) struct Driver<P: Hosted> {
     pub(super) delayed: DeadlineQueue<Outgoing>,
     /// Fires when the next delayed message is due.
     departures: PreciseTimer,
-    /// The latest departure time of a message to each peer, which keeps links FIFO.
+    /// The latest scheduled departure per destination, used to keep delayed messages in FIFO order.
     pub(super) last_departure: BTreeMap<PeerId, Instant>,
     pub(super) held: Held<(Option<EventId>, Vec<Effect<P>>)>,
     /// Indications waiting for room in the application's channel. Input is paused meanwhile, which bounds this queue.
@@ -108,7 +108,7 @@ enum Wake<P: Hosted> {
 /// Waits until `until`, or forever if that is `None`.
 async fn sleep(clock: RunClock, now: Instant, until: Option<Instant>, sleeper: &mut ReusableSleep) {
     match until {
-        // A tokio timer for a past deadline fires a millisecond late, so a steady message stream would starve it.
+        // Skip the timer if overdue: tokio would fire it 1 ms late, and a steady message stream could starve it.
         Some(moment) if moment <= now => {}
         Some(moment) => sleeper.until(clock, moment).await,
         None => pending().await,
@@ -197,8 +197,8 @@ impl<P: Hosted + 'static> Driver<P> {
 
     /// Waits for the next event. Ready sources are chosen at random, so that none is starved.
     async fn wake(&mut self) -> Result<Wake<P>, PeerFailure> {
-        // Most events are messages, and polling all sources costs as much as handling one. So every other wake-up
-        // checks only the inbox, if that has messages.
+        // Fast path: most events are messages, and polling all sources costs as much as handling a message. On
+        // alternate wake-ups, a non-empty inbox is therefore served without polling the other sources.
         let idle = self.idle();
         if idle && std::mem::replace(&mut self.inbox_is_next, true) {
             let has_some = self.parts.inbox.len() + self.parts.port.inbox().len() > 0;

@@ -73,7 +73,7 @@ impl<P: Hosted + 'static> Driver<P> {
         }
     }
 
-    /// Passes as many indications to the application as it has room for.
+    /// Forwards pending indications to the application until its channel is full.
     pub(super) fn deliver_indications(&mut self) {
         let Some(channel) = &self.parts.channel else { return };
         while let Some(indication) = self.undelivered.pop_front() {

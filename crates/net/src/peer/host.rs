@@ -18,7 +18,7 @@ pub(crate) struct NodeHost {
     members: Arc<Members>,
     book: AddressBook,
     storage: StorageEngine,
-    /// A failed read. It cannot be reported to the handler, so the driver checks this after each activation.
+    /// A deferred read error. Handlers cannot receive I/O errors, so the driver checks this after each activation.
     failure: RefCell<Option<DiskError>>,
     /// The signatures of the last batch, if all were valid.
     verified: Vec<(PeerKey, Vec<u8>, Signature)>,
@@ -36,7 +36,7 @@ impl NodeHost {
         Self { identity, members, book, storage, failure: RefCell::default(), verified: Vec::new(), is_server }
     }
 
-    /// Batch-verifies signatures, over twice as fast as one by one, and caches them until the next batch.
+    /// Verifies signatures as a batch, which is over twice as fast, and caches the result until the next batch.
     pub fn verify_batch(&mut self, batch: &[(PeerKey, &[u8], Signature)]) {
         self.verified.clear();
         if batch.len() < 4 {

@@ -37,7 +37,7 @@ use driver::Driver;
 /// Maximum number of commands queued for one peer. They are rare: faults, user requests and membership changes.
 const MAX_COMMANDS: usize = 256;
 
-/// The state that the peers of a process share. A node has its own.
+/// The state shared by all peers of a process. A standalone node has a private instance.
 pub(crate) struct World<P: Hosted> {
     /// The seed of all peers' random numbers.
     pub seed: u64,
@@ -66,7 +66,7 @@ pub(crate) enum Command {
     Go {
         clock: RunClock,
     },
-    /// From now on every message and timer takes `by` longer.
+    /// Adds a processing delay of `by` to every subsequent message and timer.
     Slow {
         by: Duration,
     },
@@ -108,7 +108,7 @@ pub(crate) enum Command {
 /// A function that runs like one of the protocol's handlers.
 pub(crate) type Handler<P> = Box<dyn FnOnce(&mut P, &mut rumormill_core::Context<'_, P>) + Send>;
 
-/// A function that reads a running peer.
+/// A callback with read-only access to a running peer.
 pub(crate) struct Inspection(pub Box<dyn FnOnce(&Inspected<'_>) + Send>);
 
 /// The parts of a peer that an [`Inspection`] can read.

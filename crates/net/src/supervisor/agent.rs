@@ -78,7 +78,7 @@ pub async fn serve_peers(channel: Channel, binary: PathBuf, localize: impl Fn(&m
     let Channel { sender, mut receiver } = channel;
     let Err(error) = serve(&sender, &mut receiver, binary, localize).await;
     tracing::debug!("the agent ends: {error}");
-    // If the connection still works, the coordinator closes it once it has read this.
+    // Report the failure, then wait for the coordinator to close the connection.
     let report = async {
         sender.send(&FromAgent::Failed(error.to_string())).await;
         std::future::pending().await

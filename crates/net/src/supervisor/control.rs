@@ -91,7 +91,7 @@ impl Router {
         let unauthenticated = Arc::new(Semaphore::new(MAX_UNAUTHENTICATED));
         loop {
             let Ok((stream, _)) = listener.accept().await else {
-                // Most likely the process is out of file descriptors, and some will be freed.
+                // The likely cause is file descriptor exhaustion, so back off and retry.
                 tokio::time::sleep(Duration::from_millis(50)).await;
                 continue;
             };
@@ -116,7 +116,7 @@ impl Router {
         let (mut from, to) = stream.into_split();
         let hello = read::<Up>(&mut from, MAX_HELLO_BYTES).await?;
         let Some(Up::Hello { token, unit, generation }) = hello else { return Ok(None) };
-        // Hashes compare in constant time.
+        // Comparing `blake3::Hash` values takes constant time.
         let ours = blake3::Hash::from_bytes(self.token) == blake3::Hash::from_bytes(token);
         Ok(ours.then_some((ProcessIncarnation { unit, generation }, from, to)))
     }

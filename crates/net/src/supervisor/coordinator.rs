@@ -196,7 +196,7 @@ impl Coordinator {
         let Some(unit) = self.units.get_mut(index) else { return };
         let present = unit.generation == incarnation.generation;
         match notifications {
-            // A status report stays valid even if its process has been killed since.
+            // Accept the status even if the reporting process has since been killed.
             Notification::Report(Up::Status(statuses)) => {
                 statuses.into_iter().for_each(|status| self.tally.update(status))
             }
@@ -259,7 +259,7 @@ impl Coordinator {
         }
     }
 
-    /// Starts the process of a unit, with those of its peers that are up.
+    /// Spawns a unit's process, assigning it only the peers that should be up.
     pub(super) async fn spawn(&mut self, index: usize) -> std::io::Result<()> {
         let unit = &self.units[index];
         let incarnation = ProcessIncarnation { unit: index as u32, generation: unit.generation };
@@ -284,7 +284,7 @@ impl Coordinator {
         }
     }
 
-    /// Traces that a peer crashed.
+    /// Records a peer's crash in the trace.
     pub(super) fn crashed(&mut self, peerid: u32, how: &str) {
         let id = closing_event(peerid, self.peer(peerid).incarnation);
         let mut event = Event::new(id, self.clock.now(), PeerId(peerid.into()), Kind::Crashed);
@@ -292,7 +292,7 @@ impl Coordinator {
         self.trace(vec![event]);
     }
 
-    /// Traces a fault, as an event of the network as a whole.
+    /// Records a fault in the trace as a network-level event.
     pub(super) fn fault(&mut self, at: Instant, name: &'static str, text: String) {
         self.events += 1;
         let mut event = Event::new(EventId::new(0, self.events), at, PeerId(0), Kind::Fault);
@@ -307,7 +307,6 @@ impl Coordinator {
         }
     }
 
-    /// Updates the shared status.
     fn refresh(&self, outcome: Option<Outcome>, error: Option<String>) {
         let mut report = lock(&self.shared_status.report);
         self.tally.fill(&mut report);

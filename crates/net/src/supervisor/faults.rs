@@ -25,7 +25,7 @@ impl Coordinator {
         }
     }
 
-    /// Adds the link faults at time zero to the history before the run begins, so that no message precedes them.
+    /// Preloads the fault history with link faults scheduled at time zero, so that they affect the first messages.
     pub(super) fn apply_initial_faults(&mut self) {
         for action in std::iter::from_fn(|| self.timeline.due(Instant::ZERO)).collect::<Vec<_>>() {
             match action {
@@ -62,7 +62,7 @@ impl Coordinator {
             Fault::Request { peers, text } => {
                 self.resolve(peers).into_iter().for_each(|peerid| self.request(peerid, text.clone()));
             }
-            // Rejected earlier, because a process's parameters are fixed at its start.
+            // Already rejected by validation: a process's parameters cannot change after it starts.
             Fault::Set { .. } => {}
             _ => self.broadcast(fault),
         }
@@ -72,7 +72,7 @@ impl Coordinator {
         peers.resolve(self.launch.seed, self.launch.peers)
     }
 
-    /// Sends a fault to the processes, which apply it themselves, and remembers it for those that start later.
+    /// Broadcasts a fault to all processes, and stores it for replay to processes that start later.
     fn broadcast(&mut self, fault: Fault) {
         let timed = TimedFault { at: self.clock.now(), fault };
         self.units.iter_mut().for_each(|unit| unit.send_if_ready(&timed));

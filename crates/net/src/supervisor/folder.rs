@@ -19,7 +19,7 @@ const PREFIX: &str = "rumormill-";
 /// The file in a temporary folder that its supervisor keeps locked while it runs.
 const LOCK_FILE: &str = "lock";
 
-/// Younger folders are not swept, because their supervisor may be about to lock them.
+/// Minimum age of a folder before it can be swept. A newer one may not have been locked by its supervisor yet.
 const SWEPT_AFTER: Duration = Duration::from_secs(60);
 
 /// The parent of all peers' folders. A temporary one is removed when this is dropped.

@@ -25,7 +25,7 @@ use crate::control::{Down, Up};
 const FIRST_PINGS: usize = 8;
 const PING_EVERY: Duration = Duration::from_millis(500);
 
-/// Reading from agents pauses at this many queued batches, which leaves room for the coordinator's own events.
+/// The number of queued batches at which reads from agents pause, leaving room for the coordinator's own events.
 const BACK_PRESSURE_BATCHES: usize = 64;
 
 /// The queue of messages to one agent. It is unbounded, so the coordinator never waits.
@@ -94,7 +94,7 @@ impl Hosts {
         let _ = outbox.send(ToAgent::Spawn(incarnation, peers));
         let signals =
             forward(outbox, move |signal: rustix::process::Signal| ToAgent::Signal(incarnation, signal.as_raw()));
-        // A process id means nothing on another host.
+        // Use PID 0, because a remote PID is meaningless on this host.
         Running { pid: 0, signals }
     }
 
@@ -218,7 +218,7 @@ impl Link {
 }
 
 impl Coordinator {
-    /// Whether a unit's host was lost, so that its peers never boot again.
+    /// Whether a unit's host was lost. Peers on a lost host are never restarted.
     pub(super) fn is_lost(&self, unit: usize) -> bool {
         matches!(&self.placement, Placement::Cluster(hosts) if hosts.all[self.units[unit].host].is_lost)
     }

@@ -22,7 +22,7 @@ pub(super) struct Meter {
     processes: BTreeMap<u32, (u32, Usage)>,
 }
 
-/// One reading of a process, attributed to its first peer.
+/// A resource usage sample of a process, attributed to the process's first peer.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Sample {
     name: String,
@@ -52,7 +52,7 @@ impl Meter {
             add("memory", first, now.memory_bytes, text);
             self.processes.insert(pid, (first, now));
         }
-        // An exited process is reported as using nothing, unless another has replaced it.
+        // Report zero usage for processes that have exited and not been replaced.
         let taken: Vec<u32> = self.processes.values().map(|&(first, _)| first).collect();
         for (pid, (first, _)) in gone.into_iter().filter(|(_, (first, _))| !taken.contains(first)) {
             for name in ["cpu", "memory"] {

@@ -84,7 +84,7 @@ pub struct LaunchConfig {
     pub folder: Option<PathBuf>,
     /// How long the run may take, once all peers have started.
     pub time_limit: Duration,
-    /// Whether the run continues to its time limit even if all peers are done. Reaching the limit then completes it.
+    /// Whether to keep running after all peers are done. If set, reaching the time limit counts as completion.
     pub until_time_limit: bool,
     /// Whether to send the trace to [`Supervisor::next_events`].
     pub recording: bool,
@@ -209,7 +209,7 @@ fn stderr_suffix(stderr: &str) -> String {
     if stderr.is_empty() { String::new() } else { format!("; its last output:\n{stderr}") }
 }
 
-/// Message counters, summed over all peers and incarnations. A kill loses up to the last 20 ms of counts.
+/// Message counters, summed over all peers and incarnations. A killed process may lose its last 20 ms of counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Messages {
     /// Messages that protocols sent.
@@ -366,7 +366,7 @@ impl Supervisor {
         {
             return report;
         }
-        // The coordinator is gone without a report: it panicked.
+        // The coordinator exited without a report, so it must have panicked.
         let mut report = self.remote.report();
         report.outcome = Some(Outcome::Failed);
         report.error = Some("the run's coordinator ended without a report".into());
@@ -376,7 +376,7 @@ impl Supervisor {
 
 impl Drop for Supervisor {
     fn drop(&mut self) {
-        // The coordinator owns the processes, which are killed as it is dropped.
+        // Aborting the coordinator drops its child processes, which kills them.
         self.coordinator.abort();
     }
 }

@@ -6,9 +6,9 @@ const DRIFT_PPM: u64 = 100;
 /// The estimated offset of a remote clock. All times are nanoseconds on monotonic clocks.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct ClockOffset {
-    /// The best sample: the other clock minus this one, its error bound, and when it was taken.
+    /// The best sample, as (remote minus local time, error bound, time of measurement).
     best: Option<(i64, u64, u64)>,
-    /// The estimate with which the host's run clock was set.
+    /// The offset estimate used to set the host's run clock.
     base: Option<i64>,
 }
 
@@ -32,7 +32,7 @@ impl ClockOffset {
         start.saturating_add_signed(*self.base.get_or_insert(current))
     }
 
-    /// The correction for the drift of the host's run clock since [`ClockOffset::start`].
+    /// Returns the drift correction accumulated since [`ClockOffset::start`].
     pub fn correction(&self) -> i64 {
         self.base.map_or(0, |base| base - self.current())
     }

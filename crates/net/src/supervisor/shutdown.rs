@@ -1,4 +1,4 @@
-//! Ends the processes of a run, and accounts for those whose trace may be incomplete.
+//! Shuts down a run's processes, and records unclean exits as crashes.
 
 use std::time::Duration;
 
@@ -82,7 +82,7 @@ impl Coordinator {
     }
 
     fn reap(&mut self, index: usize, exit: Exit, unclean: &mut Vec<(usize, String)>) {
-        // The peers of a process that was not ready have done nothing.
+        // A process that never became ready has no trace events to lose.
         if self.units[index].ready && !exit.is_success {
             unclean.push((index, exit.how));
         }

@@ -83,7 +83,7 @@ impl Tracker {
 
     /// Distributes the record of a peer that has registered at another tracker.
     pub(crate) fn insert(&self, record: PeerRecord) {
-        // No connection has this id, so the peer never counts as gone.
+        // No real connection has ID 0, so the peer is never marked as disconnected.
         self.shared.registry().register(record, 0, self.shared.now());
         self.shared.registrations.send_modify(|count| *count += 1);
     }

@@ -27,7 +27,7 @@ const RULES: Rules = Rules {
 /// The interval between sweeps for dead peers.
 pub(super) const SWEEP_EVERY: Duration = Duration::from_secs(2);
 
-/// The source of every suspicion: the tracker takes no reports from peers.
+/// The reporter named in every suspicion. Only the tracker suspects peers; it accepts no reports from them.
 const REPORTER: &str = "the tracker, because its connection broke";
 
 /// The tracker's data about a member.

@@ -46,7 +46,7 @@ pub async fn until(supervisor: &mut Supervisor, conditions: &[&dyn Fn(&Event) ->
     trace
 }
 
-/// Runs a started supervisor to its end.
+/// Waits for the run to end, and returns its report and trace.
 pub async fn finish(supervisor: Supervisor) -> (NetReport, Vec<Event>) {
     finish_after(Vec::new(), supervisor).await
 }

@@ -112,7 +112,7 @@ async fn startup_errors_name_their_cause() {
     let StartError::Died { stderr, .. } = &error else { panic!("{error}") };
     assert!(stderr.contains("messages"), "{error}");
 
-    // The database cannot be opened, because a regular file is in place of its directory.
+    // Make opening the database fail by putting a regular file at its directory's path.
     let folder = tempfile::tempdir().unwrap();
     std::fs::create_dir_all(folder.path().join("peers/2")).unwrap();
     std::fs::write(folder.path().join("peers/2/disk"), "").unwrap();

@@ -23,7 +23,7 @@ fn in_memory_replies_wait_for_durable_writes() {
         let _two = start_in(&loopback, system.settings(2)).await;
         for number in 1..=5 {
             assert_eq!(one.ping(system.id(2), number).await, Some(number));
-            // A copy of the folder is what a crash at this moment would leave.
+            // Copy the folder to capture the state that a crash would leave on disk.
             let copy = system.folder.path().join(format!("copy-{number}"));
             let copied = Command::new("cp").arg("-r").arg(system.folder.path().join("2")).arg(&copy).status();
             assert!(copied.unwrap().success());

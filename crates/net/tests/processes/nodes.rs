@@ -214,7 +214,7 @@ fn request_bursts_do_not_overflow_link_queues() {
         let mut one = system.start(1).await;
         let two = system.start(2).await;
         assert!(one.link(system.id(2), Link::Up).await);
-        // The burst of requests, and of the replies that one commit releases, exceeds a link's queue capacity.
+        // Both the request burst and the replies released by one commit exceed a link's queue capacity.
         let count = rumormill_net::node::MAX_REQUESTS as u64;
         for number in 1..=count {
             one.node.try_request(Request::Ping(system.id(2), number)).unwrap();

@@ -47,7 +47,7 @@ pub enum Request {
 /// An indication to the application.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Indication {
-    /// The node has booted, with the count of answered pings that it found on its disk.
+    /// The node has booted and restored its count of answered pings from disk.
     Booted {
         number: u32,
         answered: u64,

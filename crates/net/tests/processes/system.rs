@@ -14,7 +14,7 @@ use tokio::time::timeout;
 
 use crate::ping::{Indication, Ping, Request};
 
-/// The environment variable that passes a child process its folder.
+/// The environment variable that holds a child process's folder.
 pub const FOLDER: &str = "RUMORMILL_TEST_NODE";
 
 /// A node's handle and its indications.

@@ -1,4 +1,4 @@
-//! The resource usage and message bodies that a run records.
+//! Tests that runs record resource usage and message bodies.
 
 use std::time::Duration;
 

@@ -124,7 +124,7 @@ impl Connection {
     /// Queues a command, to be flushed with the next command that expects a reply.
     pub(super) fn push(&mut self, command: &Command<'_>) {
         if !self.is_broken() {
-            // Nothing in a command can fail to serialize.
+            // Serializing a command cannot fail.
             _ = serde_json::to_writer(&mut self.unsent, command);
             self.unsent.push(b'\n');
         }
@@ -263,7 +263,7 @@ impl Connection {
         format!("the program did not reply in time; {advice}{}", place.unwrap_or_default())
     }
 
-    /// Kills the child, and returns an error that all later calls will also return.
+    /// Kills the child and returns the error. All later calls fail with the same error.
     fn fail(&mut self, why: String) -> String {
         self.process = None;
         _ = self.output.1.recv_timeout(GRACE);
@@ -283,7 +283,7 @@ mod tests {
         let command = ["sh", "-c", &script].map(String::from).into();
         let invocation = Invocation { command, folder: ".".into(), environment: Vec::new() };
         let (mut connection, _) = Connection::open(&invocation, Arc::new(10_000.into())).unwrap();
-        // Linux doubles this value, which matches the 8 KiB buffer on macOS.
+        // Linux doubles this value to 8 KiB, the buffer size on macOS.
         socket2::SockRef::from(connection.socket.get_ref()).set_send_buffer_size(4 << 10).unwrap();
         let peers = 1..=3_000;
         assert!(peers.clone().all(|peer| connection.announce(peer, &Command::Drop(peer))));

@@ -250,7 +250,7 @@ impl Launch for Remote {
                 *rng = next.unwrap_or_else(|| Rng::new(rng.next_u64()));
                 text
             }
-            // The failure has been reported by the activation that caused it.
+            // The activation that broke the child has already reported the failure.
             Err(_) if lock(&config.object.child).is_broken() => Some(format!("#{id}")),
             other => fail(other.err().unwrap_or_else(|| "the program generated no operation".into())),
         }

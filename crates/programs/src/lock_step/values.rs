@@ -85,7 +85,7 @@ impl Serialize for Message {
 impl<'de> Deserialize<'de> for Message {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let (kind, body, description) = <(&str, &str, _)>::deserialize(deserializer)?;
-        // A line break would end the command that carries the body.
+        // Commands are newline-delimited, so the body must not contain line breaks.
         let body = RawValue::from_string(body.replace('\n', " ")).map_err(serde::de::Error::custom)?;
         Self::new(kind, body, description).map_err(serde::de::Error::custom)
     }

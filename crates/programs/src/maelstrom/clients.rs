@@ -87,7 +87,7 @@ impl<'a> Clients<'a> {
         let now = network.emitter.now;
         while let Some(due) = self.due().filter(|&due| due <= now) {
             let gap = Duration::try_from_secs_f64(2.0 * self.rng.unit() / self.options.rate).unwrap_or(Duration::MAX);
-            // After all workers were busy, catch up on at most 10 ms of the schedule.
+            // If busy workers made the schedule fall behind, limit the catch-up burst to 10 ms of operations.
             self.next = Some(due.max(Instant::from_nanos(now.as_nanos().saturating_sub(10_000_000))) + gap);
             let index = self.idle[self.rng.below(self.idle.len() as u64) as usize];
             if self.options.workload == Workload::Kafka && self.workers[index].crashes_at <= now {
@@ -128,7 +128,7 @@ impl<'a> Clients<'a> {
         };
         let request = body["type"].as_str().unwrap_or_default().into();
         worker.pending = Some(Pending { call, request, deadline: network.emitter.now + timeout, result });
-        // A request that the network refuses times out.
+        // Ignore send errors: the request will time out.
         _ = network.send(worker.address, self.options.node_of(worker.process), body.to_string());
     }
 

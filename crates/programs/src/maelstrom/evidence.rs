@@ -78,7 +78,7 @@ impl<'a> Evidence<'a> {
         })
     }
 
-    /// Describes what is missing if the successful operations give the checker nothing to compare.
+    /// Returns a reason if the successful operations are too trivial for the checker to detect anomalies.
     fn missing_effect(&self) -> Option<&'static str> {
         let mut all = self.succeeded(0).map(|(_, operation)| operation);
         let (is_shown, lack) = match self.options.workload {
@@ -117,7 +117,7 @@ impl<'a> Evidence<'a> {
         Some(format!("the nemesis never started a {}; {remedy}", kind.name()))
     }
 
-    /// Names the nodes on which no operation succeeded. This can be correct, as when followers refuse clients.
+    /// Lists the nodes on which no operation succeeded. This is not always a bug: followers may reject clients.
     pub(super) fn untested_nodes(&self) -> Option<String> {
         let nodes = self.nodes_without(self.succeeded(0));
         let has_no_client = nodes.iter().any(|&node| node >= self.options.concurrency);

@@ -10,7 +10,7 @@ use super::{FaultKind, Options};
 pub(super) struct Action {
     pub(super) kind: FaultKind,
     pub(super) is_start: bool,
-    /// The indexes of the killed or paused nodes, of one side of a partition, or of all nodes in ring order.
+    /// Node indexes: the killed or paused nodes, one side of a partition, or all nodes in ring order.
     pub(super) targets: Vec<usize>,
     pub(super) faults: Vec<Fault>,
 }
@@ -72,7 +72,7 @@ impl Schedule {
         self.rng.shuffle(&mut order);
         let any = 1 + self.rng.below(count as u64) as usize;
         let sizes: &[usize] = match kind {
-            // Choosing all nodes selects a majorities ring, which needs at least four.
+            // A size of `count` selects Jepsen's majorities-ring partition, which needs at least four nodes.
             FaultKind::Partition => &[1, (count - 1) / 3, count / 2, if count > 3 { count } else { 1 }],
             _ => &[1, (count - 1) / 3, (count - 1) / 2, count / 2 + 1, count, any],
         };

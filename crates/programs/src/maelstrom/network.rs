@@ -79,7 +79,7 @@ pub(super) struct Network<'a> {
     indexes: BTreeMap<String, usize>,
     clients: usize,
     in_flight: BTreeMap<(Instant, u64), Packet>,
-    /// Messages that have arrived and wait for their receiver's setup. They count as in flight.
+    /// Messages held until their receiver is initialized. They still count as in flight.
     held: BTreeMap<(Instant, u64), Packet>,
     in_flight_bytes: usize,
     latency: (Duration, Distribution),

@@ -12,7 +12,7 @@ use rustix::event::PollFlags;
 use crate::Invocation;
 use crate::process::{log_file, tail_of};
 
-/// The limit on a node's line length and on its queued input. Beyond either, the test fails.
+/// Maximum size of a node's output line or of its queued input. Exceeding either limit fails the test.
 const LINE_BYTES_MAX: usize = 16 << 20;
 const INPUT_BYTES_MAX: usize = 256 << 20;
 
@@ -54,7 +54,7 @@ impl Node {
         })
     }
 
-    /// The pipes to wait for.
+    /// Returns the pipes to poll, with their poll flags.
     pub(super) fn pipes(&self) -> impl Iterator<Item = (BorrowedFd<'_>, PollFlags)> + Clone {
         let stdin = (!self.input.0.is_empty()).then(|| (self.stdin.as_fd(), PollFlags::OUT));
         self.stdout.iter().map(|stdout| (stdout.as_fd(), PollFlags::IN)).chain(stdin)

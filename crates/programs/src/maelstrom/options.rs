@@ -124,12 +124,12 @@ pub struct Options {
 }
 
 impl Options {
-    /// Returns the number of workers. Any beyond `concurrency` only perform final reads on nodes that have no client.
+    /// Returns the worker count. Workers beyond `concurrency` exist only for final reads on nodes without a client.
     pub(super) fn workers(&self) -> usize {
         self.concurrency.max(self.nodes.len())
     }
 
-    /// Returns the index of a client process's node. A worker's successive process IDs are [`Options::workers`] apart.
+    /// Maps a client process ID to its node's index. A worker's successive process IDs are [`Options::workers`] apart.
     pub(super) fn node_of(&self, process: i64) -> usize {
         process as usize % self.workers() % self.nodes.len()
     }

@@ -87,7 +87,7 @@ pub struct Step {
 }
 
 impl Step {
-    /// Creates the step for an action and reserves its history events. `cut` holds the pairs partitioned afterwards.
+    /// Creates the step for an action and reserves its history indexes. `cut` is the resulting set of blocked links.
     pub(super) fn record(
         action: Action,
         now: Instant,

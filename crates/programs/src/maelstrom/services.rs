@@ -80,7 +80,7 @@ impl Sequential {
         *seen = oldest + rng.below(self.latest - oldest + 1);
         let versions = self.versions.entry(key.clone()).or_default();
         let at = |state| versions.iter().rev().find(|(written, _)| *written <= state).map(|(_, value)| value);
-        // A request may run on a stale state that it does not change: a read, a failed cas, or a same-value write.
+        // Only no-op requests may run on a stale state: reads, failed CAS operations and same-value writes.
         let (reply, written) = execute(body, at(*seen), true)?;
         if written.is_none() || written.as_ref() == at(*seen) {
             return Some(reply);

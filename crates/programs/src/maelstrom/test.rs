@@ -192,7 +192,7 @@ impl Test<'_> {
 
     fn set_up(&mut self, index: usize, client: usize, kind: &'static str, mut body: Value) {
         (self.setups[index], body["type"]) = (Some(kind), kind.into());
-        // A request that the network refuses times out.
+        // Ignore send errors: the request will time out.
         _ = self.network.send(client, index, body.to_string());
     }
 

@@ -1,4 +1,4 @@
-//! The operations of each workload, their requests, and the meaning of replies.
+//! Generates each workload's operations, encodes their requests and decodes the replies.
 
 use std::collections::BTreeMap;
 
@@ -59,7 +59,7 @@ impl<'a> Generator<'a> {
         self.rng.next_u64().trailing_zeros() as usize % self.keys.len()
     }
 
-    /// Returns a key and a value that was never written to it.
+    /// Picks a key and a fresh value to write to it.
     fn write(&mut self) -> (i64, i64) {
         let slot = self.slot();
         if self.keys[slot].1 == self.options.max_writes_per_key {
@@ -139,7 +139,7 @@ impl<'a> Generator<'a> {
         self.poll(worker)
     }
 
-    /// Records a successful operation.
+    /// Updates a worker's `kafka` offsets after a successful `assign` or `poll`.
     pub(super) fn succeeded(&mut self, worker: usize, (f, argument): &Call, result: &Datum) {
         let offsets = &mut self.offsets[worker];
         if *f == "assign" {
@@ -165,7 +165,7 @@ fn name(key: i64) -> Datum {
     Datum::Text(key.to_string().into())
 }
 
-/// The highest offset of each key in the result of a poll.
+/// Returns the highest offset per key in a poll result.
 fn last_offsets(result: &Datum) -> impl Iterator<Item = (&Datum, i64)> {
     result.entries().unwrap_or_default().iter().filter_map(|(key, messages)| {
         Some((key, messages.items()?.iter().filter_map(|message| message.pair()?.0.int()).max()?))
@@ -193,7 +193,7 @@ pub(super) fn request(workload: Workload, (f, argument): &Call) -> Value {
     body
 }
 
-/// Returns the follow-up request that must also succeed for an operation with this result to complete.
+/// Returns the follow-up request, if any, that must succeed before the operation completes.
 pub(super) fn follow_up(f: &str, result: &Datum) -> Option<Value> {
     let offsets = Datum::map(last_offsets(result).map(|(key, last)| (key.clone(), last.into())));
     (f == "poll" && offsets != Datum::Map([].into())).then(|| json!({ "type": "commit_offsets", "offsets": offsets }))
@@ -218,7 +218,7 @@ pub(super) fn unknown_fields(workload: Workload, body: &Datum) -> impl Iterator<
     names.filter(move |name| own.is_some_and(|own| ![own, "type", "in_reply_to", "msg_id"].contains(name)))
 }
 
-/// Returns the result in a successful reply, or else a description of what was expected.
+/// Extracts the result from a successful reply. If the reply is malformed, describes the expected format.
 pub(super) fn result(workload: Workload, f: &str, argument: &Datum, body: &Datum) -> Result<Datum, String> {
     let field = |name: &str, what: &str, fits: &dyn Fn(&Datum) -> bool| {
         body.get(name).filter(|value| fits(value)).cloned().ok_or_else(|| format!("{what} in the field {name}"))

@@ -21,7 +21,7 @@ use crate::Invocation;
 use crate::emitter::Emitter;
 use crate::process::{log_file, ready, tail_of};
 
-/// Limits on a peer's connections, a run's ids, notes about bad records, and messages to ids that are not known yet.
+/// Limits on connections per peer, IDs per run, notes about bad records, and messages to unresolved IDs.
 const CONNECTIONS_MAX: usize = 16;
 const IDS_MAX: usize = 10_000;
 const NOTES_MAX: u32 = 100;
@@ -30,7 +30,7 @@ const UNRESOLVED_MAX: usize = 100_000;
 /// The time that programs get to exit after their release, or after a shutdown fault.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The name of Dispersy's abstract base class, which peers report although it is not a community.
+/// Dispersy's abstract base class. Peers report it as a community, but it is not a real one.
 const NO_COMMUNITY: &str = "ABCMeta";
 
 struct Peer {

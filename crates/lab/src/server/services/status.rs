@@ -91,8 +91,8 @@ struct Reason {
     message: String,
 }
 
-/// The base configuration of our HTTP clients. It ignores the environment's proxy, and returns error responses,
-/// whose bodies give the reason.
+/// Returns the base configuration for HTTP clients. It ignores proxy environment variables, and treats error statuses
+/// as ordinary responses so that callers can read the reason from the body.
 pub fn agent_config() -> ureq::config::ConfigBuilder<ureq::typestate::AgentScope> {
     ureq::Agent::config_builder().proxy(None).http_status_as_error(false)
 }
@@ -105,7 +105,7 @@ pub struct Client {
 
 impl Client {
     fn new() -> Self {
-        // Disable pooling: an idle connection may lead to a process that has since died.
+        // Disable pooling: the server behind an idle connection may have died.
         let config = agent_config().max_redirects(0).timeout_global(Some(TIMEOUT)).max_idle_connections(0).build();
         Self { agent: config.into(), permits: Semaphore::new(CALLS_MAX) }
     }

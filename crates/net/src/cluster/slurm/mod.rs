@@ -34,7 +34,7 @@ fn run(program: &'static str, arguments: &[String], input: &str) -> Result<Strin
     Ok(String::from_utf8_lossy(&output.stdout).into())
 }
 
-/// The options that `sbatch` and `srun` share.
+/// Returns the options common to `sbatch` and `srun`.
 pub(super) fn options(cluster: &Cluster) -> Vec<String> {
     let partition = cluster.partition.iter().map(|name| format!("--partition={name}"));
     let cpus = cluster.cpus.iter().map(|count| format!("--cpus-per-task={count}"));
@@ -175,7 +175,7 @@ fn cluster_option(id: &str) -> Option<String> {
     id.split_once(';').map(|(_, cluster)| format!("--clusters={cluster}"))
 }
 
-/// The arguments with which `scancel` cancels a job.
+/// Returns the `scancel` arguments that cancel a job.
 #[must_use]
 pub fn cancel_arguments(id: &str) -> Vec<String> {
     cluster_option(id).into_iter().chain([number(id).into()]).collect()
@@ -196,7 +196,7 @@ pub struct ArrayState {
     pub exit_codes: Vec<u32>,
     /// The reason why the job can never start, if any.
     pub stuck: Option<String>,
-    /// Slurm's reason why tasks are pending, if none is running.
+    /// The pending reason reported by Slurm, if no task is running.
     pub pending: Option<String>,
 }
 

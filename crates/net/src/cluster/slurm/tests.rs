@@ -1,4 +1,4 @@
-//! The fixtures are the output of Slurm 22.05.8 and 25.05.8 for the arguments that we use, without trailing spaces.
+//! Tests against captured output of Slurm 22.05.8 and 25.05.8, with trailing spaces removed.
 
 use super::*;
 use crate::cluster::Engine;
