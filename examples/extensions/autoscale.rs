@@ -36,7 +36,7 @@ pub struct Ring {
 impl Ring {
     const FIRST: Self = Self { epoch: 0, size: 1 };
 
-    /// Each new node halves one of the longest arcs.
+    /// Returns a node's ring position. Each new node bisects one of the longest arcs.
     fn position(node: u32) -> u32 {
         node.reverse_bits()
     }
@@ -95,7 +95,7 @@ struct Change {
 }
 
 impl Change {
-    /// The number of keys that must move if all nodes get equal shares.
+    /// Returns the number of keys that this resize would move on a perfectly balanced ring.
     fn ideal(&self, config: &Config) -> u64 {
         (config.keys / self.from.max(self.to)).into()
     }

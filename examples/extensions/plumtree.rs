@@ -53,10 +53,10 @@ pub struct Plumtree {
     me: u32,
     depth: u32,
     membership: HyParView,
-    /// Whether each link is eager.
+    /// Maps each neighbor to `true` for an eager link or `false` for a lazy link.
     links: BTreeMap<u32, bool>,
     delivered: BTreeSet<u32>,
-    /// The first broadcast that this peer lacks. `announced` holds the same number for each neighbor.
+    /// The number of the first missing broadcast. `announced` tracks each neighbor's `next`.
     next: u32,
     announced: BTreeMap<u32, u32>,
     ticks: u32,
@@ -162,7 +162,7 @@ impl Plumtree {
         }
     }
 
-    /// Sends the membership's messages and adopts its active view. Unlike in the paper, a link that appears after the
+    /// Flushes HyParView's outbox and syncs the links with its active view. Unlike in the paper, a link added after the
     /// first delivery starts lazy, so that it does not disturb the tree.
     fn follow_membership(&mut self, cx: &mut Context<'_, Self>) {
         self.membership.outbox.drain(..).for_each(|(to, message)| cx.send_to(to, Message::Membership(message)));

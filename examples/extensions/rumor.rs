@@ -199,7 +199,7 @@ impl Launch for Rumor {
         let is_informed = |peer: &Peer<'_, Self>| {
             !matches!(peer.config.strategy, Strategy::Push | Strategy::Pull) || peer.state.informed_in.is_some()
         };
-        // Stopping by coin toss gives no upper bound on the time.
+        // Check only the counter strategies: coin tossing has no bound on its termination time.
         let has_stopped = |peer: &Peer<'_, Self>| {
             !matches!(peer.config.strategy, Strategy::PushCounter | Strategy::PullCounter) || !peer.state.is_infective()
         };

@@ -77,7 +77,7 @@ struct Volatile {
     channels: Channels<Message>,
     /// `None` until the peer has restored a snapshot.
     balance: Option<u64>,
-    /// The snapshot in progress, and the channels on which its marker is still to come.
+    /// The snapshot in progress, and the channels still awaiting a marker.
     recording: Option<(Id, Part, BTreeSet<PeerId>)>,
     /// At peer 1: the snapshot being collected, and the amount that each peer has reported.
     collecting: Option<(Id, BTreeMap<PeerId, u64>)>,

@@ -51,7 +51,7 @@ impl Batch {
         Some(Self { publisher, first, values })
     }
 
-    /// Returns the values that extend a stream of length `count`, or nothing if that would leave a gap.
+    /// Returns the values from sequence number `count` onward. Empty if the batch starts after `count`.
     fn after(&self, count: usize) -> &[u32] {
         count.checked_sub(self.first).and_then(|known| self.values.get(known..)).unwrap_or_default()
     }

@@ -62,7 +62,7 @@ pub struct Row {
     parent: Option<u32>,
 }
 
-/// A path to a root. Better routes compare less.
+/// A path to a root. Better routes sort first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Route {
     root: u32,
@@ -72,7 +72,7 @@ pub struct Route {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Message {
-    /// The rows of the live peers, and the shape with its version.
+    /// The live peers' membership rows, and the overlay's `(version, shape)`.
     Gossip(Vec<(u32, Row)>, (u64, Shape)),
     Beacon(Route),
 }
@@ -88,7 +88,7 @@ pub struct Topology {
     seat: Seat,
     tick: u64,
     own: Row,
-    /// The newest row of each peer, and the tick at which it arrived. Likewise for beacons.
+    /// Each peer's latest row with its arrival tick. `beacons` stores routes the same way.
     rows: BTreeMap<u32, (Row, u64)>,
     beacons: BTreeMap<u32, (Route, u64)>,
     shape: (u64, Shape),

@@ -46,7 +46,7 @@ struct Transfer {
     decision: Option<bool>,
 }
 
-/// The responses to the current phase of a transfer, and that phase's age. They are not logged.
+/// Volatile state of a transfer's current phase: the accounts that have responded, and the elapsed ticks.
 #[derive(Clone, Default, Serialize)]
 struct Round {
     responded: BTreeSet<u32>,

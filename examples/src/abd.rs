@@ -30,7 +30,7 @@ pub const BUGS: [(Bug, &str); 4] = [
     (Bug::CountsDuplicates, "counts-duplicates"),
 ];
 
-/// A value and its version: a counter, then the id of the write.
+/// A `(version, value)` pair. The version is a counter with the write's id as the tie-breaker.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct Versioned((u64, u64), Option<u64>);
 

@@ -10,7 +10,7 @@ use rumormill::prelude::*;
 /// An injected bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
-    /// A proposer adopts the value from the latest promise to carry one, instead of the highest-ballot value.
+    /// A proposer adopts the most recently reported value instead of the highest-ballot value.
     AdoptsLastValue,
     /// An acceptor does not persist its promise.
     ForgetsPromises,

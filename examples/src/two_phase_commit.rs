@@ -31,7 +31,7 @@ pub enum Phase {
     /// The disk is empty.
     #[default]
     New,
-    /// The participant has done the transaction's work, which a crash undoes.
+    /// The participant has executed the transaction but not prepared it, so a crash discards the work.
     Working,
     /// The participant has voted yes, and must wait for the outcome.
     Prepared,

@@ -44,7 +44,7 @@ fn main() -> Result<(), Box<dyn Error>> {
 fn write(target: &str, inputs: &[Vec<u8>]) -> Result<(), Box<dyn Error>> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus").join(target);
     fs::create_dir_all(&folder)?;
-    // Regression inputs have other names, and are kept.
+    // Delete only generated samples, keeping the regression inputs.
     for entry in fs::read_dir(&folder)? {
         let path = entry?.path();
         if path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("sample-")) {

@@ -4,7 +4,7 @@ use rumormill_core::Rng;
 use rumormill_store_protocol::apps::Bundle;
 use rumormill_store_protocol::{Application, CallId, Changed, Exercise, HlcTimestamp, Op, SessionId};
 
-/// The session of the generated updates. It is unique, so their timestamps do not collide with restored ones.
+/// A dedicated session for generated updates, so that their timestamps cannot collide with restored updates.
 const SESSION: SessionId = SessionId(0x70_6172_7473 << 80);
 
 /// Restores a state from alternating part keys and values, each with a one-byte length prefix. Keys may repeat.

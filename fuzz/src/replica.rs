@@ -101,7 +101,7 @@ pub fn samples() -> Vec<Vec<u8>> {
     samples.into_iter().rev().step_by(step).collect()
 }
 
-/// Fires the timers in `effects` (or reboots first if it is empty), then sends a status request and a query.
+/// Fires the timers in `effects`, then sends a status request and a query. Reboots first if `effects` is empty.
 fn drive(replica: &mut Replica, effects: Effects) {
     let effects = if effects.is_empty() { boot(replica) } else { effects };
     for effect in effects {

@@ -1,5 +1,5 @@
-//! Size-based retention: a recording with a size limit drops its oldest segments first. The state that they established
-//! is carried forward: which peers exist, their labels and their active states.
+//! Size-based retention: a recording with a size limit evicts its oldest segments first. Events that define
+//! the current state (peers, their labels and their active states) are carried forward.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fs;
@@ -12,7 +12,7 @@ use rumormill_core::trace::{Event, Kind};
 use crate::batch::Batch;
 use crate::segment::{Projection, SegmentReader, file_name, write_segment};
 
-/// Each eviction frees `1 / PARTS` of the size limit. This keeps evictions rare, since each restarts live readers.
+/// Each eviction frees `1 / PARTS` of the size limit. Evictions should be rare because they restart live readers.
 const PARTS: u64 = 8;
 
 /// Maximum number of active states retained for one peer.
@@ -172,7 +172,7 @@ mod tests {
         write(&mut limit, 0, &first);
         let mut run = Run::at(folder.path()).unwrap();
         for number in 1..60 {
-            // Nearly incompressible texts.
+            // Use nearly incompressible text so that the segments reach the size limit.
             let text: String = (0..60).map(|part: u32| mixed(number * 60 + part).to_string()).collect();
             write(&mut limit, number, &[event(3, 100 + u64::from(number), Kind::Note, "spy", &text)]);
         }

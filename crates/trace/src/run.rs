@@ -33,7 +33,7 @@ pub(crate) struct Segment {
     pub(crate) info: SegmentInfo,
     /// The segment's event ID ranges, indexed at the first lookup.
     pub(crate) segment_index: OnceLock<Arc<SegmentIndex>>,
-    /// Whether the recording has a size limit, so that the segment may be evicted while it is read.
+    /// Whether retention may evict the segment during a read, which is possible if the recording has a size limit.
     may_be_evicted: bool,
 }
 
@@ -251,7 +251,7 @@ fn segment_paths(folder: &Path) -> Vec<(u32, PathBuf)> {
     paths
 }
 
-/// Returns the gaps in the segment numbers from `next` on.
+/// Reports gaps in the segment numbering, starting at `next`.
 fn missing(paths: &[(u32, PathBuf)], mut next: u32) -> Vec<Damage> {
     let mut missing = Vec::new();
     for &(number, _) in paths {

@@ -83,7 +83,7 @@ pub struct RunFile {
     pub trace_bytes_max: Option<u64>,
     /// Number of events evicted to stay within `trace_bytes_max`.
     pub trace_forgotten: u64,
-    /// The process's peak memory in bytes, if the operating system reports it.
+    /// The peak memory usage of the process in bytes, if the operating system reports it.
     pub peak_memory_bytes: Option<u64>,
     /// Why the run failed or its trace is truncated.
     pub error: Option<String>,

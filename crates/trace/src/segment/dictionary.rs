@@ -1,4 +1,4 @@
-//! Writes a dictionary-encoded column from indices that are already known.
+//! Writes a dictionary-encoded column from precomputed indices.
 //!
 //! Parquet's own writer hashes and compares every value again, which would take most of a recording's time.
 

@@ -59,7 +59,7 @@ impl Pages {
         Ok(Self { rest: file.slice(start..end), decompressor })
     }
 
-    /// Skips whole data pages of up to `rows` rows in total, and returns their row count. Stops at a dictionary page.
+    /// Skips whole data pages totaling at most `rows` rows, stopping at a dictionary page. Returns the rows skipped.
     pub(super) fn skip(&mut self, rows: usize) -> Result<usize, String> {
         let mut skipped = 0;
         while !self.rest.is_empty() {

@@ -9,7 +9,7 @@ pub(super) const FIELDS: usize = 9;
 /// A reader of Thrift's compact protocol. Its methods return `None` on malformed input.
 pub(super) struct Thrift<'a>(pub(super) &'a [u8]);
 
-/// A struct's integer fields by id, and the id and integer fields of its last nested struct.
+/// A partially decoded struct: its integer fields indexed by field id, plus the last nested struct and its id.
 #[derive(Default)]
 pub(super) struct Struct {
     pub(super) ints: [Option<i64>; FIELDS],
@@ -87,7 +87,7 @@ impl Thrift<'_> {
     }
 }
 
-/// Primitives that Parquet's page encodings use too.
+/// Primitives shared with Parquet's page decoders.
 impl<'a> Thrift<'a> {
     pub(super) fn byte(&mut self) -> Option<u8> {
         let (&first, rest) = self.0.split_first()?;

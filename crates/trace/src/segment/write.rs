@@ -21,7 +21,7 @@ use crate::batch::{Batch, Row};
 /// Number of values written to a column at once: enough to amortize the call, and few enough to stay in the cache.
 const STEP: usize = 4096;
 
-/// The number of values between checks of a page's size. With strings of 8 KiB, a page overshoots by 2 MiB.
+/// Number of values written between page size checks. With 8 KiB strings, a page overshoots its limit by 2 MiB.
 const SIZE_CHECK_INTERVAL: usize = 256;
 
 /// Numbers below this are their own dictionary indices, so they need no lookup.
@@ -145,7 +145,7 @@ impl<'a> Columns<'a, '_, '_> {
         self.append(column, &dictionary, &self.rows.iter().map(|row| number(row) as u16).collect::<Vec<_>>())
     }
 
-    /// Writes a column of numbers that mostly repeat.
+    /// Writes a low-cardinality integer column.
     fn counts(&mut self, column: &str, value: impl Fn(&Row) -> u64) -> Result<(), ParquetError> {
         let mut dictionary = Dictionary::default();
         (0..SMALL).for_each(|small: u64| _ = dictionary.add(&small.to_le_bytes()));

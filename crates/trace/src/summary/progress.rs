@@ -71,7 +71,7 @@ impl Progress {
         }
     }
 
-    /// Updates a peer's target. Returns whether the target was unmet before the update, and whether it is unmet after.
+    /// Updates a peer's target. Returns `(was_unmet, is_unmet)`.
     fn update_target(&mut self, event: &EventRef<'_>) -> (bool, bool) {
         let index = self.targets.iter().position(|(name, _)| name == event.name);
         let known = index.and_then(|index| *self.targets[index].1.get(event.peer)?);
@@ -123,7 +123,7 @@ impl Progress {
         self.targets.iter().map(|(name, peers)| (name.clone(), count(peers))).collect()
     }
 
-    /// Returns the unfinished peers, then the last to finish. The list is empty if no peer is done.
+    /// Returns the `count` slowest peers, unfinished peers first. The list is empty if no peer is done.
     pub(super) fn slowest(&self, count: usize) -> Vec<Slow> {
         if self.done() == 0 {
             return Vec::new();

@@ -358,7 +358,7 @@ proptest! {
         };
         prop_assert!(rows.iter().all(|row| is_inert(&row[7], &name) && is_inert(&row[11], &text) && is_inert(&row[3], &community)));
 
-        // Each step takes one line, so no text has introduced a line break.
+        // Expect exactly one line per step: an unescaped line break would add more.
         let diagram = exported(&run, Format::Mermaid);
         let steps = scenario.events.iter().filter(|event| {
             matches!(event.kind, Kind::Delivered | Kind::Dropped | Kind::Crashed | Kind::Restarted | Kind::Fault)

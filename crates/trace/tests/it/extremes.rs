@@ -15,7 +15,7 @@ fn byte_counts_saturate() {
     assert_eq!((summary.messages["rumor"].bytes, summary.top_links[0].bytes), (u64::MAX, u64::MAX));
 }
 
-/// Draws from only a few values, so that events share their peers, links and causes.
+/// Draws from a small set of values, so that the same peers, links and causes recur across events.
 fn extreme() -> impl Strategy<Value = u64> {
     prop::sample::select(vec![0, 1, 2, u32::MAX.into(), EventId::new(1, 1).0, i64::MAX as u64, u64::MAX])
 }

@@ -39,7 +39,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
         }
     };
     let mut lights = Vec::new();
-    // The red light starts first, so that it has subscribed when the other one signals it.
+    // Start the red light first, so that it subscribes before the other light signals it.
     for (name, other, begins) in [("north", "east", "red"), ("east", "north", "green")] {
         let mut settings = Settings::new(name, carrier.clone(), format!("light.{name}"), key.parse()?);
         (settings.trace, settings.spy) = (Some(key.parse()?), Some(key.parse()?));

@@ -14,7 +14,7 @@ use crate::{Keys, Links, ListenerEvent, Message, Network, Stamp, envelope};
 
 pub(crate) const MESSAGES_MAX: usize = 64;
 
-/// Target size of a batch in bytes. Larger ones are no cheaper per message.
+/// Target batch size in bytes. Larger batches do not reduce the per-message cost.
 const FULL: usize = 32 << 10;
 
 const TYPICAL_BYTES: usize = 384;

@@ -19,7 +19,7 @@ pub enum Message {
         /// The event's payload.
         payload: Value,
     },
-    /// A trace or spy line or, on the mesh network, a Python node's broker probe.
+    /// A trace or spy line. On the mesh network, this is a Python node's broker probe.
     Text(String),
 }
 

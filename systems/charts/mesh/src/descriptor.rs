@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 /// The routing key of descriptors.
 pub(crate) const KEY: &str = "rumormill.portrait";
 
-/// The delay of a chart's first descriptor. `EVERY` is the interval between later ones.
+/// The delay before a chart publishes its first descriptor. `EVERY` is the republish interval.
 pub(crate) const FIRST: Duration = Duration::from_millis(250);
 pub(crate) const EVERY: Duration = Duration::from_secs(3);
 

@@ -67,7 +67,7 @@ impl Search {
 }
 
 impl Links {
-    /// Announces this program on the local network, until the result is dropped.
+    /// Announces this program on the local network until the returned handle is dropped.
     ///
     /// # Errors
     /// If the network does not support multicast.

@@ -7,7 +7,7 @@ use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 
 use crate::Keys;
 
-/// The length of the Fernet token, which ends the envelope.
+/// The length of the Fernet token at the end of an envelope.
 const TOKEN: usize = 140;
 
 /// The size overhead of an envelope: the token and the GCM tag.
@@ -23,7 +23,7 @@ pub(crate) fn seal(keys: &Keys, mut bytes: Vec<u8>) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-/// Decrypts an envelope whose token [`Keys::open`] accepts.
+/// Decrypts an envelope. Returns `None` if its token or ciphertext fails verification.
 pub(crate) fn open(keys: &Keys, mut sealed: Vec<u8>) -> Option<Vec<u8>> {
     let token = sealed.split_off(sealed.len().checked_sub(TOKEN)?);
     let length = cipher(&keys.open(&token)?)?.open_in_place(nonce(), Aad::empty(), &mut sealed).ok()?.len();

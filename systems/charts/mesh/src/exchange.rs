@@ -169,7 +169,7 @@ pub struct Exchange {
     /// The peer count last reported to the layer above.
     #[serde(rename = "told")]
     reported_peers: usize,
-    /// Number of messages published. `acked_through` is the number last reported as acknowledged by all subscribers.
+    /// Number of messages published. `acked_through` is the last value reported in `Indication::Through`.
     #[serde(rename = "said")]
     published: u64,
     #[serde(rename = "through")]
@@ -270,7 +270,7 @@ impl Exchange {
         self.report(cx);
     }
 
-    /// Reports how many messages all subscribers have acknowledged, once the count has grown by `ACK_EVERY`.
+    /// Reports the sequence number acknowledged by all subscribers, once it has advanced by at least `ACK_EVERY`.
     fn report_acknowledged(&mut self, cx: &mut Context<'_, Self>) {
         let first = self.peers.values().filter_map(|known| known.in_flight.front()).min();
         let acked_through = first.map_or(self.published, |first| first - 1);
@@ -330,7 +330,7 @@ impl Exchange {
 }
 
 impl Message {
-    /// Returns how this message violates the protocol, if it does.
+    /// Describes the protocol violation in this message, if any.
     fn protocol_violation(&self) -> Option<&'static str> {
         match self {
             Self::Hello { topics, .. } if topics.len() > TOPICS_MAX => Some("too many subscriptions"),
@@ -489,7 +489,7 @@ impl Protocol for Exchange {
     }
 
     fn on_link(&mut self, cx: &mut Context<'_, Self>, peer: PeerId, link: Link) {
-        // The peer may restart while it is disconnected, and forget this one.
+        // A disconnected peer may restart and lose our subscriptions.
         if let Some(known) = self.peers.get_mut(&peer).filter(|_| link == Link::Down) {
             (known.seen, known.version, known.last_hello) = (0, 0, cx.now);
             // Stop waiting for messages that may be lost, and send no more until the peer subscribes again.

@@ -12,7 +12,7 @@ use fernet::Fernet;
 #[error("a key is 44 letters, digits, - and _, ending in =; `rumormill keygen` generates one")]
 pub struct KeyError;
 
-/// The keys of a network. The first encrypts and all decrypt, which allows key rotation.
+/// A network's keys. To allow rotation, encryption uses the first key and decryption tries them all.
 #[derive(Clone)]
 pub struct Keys {
     all: Arc<[Fernet]>,

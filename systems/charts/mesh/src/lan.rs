@@ -146,7 +146,7 @@ impl Lan {
     }
 }
 
-/// Returns this machine's outbound address, found as Python nodes find it, or 127.0.0.1 if there is no route.
+/// Returns this machine's outbound address, or 127.0.0.1 if there is no route. Python nodes use the same method.
 #[must_use]
 pub fn this_address() -> Ipv4Addr {
     match own_address(([10, 255, 255, 255], 1).into()) {

@@ -98,7 +98,7 @@ impl Links {
         self.0.net.request(Request::Say(letter)).await.is_ok()
     }
 
-    /// Subscribes to a pattern of routing keys, until the result is dropped.
+    /// Subscribes to a routing key pattern. Dropping the returned handle unsubscribes.
     pub(crate) async fn subscribe(&self, network: Network, pattern: &str) -> Subscription {
         let topic = Topic { network: network as u8, pattern: pattern.into() };
         let (sender, incoming) = mpsc::channel(SUBSCRIPTION_QUEUE_MAX);

@@ -303,7 +303,7 @@ impl<D: Send + 'static> Running<D> {
         Stamp { by: self.settings.name.clone(), time, cause: cause.cloned(), chart }
     }
 
-    /// Publishes the chart's descriptor, unless lines are queued, which take priority.
+    /// Publishes the chart's descriptor on idle snoop networks only, so that trace and spy lines take priority.
     fn publish_descriptor(&mut self) {
         if self.trace.is_none() && self.spy.is_none() {
             return;

@@ -9,7 +9,7 @@ pub(crate) enum Pickled {
     Pair(String, String),
 }
 
-/// Longer strings have a four-byte length.
+/// Maximum string length for a one-byte length prefix. Longer strings use four bytes.
 const SHORT_MAX: usize = 255;
 
 /// Decodes a pickled string or pair of strings. Returns `None` for anything else.

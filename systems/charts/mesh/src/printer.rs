@@ -23,7 +23,7 @@ pub(crate) fn print_live(line: &str) {
     let _ = writeln!(stdout(), "{}", rumormill_core::escape::terminal(line));
 }
 
-/// Prints the snoop networks that the settings select, until the result is dropped.
+/// Prints the snoop networks selected in `settings` until the returned tasks are dropped.
 pub(crate) fn print(settings: &Settings) -> JoinSet<()> {
     let mut printing = JoinSet::new();
     for (&network, &colors) in &settings.prints {

@@ -26,7 +26,7 @@ const STAMP_MAX: usize = 64 << 10;
 /// Time for listeners to resubscribe after a broker recovers: their maximum backoff, plus time to connect.
 const RESUBSCRIBE_DELAY: Duration = BACKOFF[1].saturating_add(Duration::from_secs(1));
 
-/// Warn that the broker may be blocking publishers after this long without a publisher confirm.
+/// How long to wait for a publisher confirm before warning that the broker may be blocking publishers.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A queued message: encrypted for a broker, or encoded as part of a [batch] for links.

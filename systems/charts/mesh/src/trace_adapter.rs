@@ -19,10 +19,10 @@ const LINE_CHARS_MAX: usize = 1_000;
 /// Number of recent causes kept per chart, because one step's lines arrive on both networks at different times.
 const CAUSES_MAX: usize = 16;
 
-/// A chart whose descriptors stop for this long counts as stopped.
+/// A chart is considered stopped after this long without a descriptor.
 const GONE_AFTER: Duration = descriptor::EVERY.saturating_mul(3);
 
-/// The name of the note from which the lab takes a peer's label.
+/// The name of the note that sets a peer's label in the lab.
 pub(crate) const LABEL: &str = "label";
 
 /// Converts snoop messages to trace events. Each chart becomes a peer, and each step's cause a delivered message.
@@ -158,7 +158,7 @@ impl TraceAdapter {
         self.register(name, time, out)
     }
 
-    /// Starts a peer for a chart that is new. Returns false at the chart limit.
+    /// Registers a new chart as a peer. Returns false if the chart limit is reached.
     fn register(&mut self, name: &str, time: u64, out: &mut impl Sink) -> bool {
         if self.charts.contains_key(name) {
             return true;
@@ -248,7 +248,7 @@ impl TraceAdapter {
         chart.events += 1;
         let id = EventId::new(chart.number, chart.events);
         let mut event = Event::new(id, time, PeerId(chart.number.into()), kind);
-        // Messages pass between statecharts, and so belong to no community.
+        // A message may cross statechart definitions, so it is not assigned to a community.
         if !matches!(kind, Kind::Sent | Kind::Delivered) {
             event.community = chart.community.clone().into();
         }

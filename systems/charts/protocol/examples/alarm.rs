@@ -25,7 +25,7 @@ pub struct Alarm {
     at: u16,
 }
 
-/// Returns the alarm's chart: off, or on and waiting for its minute.
+/// Returns the alarm's chart, which is either off or armed.
 fn alarm() -> Result<Chart<Alarm, u16>, ChartError> {
     let off = State::<Alarm, u16>::new("off").on("ON").run(|cx, event| cx.data.at = event.payload).go("on");
     let on = State::<Alarm, u16>::new("on").on("OFF").go("off");

@@ -143,7 +143,7 @@ impl<D, P> Cx<'_, D, P> {
 
     /// Queues a completion event, which precedes all other events.
     pub(crate) fn raise_completion(&mut self, event: Event<P>) {
-        // This queue fills up only if a chart completes in an endless loop.
+        // This queue overflows only if completion events trigger each other endlessly.
         let _ = put(&mut self.queues.ends, event);
     }
 

@@ -66,7 +66,7 @@ impl<D, P> Chart<D, P> {
                 });
             }
         }
-        // The triggers of a handler function's transitions are unknown.
+        // Transitions made by a handler function have no statically known trigger.
         let functions = node.function.iter().flat_map(|function| &function.targets);
         drawing.transitions.extend(functions.map(|&to| transition_to(to)));
     }

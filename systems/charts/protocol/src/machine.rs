@@ -155,7 +155,7 @@ impl<D, P> Machine<D, P> {
 }
 
 impl<D, P: Clone> Machine<D, P> {
-    /// Advances the time to `now`. Due timers fire in order, each with the clock at its due time.
+    /// Advances the time to `now`, firing due timers in order. The clock is set to each timer's deadline as it fires.
     pub fn advance(&mut self, now: Instant) {
         // Queued events go first, because they may cancel a timer.
         self.run();

@@ -24,7 +24,7 @@ pub(crate) struct Configuration {
     pub(crate) state: Id,
     /// The regions of each state that has been entered. Only those of `state` and its ancestors are active.
     pub(crate) regions: BTreeMap<Id, Vec<Configuration>>,
-    /// For each target of a history transition, the innermost active state at its last exit.
+    /// Recorded history: maps each history target to the innermost state that was active when it last exited.
     pub(crate) left: BTreeMap<Id, Id>,
 }
 

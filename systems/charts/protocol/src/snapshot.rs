@@ -23,7 +23,7 @@ pub struct Snapshot<D, P = ()> {
     state: String,
     /// The innermost state of each region that has been entered. For an inactive region, the state at its exit.
     regions: BTreeMap<String, String>,
-    /// For each target of a history transition, the innermost active state at its last exit.
+    /// Recorded history: maps each history target to the innermost state that was active when it last exited.
     left: BTreeMap<String, String>,
     data: D,
     ends: Vec<Event<P>>,
@@ -52,7 +52,7 @@ pub enum SnapshotError {
     Chart {
         /// The name of the snapshot's chart.
         taken: String,
-        /// The name of the chart to restore.
+        /// The name of the chart passed to `restore`.
         chart: &'static str,
     },
     /// The snapshot names a state that does not exist, or has moved.

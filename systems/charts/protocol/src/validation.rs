@@ -61,7 +61,7 @@ impl<D, P> Chart<D, P> {
             .collect()
     }
 
-    /// The states in which a machine can rest and ignore a signal.
+    /// Returns the stable states (those without an initial substate) that ignore `signal`.
     fn states_ignoring(&self, signal: &str) -> Vec<&'static str> {
         let mut ignoring = Vec::new();
         for id in self.ids().filter(|&id| self.node(id).initial.is_none()) {

@@ -19,7 +19,7 @@ pub(crate) const REPRODUCTION: Reproduction = Reproduction {
     run,
 };
 
-/// Each mix's percentages, in the order of [`NatKind::ALL`].
+/// NAT mixes: a name and the percentage of peers of each kind, in [`NatKind::ALL`] order.
 const MIXES: [(&str, [u8; 5]); 8] = [
     ("all public", [100, 0, 0, 0, 0]),
     ("all full cone", [0, 100, 0, 0, 0]),
@@ -47,7 +47,7 @@ impl Application for Idle {
     const TYPES: &'static [MessageType] = &[];
 }
 
-/// Returns the percentages of connectable peers and of answered first requests.
+/// Returns the percentage of peers that are connectable and the percentage of first requests that are answered.
 fn measure(seed: u64, peers: u32, mix: [u8; 5], has_puncturing: bool) -> anyhow::Result<[f64; 2]> {
     let mut config = Config::new(Idle::TYPES, Master::Peer(1))?;
     (config.step, config.has_puncturing) = (Duration::from_secs(5), has_puncturing);

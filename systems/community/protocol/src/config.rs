@@ -54,7 +54,7 @@ pub enum SyncMethod {
 /// A bug that can be injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InjectedBug {
-    /// A revoke does not undo the later records that arrived before it.
+    /// A revocation fails to undo already received records with a later global time.
     NoReevaluation,
     /// When an authorize and a revoke have the same global time, the last to arrive wins.
     NoTieBreak,

@@ -26,7 +26,7 @@ pub struct Database {
     blacklist: BTreeMap<MemberKey, Key>,
     timeline: Timeline,
     bug: Option<InjectedBug>,
-    /// The slots that have gained an active record.
+    /// Slots that gained an active record and must be checked for superseded records.
     grown: Vec<Slot>,
     pub(crate) changes: Vec<(Change, Record)>,
 }
@@ -56,7 +56,7 @@ pub(crate) enum Refusal {
     /// The author also signed this other record for the same global time.
     DoubleSigned(Record),
     NotPermitted,
-    /// The sequence numbers from this one on are missing.
+    /// A sequence gap, starting at this number.
     Gap(u32),
 }
 
@@ -155,7 +155,7 @@ impl Database {
             .filter_map(|(_, key)| self.get(key))
     }
 
-    /// The highest sequence number up to `limit` that a member has used for a type, or 0.
+    /// Returns a member's highest sequence number for a type that is at most `limit`, or 0 if there is none.
     pub(crate) fn last_sequence(&self, member: MemberKey, kind: u8, limit: u32) -> u32 {
         self.sequence(member, kind, [0, limit]).next_back().and_then(Record::sequence).unwrap_or(0)
     }
@@ -187,7 +187,7 @@ impl Database {
         Ok(())
     }
 
-    /// Loads a record from disk, in key order. The only resulting changes are deletions that a crash interrupted.
+    /// Loads a record from disk; call it in key order. Reports no changes except deletions interrupted by a crash.
     pub(crate) fn restore(&mut self, record: &Record) {
         if record.author().is_some_and(|author| self.is_blacklisted(author)) {
             return self.changes.push((Change::Deleted, record.clone()));

@@ -98,7 +98,7 @@ pub enum Missing {
 }
 
 impl Wire for Message {
-    /// Enough for a proof that consists of two of the largest records.
+    /// Large enough for a proof containing two maximum-size records.
     const MAX_BYTES: usize = 3000;
 
     fn kind(&self) -> &'static str {

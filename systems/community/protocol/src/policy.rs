@@ -21,7 +21,7 @@ pub struct MessageType {
     pub distribution: Distribution,
     /// The destination policy: where a new message is sent.
     pub destination: Destination,
-    /// Whether a payload is valid. It must give the same answer at every member and at all times.
+    /// The payload validator. It must be deterministic, so that all members always agree.
     pub check: fn(&[u8]) -> bool,
 }
 

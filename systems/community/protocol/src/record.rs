@@ -156,7 +156,7 @@ pub(crate) fn proof(community: CommunityId, member: MemberKey, [one, other]: [&R
     [&header(community, PROOF.id), &member.0[..], &length, one.bytes(), other.bytes()].concat()
 }
 
-/// The community's parameters that are needed to parse a record.
+/// The community parameters needed to parse a record.
 #[derive(Clone, Copy)]
 pub(crate) struct Parser<'a> {
     pub community: CommunityId,
@@ -201,7 +201,7 @@ impl Parser<'_> {
             Body::Settings { .. } => 2,
             _ => Key::RANK,
         };
-        // The hash excludes the signatures, because a member can create many for the same content.
+        // Exclude signatures from the hash: a member can produce many valid signatures for the same content.
         let key = Key { time, rank, hash: *blake3::hash(&bytes[..payload.end]).as_bytes() };
         Ok(Record(Arc::new(Parsed { bytes: bytes.into(), kind, key, author, cosigner, sequence, payload, body })))
     }
@@ -256,7 +256,7 @@ impl Record {
         self.0.author
     }
 
-    /// Returns the second member, if two have signed it.
+    /// Returns the second signer of a double-member record.
     #[must_use]
     pub fn cosigner(&self) -> Option<MemberKey> {
         self.0.cosigner

@@ -100,7 +100,7 @@ pub struct Reachability {
 pub struct Walker {
     candidates: BTreeMap<PeerId, Candidate>,
     now: u64,
-    /// The id of the last request, and whether that was the first one to an introduced peer.
+    /// The last request's id, and whether it was the first contact with an introduced peer.
     last_request: Option<(u16, bool)>,
     /// NAT traversal statistics.
     pub reachability: Reachability,
@@ -122,7 +122,7 @@ impl Walker {
         self.candidates().filter(|(_, category, _)| *category <= Category::Stumble).map(|(peer, _, it)| (peer, it))
     }
 
-    /// The last messages of the candidates that have recently answered a request.
+    /// Returns the latest introduction from each candidate that recently answered a request.
     fn verified(&self) -> impl Iterator<Item = &Introduction> {
         self.candidates()
             .filter(|(_, category, _)| *category == Category::Walk)
@@ -144,7 +144,7 @@ impl Walker {
         (times.len() > 5).then(|| times[(times.len() - 1) / 2])
     }
 
-    /// Returns this peer's external address as voted by its candidates, and whether they observe different ports.
+    /// Returns the external address that candidates report most often, and whether they disagree on the port.
     #[must_use]
     pub fn external_address(&self) -> Option<(PeerId, bool)> {
         let mut votes: Vec<PeerId> = self.verified().map(|last| last.destination).collect();
@@ -235,7 +235,7 @@ impl Walker {
         true
     }
 
-    /// Handles a puncture. Behind a symmetric NAT, its source differs from the introduced address.
+    /// Handles a puncture. If the sender is behind a symmetric NAT, `from` differs from the introduced address.
     pub(crate) fn punctured(&mut self, from: PeerId, id: u16) {
         if self.last_request.is_some_and(|(last, _)| last == id) {
             self.entry(from).introduced = Some(self.now);

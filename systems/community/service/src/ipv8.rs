@@ -22,7 +22,7 @@ const RESPONSE: u8 = 245;
 const PUNCTURE_REQUEST: u8 = 250;
 const PUNCTURE: u8 = 249;
 
-/// The same four messages in IPv8's new style, with typed addresses. They are accepted but never sent.
+/// IDs of IPv8's new-style introductions and punctures, which have typed addresses. Accepted but never sent.
 const NEW_REQUEST: u8 = 234;
 const NEW_RESPONSE: u8 = 233;
 const NEW_PUNCTURE_REQUEST: u8 = 232;

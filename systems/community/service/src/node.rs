@@ -56,7 +56,7 @@ impl<A: Application + Send + 'static> Node<A> {
     }
 }
 
-/// Returns the IP to advertise: the bound one or, for a wildcard, the first non-loopback IPv4 address.
+/// Returns the IP to advertise: the bound address, or the first non-loopback IPv4 address for a wildcard bind.
 pub(crate) fn own_ip(listen: SocketAddrV4) -> Ipv4Addr {
     if !listen.ip().is_unspecified() {
         return *listen.ip();

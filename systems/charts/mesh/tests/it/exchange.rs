@@ -129,7 +129,7 @@ fn acknowledgements_advance_the_publishers_window() {
         }
     }
     assert_eq!((counts.first(), counts.last(), counts.len()), (Some(&64), Some(&WINDOW), 8));
-    // Fewer than 64 messages get a delayed acknowledgement from the timer.
+    // Below the 64-message threshold, the acknowledgement is delayed until the timer fires.
     let few: Vec<_> = (0..3).flat_map(|_| peers[0].request(Request::Say(letter.clone()))).collect();
     for effect in few {
         let Effect::Send { message, .. } = effect else { continue };

@@ -238,7 +238,7 @@ async fn rust_and_python_charts_interoperate() {
     if !rumormill_test_kit::is_full() {
         return;
     }
-    // Python does not reconnect after a broker outage. The Rust chart does, and sends all that it queued.
+    // Unlike Python, the Rust chart reconnects after a broker outage and flushes its queue.
     drop(python_chart);
     rabbit.end();
     wait_for_event(&mut all, |incoming| matches!(incoming, ListenerEvent::Away(_)).then_some(())).await;

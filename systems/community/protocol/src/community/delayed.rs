@@ -85,7 +85,7 @@ impl Delayed {
         self.records.remove(&key).map(|(_, waiting)| waiting)
     }
 
-    /// Whether a later record of the same author waits for this one's sequence number.
+    /// Whether a delayed record by the same author is blocked on `record`'s sequence number.
     pub fn awaits(&self, record: &Record) -> bool {
         let (Some(author), Some(number)) = (record.author(), record.sequence()) else { return false };
         let mut later = self.records.range(record.key()..).map(|(_, entry)| entry);

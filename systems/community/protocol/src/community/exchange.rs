@@ -14,7 +14,7 @@ const DATAGRAM_BYTES: usize = 1400;
 const SESSION_STEPS: u64 = 60;
 const SILENT_STEPS: u64 = 3;
 
-/// The session in which this member pulls records. There is one at a time, so that no record is fetched twice.
+/// A pull session. Only one runs at a time, so that no record is fetched twice.
 #[derive(Clone)]
 pub(super) struct Pull {
     session: Session,
@@ -123,7 +123,7 @@ impl Community {
         }
     }
 
-    /// Sends the dependency that another member's delayed record is missing.
+    /// Answers another member's request for a missing dependency.
     pub(super) fn supply(&self, cx: &mut Cx<'_>, to: PeerId, what: &Missing) {
         match *what {
             Missing::Member(id) => {

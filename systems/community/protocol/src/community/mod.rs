@@ -50,7 +50,7 @@ pub struct Community {
     delayed: delayed::Delayed,
     replay_windows: BTreeMap<MemberKey, receive::ReplayWindow>,
     dropped: BTreeMap<Dropped, u64>,
-    /// The hash of the candidates that were last traced.
+    /// Hash of the candidate set last written to the trace, for change detection.
     shown: u64,
 }
 
@@ -92,7 +92,7 @@ pub enum Dropped {
     FarFuture,
     /// The author is blacklisted.
     Blacklisted,
-    /// Newer records have replaced the record, or an older one has its sequence number.
+    /// The record was replaced by newer records, or its sequence number is taken by an older record.
     Superseded,
     /// The message matches no request, or has the wrong cookie.
     Unsolicited,
@@ -200,7 +200,7 @@ impl Community {
         self.key
     }
 
-    /// Returns how many introductions have shown that this member's global time is not behind the sender's.
+    /// Returns the number of introductions that confirmed that the local global time is at least the sender's.
     ///
     /// A revocation undoes records with a later global time, so let this count grow before revoking a permission.
     #[must_use]
@@ -308,7 +308,7 @@ impl Community {
         for category in Category::ALL {
             let peers = all.iter().filter(|it| it.1 == category).map(|it| it.0);
             cx.show_cell(&format!("Candidates{of}"), category.name(), peers.clone().count());
-            // Relations are drawn in every graph, so only the default community has them.
+            // Only the default community emits relations, because the lab draws them in every graph.
             if name.is_empty() && category != Category::Discovered {
                 cx.relate(category.name(), peers);
             }

@@ -50,14 +50,14 @@ impl Community {
                 }
             }
         }
-        // A record depends only on lower keys, so one pass is enough.
+        // Dependencies always sort before their dependents, so one pass in key order is enough.
         for key in if may_release { self.delayed.keys() } else { Vec::new() } {
             self.delayed.remove(key).into_iter().for_each(|waiting| self.admit(cx, waiting, false));
         }
         self.commit(cx);
     }
 
-    /// Runs the checks that need no other record, and verifies the first `signatures` signatures.
+    /// Checks for replays and far-future global times, then verifies the first `signatures` signatures.
     fn authenticate(&self, cx: &Cx<'_>, record: Record, signatures: usize) -> Result<Record, ParseError> {
         let is_acceptable = |now: u64| record.time() <= now.saturating_add(TIME_MARGIN).min(TIME_MAX);
         Err(ParseError::Drop(if self.is_replayed(&record) {

@@ -142,7 +142,7 @@ fn authorized_undo_applies_in_any_arrival_order() {
     assert_eq!(dropped(&peer), [(Dropped::Superseded, 1)]);
 }
 
-/// Reference model: evaluates a history from scratch and returns the keys of the permitted records about `LINEAR`.
+/// Reference model: replays a `LINEAR` history in key order and returns the keys of the permitted records.
 fn permitted(mut history: Vec<Record>) -> Vec<crate::sync::Key> {
     history.sort_by_key(Record::key);
     let mut rights = BTreeMap::from([(key(1), 15)]);
@@ -204,7 +204,7 @@ fn missing_dependencies_are_requested_from_the_sender() {
     let mut peers = pair();
     let post = |time, number| numbered(3, time, ORDERED, number, b"");
     let permit = |time, is_granted| grant(1, time, is_granted, 3, ORDERED, 1);
-    // The first post is undone, but the second one needs its number.
+    // The first post is undone, but is still needed to fill the sequence gap before the second.
     receive(&mut peers[0], [permit(1, true), post(3, 1), permit(2, false), permit(4, true), post(5, 2)]);
     peers[0].message(PeerId(3), Message::Records(vec![signed(3, 6, SHORT).into()]));
     peers[0].message(PeerId(3), Message::Member(key(3)));

@@ -5,7 +5,7 @@ use std::ops::Range;
 use rumormill_core::Bytes;
 use serde::{Deserialize, Serialize};
 
-/// The maximum number of keys in a chunk. A lookup visits every chunk's sum, and the keys of one chunk.
+/// Maximum number of keys per chunk. A lookup scans all chunk sums, then the keys of a single chunk.
 const CHUNK: usize = 1024;
 
 /// A record's position in the total order: by global time, then rank, then hash.
@@ -14,7 +14,7 @@ const CHUNK: usize = 1024;
 pub struct Key {
     /// The global time.
     pub time: u64,
-    /// Grants come before the other records of a global time, and settings after them.
+    /// The order within one global time: grants first, settings last.
     pub rank: u8,
     /// The BLAKE3 hash of the signed bytes.
     pub hash: [u8; 32],
@@ -126,7 +126,7 @@ impl Index {
         }
     }
 
-    /// Removes a key, if it is there.
+    /// Removes a key, if present.
     pub fn remove(&mut self, key: Key) {
         let chunk_index = self.chunk(key);
         let Some(chunk) = self.chunks.get_mut(chunk_index) else { return };
@@ -138,7 +138,7 @@ impl Index {
         }
     }
 
-    /// The number of keys below this one.
+    /// Returns the number of keys less than `key`.
     pub(super) fn position(&self, key: Key) -> usize {
         let (before, rest) = self.chunks.split_at(self.chunk(key));
         let within = rest.first().map_or(0, |chunk| chunk.keys.partition_point(|other| *other < key));

@@ -29,7 +29,7 @@ const BLOOM_ANSWER_BYTES: usize = 5 << 10;
 const WINDOW: usize = 8;
 const QUEUE_MAX: usize = 4096;
 
-/// A request for the records in a range that the sender lacks.
+/// A request for the records that the sender is missing in a range.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Query {
     /// The inclusive lower bound and the exclusive upper bound.
@@ -41,7 +41,7 @@ pub struct Query {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Have {
     Fingerprint(Fingerprint),
-    /// The first half of each hash.
+    /// An explicit list of record hashes, truncated to 16 bytes.
     Listed(Vec<Fingerprint>),
     Bloom(BloomFilter),
 }
@@ -123,7 +123,7 @@ impl Session {
     pub fn next_query(&mut self, index: &Index) -> Option<(u32, Query)> {
         let range = *self.queue.first().filter(|_| self.in_flight.len() < WINDOW)?;
         let positions = index.positions(range);
-        // Download a locally empty range on its own, so that its records arrive after their dependencies.
+        // Do not pipeline the download of a locally empty range, so that records arrive after their dependencies.
         if !self.in_flight.is_empty() && (self.is_downloading || positions.is_empty()) {
             return None;
         }

@@ -27,19 +27,19 @@ const COMMENT: MessageType = MessageType::new(4, "comment");
 const CHAT: MessageType = MessageType::new(5, "chat").distribution(Distribution::Direct);
 const DIGEST: MessageType = MessageType::new(6, "digest").distribution(Distribution::Last(1));
 
-/// Disk keys: the number of actions so far, and the global time for which a cheater signs twice.
+/// Disk keys for the action count and for the global time at which a cheater double-signs.
 const ACTED: &[u8] = b"app/acted";
 const CHEATED: &[u8] = b"app/cheated";
 
 /// One peer's part of the workload in one community.
 #[derive(Clone, Serialize)]
 pub struct Workload {
-    /// The authors' peer numbers. The first is the master, and those after the first `honest` cheat.
+    /// The authors' peer numbers, master first. `authors[honest..]` are the cheaters.
     authors: Arc<[u32]>,
     honest: usize,
     actions: u64,
     acted: u64,
-    /// The XOR of the hashes of the active records other than digests.
+    /// XOR of all active record hashes, excluding digest records.
     #[serde(skip)]
     pub(super) view: [u8; 32],
     #[serde(skip)]
@@ -151,7 +151,7 @@ impl Workload {
 
     fn act(&self, member: &mut Member<'_, '_>) -> Result<(), PublishError> {
         let rng = &mut member.cx.rng;
-        // Half of the grants concern one member, so that they contradict each other.
+        // Aim half of the grants at the same member to provoke conflicts.
         let other = if rng.chance(0.5) { 1 % self.keys.len() } else { rng.below(self.keys.len() as u64) as usize };
         let (subject, kind) = (self.keys[other], if rng.chance(0.8) { POST.id } else { STATUS.id });
         let permissions = if rng.chance(0.7) { &[Permission::Permit][..] } else { &Permission::ALL };

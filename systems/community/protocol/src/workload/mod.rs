@@ -14,12 +14,12 @@ use crate::{Application, CommunityPeer, Config, Message};
 pub use author::Workload;
 pub(crate) use properties::same_records;
 
-/// The communities' names; the first is the protocol's default one. Community k has every k-th peer, from peer 1 on.
+/// Community names, the default community first. Community k contains every k-th peer, starting at peer 1.
 const NAMES: [&str; 3] = ["", "half", "third"];
 
 type Peer = CommunityPeer<Workload>;
 
-/// A peer's memberships, by the index of the community.
+/// A peer's memberships, indexed by community.
 #[derive(Clone, Serialize)]
 pub struct Communities(pub Vec<Option<Peer>>);
 
@@ -93,7 +93,7 @@ impl Launch for Communities {
         let names = NAMES.into_iter().zip(1..).take(parameters::count(given, "communities", 1, 1..=3)? as usize);
         let setup = |(name, stride)| {
             let authors: Arc<[u32]> = (1..=peers).step_by(stride).take(authors as usize).collect();
-            // The master is honest, and so is a second member, which a cheater needs as a witness.
+            // Keep at least two authors honest: the master, and a second witness to any equivocation.
             let honest = authors.len().saturating_sub(cheaters).max(2);
             Ok((
                 Config { name, ..Config::from_parameters(Workload::TYPES, given)? },

@@ -1,4 +1,4 @@
-//! The properties of the experiment `community`.
+//! Properties checked by the `community` experiment.
 
 use std::collections::BTreeSet;
 

@@ -85,7 +85,7 @@ impl Builder {
         self.add(hash, length, done);
     }
 
-    /// Adds a full child to the lowest level, and carries each branch that fills up to the next level.
+    /// Adds a full child to the lowest level. A branch that becomes full is emitted and added to the level above.
     fn add(&mut self, mut child: Id, mut length: u64, done: &mut Vec<Built>) {
         for depth in 0.. {
             if depth == self.levels.len() {

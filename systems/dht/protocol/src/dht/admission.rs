@@ -71,7 +71,7 @@ fn bytes_to_store(message: &Message) -> u64 {
     size as u64
 }
 
-/// Returns why the message is invalid, if it is.
+/// Returns the reason for rejecting the message, or `None` if it is valid.
 pub(super) fn refusal(message: &Message) -> Option<&'static str> {
     match message {
         Message::Write { write: Write { value: Some((value, _)), .. }, .. } if value.len() > VALUE_MAX => {

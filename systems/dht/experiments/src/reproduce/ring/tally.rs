@@ -10,7 +10,7 @@ use rumormill_dht_protocol::ring::{BITS, Id, Node};
 #[derive(Clone, Debug)]
 pub(super) struct Tally {
     is_kademlia: bool,
-    /// Whether the correct owner may be anywhere in the result, since a live liar may come first.
+    /// Whether to accept the correct owner at any position in the result, since a malicious node may rank first.
     is_any: bool,
     /// The peers up to this number are honest. Only their lookups count.
     honest: u32,
@@ -33,7 +33,7 @@ pub(super) struct Lookup {
     pub(super) timeouts: u64,
     /// Milliseconds until the owner was known.
     pub(super) took: f64,
-    /// Whether it found the key's successor or, with Kademlia or liars, included the nearest honest node.
+    /// Whether the result is the key's successor. With Kademlia or liars, it must include the nearest honest node.
     pub(super) is_right: bool,
 }
 

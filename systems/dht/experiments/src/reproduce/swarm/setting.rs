@@ -39,7 +39,7 @@ impl Setting {
         (self.mib << 20) as f64 * f64::from(self.downloaders)
     }
 
-    /// Returns the lower bound in seconds: the larger of the seed's time for one copy and the swarm's time for all.
+    /// Returns the minimum distribution time in seconds, limited by either the seed's or the total upload bandwidth.
     pub(super) fn bound(&self) -> f64 {
         let all = self.source + u64::from(self.downloaders) * self.upload;
         let once = (self.mib << 23) as f64 / (self.source * 1_000_000) as f64;

@@ -9,12 +9,12 @@ use serde::{Deserialize, Serialize};
 pub struct Bitfield(#[serde(with = "serde_bytes")] Vec<u8>);
 
 impl Bitfield {
-    /// Returns an empty set with the bound `count`.
+    /// Returns an empty bitfield for `count` blocks.
     pub(super) fn none(count: usize) -> Self {
         Self(vec![0; count.div_ceil(8)])
     }
 
-    /// Returns whether this is a valid set for the bound `count`.
+    /// Returns whether the bitfield is sized for `count` blocks and has no padding bits set.
     pub(super) fn fits(&self, count: usize) -> bool {
         let spare = count.wrapping_neg() % 8;
         self.0.len() == count.div_ceil(8) && self.0.last().is_none_or(|last| last.leading_zeros() as usize >= spare)

@@ -22,7 +22,7 @@ pub(super) const DURABILITY_POLL: Duration = Duration::from_millis(5);
 
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The downloads that the layer above waits for, by root.
+/// Pending downloads requested by the layer above, keyed by root.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Downloads {
     roots: BTreeMap<Id, Bundle>,

@@ -95,7 +95,7 @@ impl Missing {
         }
     }
 
-    /// Selects a block to request from a neighbor that has `held`. `is_asked` identifies its outstanding requests.
+    /// Picks a block to request from a neighbor that has `held`. `is_asked` excludes blocks already requested from it.
     pub(super) fn ask(&mut self, held: &Held, is_asked: impl Fn(Id) -> bool) -> Option<Id> {
         if !self.is_scan_complete() {
             return None;

@@ -7,7 +7,7 @@ use super::message::Held;
 use super::request_window::Window;
 use crate::ring::Id;
 
-/// Another peer of the same swarm. In Cohen's terms, "serves" and "served" mean unchoked, and "wants" interested.
+/// Another peer in the swarm. In BitTorrent terms, `serves` and `served` mean unchoked, and `wants` means interested.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Neighbor {
     #[serde(skip)]

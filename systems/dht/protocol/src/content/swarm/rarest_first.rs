@@ -6,7 +6,7 @@
 use rumormill_core::Rng;
 use serde::Serialize;
 
-/// Blocks that at least this many neighbors have count as equally common.
+/// Availability cap: blocks held by at least this many neighbors rank as equally common.
 const COMMON: usize = 30;
 
 /// A torrent's blocks, bucketed into classes by availability: rarest first, stored or requested blocks last. An update

@@ -32,7 +32,7 @@ pub(super) struct Window {
     smoothed_latency: Duration,
     #[serde(rename = "spread")]
     deviation: Duration,
-    /// The time of the last decrease. Losing a request sent before it does not shrink the window again.
+    /// The time of the last decrease. Losses of earlier requests do not shrink the window again.
     shrunk_until: Instant,
 }
 
@@ -55,7 +55,7 @@ impl Window {
         self.blocks as usize
     }
 
-    /// Updates the window for a block that arrived with the latency `after`.
+    /// Updates the window with the latency sample `after` from a received block.
     pub(super) fn arrived(&mut self, after: Duration) {
         if self.best == Duration::MAX {
             (self.smoothed_latency, self.deviation) = (after, after / 2);

@@ -17,7 +17,7 @@ use crate::ring::Id;
 /// The maximum number of blocks queued for upload. Further requests are dropped, and the requester retries.
 const BLOCK_REQUESTS_MAX: usize = 4_096;
 
-/// The upload queue, and the earliest time for its next block.
+/// The upload queue, and the earliest time at which the next block may be sent.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Upload {
     #[serde(skip)]
@@ -36,7 +36,7 @@ struct BlockRequest {
 }
 
 impl Upload {
-    /// Queues at most `most` of the blocks that a peer requested.
+    /// Queues the blocks requested by a peer, up to the limit `most`.
     pub(super) fn enqueue(&mut self, to: PeerId, root: Id, blocks: &[Id], most: usize) {
         let room = (BLOCK_REQUESTS_MAX - self.queue.len()).min(most);
         self.queue.extend(blocks.iter().take(room).map(|&hash| BlockRequest { to, root, hash }));
