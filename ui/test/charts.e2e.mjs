@@ -51,7 +51,7 @@ async function invalidJoin(lab, thermostat) {
   await lab.fill("join-place", thermostat.place);
   await lab.fill("join-key", "sesame");
   await lab.click("join-start");
-  await holds("an invalid key is reported, with the command that generates one", () =>
+  await holds("the invalid-key error suggests running rumormill keygen", () =>
     lab.is("join-error", /44 letters.*rumormill keygen/),
   );
   await lab.picture("charts-join");
@@ -111,7 +111,7 @@ async function messagesAndLog(lab, thermostat) {
   await lab.fill("log-filter", "");
   await lab.picture("charts-log");
   const file = await readFile(join(run.folder, "run.json"), "utf8");
-  await holds("the run does not contain the key", async () => {
+  await holds("the run's metadata omits the key", async () => {
     const recorded = JSON.stringify([run, file]);
     return recorded.includes(thermostat.place) && !recorded.includes(thermostat.key);
   });
@@ -129,7 +129,7 @@ async function stoppedCharts(lab, thermostat) {
     lab.is("network-trouble", /trying again/),
   );
   await lab.click("stop");
-  await holds("the run ends when it is stopped", async () => {
+  await holds("the Stop button ends the run", async () => {
     return (await lab.attribute("run-outcome", "outcome")) === "stopped";
   });
   const { name } = await openRun(page);

@@ -18,7 +18,7 @@ const open = (lab, runs) =>
 
 async function sameSeed(lab, [one, twin]) {
   await open(lab, [one, twin]);
-  await holds("two runs with the same seed do not differ", () => lab.seen("no-difference"));
+  await holds("runs with the same seed are identical", () => lab.seen("no-difference"));
 }
 
 async function differentSeeds(lab, [one, , other]) {

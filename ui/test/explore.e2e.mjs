@@ -30,7 +30,7 @@ async function wall(lab) {
   for (const seed of new Set([first, ...(full ? [2, 11, 23, 40] : [40])])) {
     const args = ["run", "flood", ...set, "--seed", String(seed), "--no-record", "--json"];
     const { outcome } = await command(args);
-    await holds(`seed ${seed} ends as on the command line: ${outcome}`, async () => {
+    await holds(`seed ${seed} has the same outcome in the CLI: ${outcome}`, async () => {
       return outcomes[seed - 1] === letters[outcome];
     });
   }
@@ -79,7 +79,7 @@ async function explained(lab) {
   await holds("the violating event is selected", async () => {
     return (await lab.attribute("event", "event")) === (await lab.attribute("failure", "event"));
   });
-  await holds("only some of the messages are drawn", async () => {
+  await holds("the failure view draws a subset of the messages", async () => {
     const drawn = await page.locator(`${id("failure")} .message`).count();
     return drawn > 0 && drawn < (await lab.number("messages-sent", "value"));
   });

@@ -77,7 +77,7 @@ async function views(lab) {
   await holds("the log has lines", async () => (await lab.number("log", "count")) > 0);
   await lab.page.selectOption(id("log-kind"), "progress");
   await lab.fill("log-peer", "4");
-  await holds("the log is filtered", async () => {
+  await holds("the log shows only lines that match the filter", async () => {
     const lines = await lab.page.locator(`${id("log")} li`).allTextContents();
     return lines.length > 0 && lines.every((text) => /progress/.test(text));
   });
@@ -99,7 +99,7 @@ async function stopAndReturn(lab) {
   await lab.page.selectOption(id("speed"), "0.01");
   await lab.run();
   await holds(
-    "a slow simulation runs",
+    "a slow simulation is shown as running",
     async () => (await lab.attribute("run-state", "state")) === "running",
   );
   await lab.picture("simulation-running");
@@ -118,7 +118,7 @@ async function stopAndReturn(lab) {
     .nth(1)
     .click();
   await holds(
-    "an earlier run opens again",
+    "an earlier run can be reopened",
     async () => (await lab.number("graph-canvas", "edges-drawn")) > 0,
   );
   await lab.page.keyboard.press("?");
@@ -145,13 +145,13 @@ async function many(lab) {
     async () => (await lab.number("graph-canvas", "edges-drawn")) > 50,
   );
   const before = await lab.number("graph-canvas", "frames");
-  await holds("updates keep arriving", async () => {
+  await holds("the graph keeps receiving frames", async () => {
     return (await lab.number("graph-canvas", "frames")) >= before + 10;
   });
   await lab.picture("two-hundred");
   await lab.darkPicture("two-hundred");
   await holds(
-    "200 peers complete",
+    "a run of 200 peers completes",
     async () => (await lab.attribute("run-outcome", "outcome")) === "completed",
   );
 }

@@ -58,7 +58,7 @@ class Graph extends Lab {
   drawn = (key) => this.number("graph-canvas", key);
   /** Waits until this layout has placed all units. */
   settled = (layout, units) =>
-    holds(`${layout} is laid out`, async () => {
+    holds(`the ${layout} layout places all units`, async () => {
       const is = await this.attribute("graph-canvas", "layout");
       return is === layout && (await this.coords()).length === units;
     });
@@ -354,7 +354,7 @@ async function sides(graph, run, events) {
   });
   await graph.open(run, "?t=0.03");
   await graph.settled("ring", 40);
-  await holds("before the partition there are no sides", async () => {
+  await holds("no sides are shown before the partition", async () => {
     const t = await graph.attribute("cursor", "t");
     const n = await graph.number("cursor", "n");
     const drawn = (await graph.drawn("edges-drawn")) > 0;

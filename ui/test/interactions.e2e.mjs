@@ -67,7 +67,7 @@ async function parameters(lab) {
   await holds("the branch completes", async () => (await openRun(page)).outcome === "completed");
   const branch = await openRun(page);
   const { plan, parent: of } = runJson(branch);
-  await holds("run.json has the change at the branch point", async () => {
+  await holds("run.json records the parameter change at the branch point", async () => {
     const [{ at, fault }] = plan.faults;
     const value = fault.set.parameters.create_every.span;
     return (
@@ -88,7 +88,7 @@ async function parameters(lab) {
         .join("\n");
     return lines(before) === lines(after) && lines(before).length > 1000;
   });
-  await holds("afterwards, peers create a message every 100 ms instead of 20 ms", async () => {
+  await holds("the branch uses the new 100 ms message interval", async () => {
     const late = (events) => creations(events).filter(({ set }) => set >= t);
     const is = (wanted) => (one) => Math.abs(one.took - wanted) < 1e-9;
     return (
@@ -130,14 +130,14 @@ async function requests(lab) {
   const run = await openRun(page);
   const { plan, by_hand } = runJson(run);
   const { at, fault } = plan.faults[1];
-  await holds("run.json has the one valid request, between the pause and the resume", async () => {
+  await holds("run.json records only the valid request", async () => {
     const { peers, text } = fault.request;
     return (
       plan.faults.length === 3 && by_hand === 2 && String(peers.numbers) === "2" && text === "sync"
     );
   });
   const events = eventsOf(basename(run.folder));
-  await holds("peer 2 then syncs with all its neighbors, after its disk delay", async () => {
+  await holds("the request makes peer 2 sync with all neighbors", async () => {
     const requestedAt = seconds(at);
     const compares = events.filter(
       (e) => e.kind === "sent" && e.name === "compare" && e.peer === 2,
@@ -153,13 +153,13 @@ async function unrecorded(lab) {
   await start(lab, { messages: 5, speed: "max", record: false });
   await holds("a run without a recording completes", completed(lab));
   const run = await openRun(page);
-  await holds("nothing was recorded", async () => {
+  await holds("an unrecorded run creates no directory", async () => {
     return run.folder === null && readdirSync(runs).length === before;
   });
   await holds("the timeline says that the run cannot be rewound", () =>
     lab.is("band", /has no recording, so it cannot be rewound/),
   );
-  await holds("the totals are still shown", async () => {
+  await holds("an unrecorded run shows message totals", async () => {
     return (await lab.number("messages-sent", "value")) === run.messages.sent;
   });
   await holds("the playback controls are disabled", async () => {
@@ -176,7 +176,7 @@ async function unrecorded(lab) {
   await holds("the cursor cannot be dragged", async () => {
     return (await lab.attribute("cursor", "live")) !== "false" && !/[?&]t=/.test(page.url());
   });
-  await holds("every peer's targets are still shown", async () => {
+  await holds("an unrecorded run shows target progress", async () => {
     const text = (await lab.text("peer-3")) ?? "";
     return text.includes(`messages: ${5 * 6}/${5 * 6}`);
   });

@@ -95,7 +95,7 @@ async function simulated(lab) {
   await press(page, "x");
   await holds("pressing x cuts the link", () => lab.is("toast", /cut between peer 1 and peer 2/));
   await lab.click("heal");
-  await holds("all links heal", () => lab.is("toast", /all links are healed/));
+  await holds("Heal restores all links", () => lab.is("toast", /all links are healed/));
   await lab.click("conditions");
   await lab.fill("conditions-delay", "3ms");
   await lab.fill("conditions-loss", "20");
@@ -239,7 +239,7 @@ async function branches(lab) {
 async function processes(lab) {
   const { page } = lab;
   await startEndless(lab, "processes");
-  await holds("real peers come up", () => lab.is("peer-2", /messages: [1-9]/));
+  await holds("real peers report progress", () => lab.is("peer-2", /messages: [1-9]/));
   const before = await openRun(page);
   await setDetails(page, { peer: "2" });
   await holds("a real peer accepts faults", async () => {

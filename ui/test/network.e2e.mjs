@@ -125,7 +125,7 @@ async function fades(lab, run) {
     .find(({ fresh, old }) => fresh[1] > 0 && fresh[1] < 0.3 && old[1] > 2.5);
   await open(lab, run, "graph", `t=${found.t}`);
   const now = (await cursorOf(lab.page)).t;
-  await holds(`${found.fresh[0]} is drawn stronger than ${found.old[0]}`, async () => {
+  await holds(`recent link ${found.fresh[0]} is bolder than ${found.old[0]}`, async () => {
     const strong = await strength(lab.page, ...found.fresh[0].split("-").map(Number));
     const weak = await strength(lab.page, ...found.old[0].split("-").map(Number));
     return strong > 1.8 * weak && weak > 3;
@@ -183,7 +183,7 @@ async function tints(lab, run) {
     const stays = ([sent]) => tints.get(sent.peer) === tints.get(sent.other);
     return passed.length > 50 && passed.every(stays);
   });
-  await holds(`the ${lost.length} messages lost to the partition crossed sides`, async () => {
+  await holds(`all ${lost.length} partition drops were between different sides`, async () => {
     const crosses = ([sent]) => tints.get(sent.peer) !== tints.get(sent.other);
     return lost.length > 50 && lost.every(crosses);
   });
@@ -260,7 +260,7 @@ async function panel(lab, run) {
     const expected = took(from, to);
     const middle = expected[Math.floor((expected.length - 1) / 2)];
     await holds(
-      `${expected.length} messages took ${expected[0]} to ${expected.at(-1)} s`,
+      `latency of ${expected.length} messages is ${expected[0]} to ${expected.at(-1)} s`,
       async () => {
         const actual = await direction("link-took", from, to).evaluate((at) => ({ ...at.dataset }));
         const near = (a, b) => Math.abs(Number(a) - b) < 1e-9;

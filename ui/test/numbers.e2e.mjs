@@ -64,7 +64,7 @@ async function deliveries(lab) {
   await holds("a crashed peer has no role", async () => {
     return (await lab.attribute(`peer-${peer}`, "caption")) === "crashed";
   });
-  await holds("the legend counts each kind", async () => {
+  await holds("the legend counts messages by kind", async () => {
     const entries = await page.locator('[aria-label="Message kinds"] button').all();
     for (const entry of entries) {
       const name = await entry.locator(".legend-name").textContent();
@@ -77,7 +77,7 @@ async function deliveries(lab) {
     return entries.length >= 3;
   });
   await lab.load(`#/run/${link}`);
-  await holds("the timeline counts events and the panel counts handler calls", async () => {
+  await holds("event and handler-call counts match the trace", async () => {
     const calls = ["started", "restarted", "delivered", "timer"].map((kind) => count(trace, kind));
     const shown = digits(await lab.text("handler-calls"));
     return (await cursorOf(page)).of === trace.length && shown === calls.reduce((a, b) => a + b);
@@ -102,7 +102,7 @@ async function colours(lab) {
   const colour = new Map(first);
   const moved = second.filter(([name], i) => colour.has(name) && first[i]?.[0] !== name);
   await holds(
-    "kinds keep their colours when they appear in another order",
+    "message kinds keep their colours across different runs",
     async () => {
       return moved.length > 0 && moved.every(([name, now]) => colour.get(name) === now);
     },
@@ -130,7 +130,7 @@ async function permalink(lab, server) {
   await lab.load("#/");
   await lab.click("experiment-election");
   await lab.page.selectOption(id("run-speed"), "max");
-  await holds("a run ends", () => lab.is("run-outcome", /^Completed/));
+  await holds("the run completes", () => lab.is("run-outcome", /^Completed/));
   const link = runInAddress(lab.page);
   const context = lab.page.context();
   await lab.page.close();

@@ -15,14 +15,14 @@ async function firstVisit(lab) {
   await page.click('[aria-label="Use the light theme"]');
   await holds("the theme can be changed", async () => (await theme()) === "light");
   await page.reload();
-  await holds("the change survives a reload", async () => (await theme()) === "light");
+  await holds("the theme survives a reload", async () => (await theme()) === "light");
   await lab.choose("flood");
   await page.click('[aria-label="Hide the left panel"]');
   await holds("the left panel collapses", async () => !(await lab.seen("run")));
   await page.click('[aria-label="Show the left panel"]');
   await holds("the left panel expands", () => lab.seen("run"));
   await lab.click("tab-services");
-  await holds("an empty list of services names the commands that start one", async () =>
+  await holds("the empty service list suggests commands to start a service", async () =>
     /rumormill store up.*rumormill tracker/.test(await textOf(page, ".left .runs")),
   );
   await lab.picture("no-store");
@@ -86,7 +86,7 @@ async function keyboard(lab) {
   await page.focus(id("param-messages"));
   for (const key of ["ArrowLeft", "Space", "k"]) await page.keyboard.press(key);
   await flush(page, 300);
-  await holds("keys typed into a field are not shortcuts", async () => {
+  await holds("typing in a field triggers no shortcuts", async () => {
     const now = await cursorOf(page);
     return now.t === t && now.speed === 0 && !(await lab.seen("branch"));
   });

@@ -67,7 +67,7 @@ await finish(async () => {
       deliveries.every(({ id, cause }) => actual.has(`${cause} ${id}`))
     );
   });
-  await check("the run and its peers are named", async () => {
+  await check("the export names the run and its peers", async () => {
     const processes = (await rows("select name from process where name is not null")).map(
       ({ name }) => name,
     );

@@ -118,7 +118,7 @@ async function lookup(lab) {
   let messages = 0;
   for (let at = end; at.id !== begin.cause; at = known.get(at.cause))
     if (at.kind === "delivered" && at.peer !== at.other) messages += 1;
-  await holds("the hops are the messages since the invocation", async () => hops === messages, 0);
+  await holds("the operation's hop count matches the trace", async () => hops === messages, 0);
   await holds(
     "the operation's key is drawn on the ring",
     async () => key === Number(begin.text.split("\t")[1]),

@@ -192,7 +192,7 @@ async function manualGossip(lab) {
   };
   await request(4, "set x 5");
   const first = (of) => Number(of.held.split(",")[0]);
-  await holds("an update entered at a front end reaches its own replica first", async () => {
+  await holds("an update reaches its front end's replica first", async () => {
     const [one, two] = await shown(lab);
     return first(one) >= 1 && (first(two) || 0) < first(one);
   });
@@ -207,7 +207,7 @@ async function manualGossip(lab) {
     return rows.length === 3 && rows.every((row) => first(row) >= 1);
   });
   await request(5, "get x");
-  await holds("the other front end then returns the value", () =>
+  await holds("the other front end reads the value after gossip", () =>
     lab.is("answers", /peer 5 returned "5"/),
   );
   await request(3, "offline");

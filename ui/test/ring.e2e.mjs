@@ -95,7 +95,7 @@ async function bars(lab, run) {
   const last = new Map();
   for (const event of run.trace)
     if (event.kind === "measured" && event.name === "successors") last.set(event.peer, event.value);
-  await holds("the longest bar is the maximum value", async () => {
+  await holds("the summary gives the longest bar's value", async () => {
     const most = Math.max(...last.values());
     return most > 0 && (await lab.is("graph-related", new RegExp(`Longest bar: ${most}$`)));
   });
@@ -122,7 +122,7 @@ async function reasons(lab) {
   const { peer, text } = notes.at(-1);
   const [, other, why] = text.match(/^link to (\d+): (.*)$/);
   await open(lab, run, `?link=${peer}-${other}`);
-  await holds(`the link from ${peer} to ${other} is explained`, async () => {
+  await holds(`the inspector shows why ${peer} linked to ${other}`, async () => {
     const shown = lab.page.locator(`${id("link-why")}[data-from="${peer}"][data-to="${other}"]`);
     return ((await shown.textContent({ timeout: 1000 }).catch(() => "")) ?? "").includes(why);
   });

@@ -47,7 +47,7 @@ async function compare(lab) {
   await lab.click(`pick-${ids[1]}`);
   await lab.picture("setup-pick");
   await lab.click("compare");
-  await holds("two runs open a comparison with its own URL", async () =>
+  await holds("comparing two runs opens a URL that names both", async () =>
     page.url().endsWith(`#/compare?runs=${ids.map(encodeURIComponent).join(",")}`),
   );
   await lab.click("tab-experiments");

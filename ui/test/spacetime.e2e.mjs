@@ -99,7 +99,7 @@ async function marksAndArrows(lab, run) {
       (await diagram.number("arrows")) === messages(trace).length &&
       (await diagram.number("drawn")) === messages(trace).length,
   );
-  await holds("the summary has the same message count", async () =>
+  await holds("the summary's message count matches the trace", async () =>
     (await diagram.words()).includes(`${messages(trace).length} messages`),
   );
   const peers = [...new Set(atPeers.map((e) => e.peer))].sort((a, b) => a - b);
@@ -160,7 +160,7 @@ async function causality(lab, run) {
   );
   await lab.click("go-there");
   await holds(
-    "the cursor goes to the event",
+    "the cursor seeks to the selected event",
     async () => Math.abs((await lab.number("cursor", "t")) - first.t) < 1e-6,
   );
 }
@@ -176,7 +176,7 @@ async function searching(lab, run) {
   const pushes = trace.filter((e) => e.kind === "delivered" && e.name === "push" && e.peer === 3);
   await search("delivered push peer 3");
   await holds(
-    `"delivered push peer 3" finds ${pushes.length}`,
+    `"delivered push peer 3" finds ${pushes.length} events`,
     async () => (await lab.number("found-words", "count")) === pushes.length,
   );
   await lab.page.focus(id("spacetime"));
@@ -233,7 +233,7 @@ async function zooming(lab, run) {
   await holds("the wheel zooms to a fifth of a millisecond", zoomed);
   await diagram.settled();
   await holds(
-    "the event stays in view",
+    "zooming keeps the event in view",
     async () =>
       (await diagram.number("from")) <= event.t && event.t <= (await diagram.number("to")),
   );
@@ -244,7 +244,7 @@ async function zooming(lab, run) {
   });
   await diagram.click(event);
   await holds(
-    "the single event can be selected",
+    "an event can be selected when zoomed in",
     async () => (await diagram.selected()) === event.id,
   );
   await holds("the time range is in the URL", async () => /from=.*to=/.test(lab.page.url()));
@@ -261,7 +261,7 @@ async function keyboardNavigation(lab, run) {
   await lab.page.focus(id("spacetime"));
   for (const key of ["ArrowRight", "ArrowRight", "ArrowRight", "Enter"])
     await lab.page.keyboard.press(key);
-  await holds("three steps to the right and Enter select an event", async () =>
+  await holds("the right arrow key followed by Enter selects an event", async () =>
     known.has(await diagram.selected()),
   );
   const at = await diagram.selected();
@@ -402,7 +402,7 @@ async function lastDelivery(lab, run) {
     async () => (await diagram.selected()) === last.id,
   );
   await lab.click("drawer-why");
-  await holds(`the message travelled through ${through.join(", ")}`, async () => {
+  await holds(`the causal chain passes through peers ${through.join(", ")}`, async () => {
     const hops = await lab.page
       .locator(`${id("path")} .hop`)
       .evaluateAll((all) => all.map((e) => e.querySelectorAll(".number")[2].textContent));

@@ -45,7 +45,7 @@ async function statesAndTransitions(lab, run) {
     return names.length > 1;
   });
   const end = counts(run.trace, Number.POSITIVE_INFINITY);
-  await holds("the counts match the end of the run", async () => {
+  await holds("the final state counts match the trace", async () => {
     for (const name of names)
       if ((await countShown(lab, name)) !== (end.get(name) ?? 0)) return false;
     return true;

@@ -154,7 +154,7 @@ async function membership(lab, store) {
   await lab.picture("store-let-go");
   await store.member(2, true);
   await store.member(5, false);
-  await holds("both changes can be reversed", async () => {
+  await holds("membership changes can be reversed", async () => {
     const [[name] = []] = await spares(lab);
     return name === "replica-5" && (await agrees(lab, store));
   });
@@ -239,7 +239,7 @@ async function serviceModes(lab, store) {
   await lab.click("replica-2-online");
   await holds("the replica can be set online again", async () => (await service(2)) === "online");
   await lab.click("gossip-1");
-  await holds("a replica gossips when asked", () => lab.is("toast", /Replica 1 sent gossip/));
+  await holds("a replica gossips on demand", () => lab.is("toast", /Replica 1 sent gossip/));
 }
 
 /** Kills a replica while its supervisor is suspended, which delays the restart. */
@@ -348,7 +348,7 @@ async function addedByAddress(lab) {
   await lab.page.evaluate(() => {
     location.hash = "#/store/no-address";
   });
-  await holds("a malformed address shows a valid example", async () =>
+  await holds("the malformed-address error gives a valid example", async () =>
     /http:\/\/127\.0\.0\.1:40123/.test(await lab.page.locator(".centre").textContent()),
   );
 }

@@ -78,7 +78,7 @@ async function scrub(lab, events) {
   await holds("the timeline shows the event at the cursor", async () => {
     return (await lab.attribute("cursor-event", "event")) === events[n - 1].id;
   });
-  await holds("the URL has the time", async () => /[?&]t=[\d.]+/.test(page.url()));
+  await holds("the URL has the cursor time", async () => /[?&]t=[\d.]+/.test(page.url()));
   await lab.picture("time-past");
   await lab.click("step-forward");
   await holds("a step forward advances one event", async () => {
@@ -100,7 +100,7 @@ async function marks(lab, events) {
     ["restart", "restarted"],
   ]) {
     const all = events.filter((e) => e.kind === of);
-    await holds(`${kind} marks stand for ${all.length} events`, async () => {
+    await holds(`${kind} markers account for ${all.length} events`, async () => {
       const counts = await page
         .locator(id(`mark-${kind}`))
         .evaluateAll((list) => list.map((at) => Number(at.dataset.count)));
@@ -147,7 +147,7 @@ async function keys(lab, events) {
   });
   await press(page, "End");
   await holds("End seeks to the end", async () => (await cursorOf(page)).n === events.length);
-  await holds("the URL has no time at the end", async () => !/[?&]t=/.test(page.url()));
+  await holds("the URL omits t at the run's end", async () => !/[?&]t=/.test(page.url()));
 }
 
 async function addresses(lab, events) {
@@ -156,7 +156,7 @@ async function addresses(lab, events) {
   for (const share of full ? [0.03, 0.21, 0.5, 0.77, 0.93] : [0.21, 0.77]) {
     const t = Number((share * last).toFixed(6));
     await setDetails(page, { t: String(t) });
-    await holds(`the URL opens ${t} s`, async () => {
+    await holds(`the URL sets the cursor to ${t} s`, async () => {
       const now = await cursorOf(page);
       return Math.abs(now.t - t) < 1e-9 && now.n === upTo(events, t);
     });
@@ -164,7 +164,7 @@ async function addresses(lab, events) {
   await addressSettled(page);
   const before = await cursorOf(page);
   await page.reload();
-  await holds("the position survives a reload", async () => {
+  await holds("the cursor position survives a reload", async () => {
     const now = await cursorOf(page);
     return now.n === before.n && Math.abs(now.t - before.t) < 1e-9;
   });
@@ -220,7 +220,7 @@ async function state(lab, events) {
   await lab.picture("time-state");
   const before = await page.locator(id("state-tree")).innerText();
   await press(page, "End");
-  await holds("the state is different at the end", async () => {
+  await holds("the inspected state updates after seeking to the end", async () => {
     const now = await page.locator(id("state-tree")).innerText();
     return now !== before && (await lab.attribute("peer-state", "t")) !== String(event.t);
   });
@@ -270,7 +270,7 @@ async function lastDelivery(lab) {
   const events = await recordingOf(page);
   const last = events.filter((e) => e.kind === "progress" && e.value === e.goal).at(-1);
   await page.locator(id("mark-target")).click();
-  await holds("the target's marker seeks to when the last peer met the target", async () => {
+  await holds("the target marker seeks to the last peer's completion", async () => {
     return (await lab.attribute("cursor-event", "event")) === last.id;
   });
   await lab.click("cursor-event");

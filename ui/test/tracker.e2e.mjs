@@ -166,7 +166,7 @@ async function removal(lab, nodes) {
   await holds("a suspect that stays silent is removed", () =>
     lab.is("tracker-gone", new RegExp(`^Removed: ${name(last)}`)),
   );
-  await holds("the graph has one node fewer", async () => {
+  await holds("the removed node disappears from the graph", async () => {
     return (await lab.number("tracker-canvas", "nodes")) === nodes.count - 1;
   });
   await holds("the removal is announced to screen readers", () =>

@@ -136,7 +136,7 @@ mod tests {
     use super::{Failure, Runner, cpu_time, display};
 
     #[test]
-    fn user_and_system_times_are_added() {
+    fn cpu_time_sums_user_and_system_times() {
         assert_eq!(cpu_time("0m0.000000s 0m0.250000s\n2m1.500s 0m3,25s\n"), Duration::from_secs(125));
     }
 

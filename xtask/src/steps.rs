@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_full_run_includes_the_digests() {
+    fn digests_step_is_planned_only_for_full_runs() {
         assert_eq!(Plan::new(&[], true).steps, Step::ALL);
         assert!(!Plan::new(&[], false).steps.contains(&Step::Digests));
     }

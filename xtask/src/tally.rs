@@ -124,14 +124,14 @@ mod tests {
     }
 
     #[test]
-    fn skipped_tests_are_named() {
+    fn tally_records_skip_names_and_reasons() {
         let tally = read("  SKIP [   ] (───) net a::b\ntest src/lib.rs - c (line 3) ... ignored\nSKIPPED d: no e");
         let expected = ["net a::b: marked as ignored", "src/lib.rs - c (line 3): marked as ignored", "d: no e"];
         assert_eq!(tally.skips, expected);
     }
 
     #[test]
-    fn a_test_that_returns_early_counts_as_one_skip() {
+    fn reclassify_counts_each_skipped_test_once() {
         let mut tally = read("5 passed, 0 failed, 1 skipped");
         tally.reclassify("b\tno broker\na\tno Python\nb\tno broker\n");
         assert_eq!((tally.passed, tally.skipped), (3, 3));

@@ -62,7 +62,7 @@ describe("metrics", () => {
     ]);
   });
 
-  it("colour a message kind independently of the series order", () => {
+  it("keep each kind's colour when the series are reordered", () => {
     const kinds = group("messages-kinds");
     if (!kinds) throw new Error("no kinds");
     const reversed = { ...kinds, series: kinds.series.toReversed() };
@@ -98,7 +98,7 @@ describe("comparisons", () => {
     expect(plot.curves[0]?.dash).not.toBe(plot.curves[1]?.dash);
   });
 
-  it("read a value from the column that contains the time", () => {
+  it("look up a metric's value by time", () => {
     const [of] = long.series;
     if (!of) throw new Error("no series");
     expect([-1, 0, 1.99, 2, 4, 4.01].map((t) => valueAt(long, of, t))).toEqual([
@@ -134,7 +134,7 @@ describe("sweeps", () => {
     points: [point(1000, [8, 10]), point(10, [1, 3])],
   };
 
-  it("plot the points in order, with a range band and a dot per run", () => {
+  it("plot sorted points with range bands and per-run dots", () => {
     const plot = sweepPlot(sweep, "sent", "#000");
     expect(plot.x).toEqual([10, 1000]);
     expect(plot.logX).toBe(true);

@@ -40,13 +40,13 @@ describe("durations", () => {
       expect(parseDuration(problem)).toBeNull();
   });
 
-  it("keep their nanoseconds in a plan", () => {
+  it("convert to plan spans with nanosecond precision", () => {
     expect(spanOf(1.25)).toEqual({ secs: 1, nanos: 250_000_000 });
     expect(spanOf(0.9999999999)).toEqual({ secs: 1, nanos: 0 });
     expect(secondsOf(spanOf(3.000000001))).toBeCloseTo(3.000000001, 9);
   });
 
-  it("are formatted as the lab formats them", () => {
+  it("are formatted in the most compact unit", () => {
     expect([0, 5e-5, 0.005, 1.5, 300].map(formatDuration)).toEqual([
       "0 s",
       "50 µs",
@@ -58,7 +58,7 @@ describe("durations", () => {
 });
 
 describe("faults", () => {
-  it("have the same descriptions as in the lab", () => {
+  it("are described in the lab's wording", () => {
     const numbers = Array.from({ length: 19 }, (_, i) => i + 1);
     expect(describeFault({ crash: { peers: { numbers } } })).toBe(
       "peers 1, 2, 3, 4, 5, 6, 7, 8 and 11 more crash",
@@ -90,7 +90,7 @@ describe("faults", () => {
     ]);
   });
 
-  it("are parsed from form input, with an error for invalid input", () => {
+  it("are parsed and validated from form input", () => {
     const peers = { numbers: [3] };
     expect(parseSlowdown(peers, "50ms")).toEqual({
       faults: [{ slow: { peers, by: { secs: 0, nanos: 50_000_000 } } }],
@@ -120,7 +120,7 @@ describe("faults", () => {
 });
 
 describe("the fault mode", () => {
-  it("injects into a live run and branches from the past of a simulation", () => {
+  it("depends on the run's state and cursor position", () => {
     expect(faultModeOf(run, false).can).toBe("inject");
     expect(faultModeOf(run, true).can).toBe("branch");
     expect(faultModeOf({ ...run, state: "ended", live: false }, false).can).toBe("branch");
@@ -145,7 +145,7 @@ describe("the state tree", () => {
     ],
   });
 
-  it("marks changed fields with their old values and expands their parents", () => {
+  it("reveals changed fields with their previous values", () => {
     const { lines, more } = treeLines(state("b"), state("a"), ["known.7"], new Map());
     expect(lines.map((l) => [l.path, l.text, l.changed, l.before])).toEqual([
       ["round", "3", false, null],
@@ -156,7 +156,7 @@ describe("the state tree", () => {
     expect(more).toBe(2);
   });
 
-  it("expands and collapses nodes as the user chooses", () => {
+  it("honours manually expanded and collapsed nodes", () => {
     const { lines } = treeLines(
       state("b"),
       null,
@@ -169,13 +169,13 @@ describe("the state tree", () => {
     expect(lines.map((l) => l.path).slice(0, 4)).toEqual(["round", "known", "far", "far.0"]);
   });
 
-  it("does not mark a field whose name merely starts with a changed path", () => {
+  it("matches changed paths by whole field name", () => {
     const { lines } = treeLines(state("b"), null, ["rou"], new Map());
     expect(lines.some((l) => l.changed)).toBe(false);
   });
 });
 
-it("queries state by event if the cursor is at one, otherwise by time", () => {
+it("prefers the cursor's event to its time in state queries", () => {
   const event = line({ id: "9", t: 1.5 });
   const at = { t: 1.5, n: 4, of: 9, event, speed: 0, live: false };
   expect(queryPosition(at)).toEqual({ event: "9" });

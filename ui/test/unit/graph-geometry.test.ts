@@ -56,7 +56,7 @@ describe("the camera", () => {
   const size = { width: 800, height: 600 };
   const camera = { x: 0.5, y: -0.25, scale: 200 };
 
-  it("converts to screen coordinates and back", () => {
+  it("round-trips points through screen coordinates", () => {
     const [x, y] = toWorld(camera, size, ...toScreen(camera, size, 0.3, 0.7));
     expect(x).toBeCloseTo(0.3);
     expect(y).toBeCloseTo(0.7);
@@ -70,7 +70,7 @@ describe("the camera", () => {
     expect(after[1]).toBeCloseTo(before[1]);
   });
 
-  it("limits the zoom", () => {
+  it("clamps the zoom to the maximum scale", () => {
     let now = camera;
     for (let i = 0; i < 200; i++) now = zoomAt(now, size, [0, 0], 2, 200);
     expect(now.scale).toBe(200 * 80);
@@ -97,7 +97,7 @@ describe("links", () => {
     return links;
   }
 
-  it("halve in opacity with each second of run time, down to a minimum", () => {
+  it("fade with a half-life of one second", () => {
     const [now, one, two] = [opacity(0), opacity(1), opacity(2)];
     const minimum = opacity(100);
     expect((now - minimum) / (one - minimum)).toBeCloseTo(2);
@@ -111,7 +111,7 @@ describe("links", () => {
     expect(width({ count: 1, bytes: 128 }, "bytes")).toBeCloseTo(wide(1));
   });
 
-  it("are selected by recency when their number is limited", () => {
+  it("are limited to the most recent when over budget", () => {
     const model = modelOf(4, [
       [1, 2, 0, 1],
       [2, 3, 0, 3],
@@ -137,7 +137,7 @@ describe("links", () => {
 describe("colours", () => {
   const palette = { low: "#c2412d", middle: "#d9a441", high: "#2f8f5b" };
 
-  it("go from red through amber to green", () => {
+  it("map progress from red through amber to green", () => {
     expect(progressColor(0, palette)).toBe("rgb(194, 65, 45)");
     expect(progressColor(0.5, palette)).toBe("rgb(217, 164, 65)");
     expect(progressColor(1, palette)).toBe("rgb(47, 143, 91)");

@@ -59,7 +59,7 @@ describe("the site layout", () => {
     expect(sitesOf(null)).toBeNull();
   });
 
-  it("places peer p near site (p - 1) % sites", () => {
+  it("assigns peers to sites round-robin", () => {
     const sites = sitesOf(REGIONS);
     if (!sites) throw new Error("expected sites");
     const peers = Array.from({ length: 30 }, (_, i) => i + 1);
@@ -92,7 +92,7 @@ describe("the tree of first deliveries", () => {
     { peer: 4, parent: 3, t: 0.3 },
   ];
 
-  it("puts the origin at the centre and each hop one ring further out", () => {
+  it("places peers on concentric rings by hop count", () => {
     const points = radial(branches, [1, 2, 3, 4]);
     const far = [0, 1, 2, 3].map((i) => Math.hypot(points[2 * i] ?? 0, points[2 * i + 1] ?? 0));
     expect(far[0]).toBeCloseTo(0);
@@ -148,14 +148,14 @@ describe("partitions", () => {
     expect(partitionAt(undefined, 6)).toBeNull();
   });
 
-  it("put each peer in the first group that lists it, and the rest on an extra side", () => {
+  it("assign each peer to the first matching side", () => {
     const sides = sidesOf(partitionAt(plan, 4) ?? [], 6);
     expect([...(sides?.of.slice(1) ?? [])]).toEqual([1, 0, 1, 0, 2, 2]);
     expect(sides?.counts).toEqual([2, 2, 2]);
     expect(sidesOf(["all"], 3)?.counts).toEqual([3]);
   });
 
-  it("have sides for a random group only if its peers are listed", () => {
+  it("require a resolved peer list for random groups", () => {
     const drawn = { count: 2, draw: 1 };
     expect(sidesOf([{ random: drawn }], 6)).toBeNull();
     const sides = sidesOf([{ random: { ...drawn, peers: [2, 5] } }], 6);
@@ -182,7 +182,7 @@ describe("groups", () => {
     expect(connected(model.edges, 2).counts).toEqual([1, 1]);
   });
 
-  it("replace their peers until expanded, unless they have only one peer", () => {
+  it("collapse two or more peers into one expandable disc", () => {
     const model = modelOf(4, [
       [1, 2, 0, 1],
       [2, 3, 0, 1],
@@ -208,7 +208,7 @@ describe("groups", () => {
     ]);
   });
 
-  it("merge parallel links and omit internal ones", () => {
+  it("merge parallel links and omit intra-group links", () => {
     const model = modelOf(4, [
       [1, 3, 0, 1],
       [2, 4, 0, 2],
@@ -241,7 +241,7 @@ describe("shortest paths", () => {
     expect(shortest(edges, 1, 4)).toEqual({ peers: [1, 5, 4], forward: true });
   });
 
-  it("ignore direction only if there is no directed path", () => {
+  it("fall back to undirected search", () => {
     const edges = edgesOf([
       [2, 1],
       [2, 3],
@@ -355,7 +355,7 @@ describe("an arrangement", () => {
   });
 });
 
-it("restores an equal run model from a cloned snapshot", () => {
+it("round-trips the run model through a cloned snapshot", () => {
   const model = modelOf(3, [
     [1, 2, 0, 0.5],
     [1, 2, 1, 1.5],

@@ -66,7 +66,7 @@ describe("neighbor relations", () => {
     return model;
   }
 
-  it("hold the latest report and are cleared by a hello", () => {
+  it("keep the latest report until the model resets", () => {
     const model = ring();
     model.apply({
       type: "frame",
@@ -104,7 +104,7 @@ describe("the hops that led to an event", () => {
     line("delivered", to, from),
   ];
 
-  it("start after the last event that is not a message", () => {
+  it("start after the last non-message event", () => {
     const lookup = [...passes(1, 5), ...passes(5, 1), ...passes(1, 7), ...passes(7, 1)];
     const path = [line("started", 1), ...passes(1, 2), line("timer", 1), ...lookup];
     expect(hopsOf([...path, line("indicated", 1)])).toEqual([

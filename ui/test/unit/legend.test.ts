@@ -7,7 +7,7 @@ import { modelOf } from "./run-model";
 
 afterAll(() => void vi.unstubAllGlobals());
 
-it("updates a relation's link count when totals arrive after its name", async () => {
+it("updates the legend when relation totals arrive late", async () => {
   const { run } = modelOf(3, []);
   const body = stubBrowser({ "/api/runs/r1": run });
   const { openModel, openRun } = await import("../../src/state/open-run");

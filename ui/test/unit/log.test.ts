@@ -8,13 +8,13 @@ import { line } from "./log-line";
 const names = (entries: readonly object[]) =>
   entries.map((e) => ("gap" in e ? `+${e.gap}` : (e as { id: string }).id));
 
-it("appends only the live events that follow the last shared event", () => {
+it("merges fetched and live events at their overlap", () => {
   const found = ["1", "2", "3"].map((id) => line({ id, t: Number(id) }));
   const live = [{ gap: 4 }, line({ id: "3", t: 3 }), { gap: 2 }, line({ id: "9", t: 9 })];
   expect(names(join(found, live))).toEqual(["1", "2", "3", "+2", "9"]);
 });
 
-it("returns the other list if either is empty", () => {
+it("merges logs when either side is empty", () => {
   const live = [line({ id: "1" })];
   expect(join([], live)).toBe(live);
   expect(names(join([line({ id: "7" })], []))).toEqual(["7"]);

@@ -38,7 +38,7 @@ describe("network faults", () => {
   };
   const on = (t: number, from: number, to: number) => linkStateOf(stateAt(t), from, to);
 
-  it("apply up to the given time, and a link's latest fault takes precedence", () => {
+  it("determine each link's state at a given time", () => {
     expect(on(0.9, 1, 2)).toEqual({ apart: false, cut: false, own: null });
     expect([on(1, 1, 2).cut, on(1, 2, 1).cut]).toEqual([true, false]);
     expect([on(2, 1, 3).own, on(2, 3, 1).own]).toEqual([lossy, null]);
@@ -50,7 +50,7 @@ describe("network faults", () => {
     expect([healed.sides, healed.everywhere]).toEqual([null, slow]);
   });
 
-  it("report a change when seeking forward or backward across a fault", () => {
+  it("report a change when a seek crosses a fault", () => {
     const history = new NetworkHistory();
     expect([0, 0.5, 1, 1.5, 0.5, 0.4].map((t) => history.seek(plan, t, 6))).toEqual([
       ...[true, false, true, false, true, false],

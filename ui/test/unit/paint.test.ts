@@ -28,7 +28,7 @@ function covers(density: Density, strength = 1): Map<Rgb, number[]> {
 const at = (x: number, y: number) => y * SIDE + x;
 
 describe("the link density map", () => {
-  it("is darkest where most links cross, regardless of their order", () => {
+  it("is darkest at crossings regardless of drawing order", () => {
     const lines: [number, number, number, number][] = [
       [0, 5, 19, 5],
       [0, 10, 19, 10],
@@ -52,7 +52,7 @@ describe("the link density map", () => {
     expect(cover[at(18, 3)]).toBeGreaterThan(0);
   });
 
-  it("clips links to the canvas and draws nothing for off-screen links", () => {
+  it("clips links to the canvas", () => {
     const density = new Density(SIDE, SIDE);
     density.add(-1e6, 4, 1e6, 4, 1, BLUE);
     const cover = covers(density).get(BLUE) ?? [];
@@ -63,7 +63,7 @@ describe("the link density map", () => {
     expect(covers(outside).size).toBe(0);
   });
 
-  it("keeps colours separate and can be dimmed", () => {
+  it("renders each colour as a separate, dimmable layer", () => {
     const density = new Density(SIDE, SIDE);
     density.add(0, 2, 19, 2, 1, BLUE);
     density.add(0, 8, 19, 8, 1, RED);
@@ -74,7 +74,7 @@ describe("the link density map", () => {
   });
 });
 
-it("draws fewer links when frames are slow and more when they are fast", () => {
+it("adapts the link budget to the frame time", () => {
   const budget = new LinkBudget(12);
   const start = budget.links(false);
   for (let i = 0; i < 20; i++) budget.record(100);
@@ -94,12 +94,12 @@ describe("cells", () => {
     return viewport as unknown as Viewport;
   }
 
-  it("stay collapsed while they are small", () => {
+  it("stay collapsed when zoomed out", () => {
     expect(expandedCells(viewportOf(15))).toEqual([]);
     expect(expandedCells(viewportOf(100))).toEqual([]);
   });
 
-  it("expand when large and visible, limited to the sixteen nearest the centre", () => {
+  it("expand nearest the centre first, up to sixteen", () => {
     expect(expandedCells(viewportOf(400))).toEqual([0, 1, 40, 41]);
     const near = expandedCells(viewportOf(120));
     expect(near).toHaveLength(16);

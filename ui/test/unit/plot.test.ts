@@ -19,7 +19,7 @@ const data: PlotData = {
 };
 
 describe("plots", () => {
-  it("escape CSV fields that a spreadsheet would treat as formulas", () => {
+  it("escape spreadsheet formulas in CSV fields", () => {
     expect(csv({ ...data, xName: "=1+1", xUnit: "" })).toMatch(/^'=1\+1,/);
   });
 
@@ -35,7 +35,7 @@ describe("plots", () => {
     expect([-1, 0.4, 0.6, 1, 9].map((at) => column(data.x, at))).toEqual([0, 0, 0, 1, 2]);
   });
 
-  it("start the y axis at zero, include bands and accept empty data", () => {
+  it("scale the y axis to include zero and all bands", () => {
     const frame = { left: 10, top: 0, width: 100, height: 100 };
     const { x, y } = scales(data, frame);
     expect([x(0), x(2), y(0)]).toEqual([10, 110, 100]);

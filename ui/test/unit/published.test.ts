@@ -29,7 +29,7 @@ describe("logs side by side", () => {
     return { first, committed, runs: runs.map(([count, text]) => ({ count, text })) };
   };
 
-  it("collapse runs of equal entries into one column and mark divergence", () => {
+  it("are split into columns where their entries diverge", () => {
     const logs = [log(1, 50, [52, "1"]), log(1, 60, [50, "1"], [10, "2"])];
     const columns = columnsOf(logs).map((it) => [it.first, it.last, it.diverges, ...it.texts]);
     expect(columns).toEqual([

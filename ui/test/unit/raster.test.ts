@@ -68,7 +68,7 @@ describe("a sprite", () => {
     expect(dark(6, 5)).toBe(0);
   });
 
-  it("can be dimmed and can overlap the edge", () => {
+  it("supports dimming and edge clipping", () => {
     const dark = drawn((r) => {
       r.blit(sprite, 0, 0);
       r.blit(sprite, 20, 10);

@@ -37,7 +37,7 @@ describe("replicas", () => {
     expect(hasReplicas(gauges([1, 2, 1]))).toBe(true);
   });
 
-  it("show received and executed counts against the maximum of any replica", () => {
+  it("report received and executed counts per stream", () => {
     const { streams, rows } = replicasOf(
       gauges(
         [2, 0, 3],
@@ -102,13 +102,13 @@ describe("replicas", () => {
     expect(streams.map(streamName)).toEqual(["1", "3.ab12", "forced"]);
   });
 
-  it("do not treat the retired-stream counter as a stream", () => {
+  it("exclude the retired-stream counter from their streams", () => {
     expect(replicasOf(gauges([1, 2, 1], [1, 11, 3])).streams.map(({ slot }) => slot)).toEqual([
       "1",
     ]);
   });
 
-  it("omit a retired stream even if a stale replica still reports it", () => {
+  it("omit retired streams despite stale reports", () => {
     const of = gauges([1, 2, 5], [1, 0, 3], [2, 2, 5], [2, 0, 4]);
     expect(replicasOf(of).streams.map(({ slot }) => slot)).toEqual(["1", "2"]);
     of.apply([[1, 0, 0]], NAMES);
@@ -123,7 +123,7 @@ describe("replicas", () => {
     expect(lagOf(replicas)).toEqual({ all: 5, missing: [], pending: [[1, 5]] });
   });
 
-  it("keep their row but lose their values after a restart or a seek", () => {
+  it("keep an empty row after a restart or seek", () => {
     const of = gauges([1, 2, 4], [2, 2, 4], [2, 8, 1]);
     expect(replicasOf(of).rows[1]?.service).toBe("offline");
     of.apply(
@@ -146,7 +146,7 @@ describe("replicas", () => {
     expect(hasReplicas(of)).toBe(true);
   });
 
-  it("describe their lag in a sentence", () => {
+  it("have a one-sentence lag summary", () => {
     const of = gauges([1, 2, 5], [1, 3, 3], [2, 2, 4], [2, 3, 4]);
     const replicas = replicasOf(of);
     expect(lagOf(replicas)).toEqual({ all: 5, missing: [[2, 1]], pending: [[1, 2]] });
@@ -179,7 +179,7 @@ describe("replicas", () => {
 });
 
 describe("the page", () => {
-  it("records gauges and clears them on a hello", () => {
+  it("still offers the replicas view after gauges are cleared", () => {
     const model = modelOf(3, []);
     expect(isOffered("replicas", model)).toBe(false);
     expect(isOffered("log", model)).toBe(true);

@@ -29,7 +29,7 @@ function frame(more: Partial<Frame>): Frame {
 }
 
 describe("the peer table", () => {
-  it("keeps each peer's latest row and counts peers by status", () => {
+  it("updates status and done counts from peer rows", () => {
     const model = new RunModel(run);
     model.apply(hello());
     model.apply(
@@ -64,7 +64,7 @@ describe("the peer table", () => {
     expect(model.done).toBe(0);
   });
 
-  it("uses the label that the lab gives a peer", () => {
+  it("uses lab-supplied labels in captions", () => {
     const model = new RunModel(run);
     model.apply(hello());
     model.apply(frame({ labels: { 2: "10003" }, peers: [[2, 1, 0, [[0, 1, 2]], [], 0]] }));
@@ -105,7 +105,7 @@ describe("the link table", () => {
     expect(edge?.kinds).toHaveLength(2);
   });
 
-  it("keeps the time of the latest message regardless of arrival order", () => {
+  it("keeps the latest timestamp when rows arrive out of order", () => {
     const edges = new Edges(3);
     edges.add([1, 2, 0, 0, 3, 300, 0, 250_000], 9);
     expect(edges.get(1, 2, 0)?.last).toBe(0.25);
@@ -115,7 +115,7 @@ describe("the link table", () => {
     expect(edges.get(1, 2, 0)?.last).toBe(9);
   });
 
-  it("is bounded and counts the omitted links", () => {
+  it("counts links beyond its capacity as hidden", () => {
     const edges = new Edges(EDGES_MAX + 10);
     for (let to = 1; to <= EDGES_MAX + 5; to++) edges.add([1, to, 0, 0, 1, 1, 0], 1);
     edges.setHidden(2);
@@ -125,7 +125,7 @@ describe("the link table", () => {
 });
 
 describe("the run model", () => {
-  it("resets on each hello, so that a reconnect does not double-count", () => {
+  it("does not double-count traffic after a reconnect", () => {
     const model = new RunModel(run);
     for (let i = 0; i < 2; i++) {
       model.apply(hello());
@@ -163,7 +163,7 @@ describe("the run model", () => {
     expect(model.traceDropped).toBe(3);
   });
 
-  it("advances a live cursor with every event, but not a cursor in the past", () => {
+  it("advances the cursor on new events only while live", () => {
     const model = new RunModel(run);
     model.apply(hello());
     const event = line({ id: "7" });
@@ -209,7 +209,7 @@ describe("the run model", () => {
   });
 });
 
-it("splits consecutive peers into fixed-size groups, as the lab does", () => {
+it("splits consecutive peers into fixed-size groups", () => {
   const groups = new Groups(100_000);
   expect(groups.each).toBe(98);
   expect(groups.of(1)).toBe(0);
@@ -227,14 +227,14 @@ describe("the log buffer", () => {
     expect(logBuffer.entries.map((e) => (isGap(e) ? e.gap : e.id))).toEqual(["1", 7, "2"]);
   });
 
-  it("is bounded", () => {
+  it("evicts old events when full", () => {
     const logBuffer = new LogBuffer();
     for (let i = 0; i < 3 * LOG_BUFFER_MAX; i++) logBuffer.append([line({ id: `${i}` })], 0);
     expect(logBuffer.entries.length).toBeLessThanOrEqual(LOG_BUFFER_MAX * 1.25);
     expect(logBuffer.entries.at(-1)).toMatchObject({ id: `${3 * LOG_BUFFER_MAX - 1}` });
   });
 
-  it("filters by kind, by peer at either end, and by case-insensitive text", () => {
+  it("filters events by kind, peer and text", () => {
     const sent = line({ kind: "sent", peer: 3, other: 7, name: "rumor", text: "Hello" });
     const pass = (filter: Partial<{ kind: string; text: string; peer: string }>) =>
       matches(sent, { kind: "", text: "", peer: "", ...filter });

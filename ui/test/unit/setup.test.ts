@@ -56,7 +56,7 @@ describe("an experiment's thumbnail", () => {
     expect(broken.links.some((l) => l.lost)).toBe(true);
   });
 
-  it("is deterministic and limits the number of peers", () => {
+  it("deterministically shows twelve peers for a large run", () => {
     const many = experiment({ parameters: [{ ...peers, default: 1_000_000 }] });
     expect(thumbnailOf(many)).toEqual(thumbnailOf(many));
     expect(thumbnailOf(many).peers).toHaveLength(12);
@@ -91,7 +91,7 @@ describe("job forms", () => {
 });
 
 describe("the run list", () => {
-  it("selects up to eight runs for comparison, and then drops the earliest", () => {
+  it("drops the earliest selection when a ninth run is selected", () => {
     for (const id of "abcdefgh") choose(id, true);
     expect(chosen.value.join("")).toBe("abcdefgh");
     choose("i", true);

@@ -54,13 +54,13 @@ const scene = sceneOf(answer, ["pull", "push"]);
 const none = new Set<number>();
 
 describe("geometry", () => {
-  it("converts times and rows to pixels and back", () => {
+  it("round-trips times and rows through pixel coordinates", () => {
     for (const t of [1, 1.25, 2.9]) expect(timeAt(frame, xOf(frame, t))).toBeCloseTo(t, 9);
     for (const row of [0, 3, 9]) expect(rowAt(frame, yOf(frame, row))).toBe(row);
     expect(rowAt({ ...frame, scroll: 80 }, yOf(frame, 0))).toBe(2);
   });
 
-  it("zooms at the pointer and stays within the run", () => {
+  it("zooms around the pointer within the run's bounds", () => {
     const [from, to] = zoom([1, 3], 2.5, 2, 10);
     expect([from, to]).toEqual([1.75, 2.75]);
     expect(zoom([1, 3], 1, 0.01, 10)).toEqual([0, 10]);
@@ -83,7 +83,7 @@ describe("geometry", () => {
 });
 
 describe("event ids", () => {
-  it("encode a peer and a sequence number beyond the safe integer range", () => {
+  it("round-trip beyond the safe integer range", () => {
     const id = eventAt(16_000_000, 1_099_511_627_775);
     expect([peerOf(id), countOf(id)]).toEqual([16_000_000, 1_099_511_627_775]);
     expect(eventAt(3, 1)).toBe("3298534883329");
@@ -91,7 +91,7 @@ describe("event ids", () => {
 });
 
 describe("scenes", () => {
-  it("map each peer to a row and each message to a pair of rows", () => {
+  it("map peers and message endpoints to rows", () => {
     expect(scene.rowOf.get(1)).toBe(1);
     expect(scene.arrows.map((a) => [a.fromRow, a.toRow, a.kind, a.outcome])).toEqual([
       [0, 1, 1, "delivered"],
@@ -101,14 +101,14 @@ describe("scenes", () => {
     expect(scene.byRow.map((row) => row.length)).toEqual([2, 3]);
   });
 
-  it("end a lost message halfway, with the slope of a delivered one", () => {
+  it("end a lost message's arrow halfway between rows", () => {
     const lost = scene.arrows[1];
     const [x0, y0, x1, y1] = (lost && lineOf(frame, lost)) ?? [];
     expect(y1).toBe(((y0 ?? 0) + yOf(frame, 0)) / 2);
     expect(x1).toBeGreaterThan(x0 ?? 0);
   });
 
-  it("draw a stub for a message to or from a peer without a row", () => {
+  it("draw stubs for messages with a hidden endpoint", () => {
     const alone = sceneOf({ ...answer, peers: [1], messages: [] }, ["pull", "push"]);
     expect([alone.of, alone.stubs]).toEqual([0, 2]);
     expect(alone.arrows.map((a) => [a.sent, a.fromRow, a.toRow, a.outcome])).toEqual([
@@ -143,7 +143,7 @@ describe("scenes", () => {
 });
 
 describe("hit testing", () => {
-  it("prefers an event, then a message, then a row", () => {
+  it("prioritizes events over messages and messages over rows", () => {
     const [x, y] = [xOf(frame, 2), yOf(frame, 1)];
     expect(eventOf(hit(scene, frame, x + 2, y - 2, none))).toBe(eventAt(1, 4));
     const middle = hit(scene, frame, xOf(frame, 1.6), (yOf(frame, 0) + y) / 2, none);
@@ -185,12 +185,12 @@ describe("causal cones", () => {
     expect(sides).toEqual(["past", "future", "beside"]);
   });
 
-  it("are replaced by the link highlight when only a link is selected", () => {
+  it("are not required to highlight a selected link", () => {
     const sides = scene.arrows.map((arrow) => sideOf({ cones: null, link: [1, 2] }, arrow));
     expect(sides).toEqual(["link", "link", "beside"]);
   });
 
-  it("extend on each row to their frontier event", () => {
+  it("extend to each row's frontier event", () => {
     expect(reaches(cones, scene)).toEqual([
       { past: 1.2, future: null },
       { past: 2, future: 2 },
@@ -215,7 +215,7 @@ describe("landmarks", () => {
     ]);
   });
 
-  it("include the pauses of peers that are listed by number", () => {
+  it("include pause intervals of explicitly listed peers", () => {
     const fault = (t: number, name: string, text: string) =>
       line({ id: String(t), t, peer: 0, kind: "fault", name, text });
     const spans = pausedSpans([
@@ -227,7 +227,7 @@ describe("landmarks", () => {
     expect(spans.get(3)).toEqual([[1, 2]]);
   });
 
-  it("do not parse the count in 'and N more' as a peer number", () => {
+  it("ignore the 'and N more' suffix of peer lists", () => {
     const text = "peers 1, 2, 3, 4, 5, 6, 7, 8 and 11 more pause";
     const spans = pausedSpans([line({ peer: 0, kind: "fault", name: "pause", text })]);
     expect([...spans.keys()]).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
@@ -245,7 +245,7 @@ describe("rows", () => {
     expect(parsePeers("1-1000000", 1_000_000)).toBeInstanceOf(Error);
   });
 
-  it("keep their order when rows are added", () => {
+  it("are appended in order without duplicates", () => {
     expect(joined([5, 2], [2, 7, 0])).toEqual([5, 2, 7]);
   });
 });

@@ -54,7 +54,7 @@ describe.each([true, false])("a chart layout (horizontal: %s)", (across) => {
     expect(box(INITIAL)).toBeDefined();
   });
 
-  it("keeps leaf states from overlapping and all boxes within bounds", () => {
+  it("places boxes within bounds and without overlapping leaves", () => {
     const leaves = layout.boxes.filter((b) => !b.parent);
     for (const a of leaves)
       for (const b of leaves)
@@ -84,7 +84,7 @@ describe.each([true, false])("a chart layout (horizontal: %s)", (across) => {
 });
 
 describe("a chart at a past time", () => {
-  it("has all states of the run, with the counts at that time", () => {
+  it("includes unreached states with a count of zero", () => {
     const whole = { charts: [chart], peers: { "1": inElection("up", "leader") } };
     const then = {
       charts: [
@@ -150,13 +150,13 @@ describe("a live chart", () => {
 });
 
 describe("transitions", () => {
-  it("between the same states merge into one arrow with all triggers", () => {
+  it("are merged into one arrow per state pair", () => {
     const arrows = arrowsOf(chart);
     expect(arrows).toHaveLength(3);
     expect(arrows[0]).toMatchObject({ count: 3, words: "timeout, vote × 3" });
   });
 
-  it("pair an exit with an entry by the same peer at the same time", () => {
+  it("are detected from a peer's simultaneous exit and entry", () => {
     const of = (kind: string, peer: number, name: string, t = 1) =>
       line({ kind, peer, name, t, community: "election" });
     const found = transitionsIn([

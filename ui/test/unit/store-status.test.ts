@@ -82,7 +82,7 @@ describe("a store's status", () => {
     ]);
   });
 
-  it("computes rates between polls from each replica's own response time", () => {
+  it("computes rates from per-replica response times", () => {
     const history = new StoreHistory();
     history.record(1000, [replica(1, { gossip_sent: 100, queries: 5 }), replica(2)]);
     expect(row(history, 1).now?.gossip_sent).toBeNull();
@@ -105,7 +105,7 @@ describe("a store's status", () => {
     expect(detailText(row(history, 2), 13_000, null)).toBe("last seen 13 s ago");
   });
 
-  it("shows a replica that has never responded as never seen", () => {
+  it("labels a replica 'never seen' before its first response", () => {
     const history = new StoreHistory();
     history.record(0, [replica(1), lost(2)]);
     expect(row(history, 2).silent).toBe(true);
@@ -113,7 +113,7 @@ describe("a store's status", () => {
     expect(detailText(row(history, 2), 1000, null)).toBe("never seen");
   });
 
-  it("shows a returning replica as catching up until it reaches its catch-up target", () => {
+  it("shows a returning replica's catch-up progress", () => {
     const history = new StoreHistory();
     const at = (executed: number) => replica(2, { lines: [line(1, executed)] });
     history.record(0, [replica(1), at(10)]);
@@ -139,7 +139,7 @@ describe("a store's status", () => {
     expect(detailText(row(history, 1), 70_000, 1)).toBe("primary");
   });
 
-  it("computes no rate between polls that are too close together", () => {
+  it("keeps the previous rate after a short poll interval", () => {
     const history = new StoreHistory();
     history.record(0, [replica(1, { queries: 0 })]);
     history.record(1000, [replica(1, { queries: 10 })]);
@@ -174,7 +174,7 @@ describe("a store's status", () => {
     expect(spareText(row(history, 3))).toBe("not responding");
   });
 
-  it("follows a replica from spare to catching-up member and back", () => {
+  it("tracks a replica through addition, removal and re-addition", () => {
     const history = new StoreHistory();
     const has = (executed: number, more = {}) =>
       replica(2, { lines: [line(1, executed)], ...more });
@@ -190,7 +190,7 @@ describe("a store's status", () => {
     expect([row(history, 2).state, row(history, 2).restartedAt]).toEqual(["online", null]);
   });
 
-  it("ignores the streams of a removed replica that is unaware of its removal", () => {
+  it("ignores streams reported by a removed replica", () => {
     const history = new StoreHistory();
     history.record(0, [replica(1), spare(2, { fenced: false, lines: [line(2, 99)] })]);
     expect(now(history).streams.map(({ slot }) => slot)).toEqual(["1"]);
@@ -240,7 +240,7 @@ describe("a store's status", () => {
     expect(spanOf(now(history))).toBe(140_000);
   });
 
-  it("takes the primary that most replicas report", () => {
+  it("picks the most frequently reported primary", () => {
     const history = new StoreHistory();
     history.record(0, [replica(1, { primary: 1 }), replica(2, { primary: 2 }), replica(3)]);
     history.record(1, [
@@ -322,7 +322,7 @@ describe("the store view's text", () => {
     expect(describeChanges(first, now(history).rows)).toBe("Replica 2 is a spare.");
   });
 
-  it("adds --server to the command unless the store is the only local one", () => {
+  it("omits --server only for the sole local store", () => {
     const store = (address: string, pid: number | null): ServiceInfo => ({
       ...{ kind: "store", address, addresses: [address], pid, folder: null, about: "3 replicas" },
     });

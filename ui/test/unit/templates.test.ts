@@ -56,11 +56,11 @@ const mark = (of: Partial<Mark>): Mark => ({
 });
 
 describe("protocol-supplied names", () => {
-  it("are quoted, or marked as missing", () => {
+  it("are quoted, with a placeholder for blank names", () => {
     expect(["leader", "", " "].map(quoted)).toEqual(['"leader"', "(unnamed)", "(unnamed)"]);
   });
 
-  it("are not used as plural nouns when they name a target", () => {
+  it("are quoted in target summaries", () => {
     const of = (targets: Run["targets"]) => targetsSentence({ targets, peers: 5 });
     expect(of({ leader: { met: 5, peers: 5 } })).toBe('5 of 5 peers met target "leader"');
     expect(of({ "": { met: 1, peers: 1 } })).toBe("1 of 1 peer met target (unnamed)");
@@ -72,12 +72,12 @@ describe("protocol-supplied names", () => {
     );
   });
 
-  it("are not used as subjects when they name a property", () => {
+  it("are quoted in violation messages", () => {
     const violated = mark({ kind: "violated", name: "reads are fresh", peer: 2, text: "stale" });
     expect(markSentence(violated)).toBe('property "reads are fresh" violated at peer 2: stale');
   });
 
-  it("are quoted when they name a state", () => {
+  it("are quoted in statechart summaries", () => {
     const states = [
       { name: "waiting", parent: null, peers_now: 1 },
       { name: "in", parent: null, peers_now: 2 },
@@ -89,7 +89,7 @@ describe("protocol-supplied names", () => {
     );
   });
 
-  it("are not used as units when they name a parameter", () => {
+  it("are omitted from parameter totals", () => {
     const param = { name: "is_leader", kind: "expression" as const, default: "1" };
     for (const total of [1, 5]) {
       check.value = { ok: true, errors: [], totals: { is_leader: total } };
@@ -98,7 +98,7 @@ describe("protocol-supplied names", () => {
     }
   });
 
-  it("are not repeated when the text equals or starts with them", () => {
+  it("are not duplicated in event descriptions", () => {
     const timer = (text: string) => line({ kind: "timer", name: "Again", text });
     expect(eventSummary(timer("Again"))).toBe("peer 1 timer Again");
     expect(eventSummary(timer("Again(3)"))).toBe("peer 1 timer Again 3");
@@ -121,7 +121,7 @@ describe("protocol-supplied names", () => {
     expect(describeEvent(line({ kind: "related" }))).toBe("none");
   });
 
-  it("appear as labels, not verbs, in event descriptions", () => {
+  it("are quoted in event titles", () => {
     expect(eventTitle(line({ kind: "timer", name: "Again" }), "n1")).toBe(
       'Peer n1: timer "Again".',
     );
@@ -133,7 +133,7 @@ describe("protocol-supplied names", () => {
 });
 
 describe("counts", () => {
-  it("agree with their noun", () => {
+  it("take singular or plural nouns in summaries", () => {
     expect([outOf(0, 1, "peer"), outOf(1, 2, "peer")]).toEqual(["0 of 1 peer", "1 of 2 peers"]);
     expect([1, 2].map((n) => plural(n, "match", "matches"))).toEqual(["1 match", "2 matches"]);
     expect([1, 2].map((n) => moreMarks(n, "crash"))).toEqual(["1 more crash", "2 more crashes"]);
@@ -147,7 +147,7 @@ describe("counts", () => {
     expect(parsePeers("2", 1)).toEqual(new Error("there is no peer 2: this run has 1 peer"));
   });
 
-  it("agree with their noun in tooltips and labels", () => {
+  it("of 1 take singular nouns in tooltips and labels", () => {
     const model = modelOf(2, []);
     model.apply({ type: "frame", t: 0, kinds: [[0, 1, 1]] });
     expect(attributesOf(draw(h(Legend, { model })), "title")).toContain(
@@ -184,21 +184,21 @@ describe("counts", () => {
 });
 
 describe("optional values", () => {
-  it("omit a missing seed", () => {
+  it("add no seed suffix when the seed is null", () => {
     expect([0, null].map((seed) => withSeed("flood", { seed }))).toEqual([
       "flood, seed 0",
       "flood",
     ]);
   });
 
-  it("end an error with one full stop and replace an empty one", () => {
+  it("yield well-formed sentences for empty or punctuated errors", () => {
     const failed = (error: string) =>
       outcomeSentence({ ...modelOf(1, []).run, outcome: "failed", error });
     expect(failed("Disk full.")).toBe("Failed after 0 s: Disk full.");
     expect(failed("")).toBe("Failed after 0 s: no reason was reported.");
   });
 
-  it("name the stream of a removed replica without a number", () => {
+  it("yield a stream title when the replica number is unknown", () => {
     const stream = { slot: "gone.b", replica: "a removed replica", incarnation: "b", most: 1 };
     expect(streamTitle(stream)).toBe("updates from a removed replica, incarnation b");
   });

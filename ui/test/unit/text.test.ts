@@ -26,14 +26,14 @@ describe("numbers", () => {
     expect([0, 0.25, 12_345].map(rate)).toEqual(["0/s", "0.250/s", "12.3 k/s"]);
   });
 
-  it("format durations in a suitable unit", () => {
+  it("are formatted as durations in a suitable unit", () => {
     expect([0, 0.00042, 0.0123, 0.42, 7.312, 73.14, 123, 3720].map(span)).toEqual([
       ...["0 s", "420 µs", "12.3 ms", "0.420 s", "7.31 s", "73.1 s", "2 min 03 s", "1 h 02 min"],
     ]);
     expect([0, 7.39, 61, 3600].map(clock)).toEqual(["00:00.0", "00:07.3", "01:01.0", "1:00:00.0"]);
   });
 
-  it("show 100 % only when complete", () => {
+  it("are never rounded up to 100 %", () => {
     expect([0, 0.004, 0.42, 0.9999, 1].map(percent)).toEqual([
       "0 %",
       "0.4 %",
@@ -43,7 +43,7 @@ describe("numbers", () => {
     ]);
   });
 
-  it("agree with their noun", () => {
+  it("take a singular or plural noun", () => {
     expect(plural(1, "peer")).toBe("1 peer");
     expect(plural(1000000, "peer")).toBe("1,000,000 peers");
   });
@@ -75,21 +75,21 @@ describe("sentences", () => {
     );
   });
 
-  it("name a run", () => {
+  it("give a run's seed, size and mode in its title", () => {
     expect(runTitle(run)).toBe("seed 42 · 10 processes");
     expect(runTitle({ ...run, mode: "sim", peers: 1 })).toBe("seed 42 · 1 peer · simulated");
     expect(runTitle({ ...run, mode: "reporter", seed: null })).toBe("10 peers · reporter");
     expect(runTitle({ ...run, mode: "reporter", experiment: "snoop" })).toBe("10 charts");
   });
 
-  it("give an error's position once, followed by its message and remedy", () => {
+  it("do not repeat an error's line and column", () => {
     const error = { field: "messages", message: "expected a number", line: 1, column: 14 };
     expect(errorSentence(error)).toBe("line 1, column 14: expected a number");
     const located = { ...error, message: "line 1, column 14: expected a number", next: "type one" };
     expect(errorSentence(located)).toBe("line 1, column 14: expected a number; type one");
   });
 
-  it("describe an event", () => {
+  it("describe send, drop and progress events", () => {
     expect(describeEvent(line({ kind: "sent", name: "rumor", other: 7, bytes: 96 }))).toBe(
       "rumor to 7 · 96 B",
     );

@@ -16,7 +16,7 @@ describe("the seek throttle", () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
-  it("keeps one request in flight and queues only the newest", () => {
+  it("queues only the newest request while another is in flight", () => {
     const sent: number[] = [];
     let settled = 0;
     const throttle = new RequestThrottle<number>(
@@ -68,7 +68,7 @@ describe("the seek throttle", () => {
 });
 
 describe("playback speeds", () => {
-  it("default to a value that suits the run's length", () => {
+  it("default to a value based on the run's length", () => {
     expect(speedFor(0.3)).toBe(0.03);
     expect(speedFor(12)).toBe(1);
     expect(speedFor(3600)).toBe(300);
@@ -105,7 +105,7 @@ describe("timeline lanes", () => {
 });
 
 describe("timeline markers", () => {
-  it("merge when they are of one kind and close together", () => {
+  it("merge with nearby markers of the same kind", () => {
     const marks = [
       mark({ t: 5, kind: "crash" }),
       mark({ t: 1 }),
@@ -121,7 +121,7 @@ describe("timeline markers", () => {
     expect(groupMarks(marks, 0, 1000)).toEqual([]);
   });
 
-  it("are moved side by side without leaving the timeline", () => {
+  it("spread apart within the timeline's bounds", () => {
     const kinds = ["fault", "crash", "restart", "done"] as const;
     const groups = groupMarks(
       kinds.map((kind) => mark({ t: 10, kind })),
@@ -136,7 +136,7 @@ describe("timeline markers", () => {
     });
   });
 
-  it("can be stepped through forward and backward", () => {
+  it("support next and previous navigation", () => {
     const marks = [mark({ t: 3 }), mark({ t: 1 }), mark({ t: 2 })];
     expect(nextMark(marks, 1, false)?.t).toBe(2);
     expect(nextMark(marks, 3, true)?.t).toBe(2);
@@ -144,7 +144,7 @@ describe("timeline markers", () => {
     expect(nextMark(marks, 1, true)).toBeNull();
   });
 
-  it("describe their event", () => {
+  it("describe crashes, targets and faults", () => {
     expect(markSentence(mark({ kind: "crash", peer: 3 }))).toBe("peer 3 crashed");
     expect(markSentence(mark({ kind: "target", name: "messages" }))).toBe(
       'all peers met target "messages"',

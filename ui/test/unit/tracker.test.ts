@@ -24,7 +24,7 @@ function overlay(nodes: NodeStatus[], links: OverlayStatus["links"] = []): Overl
 }
 
 describe("an overlay", () => {
-  it("sorts its nodes by address and keeps their links", () => {
+  it("preserves links when sorting nodes by address", () => {
     const suspect = node(10_000, { standing: "suspect" });
     const now = arranged(
       overlay(

@@ -134,7 +134,7 @@ fn unrecognized_output_is_reported_under_its_command() {
 }
 
 #[test]
-fn a_long_report_is_bounded_and_keeps_each_panic() {
+fn truncated_report_keeps_panic_messages() {
     let (log, long) = ("log\n".repeat(500), "é".repeat(5000));
     let failure = Failure::from_text(&format!("name\n{log}thread 'a' panicked at a.rs\nwhy {long} not\n{log}last"));
     for count in [1, 7, FAILURES_MAX, 1000] {
