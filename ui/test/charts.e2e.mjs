@@ -117,7 +117,7 @@ async function messagesAndLog(lab, thermostat) {
   });
 }
 
-/** The run outlives the charts until it is stopped, and its recording can then be played back. */
+/** The run continues after the charts exit. Once stopped, it can be played back. */
 async function stoppedCharts(lab, thermostat) {
   await thermostat.stop();
   const { page } = lab;
@@ -141,13 +141,13 @@ async function stoppedCharts(lab, thermostat) {
   });
 }
 
-/** A wrong key and an unreachable broker are both reported, the latter with a link to the broker's management page. */
+/** A wrong key and an unreachable broker are reported. The broker error links to its management page. */
 async function connectionErrors(lab, thermostat) {
   const other = thermostat.key.replace(/^./, (letter) => (letter === "A" ? "B" : "A"));
   await joinNetwork(lab, { place: thermostat.place, key: other });
   await holds("a wrong key is reported", () => lab.is("no-states", /another key/));
   const { id: run } = await openRun(lab.page);
-  // More messages with the wrong key arrive meanwhile.
+  // Wait for more messages to be rejected because of the wrong key.
   await flush(lab.page, 1000);
   const { body } = await ask(lab.page, `runs/${run}/log?text=another`);
   await holds("the wrong key is logged only once", async () => body.events.length === 1, 0);

@@ -6,7 +6,7 @@ import { visit } from "./visit.mjs";
 
 const EXPRESSION = "100 if peerid == 1 else 0";
 
-/** The form locates errors in an expression, and shows the total of a valid one. */
+/** The form reports the position of an error in an expression, and the total of a valid expression. */
 async function form(lab) {
   await holds("flood is in the gallery", () => lab.seen("experiment-flood"));
   await holds(

@@ -115,7 +115,7 @@ async function simulated(lab) {
   await lab.picture("break-plan");
 }
 
-/** The plan in run.json lists the injected faults in order, and the trace has them at those times. */
+/** run.json lists the injected faults in order, and their planned times match the trace. */
 async function planned(lab) {
   const run = await openRun(lab.page);
   const { plan } = runJson(run);

@@ -138,7 +138,7 @@ export function cone(events, id, direction) {
   return seen;
 }
 
-/** Returns an event's causal chain since the last timer set by a timer. Assumes that the run has no operations. */
+/** Returns an event's causal chain, starting at the last re-armed timer. Assumes that the run has no operations. */
 export function path(events, id) {
   const known = byId(events);
   const out = [];

@@ -131,7 +131,7 @@ async function restart(lab, server) {
   const { page } = lab;
   await startEndless(lab);
   await until(async () => (await lab.number("graph-canvas", "edges-drawn")) > 0);
-  // An orderly shutdown would end the run first.
+  // Kill the lab, because a graceful shutdown would end the run first.
   await server.kill();
   await holds("the page reports an unreachable lab", async () =>
     /is not responding/.test(await textOf(page, ".lost")),

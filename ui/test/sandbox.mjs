@@ -15,7 +15,7 @@ if (!process.env.RUMORMILL_BIN)
 
 /** The binary under test. */
 export const bin = resolve(process.env.RUMORMILL_BIN);
-/** Whether to add repeats: more themes, viewports and samples, and very large runs. */
+/** Whether to run the full suite, which adds themes, viewports, samples and very large runs. */
 export const full = process.env.RUMORMILL_FULL === "1";
 /** A temporary directory that is removed when this process exits. */
 export const sandbox = mkdtempSync(join(tmpdir(), "rumormill-e2e-"));
@@ -89,7 +89,7 @@ export async function startLab({ port = 0, args = [] } = {}) {
   return { url, lines, stop, kill };
 }
 
-/** Mocks a dead service by resetting every connection. A closed port could be taken by another program. */
+/** Mocks a dead service by resetting every connection. It keeps the port bound so that no other program takes it. */
 export async function deadServer() {
   const dead = { connections: 0 };
   const server = createServer((socket) => {

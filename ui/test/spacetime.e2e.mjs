@@ -29,7 +29,7 @@ class Diagram {
   }
 
   async open(query = "") {
-    // A pending write of the previous span or cursor would modify the new address.
+    // Wait for any pending URL update, which would write the old range or cursor into the new URL.
     await addressSettled(this.lab.page);
     await this.lab.page.evaluate((hash) => {
       location.hash = hash;
@@ -290,7 +290,7 @@ async function pointsInTime(lab, run) {
   );
 }
 
-/** A long run is drawn as densities with exact totals, and idle peers can be folded. */
+/** A long run is drawn as histograms with exact totals, and idle peers can be hidden. */
 async function longRun(lab, run) {
   const diagram = new Diagram(lab, run);
   const { trace } = run;
@@ -336,7 +336,7 @@ async function longRun(lab, run) {
   const [a, b] = [peers[4], peers[1]];
   await lab.click("rows-button");
   await lab.fill("rows-input", `${a}, ${b}`);
-  // A click would close the form.
+  // Use the keyboard, because a click would close the row selection form.
   await lab.page.press(id("fold-quiet"), "Enter");
   await holds(
     "showing idle peers restores all rows",
@@ -383,7 +383,7 @@ async function marksFaults(lab, run) {
   });
 }
 
-/** A user can find out from the page which peer received the message last, by which path, and how long it took. */
+/** The diagram shows the last peer to receive the message, the message's path and the elapsed time. */
 async function lastDelivery(lab, run) {
   const last = run.trace.findLast((e) => e.kind === "done");
   const chain = path(run.trace, last.id);

@@ -98,7 +98,7 @@ async function flashes(lab, run) {
   );
   await addressSettled(lab.page);
   await until(async () => (await lab.page.locator(".chart-arrow.lit").count()) === 0);
-  // The arrow is lit only briefly, so an observer records it.
+  // The arrow is highlighted only briefly, so use a `MutationObserver` instead of polling.
   await lab.page.evaluate(() => {
     new MutationObserver(() => {
       globalThis.wasLit ||= document.querySelector(".chart-arrow.lit") !== null;

@@ -259,7 +259,7 @@ async function event(lab, events) {
   await press(page, "Escape");
 }
 
-/** A new user can find which peer received the message last, by which path, and when. */
+/** The page shows the last peer to receive the message, the message's path and its arrival time. */
 async function lastDelivery(lab) {
   const { page } = lab;
   await lab.choose("flood");

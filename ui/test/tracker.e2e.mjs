@@ -33,7 +33,7 @@ class Tracker {
   }
 
   async stop() {
-    // Another program may take the port once it is free.
+    // Stop using the port, because another program may bind it once the tracker exits.
     this.port = null;
     this.process.kill("SIGINT");
     await this.ended;

@@ -47,9 +47,9 @@ pub fn find(program: &str) -> Option<PathBuf> {
 /// Runs the programs of one step.
 #[derive(Default)]
 pub struct Runner {
-    /// Buffers a background step's output so that it does not interleave with the compiler's. `None` prints at once.
+    /// A background step's output, buffered to avoid interleaving with the compiler's. If `None`, output is printed.
     pub buffer: Option<String>,
-    /// User and system time of the programs so far, including the descendants that they waited for.
+    /// Total user and system CPU time of the programs run so far, including their reaped descendants.
     pub cpu: Duration,
     /// The failures extracted from the programs' output.
     pub failures: Vec<Failure>,
@@ -97,7 +97,7 @@ fn timed(command: &Command) -> Command {
     let mut shell = Command::new("sh");
     shell.args(["-c", TIMED, "sh"]).arg(command.get_program()).args(command.get_args());
     shell.current_dir(command.get_current_dir().unwrap_or(root()));
-    // Cargo sets these for xtask itself. If they were inherited, ring and all its dependents would be rebuilt.
+    // Cargo sets these variables for xtask. Passing them on would rebuild the `ring` crate and all its dependents.
     for (name, _) in std::env::vars_os() {
         if name.to_string_lossy().starts_with("CARGO_PKG_") || name == "CARGO_MANIFEST_DIR" {
             shell.env_remove(name);

@@ -89,7 +89,7 @@ pub fn cargo_tool(runner: &mut Runner, name: &str) -> Result<()> {
             return Ok(());
         }
     }
-    // In the workspace's target directory, this build would wait for the lock that the tests' build holds.
+    // Avoid the workspace's target directory, which the concurrent test build has locked.
     runner.run(cargo().args(["install", "--locked", name, "--root"]).arg(&prefix).env_remove("CARGO_TARGET_DIR"))
 }
 
@@ -155,7 +155,7 @@ fn python_runs(python: impl AsRef<Path>, code: &str) -> bool {
 
 fn node_packages(runner: &mut Runner) -> Result<()> {
     let lock = fs::read(root().join("ui/package-lock.json")).context("cannot read ui/package-lock.json")?;
-    // A copy of the lock file marks that its packages were fully installed.
+    // The marker is a copy of the lock file, written only after a successful installation.
     let marker = root().join("ui/node_modules/.rumormill-lock");
     if fs::read(&marker).is_ok_and(|installed| installed == lock) {
         return Ok(());

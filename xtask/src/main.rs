@@ -112,7 +112,7 @@ fn package(parts: &[String]) -> Result<bool> {
     chosen.try_for_each(package::check).map(|()| true)
 }
 
-/// Runs cargo-deny. Advisories are skipped: they need a database from the network, and they change without a commit.
+/// Runs cargo-deny without the advisory check, which needs the network and can start failing on unchanged code.
 fn deny() -> Result<bool> {
     let mut runner = Runner::default();
     install::cargo_tool(&mut runner, "cargo-deny")?;

@@ -31,7 +31,7 @@ pub fn tests(runner: &mut Runner, tally: &mut Tally, full: bool) -> Result<bool>
     nextest.args(["nextest", "run", "--color=never", "--cargo-profile", PROFILE]).args(PACKAGES);
     nextest.args(["--profile", if full { "full" } else { "default" }]).env("RUMORMILL_MIROS", miros_python());
     nextest.env("RUMORMILL_REDIS_CLIENTS", redis_clients_folder()).env("PATH", path_with_python()?);
-    // Tests of real processes mostly wait. nextest's configuration cannot express a multiple of the core count.
+    // Oversubscribe, as real-process tests mostly wait. nextest's config cannot express a multiple of the core count.
     if std::env::var_os("NEXTEST_TEST_THREADS").is_none() {
         let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
         nextest.arg(format!("--test-threads={}", 2 * cores + 1));
@@ -72,7 +72,7 @@ fn run_tests(
     tally: &mut Tally,
     mut on_line: impl FnMut(&str),
 ) -> Result<bool> {
-    // Named after the program, because nextest and the doctests run at the same time.
+    // Use one report file per program, because nextest and the doctests run concurrently.
     let program = Path::new(command.get_program()).file_name().unwrap_or_default().display();
     let report = target().join(format!("skipped-{program}.tsv"));
     fs::write(&report, "").with_context(|| format!("cannot write {}", report.display()))?;

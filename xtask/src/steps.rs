@@ -79,11 +79,11 @@ impl Step {
         }
     }
 
-    /// The foreground step that this one runs alongside, if both are planned. The host's output is printed first.
+    /// Returns the foreground step to run alongside, if both are planned. That step's output is printed first.
     fn host(self) -> Option<Self> {
         match self {
             Self::Install | Self::Page | Self::Dist => Some(Self::Build),
-            // The first Rust tests mostly wait for their processes.
+            // The first Rust tests mostly wait for child processes, which leaves CPU time for these steps.
             Self::Doctests | Self::Python => Some(Self::Rust),
             _ => None,
         }
@@ -170,7 +170,7 @@ impl Plan {
         Outcome { step, tally, wall: start.elapsed(), runner }
     }
 
-    /// Returns what the planned steps need installed. `--only install` installs everything.
+    /// Returns the dependencies that the planned steps need. `--only install` installs everything.
     fn needs(&self) -> Needs {
         let has = |step| self.steps.contains(&step) || self.steps == [Step::Install];
         let browser = has(Step::Browser);

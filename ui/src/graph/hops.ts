@@ -16,7 +16,7 @@ export interface Hop {
 
 const MESSAGE_EVENTS: readonly string[] = ["sent", "delivered", "dropped"];
 
-/** Returns the hops after a causal chain's last non-message event. If `isOperation`, uses the whole chain. */
+/** Returns the hops in a causal chain's trailing sequence of messages, or in the whole chain if `isOperation`. */
 export function hopsOf(path: readonly LogLine[], isOperation = false): Hop[] {
   const before = isOperation
     ? -1

@@ -82,7 +82,7 @@ export function nearest(
   const { placed } = grid;
   const { units } = placed;
   let reach = 0;
-  // Groups come first and vary in size. The peers after them all have the same size.
+  // Find the largest hit radius. Groups come first and vary in size; all peers have the same size.
   const firstPeer = units.findIndex((unit) => unit > 0);
   const groups = firstPeer < 0 ? units.length : firstPeer;
   for (let i = 0; i < groups; i++) reach = Math.max(reach, reachOf(i));

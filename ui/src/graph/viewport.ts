@@ -28,7 +28,7 @@ const NOTHING: Placed = {
   ...{ gap: 1, inner: null, isNew: true },
 };
 
-/** Returns opposite corners of a square, centred on the origin, whose inscribed circle contains all points. */
+/** Returns two opposite corners of the bounding box of an origin-centred circle that encloses all points. */
 function cornersAround(coords: Float32Array): Float32Array {
   let far = 0;
   for (let i = 0; i < coords.length; i += 2)
@@ -257,7 +257,7 @@ export class Viewport {
     const point = toWorld(this.camera, this.size, ...at);
     return nearest(this.index, point, (index) => {
       const isCell = this.model.aggregated && (this.placed.units[index] ?? 0) < 0;
-      // Extend a cell's hit radius to its corners. Outside the cell, a neighbor is nearer and wins.
+      // Extend a cell's hit radius to its corners. Points outside the cell still resolve to the nearer cell.
       const reach = isCell ? this.radius(index) * Math.SQRT2 : this.radius(index) + 3;
       return Math.max(REACH_PX, reach) / this.camera.scale;
     });

@@ -20,7 +20,7 @@ import {
   parseSlowdown,
 } from "./fault-forms";
 
-/** The section around the buttons. Its heading says when the fault will take effect. */
+/** Wraps the fault buttons in a section whose heading says when the fault will take effect. */
 function FaultSection({ title, children }: { title: string; children: ComponentChildren }) {
   const now = faultMode.value;
   const at = cursor.value;

@@ -25,7 +25,7 @@ export function LinkReason({ model, from, to }: { model: RunModel; from: number;
       recording
         .search(run, wanted, stop.signal)
         .then(({ events }) => setReason(events.at(-1)?.text.slice(text.length) ?? null))
-        // The header reports connection errors. Keep the previous data.
+        // Keep the previous data on failure; the page header reports connection errors.
         .catch(() => undefined);
     }, DEBOUNCE_MS);
     return () => {

@@ -31,7 +31,7 @@ export function useLinkStats(
       const at = { from, to, ...(t === undefined ? {} : { t }) };
       const stats = await recording.link(run, at, stop.signal).catch(() => null);
       if (stop.signal.aborted) return;
-      // The header reports connection errors. Keep the previous data.
+      // Keep the previous data on failure; the page header reports connection errors.
       if (stats) setKnown(stats);
       const took = performance.now() - began;
       if (!isStatic)

@@ -10,7 +10,7 @@ interface Ends {
   to: number;
 }
 
-/** The active faults on one direction of a link. */
+/** Shows the active faults on one direction of a link. */
 export function LinkConditions({ networkState, from, to }: Ends & { networkState: NetworkState }) {
   const { apart, cut, own } = linkStateOf(networkState, from, to);
   const { everywhere } = networkState;
@@ -37,7 +37,7 @@ export function LinkConditions({ networkState, from, to }: Ends & { networkState
   );
 }
 
-/** The latency in one direction, up to the cursor. */
+/** Shows a link's latency statistics in one direction, up to the cursor. */
 export function LinkLatency({ times, from, to }: Ends & { times: LinkStats | null }) {
   const took = times?.took;
   if (!took) return null;

@@ -43,7 +43,7 @@ export function RecentEvents({ model, peer, other }: Props) {
           const all = at && about(at) ? [...found, at] : found;
           setLines(all.slice(-LINES));
         })
-        // The header reports connection errors. Keep the previous data.
+        // Keep the previous data on failure; the page header reports connection errors.
         .catch(() => undefined);
     const first = setTimeout(() => void load(), isStatic ? DEBOUNCE_MS : 0);
     const timer = isStatic ? undefined : setInterval(load, POLL_INTERVAL_MS);

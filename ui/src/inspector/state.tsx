@@ -119,7 +119,7 @@ function Timers({ of }: { of: PeerState }) {
   );
 }
 
-/** The time until an input reaches the peer. */
+/** Shows the time until a pending input reaches the peer. */
 function When({ at, now }: { at: number | null; now: number }) {
   return (
     <span class="number quiet">{at === null ? "queued" : `in ${span(Math.max(0, at - now))}`}</span>

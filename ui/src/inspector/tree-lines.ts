@@ -69,7 +69,7 @@ function has(changed: ReadonlySet<string>, path: string): boolean {
   return false;
 }
 
-/** Unless the user has toggled it, a node is expanded if it contains a change or is small and near the root. */
+/** Returns whether a node is expanded. By default, changed nodes and small nodes near the root are. */
 function isOpen(
   of: Tree,
   path: string,

@@ -5,7 +5,7 @@ import { bytes, exact, startsWithName } from "../text/format";
 import { propertyLabel } from "../text/property-label";
 import { formatDebugText } from "../text/values";
 
-/** Returns the displayed kind. The trace records requests as faults, because the plan holds both. */
+/** Returns an event's displayed kind. Requests are part of the fault plan, so the trace records them as faults. */
 export function kindLabel({ kind, name }: Pick<LogLine, "kind" | "name">): string {
   return kind === "fault" && name === "request" ? "request" : kind;
 }

@@ -52,7 +52,7 @@ export class Edges {
     return this.byPair.get(this.key(from, to, community));
   }
 
-  /** Adds a row of traffic, dated `t` unless it has a timestamp. Returns undefined if a new link does not fit. */
+  /** Adds a traffic row, whose time defaults to `t`. Returns undefined if the link is new and the table is full. */
   add(row: EdgeRow, t: number): Edge | undefined {
     const [from, to, kind, community, count, bytes, lost, last_us] = row;
     const last = last_us === undefined ? t : last_us / 1e6;

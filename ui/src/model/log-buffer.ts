@@ -6,7 +6,7 @@ import { propertyLabel } from "../text/property-label";
 /** Number of events retained. Older ones can be fetched from the lab. */
 export const LOG_BUFFER_MAX = 3000;
 
-/** Marks a run of events that the lab skipped. `gap` is their count. */
+/** Placeholder for consecutive events that the lab skipped. `gap` is their count. */
 export interface Gap {
   gap: number;
 }

@@ -109,7 +109,7 @@ export class Published {
     return this.operations.find((it) => it.invoked[0] === event || it.completed?.[0] === event);
   }
 
-  /** Returns the requests that a peer accepts. Only the first peers publish a list; the rest use the last one's. */
+  /** Returns the requests that a peer accepts. Peers numbered above the last publishing peer reuse that peer's list. */
   requestsAt(peer: number): readonly Request[] {
     const last = Math.max(...this.requests.keys());
     return this.requests.get(Math.min(peer, last)) ?? [];

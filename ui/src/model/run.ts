@@ -126,7 +126,7 @@ export class RunModel {
     if (frame.run) {
       const { trace_dropped, loading, ...state } = frame.run;
       Object.assign(this.run, state);
-      // A replayed frame has the counts of its own time, not the latest ones.
+      // A replayed frame carries historical counts, which must not overwrite the latest state.
       if (!this.isPast(frame)) Object.assign(this.present, state);
       this.loading = loading ?? null;
       this.traceDropped = trace_dropped ?? this.traceDropped;

@@ -15,7 +15,7 @@ interface Props {
   yName: string;
 }
 
-/** Returns approximately the requested number of ticks, dropping the excess that a logarithmic scale produces. */
+/** Returns roughly `about` ticks, thinning them out if a logarithmic scale produces too many. */
 function ticks(scale: Scale, about: number): number[] {
   const all = scale.ticks(about);
   if (all.length <= about * 1.6) return all;

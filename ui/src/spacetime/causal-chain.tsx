@@ -104,12 +104,12 @@ export function CausalChain({ model, chosen, error, showPath, onlyPath }: Props)
   );
 }
 
-/** Formats a title such as `Peer 3: timer "Again".` It is not a sentence because some kinds are nouns. */
+/** Formats a title such as `Peer 3: timer "Again".` Some event kinds are nouns, so they cannot serve as the verb. */
 export function eventTitle({ peer, kind, name }: EventCones["event"], label: string): string {
   return `${peer > 0 ? `Peer ${label}` : "Run"}: ${kind}${name ? ` ${quoted(name)}` : ""}.`;
 }
 
-/** The size of each causal cone, with its colour in the diagram. */
+/** Shows the size of each causal cone beside its colour in the diagram. */
 export function ConeSummary({ cones }: { cones: Cones }) {
   return (
     <span

@@ -80,7 +80,7 @@ function pastOf(cones: Cones, scene: Scene, peer: number, row: number): number |
   if (count === undefined) return null;
   const t = known(cones, scene, peer, count);
   if (t !== undefined) return t;
-  // Aggregated counts do not locate individual events.
+  // Aggregated data has no per-event times to estimate from.
   if (scene.density) return null;
   const last = scene.byRow[row]?.findLast((mark) => mark.count <= count);
   return last?.event.t ?? null;

@@ -208,7 +208,7 @@ function useViewport({
   );
 }
 
-/** A tooltip flips to the pointer's other side if it has less room than this to the right or below. */
+/** Space that a tooltip needs to the right of and below the pointer. With less, it flips to the opposite side. */
 const TIP_PX = { width: 240, height: 96 };
 
 function Tooltip({ title, lines, at, width, height }: Tip & { width: number; height: number }) {

@@ -82,7 +82,7 @@ export class SceneLoader {
       if (flight.signal.aborted) return;
       this.scene = sceneOf(answer, this.kinds());
       this.listener.loaded(this.scene, wanted);
-      // Now that the event count is known, a request without the margin might return individual events.
+      // Re-evaluate with the event count now known: dropping the prefetch margin may avoid aggregation.
       this.request(this.latest);
     } catch (error) {
       if (flight.signal.aborted) return;
@@ -99,7 +99,7 @@ export class SceneLoader {
       ...{ limit: EVENTS_MAX, peers },
     };
     if (!span) return query;
-    // Do not pad when folding: the lab uses the requested range to decide which peers are idle.
+    // Do not pad when hiding idle peers: the lab uses the requested range to decide which peers are idle.
     const [from, to] = fold ? span : this.padded(span);
     return { ...query, from, to };
   }
@@ -121,7 +121,7 @@ function columnsFor(width: number, rows: number): number {
   return Math.max(100, Math.min(2000, Math.round(width), Math.floor(COUNTS_MAX / rows)));
 }
 
-/** Returns whether the loaded data has the wanted rows. Rows that the lab selected may later be listed explicitly. */
+/** Returns whether the loaded scene has the wanted rows. An explicit list can match rows that the lab selected. */
 function sameRows(requested: SceneRequest, wanted: SceneRequest, scene: Scene): boolean {
   if (requested.fold !== wanted.fold || requested.rows !== wanted.rows) return false;
   if (wanted.peers === null) return requested.peers === null;

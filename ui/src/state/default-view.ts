@@ -34,7 +34,7 @@ export function followOpenedRun(): void {
     if (at.at === "bench" && at.experiment) leftTab.value = "experiments";
   });
 
-  /** The automatically selected view, until the user chooses another. */
+  /** The automatically selected view. Null once the user chooses another. */
   let automatic: { of: RunModel; view: View } | null = null;
   effect(() => {
     watchRun();

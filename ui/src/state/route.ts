@@ -177,7 +177,7 @@ export function go(to: Route): void {
   route.value = parse(hash);
 }
 
-/** Selecting a peer, link or event clears the other two unless the change sets them as well. */
+/** Extends a route change so that selecting a peer, link or event clears the previous selection. */
 function selecting(change: Partial<Extract<Route, { at: "run" }>>) {
   if (change.peer == null && change.link == null && change.event == null) return change;
   return { peer: null, link: null, event: null, ...change };

@@ -123,7 +123,7 @@ function pathOf(edge: RoutedEdge, from: string, to: string, boxes: ReadonlyMap<s
     points[points.length >> 1] ?? [0, 0],
     0.5,
   );
-  // If the line was clipped, put its label in the middle of the remainder.
+  // If the line was clipped, centre its label on the visible part.
   const cut = points.length < edge.points.length;
   return { from, to, points, label: cut ? middle : [edge.x ?? middle[0], edge.y ?? middle[1]] };
 }

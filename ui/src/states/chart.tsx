@@ -13,7 +13,7 @@ import { arrowsOf, type Box, HEADER, INITIAL, type Layout, type Path } from "./l
 const CHIPS_MAX = 12;
 const CHIP_PX = 22;
 const CHIPS_PER_ROW = 6;
-/** Longer labels count as names, which get wider chips and the limits below. */
+/** Maximum length of a label in a round chip. Longer labels are treated as names and use the limits below. */
 const DIGITS_MAX = 4;
 const NAMES_MAX = 4;
 const NAMES_PER_ROW = 2;
@@ -30,7 +30,7 @@ interface Props {
 }
 
 export function ChartDiagram({ model, chart, charts, layout, peer, flashes }: Props) {
-  // A statechart network has only a few named charts, so highlight the states of all of them.
+  // A statechart network has few peers, so highlight every occupied state when no peer is selected.
   const lit = peer === null && isNetwork(model.run) ? occupiedStates(chart) : [];
   const active = new Set(peer === null ? lit : statesOf(charts, chart.name, peer));
   const arrows = new Map(arrowsOf(chart).map((arrow) => [`${arrow.from} ${arrow.to}`, arrow]));

@@ -63,7 +63,7 @@ export function useCharts(model: RunModel): ChartsAt {
   return now;
 }
 
-/** Applies `at`'s counts to the whole run's charts. Unreached states stay, so seeking keeps the layout stable. */
+/** Copies the counts in `at` onto `whole`. States not yet reached are kept, so seeking does not change the layout. */
 export function merged(whole: Charts, at: Charts): Charts {
   const charts = whole.charts.map((chart) => {
     const then = at.charts.find((c) => c.name === chart.name);

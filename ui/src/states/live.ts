@@ -23,7 +23,7 @@ export function advanced(charts: Charts, entries: readonly Entry[]): Charts {
   return { peers, charts: charts.charts.map((chart) => counted(chart, peers)) };
 }
 
-/** Recomputes a peer's composite states as exactly the ancestors of its leaf states. */
+/** Returns a peer's active leaf states together with their ancestors, dropping any other composite states. */
 function withAncestors(charts: readonly Chart[], states: Charts["peers"][string]) {
   const out: Charts["peers"][string] = [];
   for (const [of, state] of states) {

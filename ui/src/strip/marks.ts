@@ -69,7 +69,7 @@ export function groupMarks(
   return beside(groups, wide);
 }
 
-/** Moves overlapping groups side by side, with the highest priority first. */
+/** Shifts overlapping groups apart. Groups at the same position are ordered by priority. */
 function beside(groups: MarkGroup[], wide: number): MarkGroup[] {
   const rank = (of: MarkGroup) => MARK_KINDS.indexOf(of.kind);
   const sorted = groups.sort((a, b) => a.position - b.position || rank(a) - rank(b));

@@ -13,7 +13,7 @@ export function significant(value: number, digits = 3): string {
 function scaled(value: number): [string, string] {
   let size = Math.abs(value);
   let step = 0;
-  // 999.5 would round to 1000 of the smaller unit.
+  // Switch prefixes at 999.5, which would otherwise be displayed as 1000.
   while (size >= 999.5 && step < PREFIXES.length - 1) {
     size /= 1000;
     step += 1;
@@ -55,7 +55,7 @@ export function rate(value: number): string {
 /** Formats a duration: 420 µs, 12.3 ms, 0.420 s, 73.1 s, 2 min 03 s, 1 h 02 min. */
 export function span(seconds: number): string {
   if (seconds === 0) return "0 s";
-  // 0.9999 ms would round to 1000 of the smaller unit.
+  // Switch units just below 1 ms, so that 0.9999 ms is not displayed as 1000 µs.
   if (seconds < 0.9995e-3) return `${significant(seconds * 1e6)} µs`;
   if (seconds < 0.1) return `${significant(seconds * 1e3)} ms`;
   if (seconds < 100) return `${significant(seconds)} s`;

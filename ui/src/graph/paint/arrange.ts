@@ -16,7 +16,7 @@ import type { Scene } from "./scene";
 const RESTART_GROWTH = 1.1;
 /** Spacing multiplier that enlarges the discs on a key ring until they nearly touch. */
 const DENSE = 1.45;
-/** Cap on the distance by which collapsed groups are kept apart, as a fraction of the circle's radius. */
+/** Upper bound on the enforced distance between collapsed groups, as a fraction of the circle's radius. */
 const GROUPS_APART = 0.5;
 
 export class Arrangement {

@@ -13,7 +13,7 @@ const STEPS = 48;
 const TICK_RADIUS = 11;
 /** Minimum radius for the progress ring. Smaller discs show progress by colour alone. */
 const GAUGE_RADIUS = 5;
-/** Share of `quiet` mixed into `line` for the empty ring, which must be visible on a partition background. */
+/** How far the empty ring's colour is blended from `line` to `quiet`, to stay visible on partition backgrounds. */
 const TRACK = 0.4;
 const SIZES_MAX = 24;
 

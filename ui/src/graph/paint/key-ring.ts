@@ -12,7 +12,7 @@ import type { Context2D } from "./strokes";
 export const REPLICA_RELATION = "copy";
 /** Line width of an owned range. */
 const BAND_PX = 7;
-/** Stems (lines from discs to the ring) are omitted above this many discs, which would cover them. */
+/** Maximum disc count for drawing stems (lines from discs to the ring). More discs would cover the stems. */
 const STEMS_MAX = 300;
 const BAR_PX = 38;
 /** Gap between the outermost discs and the bars. */

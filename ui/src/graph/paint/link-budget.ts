@@ -2,7 +2,7 @@
 
 const LINKS_MIN = 400;
 const LINKS_MAX = 60_000;
-/** Links between groups only indicate where the traffic is, so fewer are enough. */
+/** Maximum number of links drawn between groups. Few are needed, as they only show where the traffic is. */
 const GROUP_LINKS_MAX = 800;
 
 export class LinkBudget {

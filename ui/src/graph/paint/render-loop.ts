@@ -326,7 +326,7 @@ export class RenderLoop {
       this.idleTimer = setTimeout(() => this.renderAllLinks(), IDLE_MS);
   }
 
-  /** Renders all links in time slices while idle. Any change cancels it. */
+  /** Renders all links in time slices while idle. Any change cancels the rendering. */
   private renderAllLinks(): void {
     const chosen = this.choose(Number.MAX_SAFE_INTEGER);
     const steps = this.renderer.inSteps(this.view(chosen), chosen.links, BATCH);

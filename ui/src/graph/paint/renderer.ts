@@ -38,7 +38,7 @@ export interface View {
   size: Size;
   /** Device pixels per CSS pixel. */
   ratio: number;
-  /** Spacing between discs, and between the peers inside a cell, in world units. */
+  /** Spacing in world units: `gap` between discs, and `inner` between the peers inside a cell. */
   gap: number;
   inner: number | null;
   context: StrokeContext;
@@ -73,7 +73,7 @@ function alphaOf(scene: Scene, lit: ReadonlySet<number> | null, index: number): 
 /** Owns the canvas and raster buffers of one graph. */
 export class Renderer {
   readonly particles = new Particles();
-  /** Statistics of the last frame: the relation lines, and the value of the longest bar. */
+  /** Statistics of the last frame: the relation line counts and the value of the longest bar. */
   related: RelationReport = { drawn: 0, known: 0 };
   longest = 0;
   private readonly canvas = new OffscreenCanvas(1, 1);

@@ -141,7 +141,7 @@ export class Scene {
     };
   }
 
-  /** Returns whether this peer's state is still loading after a seek. It is then drawn faintly in its old state. */
+  /** Returns whether a peer's state is still loading after a seek. Such peers are dimmed and show their old state. */
   isLoading(unit: Unit): boolean {
     if (!this.before || unit < 0) return false;
     const { peers } = this.model;

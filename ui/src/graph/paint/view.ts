@@ -13,11 +13,11 @@ import type { View, ViewBranch } from "./renderer";
 import type { Scene } from "./scene";
 import type { StrokeContext } from "./stroke-style";
 
-/** Site labels are omitted above this count, because they would overlap. */
+/** Maximum number of sites for which labels are drawn. More labels would overlap. */
 const NAMES_MAX = 60;
 /** Captions also appear once zooming has spread the discs this far apart. */
 const CAPTION_SPACING_PX = 64;
-/** Neighbors get no highlight rings above this count, because none would stand out. */
+/** Maximum neighbor count for drawing highlight rings. With more rings, none would stand out. */
 const RINGS_MAX = 400;
 /** Opacity factor for links in the tree layout, where the tree edges matter most. */
 const TREE_DIM = 0.25;

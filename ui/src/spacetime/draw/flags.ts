@@ -11,7 +11,7 @@ import { hexagon } from "./shapes";
 /** Half the width of a flag, and the gap before its label. */
 const FLAG_PX = 6;
 const LABEL_GAP_PX = 8;
-/** A violation with less room than this to its right is labelled on its left. */
+/** Minimum space for a label to the right of a violation's flag. With less, the label goes on the left. */
 const ROOM_PX_MIN = 90;
 const REACH_PX = 7;
 

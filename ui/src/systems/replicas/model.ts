@@ -75,12 +75,12 @@ export function replicasOf(gauges: Gauges): Replicas {
     ...streamOf(slot),
     most: Math.max(0, ...members.map((peer) => cellOf(gauges.of(peer), slot).held)),
   }));
-  // A stream that no member holds either starts after the cursor or has been retired.
+  // Omit streams that are empty at every member: they start after the cursor or have been retired.
   const streams = candidates.filter(({ most }) => most > 0).sort(compareStreams);
   return { streams, rows: peers.map(([peer]) => rowOf(peer, gauges.of(peer), streams)) };
 }
 
-/** Counts only grow, so a reported zero marks a retired stream. A replica that is down may still list it. */
+/** Counts otherwise only grow, so zero marks a retired stream. A replica that is down may keep a stale count. */
 const isRetired = (values: ReadonlyMap<string, number>, slot: string) =>
   values.get(HELD + slot) === 0;
 

@@ -36,7 +36,7 @@ export function useResponses(model: RunModel): readonly LogLine[] {
           const all = [...pages.flatMap((page) => page.events), ...here];
           setLines(newestFirst(all).slice(0, LINES));
         })
-        // The header reports connection errors. Keep the previous data.
+        // Keep the previous data on failure; the page header reports connection errors.
         .catch(() => undefined);
     const first = setTimeout(() => void load(), isStatic ? DEBOUNCE_MS : 0);
     const timer = isStatic ? undefined : setInterval(load, POLL_INTERVAL_MS);

@@ -5,7 +5,7 @@ import { ReplicaBar } from "./bar";
 import type { Cell, Row, UpdateStream } from "./model";
 import { cellSentence, streamName, streamTitle } from "./text";
 
-/** More columns would leave no room for the bars. Disk losses and membership changes add streams. */
+/** Maximum number of stream columns that leaves room for the bars. Disk losses and membership changes add streams. */
 const COLUMNS_MAX = 5;
 
 /** Returns the number of table columns that the streams occupy. */
@@ -47,7 +47,7 @@ interface Props {
   streams: readonly UpdateStream[];
 }
 
-/** A replica's progress in each stream. */
+/** Shows a replica's progress in each stream. */
 export function StreamCells({ of, row, streams }: Props) {
   const instead = insteadOfBars(row, streams);
   if (instead)

@@ -9,7 +9,7 @@ export interface ServiceInfo {
   /** The first address, as host:port. */
   address: string;
   addresses: string[];
-  /** Details reported by the service. Null if it was added manually by address. */
+  /** Process id. Like `folder` and `about`, it is reported by the service, and null for a manually added one. */
   pid: number | null;
   folder: string | null;
   about: string | null;

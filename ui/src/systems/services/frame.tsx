@@ -46,7 +46,7 @@ export function ServiceFrame<Now>({ kind, address, of, describeChange, children 
 
 function Head({ kind, address }: { kind: ServiceKind; address: string }) {
   const listed = services.value?.find((one) => one.addresses.includes(address));
-  // Keep the name of a service that has left the list.
+  // Keep showing a service's name after the lab stops listing it.
   const last = useRef(listed);
   last.current = listed ?? last.current;
   const known = last.current;

@@ -12,7 +12,7 @@ export async function loadServices(): Promise<void> {
   try {
     services.value = await api.list();
   } catch {
-    // The list of runs reports connection errors. Keep the previous data.
+    // Keep the previous data on failure; the run list reports connection errors.
   }
 }
 

@@ -58,7 +58,7 @@ export interface StoreState {
   at: number;
   streams: UpdateStream[];
   rows: StoreRow[];
-  /** The primary that the most replicas report, or null if none reports one. It orders forced updates. */
+  /** The primary, which orders forced updates, as reported by the most replicas. Null if none reports a primary. */
   primary: number | null;
 }
 
@@ -75,10 +75,10 @@ interface ReplicaHistory {
   member: boolean;
   /** Number of consecutive polls at which the replica was blocked at a barrier. */
   stops: number;
-  /** The baseline status for the next rates, and its time. */
+  /** The timestamped status used as the baseline for the next rate computation. */
   counted: { status: ReplicaStatus; at: number } | null;
   restartedAt: number | null;
-  /** The catch-up target per stream: the position of the other replicas when this one came back. */
+  /** The catch-up target per stream: the other replicas' position at the time this replica returned. */
   goal: Map<string, number> | null;
   samples: RateSample[];
 }
@@ -122,7 +122,7 @@ export class StoreHistory {
     const restarted = before !== null && COUNTERS.some((key) => status[key] < before[key]);
     if (restarted) history.restartedAt = at;
     if (restarted) history.counted = null;
-    // A replica that restarts, returns or first appears fenced must catch up with the others.
+    // A replica must catch up if it restarted, became reachable again, or was fenced when first seen.
     const isBack = before === null ? status.fenced : !history.reached;
     if (restarted || isBack) history.goal = most;
     if (history.goal && remainingUpdates(status, history.goal) === 0) history.goal = null;

@@ -13,7 +13,7 @@ const GAP_MS = 8000;
 interface Props {
   samples: readonly RateSample[];
   of: Counter;
-  /** The time at the right edge, the duration shown, and the rate at the top. */
+  /** `now` is the time at the right edge, `span` the duration shown, and `most` the rate at the top. */
   now: number;
   span: number;
   most: number;

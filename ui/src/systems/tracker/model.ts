@@ -77,7 +77,7 @@ export function arranged(status: OverlayStatus): OverlayState {
   return { ...status, nodes, links };
 }
 
-/** Returns a function that shortens an address to its port if all hosts match, or its host part if all ports do. */
+/** Returns a function that abbreviates addresses by dropping the host or port that all of them share. */
 export function shortener(names: readonly string[]): (name: string) => string {
   const split = (name: string): [string, string] => {
     const at = name.lastIndexOf(":");
