@@ -33,7 +33,7 @@ pub struct Summary {
     pub answer: bool,
 }
 
-/// The part of an anti-entropy digest that lists the messages a peer has from one author.
+/// One author's entry in an anti-entropy digest: the sequence numbers that the peer has received.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DigestBucket {
     /// The author.
@@ -52,7 +52,7 @@ impl Summary {
             return Self::of_range(held, PeerId(0), PeerId(u64::MAX), answer);
         }
         let start = rng.below((authors.len() - BUCKETS_MAX) as u64 + 1) as usize;
-        // The range extends to the adjacent authors, so that every possible author is in some summary.
+        // Widen the range up to the neighboring authors, so that unknown authors are also covered by some summary.
         let low = if start == 0 { PeerId(0) } else { PeerId(authors[start - 1].author.0 + 1) };
         let last = authors[start..].get(BUCKETS_MAX);
         let high = last.map_or(PeerId(u64::MAX), |next| PeerId(next.author.0 - 1));

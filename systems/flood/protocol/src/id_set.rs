@@ -13,9 +13,9 @@ use super::ItemId;
 /// A single author's prefix needs no allocation, which matters when a million simulated peers hold one rumor.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Held {
-    /// The set while it has at most one author.
+    /// Inline storage, used while the set has at most one author.
     only: Author,
-    /// The set once it has several authors; `only` is then empty.
+    /// Heap storage, used once the set has several authors; `only` is then empty.
     many: Option<Box<Many>>,
 }
 

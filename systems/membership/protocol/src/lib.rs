@@ -86,7 +86,7 @@ pub struct Membership {
     contacts: Vec<PeerId>,
     /// Number of full states sent in this period.
     states: u32,
-    /// Until this time the member is new: it synchronizes with its contacts, and does not gossip what they send it.
+    /// Until this time the member counts as new: it syncs with its contacts and does not gossip the state it receives.
     fresh_until: Instant,
 }
 
@@ -224,8 +224,8 @@ impl Protocol for Membership {
             Body::Heartbeat { again } => self.heartbeat(cx, from, again),
             Body::Gossip => {}
         }
-        // If the sender is listed as failed or left, tell it so that it can refute that. These message kinds have no
-        // reply on which to piggyback the update.
+        // Notify a sender that is listed as failed or left, so that it can refute the claim. These message kinds have
+        // no reply on which to piggyback the update.
         let is_silent = matches!(message.body, Body::Heartbeat { .. } | Body::Ack { .. } | Body::Nack { .. });
         if is_silent && self.table.get(from).is_some_and(|state| !state.status.is_live()) {
             self.send(cx, from, Body::Gossip);

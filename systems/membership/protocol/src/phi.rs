@@ -65,7 +65,7 @@ impl Arrivals {
         Self { intervals: VecDeque::from([mean - spread, mean + spread]), last: now }
     }
 
-    /// Records a heartbeat. One that arrives before the history's start adds no interval.
+    /// Records a heartbeat. No interval is sampled if the heartbeat precedes the start of the history.
     pub fn beat(&mut self, now: Instant, config: &PhiConfig) {
         if now >= self.last {
             self.intervals.push_back(now.since(self.last).as_secs_f64());
@@ -143,7 +143,7 @@ mod tests {
             arrivals.beat(now, &config);
         }
         assert!(!arrivals.is_suspect(now + Duration::from_millis(1_300), &config));
-        // Phi reaches 8 at 5.6 standard deviations of 0.1 s above the mean of 1 s.
+        // Phi reaches 8 at 5.6 standard deviations above the mean: 1 s + 5.6 · 0.1 s.
         assert!(arrivals.is_suspect(now + Duration::from_millis(1_600), &config));
     }
 

@@ -24,7 +24,7 @@ impl ProbeOrder {
 
     pub(super) fn remove(&mut self, peer: PeerId) {
         let Some(position) = self.order.iter().position(|&other| other == peer) else { return };
-        // Order matters only in that every other member must stay on its side of `next`.
+        // Members may be reordered, as long as probed ones stay before `next` and unprobed ones do not.
         if position < self.next {
             self.next -= 1;
             self.order.swap(position, self.next);

@@ -38,7 +38,7 @@ pub(super) struct Suspicion {
     pub(super) incarnation: u32,
     since: Instant,
     time: SuspicionTime,
-    /// The member that raised the suspicion, then up to `wanted` that confirmed it.
+    /// The member that raised the suspicion, followed by up to `wanted` members that confirmed it.
     by: SmallVec<[PeerId; 4]>,
 }
 

@@ -6,8 +6,8 @@ use super::local_health::HealthEvent;
 use super::suspicion::Suspicion;
 use super::{Body, Cx, Indication, MemberState, Membership, MembershipUpdate, Stage, Status, Timer};
 
-/// The maximum number of live members notified when one state page lists them as failed. A member that has refuted the
-/// claim no longer counts, so the next exchange reaches the rest.
+/// The maximum number of live members to notify when a state page lists them as failed. Members that have refuted the
+/// claim do not count toward this limit, so later exchanges reach the rest.
 const NOTIFIED_MAX: usize = 64;
 
 impl Membership {
@@ -25,7 +25,7 @@ impl Membership {
         urgent.into_iter().chain(rest).collect()
     }
 
-    /// The known state of a peer, as an update.
+    /// Builds an update from a peer's known state.
     pub(super) fn update_for(&self, peer: PeerId) -> Option<MembershipUpdate> {
         let state = self.table.get(peer)?;
         let by = self.suspicions.get(&peer).and_then(Suspicion::first);
@@ -62,7 +62,7 @@ impl Membership {
                 }
                 _ => self.handle_update(cx, from, update),
             }
-            // A new member does not gossip what the group already knows. Updates about the sender or itself may be new.
+            // A new member gossips only updates about itself or the sender; the group already knows the rest.
             if cx.now < self.fresh_until && update.peer != from && update.peer != cx.me {
                 self.rumors.drop(update);
             }

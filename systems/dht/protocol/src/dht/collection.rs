@@ -57,7 +57,7 @@ impl Roots {
 }
 
 impl Dht {
-    /// Joins a collection, and abandons any other.
+    /// Starts taking part in garbage collection `id`, abandoning any other collection in progress.
     pub fn begin_collection(&mut self, now: Instant, id: u64) {
         if !self.is_collecting(id) {
             self.collection = Some(Collection { id, since: now, written: BTreeSet::new(), swept: BTreeSet::new() });
@@ -88,7 +88,7 @@ impl Dht {
         Some((count, before - self.key_store.bytes()))
     }
 
-    /// Leaves a collection.
+    /// Stops taking part in garbage collection `id`.
     pub fn end_collection(&mut self, id: u64) {
         self.collection.take_if(|collection| collection.id == id);
     }
@@ -114,7 +114,7 @@ impl Dht {
         }
     }
 
-    /// Merges versions from anti-entropy, ignoring a block that was just swept. Returns whether anything was new.
+    /// Merges versions from anti-entropy, ignoring a block that was just swept. Returns whether the record changed.
     pub(super) fn repair(&mut self, cx: &mut Context<'_, Self>, key: Id, mut versions: Versions) -> bool {
         if self.collection.as_ref().is_some_and(|collection| collection.swept.contains(&key)) {
             versions.remove_block();

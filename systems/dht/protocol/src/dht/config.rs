@@ -26,7 +26,7 @@ pub struct Config {
     /// Write quorum W: the replicas that must acknowledge a write.
     #[doc(alias = "write_quorum")]
     pub write: usize,
-    /// Replica timeout: a replica that has not responded by then is skipped.
+    /// Replica timeout: how long the coordinator waits for a replica before skipping it.
     #[doc(alias = "replica_timeout")]
     pub answer_within: Duration,
     /// Timeout of a whole operation.
@@ -55,14 +55,14 @@ pub struct Config {
     pub quota: Option<u64>,
     /// The attack that the attackers perform, if any.
     pub attack: Option<Attack>,
-    /// The lowest peer number of an attacker.
+    /// Peers with this number or higher are attackers.
     pub(super) attackers: u32,
-    /// Injected bug, to show that the checks find it.
+    /// A bug to inject, to verify that the property checks detect it.
     #[doc(hidden)]
     pub flaw: Option<InjectedBug>,
 }
 
-/// A known hash table bug, injected to show that the checks find it.
+/// A known hash table bug, injected to verify that the property checks detect it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum InjectedBug {

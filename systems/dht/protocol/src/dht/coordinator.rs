@@ -44,7 +44,7 @@ struct Call {
     nodes: Nodes,
     /// Whether `nodes` is current, as opposed to cached and possibly stale.
     is_fresh: bool,
-    /// The length of the prefix of `nodes` that has been contacted.
+    /// The number of `nodes` contacted so far, in list order.
     asked: usize,
     answered: SmallVec<[PeerId; 4]>,
     /// The number of responses from replicas that report their data as complete.
@@ -112,7 +112,7 @@ impl Calls {
         self.open.len()
     }
 
-    /// Sets the first ticket. Tickets must not be reused after a restart, as responses may still be in flight.
+    /// Seeds the ticket counter. Tickets must not be reused after a restart, as responses may still be in flight.
     pub(super) fn set_first_ticket(&mut self, number: u64) {
         self.next = number;
     }

@@ -23,9 +23,9 @@ pub(super) struct Coverage {
     record: Record,
     /// The arc that the node has synchronized since its start.
     synchronized: Record,
-    /// After a restart: the ring size that is required before this node accepts calls.
+    /// The number of ring members that a restarted node must know before it accepts calls.
     awaited: usize,
-    /// The time since which the node has owned keys that it does not cover.
+    /// When the node first found a coverage gap in its owned range.
     gap_since: Option<Instant>,
     /// Whether the node has joined for the first time, and does not yet cover its own range.
     is_new: bool,
@@ -99,8 +99,8 @@ impl Dht {
         Some(if arc.contains(range) { range } else { Range { after: arc.after, ..range } })
     }
 
-    /// Whether this node has synchronized the key's range since it started. This stays true during a change of the
-    /// range's owner, which can last as long as the data transfer.
+    /// Whether this node has synchronized the key's range since startup. This stays true while the range changes
+    /// owners, which can take as long as the data transfer.
     pub(super) fn was_synchronized(&self, cx: &Context<'_, Self>, key: Id) -> bool {
         self.tracks_coverage(cx) && self.coverage.synchronized.arc().is_some_and(|arc| arc.has(key))
     }
@@ -114,7 +114,7 @@ impl Dht {
         1 + self.ring.neighbors().successors().len()
     }
 
-    /// Handles a change of neighbors. Only a graceful leave lowers the quorum required after a restart.
+    /// Updates the quorum required after a restart, following a neighbor change. Only a graceful leave lowers it.
     pub(super) fn note_ring_size(&mut self, cx: &mut Context<'_, Self>, has_left: bool) {
         if !self.is_isolated() {
             self.coverage.awaited = 0;

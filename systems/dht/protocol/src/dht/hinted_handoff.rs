@@ -39,13 +39,13 @@ struct Leaving {
     left: Option<Range>,
 }
 
-/// The handoff of keys that have the same owner.
+/// The handoff of a contiguous range of keys that share an owner.
 #[derive(Clone, Debug, Serialize)]
 struct Job {
-    /// The first of the keys.
+    /// The first key to hand off.
     key: Id,
     since: Instant,
-    /// Once the owner is known: the range, and its digest when the handoff began.
+    /// The range and its digest at the start of the handoff. `None` until the owner is known.
     range: Option<(Range, RangeDigest)>,
     /// The number of sessions still running.
     open: usize,
@@ -58,7 +58,7 @@ impl Dht {
         self.handoff.leaving.is_some()
     }
 
-    /// Whether this node is leaving, and acknowledging the message would make the sender count it as a replica.
+    /// Whether to refuse `message` because this node is leaving and must not be counted as a replica.
     pub(super) fn refuses_while_leaving(&self, cx: &Context<'_, Self>, message: &Message) -> bool {
         use Message::{Compare, Keep, Take, Write};
         let relies = matches!(message, Write { .. } | Keep { .. } | Compare { .. } | Take { .. });
@@ -70,7 +70,7 @@ impl Dht {
         self.key_store.keys().filter(|key| !self.is_responsible(now, lease, *key)).count()
     }
 
-    /// Looks for keys to hand off, and looks up their preference list.
+    /// Finds the next keys to hand off, and starts a lookup of their preference list.
     pub(super) fn start_handoff(&mut self, cx: &mut Context<'_, Self>) {
         let lease = cx.config.sync_every * LEASE_ROUNDS;
         if self.handoff.job.as_ref().is_some_and(|job| job.range.is_some() || cx.now.since(job.since) < lease) {
@@ -130,7 +130,7 @@ impl Dht {
         }
     }
 
-    /// Handles the end of a handoff to one replica, which either has the keys or did not respond.
+    /// Handles the completion or timeout of a handoff session with one replica.
     pub(super) fn handle_handoff_session_end(&mut self, cx: &mut Context<'_, Self>, with: PeerId, end: End) {
         if self.is_leaving() && end == End::Silent {
             self.handoff.skipped.push(with);

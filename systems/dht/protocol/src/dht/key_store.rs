@@ -13,7 +13,7 @@ use super::version_vector::{Actor, Crowded};
 use super::{Dht, Value, Versions, Write};
 use crate::ring::Id;
 
-/// The fingerprint that excludes an old tombstone from anti-entropy.
+/// A sentinel fingerprint that excludes an old tombstone from anti-entropy.
 const HIDDEN: u128 = 0;
 
 /// The prefix of each record's name on disk.
@@ -28,7 +28,7 @@ pub struct KeyStore {
     index: BTreeMap<Id, Summary>,
     /// The cached records: all records, unless the cache is limited. A record is never evicted before it is durable.
     held: BTreeMap<Id, Record>,
-    /// With a limited cache: the cached keys, oldest first, and the size of their records.
+    /// The cached keys, oldest first. Used only when the cache size is limited.
     eviction_order: VecDeque<Id>,
     cached_bytes: usize,
     /// The roots of the content that each key refers to.
@@ -50,7 +50,7 @@ struct Record {
     fingerprint: u128,
 }
 
-/// The metadata of a key that anti-entropy, expiry and garbage collection use without reading its value.
+/// Per-key metadata that lets anti-entropy, expiry and garbage collection run without reading values.
 #[derive(Clone, Copy, Debug, Serialize)]
 struct Summary {
     #[serde(rename = "print")]
@@ -199,7 +199,7 @@ impl KeyStore {
         self.change(cx, key, record, |versions, actor| versions.write(actor, write, now).map(|()| true)).map(drop)
     }
 
-    /// Merges another node's versions, if they are valid under this key. Returns whether they had anything new.
+    /// Merges another node's versions, if they are valid for this key. Returns whether the record changed.
     pub(super) fn merge(&mut self, cx: &mut Context<'_, Dht>, key: Id, theirs: &Versions) -> bool {
         let (now, record) = (cx.now, self.record(cx, key));
         is_valid_under(cx, key, theirs, record.as_ref().map(|record| &record.versions))
@@ -249,7 +249,7 @@ impl KeyStore {
         });
         let before = record.versions.clone();
         let changed = change(&mut record.versions, Actor::for_replica(record.actor.0 ^ self.epoch));
-        // A record that was read back from a damaged disk may be inconsistent to begin with.
+        // Skip the check if the record was already inconsistent, which disk corruption can cause.
         if cfg!(debug_assertions) && before.is_consistent() {
             debug_assert!(record.versions.is_consistent(), "the causal context includes every sibling");
             debug_assert!(record.versions.descends_from(&before), "a replica never forgets a write that it has seen");

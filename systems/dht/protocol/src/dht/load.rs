@@ -60,9 +60,9 @@ pub struct Load {
 pub struct Mine {
     /// The last acknowledged write.
     pub acknowledged: Option<Option<Value>>,
-    /// The later writes, whose outcome is unknown.
+    /// Unacknowledged writes issued after the last acknowledged write.
     pub tried: Vec<Option<Value>>,
-    /// The earlier writes whose outcome is unknown. Their values may still appear.
+    /// Unacknowledged writes issued before the last acknowledged write. Their values may still appear.
     pub unknown: Vec<Option<Value>>,
 }
 
@@ -112,7 +112,7 @@ impl Load {
         Some(acknowledged.as_ref().map_or(found.is_none(), is) || tried.iter().chain(unknown).any(is))
     }
 
-    /// The number of reads since the node's start that reported a key as missing after an acknowledged write to it.
+    /// Returns how many reads since startup reported a key as missing despite an acknowledged write.
     #[must_use]
     pub const fn false_misses(&self) -> usize {
         self.false_misses

@@ -14,8 +14,8 @@ use crate::ring::{self, Id};
 /// The ticket bit that marks a [`Message::Crowded`] as a quota refusal. A new variant would break exhaustive matches.
 pub(super) const OVER_QUOTA: u64 = 1 << 63;
 
-/// The ticket bit that marks a [`Message::Have`] from a node whose data is incomplete because it has just joined,
-/// rather than because other nodes are down.
+/// The ticket bit that marks a [`Message::Have`] as coming from a newly joined node. It distinguishes data that is
+/// incomplete because of a join from data that is incomplete because other nodes are down.
 pub(super) const IS_NEW: u64 = 1 << 63;
 
 /// A message between nodes. `ticket` identifies a call at its coordinator or a request of an anti-entropy session, and

@@ -181,8 +181,8 @@ impl Dht {
         }
     }
 
-    /// Whether a lookup result predates this node's join. A short list claims to be the whole ring, so if it omits this
-    /// node, a write to it would have too few replicas.
+    /// Whether a lookup result predates this node's join. A short `owners` list is taken to be the whole ring, so if
+    /// the list omits this node, a write would reach too few replicas.
     fn is_unknown_to(&self, cx: &Context<'_, Self>, owners: &[ring::Node]) -> bool {
         let are_all = owners.len() < cx.config.ring.successors.min(cx.config.copies);
         are_all && self.is_member() && owners.iter().all(|node| node.peer() != cx.me)

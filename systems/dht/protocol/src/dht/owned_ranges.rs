@@ -47,9 +47,9 @@ struct Round {
     /// Whether a session failed.
     #[serde(rename = "silent")]
     has_failed_session: bool,
-    /// Whether this is the second round, which distributes the versions that the first one collected.
+    /// Whether this is the second round, which distributes the versions collected in the first.
     second: bool,
-    /// The parts of the ranges that a replica covers.
+    /// The subranges for which a replica has reported complete data.
     #[serde(rename = "vouched")]
     covered: Vec<Range>,
 }
@@ -172,7 +172,7 @@ impl Dht {
             return;
         }
         if round.has_new_versions && !round.second && round.with.len() > 1 {
-            // Replicas whose sessions ended early lack the versions that came from the later ones.
+            // Run a second round: replicas that finished early lack the versions collected in later sessions.
             return self.begin_round(cx, true);
         }
         self.complete_round(cx, round.ranges, round.covered);
@@ -234,7 +234,7 @@ impl Dht {
             return self.update_coverage(cx, Vec::new());
         }
         replicated.range = range;
-        // Until the owner declares its whole range complete, it may depend on this replica's coverage report.
+        // Keep reporting this replica's coverage until the owner declares the whole range complete.
         if replicated.complete != Some(range)
             && let Some(range) = self.covered_part(cx, range)
         {

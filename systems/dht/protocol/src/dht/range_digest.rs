@@ -50,9 +50,9 @@ pub enum Compared {
 pub(super) struct Difference {
     /// The subranges that need a further comparison.
     pub ranges: Vec<Range>,
-    /// The peer's keys that this node lacks or has in another version.
+    /// Keys on the peer that are missing or different on this node.
     pub theirs: Vec<Id>,
-    /// This node's keys that the peer lacks or has in another version.
+    /// Keys on this node that are missing or different on the peer.
     pub mine: Vec<Id>,
 }
 

@@ -103,8 +103,8 @@ pub enum Request {
 pub struct Options {
     /// The read or write quorum. `None` uses the configured one.
     pub quorum: Option<usize>,
-    /// Causal context, from [`Content`] or [`Indication::Done`]. A write replaces the values in it, and becomes a
-    /// sibling of concurrent writes. With `None`, it replaces all current values.
+    /// Causal context, from [`Content`] or [`Indication::Done`]. A write supersedes the values that the context covers,
+    /// and becomes a sibling of concurrent writes. With `None`, the write supersedes all current values.
     pub seen: Option<VersionVector>,
     /// Time to live of the value. `None` never expires.
     #[doc(alias = "ttl")]

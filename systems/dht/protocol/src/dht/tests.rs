@@ -42,7 +42,7 @@ impl Table {
         Self { nodes, started, heard: Vec::new(), hashes: 0 }
     }
 
-    /// Completes the first round of anti-entropy. Until then no node can say that a key is missing.
+    /// Completes the first round of anti-entropy, without which no node can report a key as missing.
     fn synchronized(mut self) -> Self {
         (1..).zip(std::mem::take(&mut self.started)).for_each(|(peer, effects)| self.deliver(peer, effects));
         self.heard.clear();
@@ -133,7 +133,7 @@ fn a_blind_write_waits_for_a_replica_with_complete_data() {
     assert!(matches!(Table::new(5).synchronized().ask(1, put())[..], [Indication::Done { result: Ok(_), .. }]));
 }
 
-/// A node that has just joined a ring of one does not know its predecessor yet.
+/// A node that has just joined a single-node ring does not know its predecessor yet.
 #[test]
 fn a_joining_node_defers_writes_until_replicas_are_known() {
     let mut table = Table::with(2, &[("founders", 1)]);

@@ -15,7 +15,7 @@ use crate::content::BLOCK_MAX;
 use crate::ring::Id;
 use rumormill_core::Bytes;
 
-/// Maximum number of siblings. A write whose causal context lacks this many values is refused.
+/// Maximum number of siblings. A write is refused if this many stored values lie outside its causal context.
 pub const SIBLINGS_MAX: usize = 8;
 
 /// Maximum number of siblings after merging diverged replicas, including a block. Beyond that, the siblings with the
@@ -26,15 +26,15 @@ const MERGED_MAX: usize = 33;
 /// the limit, the actor with the fewest writes is pruned.
 const ACTORS_MAX: usize = 64;
 
-/// The identity under which a replica numbers its writes of one key, for as long as it stores the key. A replica that
-/// has lost this state takes a new actor, so that no dot is assigned twice.
+/// The id under which a replica assigns dots to the writes of one key. A replica that loses its record of the key picks
+/// a new actor, so that no dot is assigned twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Actor(pub u64);
 
 /// The unique identifier of a write.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Dot {
-    /// The actor that numbered the write.
+    /// The actor that assigned this dot.
     pub actor: Actor,
     /// The actor's counter, starting at 1.
     pub count: u64,
@@ -119,7 +119,7 @@ impl VersionVector {
         }
     }
 
-    /// Prunes the actors with the fewest writes down to the limit, except those for which `except` holds.
+    /// Enforces the size limit by pruning the actors with the fewest writes. Actors matching `except` are kept.
     fn trim(&mut self, except: impl Fn(Actor) -> bool) {
         while self.0.len() > ACTORS_MAX
             && let Some(least) = self.0.iter().filter(|dot| !except(dot.actor)).min_by_key(|dot| (dot.count, dot.actor))
@@ -332,8 +332,8 @@ impl Versions {
         if value.is_some() && unseen >= SIBLINGS_MAX {
             return Err(Crowded);
         }
-        // A repeated write keeps the sibling that it already has. Merging prefers the lowest dot, so if a new dot
-        // replaced it here, three copies of one write could each replace another and none would remain.
+        // A retried write keeps its existing sibling and dot. Merging prefers the lowest dot, so if a retry got a new
+        // dot, three copies of one write could supersede each other in a cycle and all be lost.
         let is_repeat = value.is_some() && self.again.contains(&call);
         self.siblings.retain(|sibling| !seen.has(sibling.dot) && (is_repeat || sibling.call != call));
         self.seen.join(&seen);
@@ -362,7 +362,7 @@ impl Versions {
         });
         self.remember(&other.again);
         for theirs in unseen {
-            // A block is in no causal context, so it may be here already. The later expiry wins.
+            // Causal contexts do not track blocks, so a block may be a duplicate. If so, keep the later expiry.
             match self.siblings.iter_mut().find(|mine| mine.dot == theirs.dot) {
                 Some(mine) => mine.until = mine.until.zip(theirs.until).map(|(mine, theirs)| mine.max(theirs)),
                 None => self.siblings.push(theirs),
@@ -438,7 +438,7 @@ impl Versions {
         self.siblings.iter().map(|sibling| sibling.dot)
     }
 
-    /// Converts the timestamps to a clock that reads `there` when the sender's reads `here`.
+    /// Converts timestamps from the sender's clock, which reads `here`, to the receiver's, which reads `there`.
     #[must_use]
     pub fn moved(mut self, here: Instant, there: Instant) -> Self {
         let shift = |time: Instant| match time.since(here) {
@@ -475,7 +475,7 @@ impl Versions {
             && self.siblings().all(|sibling| self.seen.has(sibling.dot))
     }
 
-    /// Whether the causal context includes that of `earlier`, or is so large that actors may have been pruned.
+    /// Whether the causal context dominates `earlier`'s, or is so large that actors may have been pruned.
     pub(super) fn descends_from(&self, earlier: &Self) -> bool {
         self.seen.0.len() >= ACTORS_MAX || self.seen.covers(&earlier.seen)
     }

@@ -280,7 +280,7 @@ mod tests {
         assert_eq!((1..=5).map(|peer| config.virtual_nodes(peer)).collect::<Vec<_>>(), [3, 1, 1, 1, 2]);
         assert_eq!(config.table.len(), 8);
         assert!(config.table.is_sorted());
-        // On real nodes, peers have other ids but the same numbers of virtual nodes.
+        // Real peers have different ids than simulated peers, but the same virtual node counts.
         let ids = [50, 40, 30, 20, 10].map(PeerId);
         let table = config.table(ids[0], 1, ids.into_iter());
         let of = |peer| table.iter().filter(|node| node.peer() == peer).count();

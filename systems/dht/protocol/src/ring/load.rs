@@ -23,7 +23,7 @@ pub(super) struct Load {
     found: BTreeMap<Id, Node>,
 }
 
-/// A lookup result awaiting a liveness check. It counts only once an owner responds, as a real client would require.
+/// A lookup result awaiting a liveness check. As for a real client, the lookup succeeds only once an owner responds.
 #[derive(Clone, Debug, Serialize)]
 struct Check {
     key: Id,

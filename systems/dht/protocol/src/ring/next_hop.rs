@@ -45,14 +45,14 @@ impl Ring {
             let wraps_around = list.len() < config.successors && list.last().copied() == before.predecessor();
             return (me, Step::Owners(list.iter().copied().chain(wraps_around.then_some(me)).collect()));
         }
-        // The successors of the peer's other virtual nodes are farther from the key, or in this list.
+        // Ignore the other local virtual nodes' successors: they are either farther from the key or already in `list`.
         let known = self.fingers.nodes().chain(list.iter().copied());
         let mut nearer: Vec<Node> =
             known.filter(|node| node.id().is_between(me.id(), key) && node.peer() != me.peer()).collect();
         nearer.sort_unstable_by_key(|node| node.id().distance(key));
         nearer.dedup();
         nearer.truncate(config.successors.max(NEARER_NODES));
-        // All of these may have failed unnoticed, in which case the successors beyond the key own it.
+        // Append the successors beyond the key, which inherit the key if all nearer nodes have failed undetected.
         nearer.extend(list.iter().copied().filter(|node| !node.id().is_between(me.id(), key)));
         nearer.truncate(SUCCESSORS_MAX);
         (me, Step::Nearer(nearer))

@@ -68,7 +68,7 @@ fn nearest_nodes_are_known(world: &World<'_, Ring>) -> Result<(), String> {
 fn nearest(nodes: &[Node], key: Id) -> Option<Node> {
     let first = nodes.first()?;
     let Some(power) = first.id().xor(nodes.last()?.id()).power() else { return Some(*first) };
-    // All nodes agree in the bits above `power`.
+    // All remaining ids share the bits above `power`.
     let differs = |id: Id| first.id().xor(id).low_bits(power + 1).power() == Some(power);
     let (with_first, others) = nodes.split_at(nodes.partition_point(|node| !differs(node.id())));
     nearest(if differs(key) { others } else { with_first }, key)

@@ -89,7 +89,7 @@ impl Ring {
             self.fingers.set(power, owner);
         }
         if !is_in_range(owner) {
-            // The owner lies beyond this interval, so it is the finger for the following ones too.
+            // The owner lies beyond this finger's interval, so it also serves as the next fingers up to `reach`.
             let reach = me.id().distance(owner.id()).power().unwrap_or(power);
             for power in power + 1..=reach {
                 self.fingers.set(power, owner);

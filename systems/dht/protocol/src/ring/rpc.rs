@@ -39,7 +39,7 @@ pub(super) enum RpcPurpose {
     Candidate(u16),
     /// Rectify: checks this virtual node's predecessor, which the given node would replace.
     Predecessor(u16, Node),
-    /// Checks a successor that its neighbor's list omits.
+    /// Pings a successor that is missing from a neighbor's successor list.
     Missing(Node),
     /// Checks that the owner found by this synthetic lookup is live.
     Owner(u64),
@@ -77,7 +77,6 @@ impl PendingRpcs {
 }
 
 impl Ring {
-    /// Starts an RPC.
     pub(super) fn ask(&mut self, cx: &mut Context<'_, Self>, of: Node, purpose: RpcPurpose) {
         self.rpcs.next += 1;
         let ticket = self.rpcs.next;
@@ -163,7 +162,7 @@ impl Ring {
         }
     }
 
-    /// Handles a failed RPC. If it addressed one virtual node, only that one is removed, as its peer may still be up.
+    /// Handles a failed RPC. A stabilization RPC evicts only the target virtual node, whose peer may still be up.
     fn fail_rpc(&mut self, cx: &mut Context<'_, Self>, dead: Node, purpose: RpcPurpose) {
         if matches!(
             purpose,

@@ -12,7 +12,7 @@ use super::{Indication, Message, Node, Phase, Ring, Timer};
 /// The disk key that marks a former member, which must not bootstrap again.
 const MEMBER: &[u8] = b"member";
 
-/// The number of RPC timeouts that a restarted member spends looking for its ring before it bootstraps a new one.
+/// How long a restarted member searches for its ring before bootstrapping a new one, in RPC timeouts.
 const REJOIN_TIMEOUTS: u32 = 4;
 
 impl Ring {
@@ -77,7 +77,7 @@ impl Ring {
         cx.set_timer(pause, Timer::Stabilize);
     }
 
-    /// Looks up the next virtual node's position: via a random peer for the first, via the routing table for the rest.
+    /// Looks up the next virtual node's position. The first asks a random peer; later ones use the routing table.
     pub(super) fn join(&mut self, cx: &mut Context<'_, Self>) {
         if self.lookups.has(|purpose| purpose == Purpose::Join) {
             return;
@@ -104,7 +104,7 @@ impl Ring {
     pub(super) fn complete_join(&mut self, cx: &mut Context<'_, Self>, before: Option<Node>, owners: &[Node]) {
         let is_first = self.phase == Phase::Joining;
         if is_first && cx.config.overlay == Overlay::Kademlia {
-            // The lookup has filled this node's buckets, and added it to those of the responders.
+            // The lookup has filled this node's buckets, and the responders have added this node to theirs.
             return self.become_member(cx);
         }
         let number = if is_first { 0 } else { self.virtual_nodes.count() as u16 };
@@ -182,7 +182,7 @@ impl Ring {
         self.report(cx);
     }
 
-    /// Adopts a live successor's list. If configured, checks the nodes that it omits, which may be dead or eclipsed.
+    /// Adopts a live successor's list. If configured, pings the omitted nodes, which may be dead or eclipsed.
     fn handle_list(&mut self, cx: &mut Context<'_, Self>, place: u16, successor: Node, list: &[Node]) {
         let Some(neighbors) = self.virtual_nodes.get_mut(place) else { return };
         if !cx.config.doubt {

@@ -11,7 +11,7 @@ const BATCH_FILES: usize = 2000;
 const BATCH_BYTES: u64 = 64 << 20;
 /// The maximum number of names tried for a file that was edited while it was being replaced.
 pub(super) const RESCUE_ATTEMPTS: usize = 100;
-/// The maximum number of identical files whose permissions a new file inherits.
+/// The maximum number of source files from which a new file inherits permission restrictions.
 const ORIGINS_MAX: usize = 16;
 
 impl Round<'_> {
@@ -85,7 +85,7 @@ impl Round<'_> {
             if is_deleted {
                 by_name.entry(name_of(path)).or_default().push(path);
             }
-            // Identical content does not relate two empty files.
+            // All empty files have equal content, so one counts as an origin only if it is being deleted.
             if is_deleted || content.size > 0 {
                 by_content.entry(content).or_default().push(path);
             }
@@ -170,7 +170,7 @@ impl Round<'_> {
         Ok(true)
     }
 
-    /// Empties a slot. If its file is neither the scanned one nor the download, the user edited it concurrently, so it
+    /// Empties a slot. A file that matches neither the scan nor the download was edited concurrently by the user, and
     /// is moved back into the folder.
     pub(super) fn clear_slot(&mut self, path: &[u8], download: Item) -> Result<(), String> {
         let content = match self.folder.read(Place::Slot(path)) {

@@ -63,7 +63,7 @@ impl Item {
     }
 }
 
-/// A version vector: the counter at which each device last changed the path.
+/// A version vector: for each device, its counter value when it last changed the path.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Version(BTreeMap<u64, u64>);
 
@@ -117,7 +117,7 @@ pub(super) fn ancestors(path: &[u8]) -> impl Iterator<Item = &[u8]> {
     (0..path.len()).filter(|end| path[*end] == b'/').map(|end| &path[..end])
 }
 
-/// The names to try for a conflict copy, such as `notes.conflict-5a2c8ad0.txt`. All devices choose the same ones.
+/// Returns candidate names for a conflict copy, such as `notes.conflict-5a2c8ad0.txt`, identical on all devices.
 pub(super) fn conflict_names(path: &[u8], content: Option<Content>) -> impl Iterator<Item = Path> {
     let (directory, name) = path.split_at(path.iter().rposition(|byte| *byte == b'/').map_or(0, |slash| slash + 1));
     let dot = name.iter().rposition(|byte| *byte == b'.').filter(|dot| *dot > 0 && name.len() - dot <= 16);

@@ -78,7 +78,7 @@ pub trait Folder {
     fn read(&mut self, place: Place<'_>) -> Result<Item, String>;
     /// Puts complete files into their slots, and returns a result for each.
     fn download(&mut self, downloads: &[Download<'_>]) -> Result<Vec<Result<(), String>>, String>;
-    /// Renames a file, unless something is at the destination.
+    /// Renames a file, failing if the destination exists.
     fn rename(&mut self, from: Place<'_>, to: Place<'_>) -> Result<(), String>;
     /// Exchanges a file with the one in its slot.
     fn exchange(&mut self, path: &[u8]) -> Result<(), String>;
@@ -141,7 +141,7 @@ pub struct State {
     counter: u64,
     /// The folder's contents. The paths in `held` are still listed, although their files are missing.
     index: Index,
-    /// The stamps of the files that need not be read again.
+    /// Cached file attributes, which let a scan skip rehashing unchanged files.
     stamps: BTreeMap<Path, Stamp>,
     /// The intent log: changes that may be only partly applied.
     pending: Index,
@@ -242,7 +242,7 @@ struct Round<'a> {
     state: &'a mut State,
     folder: &'a mut dyn Folder,
     report: Report,
-    /// The paths that this round leaves alone, with everything below them.
+    /// The paths whose subtrees this round skips.
     skipped: BTreeSet<Path>,
     /// The paths that are in the index but not in the folder.
     absent: BTreeSet<Path>,
@@ -261,7 +261,7 @@ impl Round<'_> {
         (!self.skipped.is_empty() && is_skipped()) || self.folder.is_ignored(path, item == Item::Directory)
     }
 
-    /// An entry that supersedes `version`.
+    /// Creates an entry that supersedes `version`.
     fn new_entry(&mut self, mut version: Version, item: Item) -> Entry {
         self.state.counter += 1;
         version.set(self.state.device, self.state.counter);

@@ -79,7 +79,7 @@ impl Round<'_> {
         }
         self.forget_unrecoverable(published);
 
-        // A file that has only moved is not lost.
+        // Moved files do not count toward a mass deletion.
         let fresh = deleted.iter().filter(|(path, _)| !self.state.held.contains(path));
         let lost = fresh.filter_map(|(_, content)| *content).filter(|content| !new_contents.contains(content)).count();
         let is_empty = !found.values().any(|found| matches!(found, Found::File(_)));
@@ -177,7 +177,7 @@ impl Round<'_> {
             }
             return false;
         }
-        // The indexed file is restored under the copy's name. Its entry is saved with the one that replaces it.
+        // Restore the indexed file as the conflict copy. Both index entries are saved together.
         let is_vacant =
             |name: &Path| !self.skipped.contains(name) && self.folder.read(Place::Folder(name)) == Ok(Item::Deleted);
         let Some(name) = names.into_iter().find(is_vacant) else {
@@ -193,7 +193,7 @@ impl Round<'_> {
         true
     }
 
-    /// Records the item at a path, which is unchanged, the result of an interrupted change, or an edit.
+    /// Records the item found at a path, distinguishing user edits from the results of interrupted changes.
     fn observe(&mut self, path: &Path, item: Item, pending: &Index) {
         self.is_dirty |= self.state.stamps.remove(path).is_some() | self.state.unwatched.remove(path).is_some();
         let known = self.state.index.get(path);

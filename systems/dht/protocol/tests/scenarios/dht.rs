@@ -100,7 +100,7 @@ fn the_loss_of_an_unreplicated_write_is_detected() {
     );
 }
 
-/// A signed value is correct or missing, whichever nodes store it. Any attacker can replace an unsigned one.
+/// Malicious replicas can withhold a signed value but not alter it, whereas any attacker can replace an unsigned value.
 #[test]
 fn forgers_can_change_only_unsigned_values() {
     let wrong = |signed: bool| {

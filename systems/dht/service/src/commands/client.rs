@@ -25,7 +25,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(70);
 /// Maximum number of upload attempts when garbage collection removes uploaded blocks.
 pub(super) const UPLOAD_ATTEMPTS: usize = 3;
 
-/// No garbage collection can begin and end unnoticed within this time.
+/// A verify-and-write faster than this cannot span a whole garbage collection, so it needs no second verification.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// A client of one node.
@@ -102,7 +102,7 @@ impl Client {
         Server::find(server, PORTS, RESPONSE_TIMEOUT, "rumormill ring node", is_node).map(Self)
     }
 
-    /// A client of the same node that shares no connections with this one.
+    /// Returns a new client for the same node, with its own connections.
     pub(super) fn separate(&self) -> Self {
         Self(Server { url: self.0.url.clone(), agent: self.0.agent.config().clone().into() })
     }
@@ -196,7 +196,7 @@ impl Client {
         self.0.parsed(self.0.answered(self.0.agent.post(format!("{}/v1/leave", self.0.url)).send_empty())?)
     }
 
-    /// Blocks garbage collection until the result is dropped, the connection breaks, or the node leaves the ring.
+    /// Blocks garbage collection until the returned body is dropped, the connection breaks, or the node leaves.
     pub(super) fn begin_upload(&self) -> Result<Body, ClientError> {
         Ok(self.0.answered(self.0.agent.post(format!("{}/v1/uploads", self.0.url)).send_empty())?.into_body())
     }
@@ -225,7 +225,7 @@ impl Client {
         blocks: &[Id],
         write: impl FnOnce() -> Result<T, ClientError>,
     ) -> Result<T, ClientError> {
-        // Unlike a monotonic clock, this one advances while the machine sleeps.
+        // Use the wall clock because, unlike the monotonic clock, it advances while the machine is suspended.
         let (began, _upload) = (SystemTime::now(), self.begin_upload()?);
         self.verify(blocks)?;
         let written = write()?;

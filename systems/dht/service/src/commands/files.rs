@@ -36,7 +36,7 @@ pub(super) struct Moved {
     /// The number of blocks in the content.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) pieces: Option<u64>,
-    /// The number of those blocks that were already stored.
+    /// The number of blocks that were already stored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) found: Option<u64>,
     /// Entries of folders that were not stored, such as symbolic links.
@@ -299,7 +299,7 @@ impl<'a> Transfer<'a> {
                 if verify(key, hash, builder.clone()).is_ok() {
                     break;
                 }
-                // The part from an earlier attempt may be corrupt.
+                // The part file left by an earlier attempt may be corrupt, so discard its contents.
                 file.set_len(0).map_err(failed)?;
                 if began_with == 0 {
                     let _ = fs::remove_file(part);

@@ -176,7 +176,7 @@ async fn start(
 async fn start_at(args: &NodeArgs, settings: &Settings, listen: SocketAddr) -> Result<(Node, Api), RingError> {
     let taken =
         |at: SocketAddr| move |error| RingError::Node(NodeError::Socket(format!("cannot listen on {at}: {error}")));
-    // Listening on an external address admits peers only. HTTP stays on loopback unless `--local` is given.
+    // An external listen address applies only to peer traffic. HTTP stays on loopback unless `--local` is given.
     let ip = if listen.ip().is_loopback() { listen.ip() } else { Ipv4Addr::LOCALHOST.into() };
     let local = args.local.unwrap_or_else(|| SocketAddr::new(ip, listen.port()));
     let listener = TcpListener::bind(local).await.map_err(taken(local))?;

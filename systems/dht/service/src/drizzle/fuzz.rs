@@ -28,7 +28,7 @@ pub fn fuzz(bytes: &[u8]) {
     }
 }
 
-/// Checks that no extension of a rejected prefix is a message.
+/// Checks that appending bytes to a rejected prefix never yields a valid message.
 fn in_pieces<T: Debug>(bytes: &[u8], parse: fn(&[u8]) -> Parsed<T>) {
     let message = parse(bytes).at_end();
     for end in [bytes.len() / 2, bytes.len().saturating_sub(1)] {

@@ -59,7 +59,7 @@ impl Key {
         Some(if key.is_hash() { Self(key.0.to_ascii_uppercase().into()) } else { key })
     }
 
-    /// Parses a key from another node. Its case is preserved, because the other nodes distinguish it.
+    /// Parses a key received from another node. Case is preserved, because nodes compare keys case-sensitively.
     pub(super) fn exact(text: &str) -> Option<Self> {
         let fits = !text.is_empty() && text.len() <= KEY_BYTES_MAX && !text.contains('|');
         fits.then(|| Self(text.into()))

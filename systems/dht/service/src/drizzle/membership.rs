@@ -14,7 +14,7 @@ use super::message::{Message, UPDATED_SUCC};
 use super::peer::{OPERATION_TIMEOUT, PAUSE, Peer};
 use super::ring::Phase;
 
-/// The time spent handing keys to a joining node before it is inserted. The remaining keys follow later.
+/// The time limit for handing keys to a joining node before inserting it. Any remaining keys follow later.
 const HANDOFF_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The number of attempts while a neighbor is down or busy.
@@ -49,7 +49,7 @@ impl Peer {
                         return (pred, succ);
                     }
                 }
-                // The ring still lists an earlier node at this address. Only Rumormill nodes detect that.
+                // The ring still lists a previous node at this address, whose failure only Rumormill nodes detect.
                 Ok(_) if tries >= ATTEMPTS_MAX => {
                     if let Some(neighbors) = self.find_former_neighbors(entry).await {
                         return neighbors;

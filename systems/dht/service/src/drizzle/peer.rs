@@ -140,7 +140,7 @@ impl Peer {
     pub async fn owner(&self, key: &Key) -> Result<Contact, DrizzleError> {
         let found = async {
             loop {
-                // Before it has joined, the node starts at its entry point.
+                // A node that has not joined yet starts the lookup at its entry point.
                 let entry = self.entry.borrow().clone().filter(|_| self.ring().is_alone());
                 match self.owner_from(entry.unwrap_or_else(|| self.me()), key).await {
                     Ok(owner) => return owner,

@@ -9,7 +9,7 @@ pub(super) const MEMBERS_MAX: usize = 1_024;
 /// A node's membership state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Phase {
-    /// A member, possibly of a ring of one.
+    /// A member of a ring, possibly the only one.
     In,
     Joining,
     /// Still a member, while it hands off its values.
@@ -29,7 +29,7 @@ pub(super) struct Ring {
 }
 
 impl Ring {
-    /// Creates a ring of one.
+    /// Creates a single-node ring.
     pub fn new(me: Contact) -> Self {
         Self { pred: me.clone(), succ: me.clone(), me, phase: Phase::In, members: Vec::new() }
     }

@@ -18,7 +18,7 @@ use super::ring::{MEMBERS_MAX, Phase, Ring};
 /// The pause between rounds. It grows with the ring, so that each node's request rate stays constant.
 const ROUND_PAUSE: Duration = Duration::from_secs(1);
 
-/// The pause grows by one [`ROUND_PAUSE`] per this many members.
+/// The number of members that add one [`ROUND_PAUSE`] to the pause between rounds.
 const NODES_PER_PAUSE: usize = 8;
 
 /// The time limit for replication after a round, which a hanging node could otherwise hold up.
@@ -55,7 +55,7 @@ impl Peer {
         if self.ask_node(&node, &Message::Lookup(node.id.next().into())).await.is_err() {
             return;
         }
-        // If two nodes probe each other, the higher one waits, so that only one of them joins.
+        // If two nodes probe each other, the one with the higher id waits, so that only one of them joins.
         if self.me().id > node.id {
             sleep(PAUSE * 10).await;
         }
@@ -69,7 +69,7 @@ impl Peer {
     /// order, or `None` if a repair failed.
     pub async fn round(&self) -> Option<Vec<Contact>> {
         let (me, mut last, mut others) = (self.me(), self.me(), Vec::new());
-        // `reported` is the successor that `last` reports, and `at` the one that it should have.
+        // `reported` is the successor according to `last`; `at` is the expected successor.
         let mut reported = self.ring().succ().clone();
         let mut at = reported.clone();
         while at != me && at.id.is_within(last.id, me.id) {
@@ -183,7 +183,7 @@ impl Peer {
         None
     }
 
-    /// Whether a node claims to own an identifier, within a few attempts.
+    /// Asks `node` whether it owns `place`, retrying a few times before returning false.
     async fn has(&self, node: &Contact, place: Id) -> bool {
         for nth in 0..ATTEMPTS_MAX {
             if nth > 0 {

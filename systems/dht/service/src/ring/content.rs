@@ -23,7 +23,7 @@ pub struct Stored {
     pub length: u64,
     /// The number of blocks.
     pub blocks: u64,
-    /// The number of those blocks that were already stored.
+    /// The number of blocks that were already stored.
     pub found: u64,
 }
 
@@ -37,7 +37,7 @@ pub struct Writing {
     resumes: Option<Arc<Resumes>>,
 }
 
-/// Counts the blocks that an earlier upload stored, up to the first one that the ring lacks.
+/// Tracks a resumed upload by counting already stored blocks until the first missing block.
 struct Resumes {
     yes: AtomicBool,
     found: AtomicU64,
@@ -118,7 +118,7 @@ impl Writing {
     }
 }
 
-/// Writes a block even if the ring has it: that copy may be the only one, or about to be collected.
+/// Writes a block even if it is already stored, since the existing copy may be unreplicated or about to be collected.
 async fn write_block(node: Node, block: Built, resumes: Arc<Resumes>) -> Result<(), RingError> {
     if resumes.yes.load(Ordering::Relaxed) {
         if let Ok(Some(_)) = node.block(block.hash).await {

@@ -175,7 +175,7 @@ impl Node {
             let _ = node.0.net.stop().await;
             return Err(refused.unwrap_or(error));
         }
-        // If the node were killed before this, it would bootstrap a new ring at its next start.
+        // Save the neighbors now: a node that restarts without any would bootstrap a new ring.
         node.save_neighbors().await;
         if node.admission().is_some() {
             tokio::spawn(revoked::watch(WeakNode(Arc::downgrade(&node.0))));
@@ -465,7 +465,7 @@ impl Node {
         let mut contacts: Vec<Contact> = resolved.into_iter().filter_map(|place| place.contact).collect();
         let is_member = *self.0.calls.phase().borrow() == Phase::Member;
         let mut known = self.0.known.lock().unwrap_or_else(PoisonError::into_inner);
-        // Nodes that are gone may come back, so they only move down the list.
+        // Keep former neighbors at the end of the list, because they may come back.
         let mut keys = BTreeSet::new();
         contacts.extend(known.iter());
         contacts.retain(|contact| keys.len() < known::KNOWN_MAX && keys.insert(contact.key));

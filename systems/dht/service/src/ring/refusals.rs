@@ -28,7 +28,7 @@ impl Node {
         Some((RingError::JoinRefused { by, why }, contacts.iter().all(|contact| refusal(contact).is_some())))
     }
 
-    /// Returns once all of these contacts have refused this node; never if there are none.
+    /// Waits until all `contacts` have refused this node. Never returns if `contacts` is empty.
     pub(super) async fn refused_by_all(&self, contacts: &[Contact]) -> RingError {
         loop {
             match self.join_refusal(contacts).await {

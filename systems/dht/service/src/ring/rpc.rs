@@ -15,7 +15,7 @@ use tokio::time::sleep;
 use super::node::WeakNode;
 use super::{Node, RingError, gc, quota};
 
-/// The interval of the messages that open a link and keep it open during a call.
+/// The interval between keepalive messages, which open a link and hold it open during a call.
 const KEEPALIVE: Duration = Duration::from_secs(2);
 
 /// Runs `calls` while a link to the peer is kept open.

@@ -12,7 +12,7 @@ pub(super) struct Uploads {
     open: watch::Sender<BTreeSet<u64>>,
 }
 
-/// An upload, which ends when this is dropped: see [`Node::begin_upload`](super::Node::begin_upload).
+/// A guard that marks an upload as in progress until dropped: see [`Node::begin_upload`](super::Node::begin_upload).
 #[derive(Debug)]
 pub struct Upload {
     number: u64,
@@ -26,7 +26,7 @@ impl Uploads {
         Upload { number, open: self.open.clone() }
     }
 
-    /// Waits for the uploads that have begun so far, and not for later ones.
+    /// Waits for the uploads currently in progress, ignoring any that begin later.
     pub async fn drain(&self) {
         let later = self.next.load(Ordering::SeqCst);
         _ = self.open.subscribe().wait_for(|open| open.first().is_none_or(|first| *first >= later)).await;

@@ -190,7 +190,7 @@ impl Swim {
         }
     }
 
-    /// Handles a new member count. The peer is done once the count has been right for `settle`, or it has left.
+    /// Reports a new member count, and starts the `settle` timer if the count matches the expected value.
     fn count(&mut self, cx: &mut Context<'_, Self>, members: u64) {
         let left = self.membership.stage() == Stage::Left;
         let goal = if left { 0 } else { cx.config.remaining };

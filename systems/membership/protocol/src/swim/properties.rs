@@ -9,7 +9,7 @@ use rumormill_core::trace::{Event, Kind};
 use super::Swim;
 use crate::Stage;
 
-/// Returns the properties. `nobody_fails_falsely` holds only under some faults: a partition violates it.
+/// Returns the properties. `nobody_fails_falsely` does not hold under all faults: a partition violates it.
 pub(super) fn properties() -> Vec<Property<Swim>> {
     vec![
         Property::eventually("crashes_are_noticed", "no member lists a peer that is down or has left", missed),
@@ -39,7 +39,7 @@ fn is_member(peer: &Of<'_>) -> bool {
     peer.is_up && peer.state.membership.stage() == Stage::Inside
 }
 
-/// Returns the first pair of a member and another peer for which `wrong` holds.
+/// Returns the first `(member, other peer)` pair for which `wrong` holds.
 fn find<'a>(world: &World<'a, Swim>, wrong: impl Fn(&Of<'a>, &Of<'a>) -> bool) -> Option<(u32, u32)> {
     let peers: Vec<Of<'a>> = world.all().collect();
     peers.iter().filter(|peer| is_member(peer)).find_map(|one| {

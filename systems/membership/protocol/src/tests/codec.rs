@@ -52,7 +52,7 @@ proptest! {
         prop_assert_eq!(Message::decode(&bytes).unwrap(), message);
     }
 
-    /// The probe order, the suspicions and the membership table agree after any messages.
+    /// The probe order, the suspicions and the membership table agree after any sequence of messages.
     #[test]
     fn state_stays_consistent_under_arbitrary_messages(
         messages in prop::collection::vec((2_u64..9, any_message()), 0..60),

@@ -62,7 +62,7 @@ fn message_loss_causes_no_false_positives() {
     }
 }
 
-/// With 20 % message loss, suspicions are common, and are refuted.
+/// With 20 % message loss, false suspicions are common, but none becomes a failure.
 #[test]
 fn suspicions_caused_by_message_loss_are_refuted() {
     let (mut suspected, mut refuted) = (0, 0);

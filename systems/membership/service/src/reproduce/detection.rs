@@ -15,7 +15,7 @@ fn expected(peers: u32) -> f64 {
 /// Tolerance of the detection time, in standard errors.
 const STANDARD_ERRORS: f64 = 3.0;
 
-/// Periods added to the bound: one to declare the failure, and the one in which the crash occurs.
+/// Periods added to the detection bound: one in which the crash occurs, and one to declare the failure.
 const EXTRA_PERIODS: f64 = 2.0;
 
 /// Expected messages per member and period: one ping and one ack.
@@ -94,7 +94,7 @@ pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
     table
 }
 
-/// Whether all means agree within the tolerance, given as (mean, standard error).
+/// Whether all `(mean, standard error)` pairs agree within the tolerance.
 fn means_agree(means: &[(f64, f64)]) -> bool {
     let differ = |one: &(f64, f64), other: &(f64, f64)| {
         (one.0 - other.0).abs() > STANDARD_ERRORS * (one.1 * one.1 + other.1 * other.1).sqrt()

@@ -56,7 +56,7 @@ const NOTES: [&str; 7] = [
 
 type Part = fn(&Session<'_>) -> Result<Vec<Table>, Halt>;
 
-/// The parts, in the order of their names above.
+/// The parts of the reproduction, in the same order as their names above.
 const PARTS: [Part; 11] = [
     cost::tables,
     social_cost::tables,
@@ -82,7 +82,7 @@ fn run(session: &Session<'_>) -> Result<Findings, Halt> {
     Ok(Findings { tables, notes: NOTES.map(String::from).into() })
 }
 
-/// Returns an empty table for one row per setting and policy, with our value, the paper's, and their ratio.
+/// Creates an empty table that compares measured and published values for each setting and policy.
 fn compared(title: &str, setting: &str) -> Table {
     let columns = [
         (setting, Unit::Plain),

@@ -1,4 +1,4 @@
-//! A newcomer's cost by its own policy and that of the existing nodes: Figure 3 of Smaragdakis et al., ToN 2011.
+//! A newcomer's cost for each pairing of newcomer and incumbent policy: Figure 3 of Smaragdakis et al., ToN 2011.
 
 use rumormill_overlay_protocol::overlay::wiring::Metric;
 

@@ -47,7 +47,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         let paper = PAPER.iter().find(|of| of.0 == degree).map(|of| of.1);
         row(&mut table, degree as u64, &format!("among {}", kind.name()), ratio, paper);
     }
-    // Among random nodes there is little to gain, because their links already spread widely.
+    // Check only k-Closest overlays: random links already spread widely, which leaves little to gain.
     let mut among_closest = jobs.iter().zip(&ratios).filter(|((_, kind), _)| *kind == PolicyKind::Closest);
     let holds = among_closest.all(|(_, ratio)| *ratio > 1.0);
     table.claim("among k-Closest nodes, links chosen for coverage reach more nodes", holds);

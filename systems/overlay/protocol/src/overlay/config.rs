@@ -16,7 +16,7 @@ use super::wiring::{
 pub struct Config {
     /// The neighbor selection policy.
     pub policy: Arc<dyn Policy>,
-    /// The policy in a node's first epochs, when it rewires for any gain.
+    /// The policy used in a node's first epochs, during which any improvement triggers rewiring.
     pub first_policy: Arc<dyn Policy>,
     /// Maximum number of links per node.
     pub degree: usize,

@@ -22,7 +22,7 @@ impl Dht {
         call.answered.clear();
         call.fingerprints.clear();
         // Write first to a replica that may be over quota, so that it can refuse before the others store the value.
-        // Otherwise anti-entropy would copy the value to it anyway.
+        // Otherwise anti-entropy would copy the refused value to the full replica anyway.
         let is_full = |node: &Node| self.calls.full.contains(&node.peer());
         if let (Stage::Writing, Some(full)) = (stage, call.nodes.iter().take(cx.config.copies).position(is_full)) {
             call.nodes.swap(0, full);
@@ -37,7 +37,7 @@ impl Dht {
         cx.set_timer(cx.config.answer_within, Timer::Late { ticket, round: call.round });
     }
 
-    /// Contacts as many further nodes as the quorum still needs, disregarding the outstanding requests.
+    /// Contacts enough additional nodes to reach the quorum, without counting on outstanding requests.
     fn contact_more_nodes(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
         self.wait(cx, ticket);
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
@@ -59,8 +59,8 @@ impl Dht {
     fn read_more(&mut self, cx: &mut Context<'_, Self>, ticket: u64, missing: usize) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
         let key = call.key;
-        // The owner, which comes first, checks the coordinator's view of the preference list. A view of 0 makes it
-        // return its range and list, for the route cache.
+        // The owner is contacted first, and checks the coordinator's view of the preference list. Sending a view of 0
+        // forces the owner to return its range and preference list, which fill the route cache.
         let owner = call.next().next().filter(|&owner| call.asked == 0 && owner != cx.me);
         let mut view = owner.map(|_| if call.is_fresh { 0 } else { view(&call.nodes, cx.config.copies) });
         let next: SmallVec<[PeerId; 4]> = call.next().take(missing).collect();
@@ -121,7 +121,7 @@ impl Dht {
         // A node did not respond, so the next call must look the key up again.
         self.routes.forget(call.key);
         match call.stage {
-            // No nodes are left, so the responses received must suffice.
+            // No nodes are left to contact, so finish with the responses received so far.
             Stage::Reading
                 if call.has_asked_all() && call.answered.len() >= call.needed(cx.config) && !call.is_inconclusive() =>
             {

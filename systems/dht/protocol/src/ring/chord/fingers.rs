@@ -90,7 +90,7 @@ impl Fingers {
     }
 }
 
-/// Returns the lowest exponent whose power of two reaches beyond the first successor, if there is one.
+/// Returns the index of the first finger whose interval starts beyond `successor`, if any.
 #[must_use]
 pub fn first_power(me: Id, successor: Id) -> Option<u32> {
     let next = me.distance(successor).power().map_or(0, |power| power + 1);

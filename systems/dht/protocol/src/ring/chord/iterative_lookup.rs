@@ -24,8 +24,8 @@ pub struct IterativeLookup {
     /// The nodes not yet queried, by their distance to the key.
     candidates: BTreeMap<Id, Node>,
     asked: BTreeSet<Node>,
-    /// The closest responder that listed nodes beyond the key, and those nodes. They become the result if no closer
-    /// node responds; the first live one is then the owner.
+    /// The closest responder that listed successors of the key, paired with those successors. The lookup returns them
+    /// if no closer node responds; the first live successor is then the owner.
     #[serde(rename = "heirs")]
     fallback_owners: Option<(Node, Vec<Node>)>,
     hops: u32,
@@ -33,7 +33,7 @@ pub struct IterativeLookup {
 }
 
 impl IterativeLookup {
-    /// Creates a lookup of `key` from the candidates `from`. With `me`, they are treated as that node's response.
+    /// Creates a lookup of `key` with the initial candidates `from`, treated as a response from `me` if given.
     pub fn of(key: Id, me: Option<Node>, from: impl IntoIterator<Item = Node>) -> Self {
         let (candidates, asked) = (BTreeMap::new(), BTreeSet::new());
         let mut lookup = Self { key, candidates, asked, fallback_owners: None, hops: 0, timeouts: 0 };
@@ -66,7 +66,7 @@ impl IterativeLookup {
     pub fn ask_next(&mut self) -> Next {
         let next = self.candidates.first_key_value().map(|(&distance, _)| distance);
         let key = self.key;
-        // The nearest responder knows the key's successors best, so no farther node is queried.
+        // The nearest responder has the best view of the key's successors, so skip candidates that are farther away.
         let is_known = |(before, _): &mut (Node, Vec<Node>)| next.is_none_or(|next| before.id().distance(key) < next);
         if let Some((before, owners)) = self.fallback_owners.take_if(is_known) {
             return Next::Done { before: Some(before), owners };

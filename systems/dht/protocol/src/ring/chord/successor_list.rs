@@ -31,7 +31,7 @@ pub struct Neighbors {
 /// The result of handling a notification (Zave's rectify operation).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rectified {
-    /// The notifier is the predecessor.
+    /// The notifying node was accepted as the predecessor.
     Accepted,
     /// The notifier becomes the predecessor only if the current predecessor, given here, does not respond.
     Ask(Node),
@@ -129,13 +129,13 @@ impl Neighbors {
         candidate != self.me && self.first().is_none_or(|first| candidate.id().is_between(self.me.id(), first.id()))
     }
 
-    /// Removes an unresponsive node from the successor list and as the predecessor.
+    /// Removes an unresponsive node from the successor list and the predecessor pointer.
     pub fn forget(&mut self, dead: Node) {
         self.successors.retain(|node| *node != dead);
         self.predecessor.take_if(|node| *node == dead);
     }
 
-    /// Removes all virtual nodes of an unresponsive peer from the successor list and as the predecessor.
+    /// Removes all virtual nodes of an unresponsive peer from the successor list and the predecessor pointer.
     pub fn forget_peer(&mut self, dead: PeerId) {
         self.successors.retain(|node| node.peer() != dead);
         self.predecessor.take_if(|node| node.peer() == dead);

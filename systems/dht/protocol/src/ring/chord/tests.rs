@@ -29,7 +29,7 @@ enum InjectedBug {
 enum Pending {
     /// The node queries its first successor's predecessor.
     Ask(Node, Node),
-    /// The node checks a successor that its neighbor's list omits.
+    /// The node pings a successor that is missing from its neighbor's list.
     Check(Node, Node),
     /// The node is notified of a possible predecessor.
     Rectify(Node, Node),
@@ -128,7 +128,7 @@ impl Circle {
         self.members.insert(me, one);
     }
 
-    /// Fails a random member, unless it is in the stable base or is another's last live successor.
+    /// Crashes a random member, unless it is in the stable base or is another member's last live successor.
     fn fail(&mut self) {
         let node = self.random_member();
         let is_needed = |other: &Neighbors| {

@@ -138,7 +138,7 @@ impl NodeLookup {
                 next.state = State::Asked;
                 return Some(node);
             }
-            // Another path has queried it.
+            // Another path has already queried this node.
             self.paths[path].remove(&distance);
         }
     }

@@ -35,7 +35,7 @@ pub(super) const EVENTS: [(Event, &str); 4] = [
 pub(super) enum Stage {
     /// The event has not begun. Holds the backup's files and its state.
     Before(Box<(Files, State)>),
-    /// The path is hidden. `is_seen` is whether a round has run since.
+    /// The path is hidden. `is_seen` is set once a round has run in this stage.
     Hidden {
         is_seen: bool,
     },
@@ -58,7 +58,7 @@ impl Model<'_> {
         self.config.event == Some(event) && matches!(self.disk.stage, Stage::Hidden { .. })
     }
 
-    /// Whether the user is waiting for the folder to be published, so that the event itself loses no edit.
+    /// Whether the user is waiting for a publication before starting the event, which would otherwise lose edits.
     pub fn is_waiting(&self) -> bool {
         let has_event = self.config.event.is_some_and(|event| event != Event::LostContent) && self.edits_max > 0;
         has_event && matches!(self.disk.stage, Stage::Before(_)) && 3 * self.disk.edits >= 2 * self.edits_max

@@ -24,10 +24,10 @@ use ring::{Publication, Ring};
 const ROUND_EVERY: Duration = Duration::from_millis(100);
 /// The resolution of a file's timestamps, in nanoseconds.
 const TIMESTAMP_NANOS: u64 = 250_000_000;
-/// The number of rounds after the user's last edit in which a device can still crash.
+/// Crashes are injected for this many rounds after the user's last edit.
 const ROUNDS_WITH_STOPS: u64 = 10;
 const RING_HOST: u32 = 1;
-/// The time on the ring host's clock after which the ring loses no content, so that the folders can converge.
+/// Content loss stops at this time on the ring host's clock, so that the folders can converge.
 const LOSSES_UNTIL_NANOS: u64 = 3_000_000_000;
 
 const COLLECTED: &str = "an upload is collected before it is published";
@@ -40,13 +40,13 @@ enum Bug {
     Overwrites,
     /// The state is saved before the files are durable.
     SkipsFlush,
-    /// A stamp is trusted within the tick in which the file was written.
+    /// A file's stamp is trusted even if the file was written in the current clock tick.
     TrustsTimestamps,
     /// A missing file counts as deleted although the previous scan could not see it.
     TrustsAbsence,
     /// A restored folder's index is assumed to match its files.
     TrustsCopies,
-    /// An index is published without checking that its uploads are still there.
+    /// An index is published without verifying that the uploaded content is still on the ring.
     SkipsVerification,
     /// Content that the ring lacks is not uploaded again.
     NeverRepairs,
@@ -269,7 +269,7 @@ impl FolderSync {
         self.paths.iter().filter(|path| path.contains(".conflict-"))
     }
 
-    /// Each path, with its content unless it is a directory.
+    /// Returns each path's content hash, or `None` for a directory.
     fn folder(&self) -> BTreeMap<String, Option<Id>> {
         let nodes = self.disk.files.folder.iter();
         nodes

@@ -34,7 +34,7 @@ pub(super) struct Disk {
     pub flushed: Files,
     pub state: State,
     inodes: u64,
-    /// The latest time that the clock has shown.
+    /// The highest clock reading so far.
     pub latest: i64,
     pub edits: u64,
     pub stage: Stage,

@@ -37,7 +37,7 @@ pub(super) struct Ring {
 }
 
 impl Ring {
-    /// The publications that a device finds: its own, and those of the listed devices.
+    /// Returns the publications visible to device `own`: its own and those of all listed devices.
     pub fn visible(&self, own: u64) -> impl Iterator<Item = &Publication> {
         self.published.values().filter(move |it| it.device == own || self.devices.contains(&it.device))
     }

@@ -8,7 +8,7 @@ use super::tree::{self, Node, Tree};
 use crate::commands::client::ClientError;
 use crate::ring::Id;
 
-/// The minimum number of bytes uploaded between checkpoints. Large checkpoints are written less often.
+/// The minimum number of bytes uploaded between checkpoints. The interval grows with the checkpoint's size.
 const CHECKPOINT_BYTES: u64 = 16 << 20;
 
 /// The files and listings uploaded so far. A key protects them from garbage collection, so a retry can skip them.
@@ -17,7 +17,7 @@ pub(super) struct Checkpoint {
     done: Vec<Node>,
     /// The blocks that earlier checkpoints of this attempt have stored.
     written: BTreeSet<Id>,
-    /// The bytes that had been sent at the last checkpoint.
+    /// The sent-bytes counter at the last checkpoint.
     saved_at: u64,
     is_on_ring: bool,
 }

@@ -40,7 +40,7 @@ pub(super) struct RealFolder {
     pub rules: Rules,
     /// The hashes of the files that this round could not download because the ring lacks a block.
     pub unavailable: BTreeSet<Id>,
-    /// When this round began, and whether it has moved a file to the trash.
+    /// The start time of this round.
     pub began: SystemTime,
     pub has_trashed: bool,
     /// The inherited permission mask of each path to be created.

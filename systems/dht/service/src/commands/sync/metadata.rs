@@ -17,7 +17,7 @@ use crate::ring::Id;
 const HEADER: &[u8] = b"rumormill-sync state 2\n";
 /// The header of version 1, which lacks the last field, `State::unwatched`.
 const HEADER_1: &[u8] = b"rumormill-sync state 1\n";
-/// A marker file, which is absent while the ring may lack content that this device has published.
+/// The marker file whose presence means that all of this device's published content is known to be on the ring.
 const VERIFIED: &str = "verified";
 
 /// The lock file's inode and creation time, which distinguish a folder from its copies.
@@ -140,7 +140,7 @@ impl Metadata {
         self.directory.join(VERIFIED).exists()
     }
 
-    /// Sets or clears the marker. A failure to set it, as on a full disk, only makes the next round verify again.
+    /// Sets or clears the marker. If setting it fails, as on a full disk, the next round simply verifies again.
     pub fn set_verified(&self, is_verified: bool) {
         let path = self.directory.join(VERIFIED);
         _ = if is_verified { File::create(path).map(drop) } else { fs::remove_file(path) };
@@ -161,7 +161,7 @@ impl Metadata {
     /// Returns the file system's current time, which may come from another machine. A stamp older than this is
     /// guaranteed to change on the next edit.
     pub fn now(&self) -> io::Result<i64> {
-        // On tmpfs, a write through a memory map changes no stamp.
+        // On tmpfs, memory-mapped writes do not update a file's timestamps.
         #[cfg(target_os = "linux")]
         if rustix::fs::fstatfs(&self.lock)?.f_type == 0x0102_1994 {
             return Ok(i64::MIN);

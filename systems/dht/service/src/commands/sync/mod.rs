@@ -78,12 +78,12 @@ pub(crate) struct SyncArgs {
 struct Device {
     folder: RealFolder,
     remote: Remote,
-    /// `None` after a round has failed, until it is loaded again.
+    /// `None` after a failed round, until the state is reloaded from disk.
     state: Option<State>,
     on_mass_deletion: MassDeletion,
     trash_limits: (Duration, u64),
     pruned_at: Option<Instant>,
-    /// The warnings of the last round, which are not repeated.
+    /// The last round's warnings, kept to avoid printing them again.
     warnings: BTreeSet<String>,
 }
 
@@ -172,7 +172,7 @@ impl Device {
             self.folder.clean_up()?;
         }
         self.prune_trash()?;
-        // Reload the ignore rules, so that paths excluded by newly received ones are not uploaded.
+        // The round may have downloaded new ignore rules. Reload them so that excluded paths are not uploaded.
         self.folder.rules = Rules::read(&self.folder.root)?;
         for attempt in 1.. {
             match publish::publish(&mut self.remote, &mut self.folder, &state) {

@@ -27,7 +27,7 @@ struct Publisher<'a> {
     remote: &'a mut Remote,
     folder: &'a mut RealFolder,
     state: &'a State,
-    /// The blocks that a key refers to, or that were sent.
+    /// The blocks that need no upload, because they are already referenced by a key or were already sent.
     stored: BTreeSet<Id>,
     checkpoint: Checkpoint,
     /// The bytes that may still be sent, if a node has a quota.
@@ -94,7 +94,7 @@ impl Publisher<'_> {
             return Ok(());
         }
         let earlier = self.remote.index_of(self.state.device()).and_then(|index| index.get(path)?.content());
-        // If none of the file can be on the ring yet, check the quota before reading it.
+        // With no earlier version or checkpoint to reuse, the quota can be checked before reading the file.
         if earlier.is_none() && self.checkpoint.hashes().next().is_none() {
             self.room_after(content.size)?;
         }

@@ -42,7 +42,7 @@ pub(super) struct Remote {
     pub unreadable: Vec<(u64, String)>,
 }
 
-/// The values of a key: none, one, or several after concurrent writes.
+/// Reads all values of a key. Concurrent writes can leave more than one.
 pub(super) fn values(blocks: &Blocks, key: &str) -> Result<Vec<Vec<u8>>, ClientError> {
     let (mut values, mut count, mut rereads) = (Vec::new(), 1, 0);
     while values.len() < count {
@@ -110,7 +110,7 @@ impl Remote {
                 }
             }
         }
-        // An unreadable local index counts as a change, so that this device republishes it.
+        // If this device's published index is unreadable, report a change so that the index is republished.
         has_changed |= unreadable.extract_if(.., |(device, _)| *device == own).count() > 0;
         self.unreadable = unreadable;
         self.published.retain(is_current);

@@ -34,7 +34,7 @@ pub(super) fn repair(
             root if root.is_listing => folder.blocks.has_all(root, content.size)?,
             _ => true,
         };
-        // A file that has changed is published in its new version instead.
+        // Skip a file that has since changed: its new version will be published instead.
         if !is_complete && let Ok(source) = folder.source(path, content) {
             folder.blocks.put_missing(&source)?;
         }

@@ -61,7 +61,7 @@ impl Source {
     }
 }
 
-/// The bytes of blocks that a device has exchanged with its node.
+/// The volume of block data, in bytes, transferred between a device and its node.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Traffic {
     pub sent: u64,
@@ -160,7 +160,7 @@ impl Blocks {
         })
     }
 
-    /// Adds to `stored` the parts of an older tree on the ring that `new` may share.
+    /// Adds the blocks of the already uploaded tree `old` to `stored`, so that the upload of `new` can skip them.
     pub fn note_shared(&mut self, old: Node, new: &Tree, stored: &mut BTreeSet<Id>) -> Result<(), ClientError> {
         let mut level = vec![old];
         for _ in 0..LEVELS_MAX {

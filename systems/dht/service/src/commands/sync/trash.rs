@@ -61,7 +61,7 @@ impl Trash {
         Self { root: root.into(), directory: root.join(METADATA).join("trash") }
     }
 
-    /// Moves a file that was at `path` into the batch of this time. On a full disk it is deleted instead.
+    /// Moves `file`, formerly at `path`, into the trash batch for `time`. Deletes it instead if the disk is full.
     pub fn put(&self, file: &Path, path: &Path, time: SystemTime) -> io::Result<()> {
         let put = |path: &Path, time| {
             let batch = self.directory.join(batch_name(time));
@@ -69,7 +69,7 @@ impl Trash {
             create_parents(&self.root, &batch, path)?;
             rename_new(file, &batch.join(path))
         };
-        // The batch may have this path already, or the path may be too long there.
+        // Fall back to a new batch if the path is taken, then to the bare file name if the path is too long.
         let name = Path::new(path.file_name().unwrap_or_default());
         let anywhere =
             || put(path, time).or_else(|_| put(path, SystemTime::now())).or_else(|_| put(name, SystemTime::now()));
@@ -87,7 +87,7 @@ impl Trash {
                 Err(error) if error.kind() == ErrorKind::NotFound => continue,
                 entries => entries?,
             };
-            // A running sync or a restore can remove files meanwhile.
+            // A concurrent sync or restore may remove files during the listing.
             for (file, about) in entries.flatten().filter_map(|it| Some((it.path(), it.metadata().ok()?))) {
                 let mut names = file.strip_prefix(&self.directory).unwrap_or(&file).iter();
                 let batch = names.next().and_then(OsStr::to_str).unwrap_or_default();

@@ -15,7 +15,7 @@ const SETTLE_MAX: Duration = Duration::from_secs(3);
 const DELETING_MAX: Duration = Duration::from_secs(600);
 
 pub(super) struct Watcher {
-    /// Whether each event is a deletion.
+    /// File system events; `true` marks a deletion.
     events: Receiver<bool>,
     _open: (Sender<bool>, Option<RecommendedWatcher>),
 }

@@ -50,7 +50,7 @@ pub(super) async fn backup(State(ApiState { node, .. }): State<ApiState>) -> Res
     let disk = node.disk().await?;
     let (sender, mut chunks) = mpsc::channel(4);
     std::thread::spawn(move || {
-        // The client notices a failure by the missing checksum.
+        // The client detects a failed backup from the missing checksum.
         if let Err(error) = write(&disk, BufWriter::with_capacity(256 << 10, Chunks(sender))) {
             tracing::warn!(%error, "a backup is incomplete");
         }

@@ -1,4 +1,4 @@
-//! Maps the ring's errors to HTTP errors, and describes those for OpenAPI.
+//! Maps ring errors to HTTP errors, and documents them for OpenAPI.
 
 use axum::http::StatusCode;
 use rumormill_dht_protocol::dht::Failure;

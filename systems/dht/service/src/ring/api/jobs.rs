@@ -58,7 +58,7 @@ pub(super) async fn map(
     if fuel > FUEL_MAX {
         return Err(Problem::bad("fuel", format!("must be at most {FUEL_MAX}")));
     }
-    // The upload protects the module and the file from garbage collection until the job ends.
+    // The upload guard protects the module and the file from garbage collection until the job ends.
     let (upload, key) = (node.begin_upload(), key_of(&name));
     let input = match node.get(key).await? {
         Content::Values { values, .. } => match &values[..] {

@@ -43,10 +43,10 @@ pub(super) async fn unreachable(
     }
 }
 
-/// Returns a branch's children and a directory's entries, each with a flag that is true for a content root.
+/// Returns a block's references (branch children and directory entries). The flag marks content roots.
 async fn references(node: &Node, hash: Id, is_root: bool) -> Result<Vec<(Expected, bool)>, RingError> {
     let bytes = node.block(hash).await?.ok_or(RingError::Lost(hash))?;
-    // No reader can follow a malformed block, so it refers to nothing.
+    // Treat a malformed block as having no references, since no reader could follow them.
     let Ok(block) = Expected::from(hash).open(&bytes) else { return Ok(Vec::new()) };
     let mut references = Vec::new();
     if let Block::Branch(branch) = block {

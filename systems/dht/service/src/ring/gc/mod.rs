@@ -154,7 +154,7 @@ async fn call(node: &Node, peer: PeerId, request: &[u8]) -> Result<Response, Str
     rpc::with_link(node, peer, attempts).await.map_err(|error| error.to_string())?
 }
 
-/// Performs the step that a peer asks for.
+/// Performs the collection step requested by a peer.
 pub(super) async fn respond(node: &Node, garbage: &Garbage, request: &[u8]) -> Vec<u8> {
     let Ok((id, step)) = postcard::from_bytes(request) else { return Vec::new() };
     let response = perform(node, garbage, id, step).await.map_err(|error| match error {
@@ -196,7 +196,7 @@ async fn perform(node: &Node, garbage: &Garbage, id: u64, step: Step) -> Result<
     Ok(response)
 }
 
-/// The roots of the whole ring. Fails if a key may exist only on nodes that are down.
+/// Collects the GC roots of the whole ring. Fails if a key may exist only on nodes that are down.
 async fn all_roots(node: &Node, id: u64, forgets_absent: bool) -> Result<Roots, RingError> {
     let peers = peers(node).await?;
     let Response { roots, known, .. } = call_all(node, &peers, id, Step::Roots).await?;

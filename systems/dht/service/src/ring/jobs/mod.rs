@@ -52,7 +52,7 @@ impl<'de> Deserialize<'de> for Base64 {
 /// The result of one piece.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Output {
-    /// The bytes through the first separator, or all of them if there is none.
+    /// The bytes up to and including the first separator, or the whole piece if it has no separator.
     pub head: Base64,
     /// The reduced pairs from the records between `head` and `tail`.
     pub pairs: Vec<(Base64, i64)>,

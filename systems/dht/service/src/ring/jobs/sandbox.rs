@@ -10,7 +10,7 @@ use wasmi::{
 use super::{Base64, Output, Split};
 
 pub(crate) const MODULE_BYTES_MAX: usize = 4 << 20;
-/// The most fuel that a node grants to one task. An instruction takes about one unit.
+/// The maximum fuel per task. An instruction costs about one unit.
 pub(crate) const FUEL_MAX: u64 = 1_000_000_000;
 const MEMORY_BYTES_MAX: usize = 64 << 20;
 const TABLE_ELEMENTS_MAX: usize = 100_000;
