@@ -82,7 +82,7 @@ impl Workbench {
         Ok(resolved)
     }
 
-    /// Returns the earliest time at which a fault follows all events up to `after`: either `after` or 1 ns later.
+    /// Returns the earliest fault time that is ordered after every event up to `after`: `after` itself, or 1 ns later.
     ///
     /// # Errors
     /// When the run is not a simulation, or ended before `after`.
@@ -115,7 +115,7 @@ pub(crate) fn renamed(mut fault: Fault, of_run: &Parameters) -> Fault {
 
 /// Rebuilds the experiment from the parent's run file, because the experiment file may have changed.
 fn experiment_of(parent: &RunFile) -> Experiment {
-    // Files that the experiment loads are not recorded, but their effect is in the plan.
+    // The experiment's data files are not recorded, but the plan already reflects their contents.
     let read = Experiment::read(&parent.experiment, parent.source.as_str(), None).ok();
     let experiment = read.filter(|read| read.protocol == parent.protocol);
     experiment.unwrap_or_else(|| Experiment {

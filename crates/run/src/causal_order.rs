@@ -1,7 +1,7 @@
 //! Puts the events of several hosts into causal order.
 //!
-//! The estimate of a host's clock can be off by half a round trip, and a host's trace can lag. So an event waits for
-//! its cause, and its time is raised to that of its cause and of its peer's previous event (Lamport's clock condition).
+//! A host's estimated clock can be off by half a round trip, and its trace can lag. An event is therefore held until
+//! its cause arrives, and is timestamped no earlier than its cause or its predecessor (Lamport's clock condition).
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
@@ -14,7 +14,7 @@ const WAIT: Duration = Duration::from_secs(3);
 
 const WAITING_MAX: usize = 500_000;
 
-/// The size of one generation of send times. Two generations are kept.
+/// The number of send timestamps per generation of `sends`. Two generations are kept.
 const SENDS_KEPT: usize = 1 << 19;
 
 #[derive(Default)]
@@ -79,7 +79,7 @@ impl CausalOrder {
         }
     }
 
-    /// Removes a peer's first event, and corrects its time.
+    /// Pops a peer's next event, advancing its timestamp if causality requires it.
     fn take(&mut self, peer: u32) -> Option<Event> {
         let queue = self.peers.get_mut(&peer)?;
         let (_, mut event) = queue.waiting.pop_front()?;

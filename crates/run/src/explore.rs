@@ -51,7 +51,7 @@ impl Default for Effort {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Found {
-    /// The number of seeds that passed: those below the failing seed, or all.
+    /// The number of seeds that passed. If a seed failed, only lower seeds are counted.
     pub held: u64,
     /// Whether the search was cancelled before all seeds were tried.
     pub cancelled: bool,
@@ -61,7 +61,7 @@ pub struct Found {
     pub nondeterminism: Option<Nondeterminism>,
     /// Why the search is inconclusive, although seeds ran and none failed.
     pub inconclusive: Option<Inconclusive>,
-    /// The failures by cause. There is more than one only if all seeds are tried.
+    /// The failures, grouped by cause. There can be several causes only if all seeds are tried.
     pub causes: Vec<Cause>,
     /// The names of the checked properties. Properties that held vacuously are listed in the summary.
     pub checked: Vec<String>,
@@ -183,7 +183,7 @@ impl Workbench {
         self.explore_with(order, search, Effort::default(), progress, cancel)
     }
 
-    /// Like [`Workbench::explore`], with a time budget or without guidance.
+    /// Like [`Workbench::explore`], but lets the caller set a time budget or disable coverage guidance.
     ///
     /// # Errors
     /// When the request is invalid, or the file cannot be written.

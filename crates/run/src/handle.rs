@@ -51,7 +51,7 @@ impl RunHandle {
         self.control.lock().progress.clone()
     }
 
-    /// Returns the run file as of the start: the name, the request and its resolved values.
+    /// Returns the initial run file, which holds the name, the request and its resolved values.
     #[must_use]
     pub fn file(&self) -> &RunFile {
         &self.file

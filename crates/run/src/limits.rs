@@ -16,7 +16,7 @@ const OWN_PROCESS_UP_TO: u32 = 50;
 /// The default number of processes in larger runs.
 const SHARED_PROCESSES: u32 = 20;
 
-/// The simulator's overhead in bytes per peer, and per neighbor including one message in flight.
+/// The simulator's memory overhead per peer and per neighbor. The latter includes one in-flight message.
 const PEER_BYTES: u64 = 128;
 const NEIGHBOR_BYTES: u64 = 40;
 

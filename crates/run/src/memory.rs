@@ -101,7 +101,7 @@ mod tests {
     const MIB: u64 = 1 << 20;
     const HOST: Memory = Memory { available: 60 << 30, total: 64 << 30 };
 
-    /// The pools of a process on [`HOST`] with this `/proc/self/cgroup` and these files below `/sys/fs/cgroup`.
+    /// Returns the pools detected on [`HOST`], given mock contents of `/proc/self/cgroup` and `/sys/fs/cgroup`.
     fn pools_with(cgroup: &str, files: &[(&str, String)]) -> Vec<Memory> {
         let root = tempfile::tempdir().unwrap();
         let write = |path: &str, text: &str| {

@@ -44,7 +44,7 @@ fn simulation(
     protocol.simulate_checked(&resolved.setup.parameters, resolved.settings(), sink, checked).ok()
 }
 
-/// The faults that an adaptive plan causes in this run.
+/// Simulates the run once to resolve its adaptive plan into concrete faults.
 pub(super) fn concrete_plan(protocol: &dyn Runnable, resolved: &Resolved) -> Option<Plan> {
     let simulate = || {
         let mut simulation = simulation(protocol, resolved, None)?;

@@ -48,7 +48,7 @@ impl Size {
 
 /// One experiment, resolved with several sets of parameter values.
 pub(super) struct Variants {
-    /// The variants that the search cycles through from seed to seed.
+    /// The variants to search, assigned to seeds round-robin.
     searched: Vec<Resolved>,
     /// Variants derived by shrinking.
     derived: Mutex<Vec<Resolved>>,
@@ -95,7 +95,7 @@ impl Variants {
     }
 }
 
-/// Simpler values of a parameter, smallest first.
+/// Returns shrinking candidates for a parameter's value, smallest first.
 fn simpler(parameter: &Parameter, value: &serde_json::Value) -> Vec<serde_json::Value> {
     let text = value.as_str().map_or_else(|| value.to_string(), str::to_string);
     let least = parameter.min.map_or(1, |min| min as u64).max(1);

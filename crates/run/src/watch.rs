@@ -9,7 +9,7 @@ use super::{Mode, Resolved, Speed, Workbench};
 /// The maximum playback time in seconds. The minimum is 10, because speeds go in steps of 1, 2, 5.
 const WATCH_SECONDS: f64 = 25.0;
 
-/// A simulation beyond these limits is not measured in advance, and runs in real time.
+/// Limits on the trial run. A simulation that exceeds them plays in real time.
 const PEERS_MAX: u32 = 2_000;
 const TRIAL_MAX: Duration = Duration::from_millis(1_500);
 

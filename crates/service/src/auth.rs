@@ -55,7 +55,7 @@ pub fn sent_token(headers: &HeaderMap) -> Option<String> {
     }
 }
 
-/// Returns the response to a request without the right token. `needs` names the required token, such as "its token".
+/// Builds the 401 response for a missing or wrong token. `needs` describes the required token in the error message.
 #[must_use]
 pub fn unauthorized(headers: &HeaderMap, needs: &str) -> Response {
     let what = if sent_token(headers).is_some() { "wrong token" } else { "no token" };

@@ -44,7 +44,7 @@ impl<W: Write> Writer<W> {
         })
     }
 
-    /// Returns the output, for a caller that drains a buffer.
+    /// Returns the underlying writer, so that the caller can drain it if it is a buffer.
     pub fn output(&mut self) -> &mut W {
         &mut self.output
     }

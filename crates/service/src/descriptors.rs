@@ -16,8 +16,8 @@ static FOR_CLIENTS: LazyLock<usize> = LazyLock::new(|| {
     limit.saturating_sub(RESERVED).max(limit / 4) as usize
 });
 
-/// One permit for each HTTP connection of the process: a quarter of the budget.
+/// Limits the process's HTTP connections to a quarter of the descriptor budget.
 pub static HTTP: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(FOR_CLIENTS.div_ceil(4)));
 
-/// One permit for each non-HTTP client connection.
+/// Limits the process's non-HTTP client connections.
 pub static OTHER: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(*FOR_CLIENTS * 3 / 4));

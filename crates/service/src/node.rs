@@ -24,7 +24,7 @@ pub fn settings(
     settings
 }
 
-/// Converts a contact to the member with this number.
+/// Creates member `number` from a contact.
 #[must_use]
 pub fn member(number: u32, contact: Contact) -> Member {
     Member { number, key: contact.key, addresses: vec![contact.address] }

@@ -20,7 +20,7 @@ use crate::problem;
 /// The name of the schema of error responses.
 const PROBLEM: &str = "Problem";
 
-/// An empty table of routes for an API with this title, description and tags (name and description).
+/// Creates an empty route table with the API's title, description and `(name, description)` tags.
 #[must_use]
 pub fn api<S: Clone + Send + Sync + 'static>(
     title: &str,
@@ -70,7 +70,7 @@ async fn openapi(State(document): State<Bytes>) -> impl IntoResponse {
     ([(CONTENT_TYPE, "application/json")], document)
 }
 
-/// Every GET, PUT, POST and DELETE operation of a document, with its path.
+/// Iterates over a document's GET, PUT, POST and DELETE operations and their paths.
 pub fn operations(document: &mut OpenApi) -> impl Iterator<Item = (&str, &mut Operation)> {
     document.paths.paths.iter_mut().flat_map(|(path, item)| {
         let methods = [&mut item.get, &mut item.put, &mut item.post, &mut item.delete];
@@ -91,7 +91,7 @@ pub fn error(status: u16, description: &str) -> (String, RefOr<Response>) {
     (status.to_string(), ResponseBuilder::new().description(description).content("application/json", content).into())
 }
 
-/// Names sets of error responses, for the `responses(...)` of `#[utoipa::path]`: `Name { 404: "description", ... }`.
+/// Defines named sets of error responses for `#[utoipa::path(responses(...))]`: `Name { 404: "description", ... }`.
 #[macro_export]
 macro_rules! error_responses {
     ($($visibility:vis $name:ident { $($status:literal: $description:literal),+ $(,)? })+) => {$(

@@ -23,7 +23,7 @@ pub struct InFlight<'a, T> {
 }
 
 impl<T> PendingRequests<T> {
-    /// An empty table whose ids count up from `first`.
+    /// Creates an empty table that allocates ids starting at `first`.
     #[must_use]
     pub fn new(first: u64) -> Self {
         Self { next: AtomicU64::new(first), waiting: Mutex::default() }

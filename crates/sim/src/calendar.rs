@@ -27,7 +27,7 @@ const NEAR: usize = 2 << EPOCH_BUCKET_BITS;
 const FAR: usize = 1024;
 
 pub(crate) trait Entry {
-    /// Returns the source, below 2^24, which breaks ties between entries of equal time.
+    /// Returns the source id, which breaks ties between simultaneous entries. Must be below 2^24.
     fn source(&self) -> u32;
 }
 

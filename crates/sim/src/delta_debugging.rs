@@ -11,7 +11,7 @@ pub struct Shrunk<C> {
     pub steps: u32,
     /// The number of cases tried.
     pub tries: u32,
-    /// Whether no smaller candidate fails. False if the limit on tries was reached first.
+    /// Whether the case is a local minimum. False if shrinking ran out of tries first.
     pub minimal: bool,
 }
 

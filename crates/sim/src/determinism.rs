@@ -9,7 +9,7 @@ pub const RERUN_EVERY: u64 = 16;
 /// The maximum number of run pairs to compare. Two runs of a nondeterministic protocol can be equal by chance.
 const PAIRS: usize = 8;
 
-/// A recorded run: advances to a time, appends the events, and returns whether it has ended.
+/// Steps a recorded run: advances it to the given time, appends its events, and returns whether it has ended.
 pub type Stepper<'a> = Box<dyn FnMut(Instant, &mut Vec<Event>) -> bool + 'a>;
 
 /// Describes why two runs of one seed had different digests. Reruns `start` to find the first differing event.

@@ -1,7 +1,7 @@
 //! Turns the adaptive faults of a plan (nemesis, clients, roles and triggers) into concrete ones as the run proceeds.
 //!
-//! The director affects a run only by adding faults with a time and peer numbers to its timeline. A run of those faults
-//! without a director is therefore identical, and that plan is what gets recorded, shrunk and replayed.
+//! The director affects a run only by adding concrete faults (fixed time, fixed peers) to the timeline. Those faults
+//! therefore reproduce the run without a director, and they are what gets recorded, shrunk and replayed.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -28,7 +28,7 @@ pub(crate) trait RunView {
 #[derive(Clone, Copy, Hash)]
 pub(crate) enum Signal<'a> {
     Wrote,
-    /// A message of this kind.
+    /// The peer sent a message of this kind.
     Sent(Kinds),
     Entered(&'a str),
     Reached(&'a str),
@@ -83,7 +83,7 @@ pub(crate) struct Director {
     next_operation: u64,
     /// The states that each peer is in.
     roles: BTreeMap<u32, Vec<String>>,
-    /// The peer whose sends at this time are lost, after [`Trigger::BeforeSend`].
+    /// Set by [`Trigger::BeforeSend`]: messages sent at this (peer, time) are dropped.
     muted: (u32, u64),
     /// The number of role-targeted faults that matched no peer.
     missed: u64,
@@ -142,7 +142,7 @@ impl Director {
         director
     }
 
-    /// Reseeds all random decisions from `time` on. With a `focus` peer, the nemesis starts with faults biased to it.
+    /// Reseeds all random decisions from `time` on. The nemesis's first faults are biased towards `focus`, if given.
     pub(crate) fn reseed(&mut self, seed: u64, time: u64, focus: Option<u32>) {
         let mut streams = Rng::new(mix(seed ^ 0x6e65_6d65_7369_7321));
         self.nemeses.iter_mut().for_each(|nemesis| nemesis.reseed(streams.next_u64(), time, focus));
@@ -260,7 +260,7 @@ impl Director {
         }
     }
 
-    /// Returns the recoveries that would follow if no further fault were generated.
+    /// Returns the recoveries that the nemeses have scheduled but not yet applied.
     pub(crate) fn outstanding(&self) -> impl Iterator<Item = Timed> {
         let faults = self.nemeses.iter().flat_map(ActiveNemesis::outstanding);
         faults.map(|(at, fault)| Timed { at: Duration::from_nanos(at), fault })

@@ -354,7 +354,7 @@ impl<P: Simulable, F: Layout<P>> Control for Engine<P, F> {
     fn fault_counts(&self) -> FaultCounts {
         let cells = self.shards.iter().flat_map(|shard| &shard.cells);
         let unapplied = self.shards[0].director.as_ref().map_or(0, |director| director.unapplied());
-        // Waits are not faults, and requests count only if they were not applied.
+        // Exclude applied waits and requests, which are not faults.
         let timeline = self.shards[0].timeline.iter().zip(&self.shards[0].happened);
         let others =
             timeline.filter(|(it, happened)| **happened && matches!(it.fault, Fault::Wait | Fault::Request { .. }));

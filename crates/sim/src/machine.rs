@@ -22,7 +22,7 @@ pub(crate) trait Simulable: Hosted<Config: Send + Sync, Message: Send, Timer: Se
 
 impl<P: Hosted<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static> Simulable for P {}
 
-/// The operations of an engine that do not mention the protocol's types.
+/// The engine operations that are independent of the protocol's types.
 pub(crate) trait Control: Send {
     /// Advances as far as possible without passing `until`. Returns the outcome if the run has ended.
     fn advance(&mut self, until: Instant, sink: &mut dyn FnMut(&TraceEvent)) -> Option<Outcome>;
@@ -33,7 +33,7 @@ pub(crate) trait Control: Send {
     /// A peer's runtime state, with at most `limit` items of each kind.
     fn inspect(&self, peerid: u32, limit: usize) -> Option<Inspection>;
     fn activations(&self, peerid: u32) -> u32;
-    /// The number of trace events of a peer, or of the run itself for 0.
+    /// Returns a peer's trace event count. Peer 0 stands for run-wide events.
     fn recorded(&self, peerid: u32) -> u64;
     fn now(&self) -> Instant;
     /// The time at which a fault injected now would apply.
@@ -81,7 +81,7 @@ pub(crate) type ErasedLayout<R> = Shape<Inline<dynamic::Message>, Inline<dynamic
 
 const _: () = assert!(fits::<Inline<dynamic::Message>, Inline<dynamic::Timer>>());
 
-/// An erased engine without a recorder. The settings must be valid.
+/// Creates a type-erased engine that records no trace. The settings must be valid.
 #[inline(never)]
 pub(crate) fn unrecorded(config: dynamic::Config, settings: Settings) -> Box<dyn Machine<Dynamic>> {
     if !settings.plan.is_adaptive() {
@@ -93,7 +93,7 @@ pub(crate) fn unrecorded(config: dynamic::Config, settings: Settings) -> Box<dyn
     Box::new(engine)
 }
 
-/// An erased engine that records. The settings must be valid.
+/// Creates a type-erased engine that records a trace. The settings must be valid.
 #[inline(never)]
 pub(crate) fn recorded(config: dynamic::Config, settings: Settings) -> Box<dyn Machine<Dynamic>> {
     Box::new(Engine::<Dynamic, ErasedLayout<Tracing>>::new(config, settings))

@@ -22,8 +22,8 @@ use crate::shard::{CauseOf, Shard};
 /// In runs of up to this many peers, global invariants are checked after every activation.
 pub const EXACT_PEERS: u32 = 256;
 
-/// In larger runs, global invariants are checked every `peers / LOOK_PEERS` activations, at an amortized cost of this
-/// many peer states for each activation.
+/// In larger runs, global invariants are checked every `peers / LOOK_PEERS` activations, so the amortized cost is
+/// `LOOK_PEERS` peer states per activation.
 pub const LOOK_PEERS: u32 = 16;
 
 /// The properties to check in a run.
@@ -55,7 +55,7 @@ impl<P: Protocol> Checks<P> {
         self.properties.iter().any(|property| matches!(property.rule, Rule::Always(_) | Rule::Incremental(_)))
     }
 
-    /// The same checks for the erased engine.
+    /// Converts the checks for use with the type-erased engine.
     pub(crate) fn erase(&self) -> Checks<Dynamic>
     where
         P: 'static,
@@ -77,7 +77,7 @@ pub(crate) struct InvariantMonitor<P: Protocol> {
     from: u64,
     /// The activation count at which the global invariants last held.
     last_held_at: u64,
-    /// Unread violations from this window. All have the same time, because later ones do not matter.
+    /// This window's unprocessed violations. Only the earliest matter, so all have the same timestamp.
     found: Vec<TraceEvent>,
     found_at: Option<u64>,
     /// The violation that ended the run, or all violations found at its end. Only the first shard sets this.
@@ -115,7 +115,7 @@ impl<P: Protocol> InvariantMonitor<P> {
         }
     }
 
-    /// An independent copy, if every trace monitor can be copied.
+    /// Clones the monitor. Returns `None` if any trace monitor cannot be forked.
     pub(crate) fn fork(&self) -> Option<Self> {
         let trace_monitors = self.trace_monitors.iter().map(|(name, monitor)| Some((*name, monitor.fork()?)));
         Some(Self {

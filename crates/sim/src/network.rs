@@ -144,7 +144,7 @@ impl Network {
         self.update_fast_path();
     }
 
-    /// Returns the active faults, in an order that rebuilds this network when they are applied.
+    /// Returns the active faults. Applying them in this order rebuilds the network state.
     pub(crate) fn applied(&self) -> impl Iterator<Item = &Arc<ScheduledFault>> {
         self.partition.iter().chain(&self.cuts).chain(&self.links).chain(&self.drop_in_flight).chain(&self.nats.faults)
     }
@@ -192,7 +192,7 @@ impl Network {
         self.fate_with_faults(packet, latency, draw)
     }
 
-    /// When a message would arrive if only latency affected it.
+    /// Returns a message's arrival time based on latency alone, ignoring faults.
     pub(crate) fn plain_arrival(&self, packet: Packet) -> u64 {
         packet.time + self.latency(packet).0
     }

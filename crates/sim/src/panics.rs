@@ -1,4 +1,4 @@
-//! Catches the panics of a protocol, with their location and without printing them.
+//! Catches a protocol's panics and captures their locations, without printing them.
 
 use std::cell::{Cell, RefCell};
 use std::panic::{self, AssertUnwindSafe};
@@ -11,7 +11,7 @@ thread_local! {
 
 /// Calls `run` and describes its panic, if any. After a panic, the state that `run` was mutating may be inconsistent.
 ///
-/// A search repeats a panic many times, so the previous panic hook sees it only if `RUST_BACKTRACE` asks for backtraces.
+/// The previous panic hook runs only if `RUST_BACKTRACE` is enabled, because a search hits the same panic many times.
 ///
 /// # Errors
 /// The location and message of the panic.
@@ -23,7 +23,7 @@ pub fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, String> {
     result.map_err(|panic| {
         let text = panic.downcast_ref::<&str>().copied().or_else(|| Some(panic.downcast_ref::<String>()?));
         let text = text.unwrap_or("no message");
-        // `resume_unwind` has no location. It carries the failure of a protocol in another process, fully described.
+        // `resume_unwind` has no location. It relays an out-of-process protocol's failure, whose text is complete.
         LOCATION.take().map_or_else(|| text.into(), |location| format!("panicked at {location}: {text}"))
     })
 }

@@ -35,10 +35,10 @@ pub(crate) trait Recording: Clone + Send + 'static {
     /// A queued event's reference to the trace event that caused it.
     type Cause: Copy + Default + Send + 'static;
 
-    /// Creates a recorder for `peers` peers from number `first` on. `community` is their default community.
+    /// Creates a recorder for `peers` peers starting at `first`. `community` is their default community.
     fn new(first: u32, peers: u32, community: &'static str) -> Self;
 
-    /// Records an event of a peer, or of the whole run for 0. `fill` sets its remaining fields.
+    /// Records an event at a peer, or a run-wide event for peer 0. `fill` sets its remaining fields.
     fn write(
         &mut self,
         time: u64,
@@ -74,7 +74,7 @@ pub(crate) trait Recording: Clone + Send + 'static {
         Kinds::NONE
     }
 
-    /// Makes the run seekable, and sets the event to seek. Has no effect unless all events are only counted.
+    /// Makes the run seekable, and sets the event to seek. Takes effect only in count-only mode.
     fn seek(&mut self, event: Option<EventId>) {
         let _ = event;
     }
@@ -84,7 +84,7 @@ pub(crate) trait Recording: Clone + Send + 'static {
         None
     }
 
-    /// Returns the number of events of a peer, or of the whole run for 0.
+    /// Returns a peer's event count. Peer 0 stands for run-wide events.
     fn count(&self, peer: u32) -> u64 {
         let _ = peer;
         0
@@ -147,7 +147,7 @@ impl Counts {
         self.index(peer).and_then(|index| self.peers.get(index)).copied().unwrap_or(self.run)
     }
 
-    /// Allocates the next event id of a peer, or of the whole run for 0.
+    /// Allocates a peer's next event id. Peer 0 stands for run-wide events.
     fn next(&mut self, peer: u32) -> EventId {
         let count = match self.index(peer) {
             Some(index) => &mut self.peers[index],
@@ -161,7 +161,7 @@ impl Counts {
         peer.checked_sub(self.first).filter(|_| peer > 0).map(|index| index as usize)
     }
 
-    /// Returns whether this shard emits the event. All shards count events of the whole run, and the first emits them.
+    /// Returns whether this shard emits the event. Every shard counts run-wide events, but only the first emits them.
     fn emits(&self, peer: u32) -> bool {
         peer > 0 || self.first == 1
     }

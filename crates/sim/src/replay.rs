@@ -81,7 +81,7 @@ impl<P: ?Sized> Retrace<P> {
         self.machine.advance(until, &mut |_| {})
     }
 
-    /// Advances by about this many activations, to a boundary between time windows, but not beyond `until`.
+    /// Runs about `activations` more activations, stopping at a window boundary or at `until`.
     pub fn run_some(&mut self, until: Instant, activations: u64) -> Option<Outcome> {
         self.machine.advance_activations(until, activations)
     }
@@ -104,13 +104,13 @@ impl<P: ?Sized> Retrace<P> {
         self.machine.watch(peerid, self.clone);
     }
 
-    /// Like [`Retrace::before`], without the state's type.
+    /// Like [`Retrace::before`], but type-erased.
     #[must_use]
     pub fn erased_before(&self) -> Option<&dyn Any> {
         self.machine.before(self.watched).map(Dynamic::as_any)
     }
 
-    /// Like [`Retrace::state`], without the state's type.
+    /// Like [`Retrace::state`], but type-erased.
     #[must_use]
     pub fn erased_state(&self, peerid: u32) -> Option<&dyn Any> {
         let state_after_event = self.machine.state_after_event(peerid).filter(|_| peerid == self.watched);
@@ -129,7 +129,7 @@ impl<P: ?Sized> Retrace<P> {
         self.machine.activations(peerid)
     }
 
-    /// Returns the number of trace events of a peer, or of the run as a whole for 0.
+    /// Returns a peer's trace event count. Peer 0 stands for run-wide events.
     #[must_use]
     pub fn recorded(&self, peerid: u32) -> u64 {
         self.machine.recorded(peerid)

@@ -96,7 +96,7 @@ pub struct Findings {
     pub summary: Summary,
     /// The first failure.
     pub finding: Option<Finding>,
-    /// The failures by cause. There is more than one only with [`Search::all_seeds`].
+    /// The failures, grouped by cause. There can be several causes only with [`Search::all_seeds`].
     pub causes: Vec<Cause>,
     /// Why the search is inconclusive, although seeds ran and none failed.
     pub inconclusive: Option<Inconclusive>,
@@ -137,7 +137,7 @@ pub struct Counterexample {
     pub reason: String,
     /// The faults and events that led to the failure, one per line.
     pub explanation: Vec<String>,
-    /// The input of [`replay`](crate::testing::replay).
+    /// The counterexample as JSON, in the format that [`replay`](crate::testing::replay) reads.
     pub json: String,
     /// The number of runs that shrinking tried.
     pub tries: u32,
@@ -159,7 +159,7 @@ impl fmt::Display for Counterexample {
 }
 
 impl<'a> Search<'a> {
-    /// A search that checks all properties of `P`.
+    /// Creates a search that checks all properties of `P`.
     ///
     /// `settings` maps a seed to its settings, and may vary the parameters too. The search overwrites the `seed` field
     /// and adds a `peers` parameter if there is none.
@@ -234,7 +234,7 @@ impl<'a> Search<'a> {
         Self { smaller: Box::new(smaller), ..self }
     }
 
-    /// Calls `progress` from any thread, and ends early when `cancel` is set.
+    /// Sets a progress callback, which may be called from any thread, and a flag that cancels the search.
     #[must_use]
     pub fn watch(self, progress: impl Fn(Progress<'_>) + Sync + 'a, cancel: &'a AtomicBool) -> Self {
         Self { progress: Box::new(progress), cancel: Some(cancel), ..self }

@@ -39,7 +39,7 @@ pub(crate) mod intercept;
 mod lifecycle;
 pub(crate) mod probe;
 
-/// Up to this many peers fit in the CPU cache and need no prefetching.
+/// Shards up to this size fit in the CPU cache and need no prefetching.
 const CACHED_PEERS: usize = 256;
 
 /// The immutable data that all shards of a run share.
@@ -330,7 +330,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let mut seen = 0;
         for event in self.calendar.ahead(AHEAD) {
             let index = event.to.wrapping_sub(self.first) as usize;
-            // The start of the next cell is adjacent to the end of this one.
+            // Reading the start of the next cell also prefetches the end of this one.
             for cell in self.cells.iter().skip(index).take(2) {
                 seen ^= cell.meta.activations;
             }

@@ -5,7 +5,7 @@
 pub enum NumberError {
     /// The cell is not a number in any notation.
     Invalid,
-    /// The cell has a form such as `1,234`, and nothing in the table shows what the comma means.
+    /// The cell has a form such as `1,234`, where the comma could be a decimal mark or a thousands separator.
     Ambiguous,
 }
 
@@ -25,7 +25,7 @@ impl Notation {
         Self { has_semicolons, ..Self::default() }
     }
 
-    /// Infers the decimal mark from a cell, if the cell is a valid number with only one of the two marks.
+    /// Infers the decimal mark from a cell, if the cell is unambiguous.
     pub fn learn(&mut self, cell: &str) {
         if cell.contains(['.', ',']) {
             match (parse(cell, '.'), parse(cell, ',')) {

@@ -228,7 +228,7 @@ fn cut(text: &str) -> &str {
 pub(crate) struct Names {
     all: Vec<Box<str>>,
     numbers: HashMap<Box<str>, u32>,
-    /// A cache of (address, length, number) for static names. They never move, so their contents need no comparison.
+    /// A cache of (address, length, number) for `'static` names, which can be compared by address instead of contents.
     addresses: Vec<(usize, usize, u32)>,
     bytes: usize,
     epoch: u64,

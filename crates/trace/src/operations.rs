@@ -39,7 +39,7 @@ pub struct Operation {
 /// The most recent operations of a trace.
 #[derive(Clone, Debug)]
 pub struct Operations {
-    /// In order of invocation, each with the sequence number of its last change.
+    /// The operations in invocation order, each with the sequence number of its last change.
     recent: VecDeque<(u64, Arc<Operation>)>,
     limit: usize,
     invoked: u64,

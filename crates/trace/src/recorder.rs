@@ -17,7 +17,7 @@ use crate::retention::Retention;
 use crate::segment::{EVENTS_MAX, TEXT_BYTES_MAX, file_name, write_segment};
 use crate::{Build, Machine, Mode, Run, RunFile, State, name};
 
-/// Maximum age of an open segment's first event, which bounds the delay until readers see it.
+/// Maximum time that a segment stays open after its first event. Bounds the delay until readers see an event.
 const AGE_MAX: Duration = Duration::from_secs(1);
 
 /// The maximum age once a run has `SEGMENTS_MANY` segments.

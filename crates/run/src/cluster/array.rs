@@ -27,7 +27,7 @@ const NO_FOLDER: u32 = 75;
 const POLL_EVERY: Duration = Duration::from_millis(200);
 const PROGRESS_EVERY: Duration = Duration::from_secs(2);
 
-/// The bounds of the interval for polling Slurm's controller, which grows with the job's age.
+/// The minimum and maximum interval between polls of Slurm's controller. The interval grows as the job ages.
 const SLURM_POLL_INTERVAL: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
 
 /// A Slurm job array and its folder on the shared file system.
@@ -156,7 +156,7 @@ impl Array {
         self.id.as_deref().map(slurm::number)
     }
 
-    /// The command that cancels the last submission on the cluster to which it was submitted.
+    /// Returns the `scancel` command for the last submission, addressed to the cluster that accepted it.
     #[must_use]
     pub fn cancel_command(&self) -> Vec<String> {
         ["scancel".into()].into_iter().chain(self.id.iter().flat_map(|id| slurm::cancel_arguments(id))).collect()
@@ -206,7 +206,7 @@ impl Array {
         self.id.iter().for_each(|id| slurm::cancel(id));
     }
 
-    /// Adds the results that have appeared in the folder. A damaged one counts as missing.
+    /// Loads new results from the folder. A corrupt result counts as missing.
     fn collect(&self, results: &mut Results, damaged: &mut BTreeSet<u32>, watch: &dyn Fn(JobEvent<'_>)) {
         // Listing the folder also refreshes the cache of a network file system.
         let entries = fs::read_dir(self.folder.join("shards")).into_iter().flatten().flatten();

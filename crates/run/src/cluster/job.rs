@@ -12,7 +12,7 @@ use super::bundle::{self, Bundle};
 use super::problem;
 use crate::{Mode, Order, Sweep, Workbench};
 
-/// The maximum number of shards: Slurm's default limit for an array.
+/// The maximum number of shards, chosen to fit Slurm's default job array limit.
 pub const SHARDS_MAX: u32 = 1_000;
 
 /// The kind of job: a search or a sweep.
@@ -148,7 +148,7 @@ impl Job {
         if let Work::Explore { time_budget, .. } = self.work { time_budget } else { None }
     }
 
-    /// The experiment's name, in characters that are safe in any file name.
+    /// Returns the experiment's name, sanitized for use in file names.
     #[must_use]
     pub fn name(&self) -> String {
         let name = self.experiment.rsplit('/').next().unwrap_or_default().trim_end_matches(".star");
@@ -163,7 +163,7 @@ impl Job {
         (start < end).then(|| start as u64..=(end - 1) as u64)
     }
 
-    /// Selects the job's Python version for this process, because a seed's run can differ between versions.
+    /// Selects the job's Python version for this process, because the same seed can behave differently across versions.
     pub(super) fn select_python(&self, named: Option<&str>) -> Result<(), Problems> {
         let Some(wanted) = &self.python else { return Ok(()) };
         let advice =

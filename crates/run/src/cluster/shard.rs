@@ -150,7 +150,7 @@ impl Results {
 
     pub(super) fn insert(&mut self, number: u32, payload: Payload) {
         let slot = &mut self.shards[number as usize - 1];
-        // With a time budget, two runs of a shard can differ. A failure is never dropped.
+        // With a time budget, two runs of a shard can differ. Never overwrite a result that contains a failure.
         if !slot.as_ref().is_some_and(Payload::has_failure) {
             *slot = Some(payload);
         }

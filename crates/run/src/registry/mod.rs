@@ -201,7 +201,7 @@ pub trait Runnable: Send + Sync {
         None
     }
 
-    /// A checker for the trace properties among `names`.
+    /// Creates a checker for the trace properties among `names`.
     fn trace_checker(&self, names: &[String]) -> TraceChecker {
         #[expect(deprecated, reason = "existing implementations provide only the former name")]
         self.judge(names)

@@ -47,7 +47,7 @@ pub(super) fn load(program: Program) -> Result<Arc<dyn Runnable>, String> {
     Ok(Arc::new(External { program, host }))
 }
 
-/// Returns the program of a peer process, and selects its interpreter.
+/// Reads the program from a peer process's assignment, and selects the assigned Python interpreter.
 pub(super) fn of_assignment(assignment: &Assignment) -> Option<Program> {
     assignment.parameters.text(INTERPRETER_PARAMETER).into_iter().for_each(python::select);
     serde_json::from_str(assignment.parameters.text(PROGRAM_PARAMETER).ok()?).ok()

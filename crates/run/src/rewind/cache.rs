@@ -44,7 +44,7 @@ struct Cache {
     /// Checkpoints in time order. The first is the initial state.
     checkpoints: Vec<Checkpoint>,
     interval: u64,
-    /// The run at the furthest point reached.
+    /// The replay that has advanced furthest.
     front: Run,
     ended: Option<Outcome>,
     peers: u32,
@@ -163,7 +163,7 @@ impl Cache {
         }
     }
 
-    /// Returns the run at `at` with `peer` watched, and the event if `at` names one.
+    /// Replays up to `at` while watching `peer`. Also returns the event, if `at` refers to one.
     fn seek(&mut self, peer: u32, at: At, latest: Instant) -> Result<(Run, Option<Found>), RewindError> {
         self.reach(at, latest);
         let lies_before = |run: &Run| match at {

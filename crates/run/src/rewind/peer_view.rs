@@ -62,7 +62,7 @@ struct Disk {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 struct DiskEntry {
     key: String,
-    /// `removed` for a pending deletion.
+    /// The value as text, or `removed` for a pending deletion.
     value: String,
     bytes: usize,
     durable: bool,

@@ -103,7 +103,7 @@ impl ActiveNemesis {
         (!self.is_over).then(|| pending.fold(self.next_random.min(self.window.end), u64::min))
     }
 
-    /// The remaining recoveries, and the end of the settling period.
+    /// Returns the pending recoveries, followed by a `Wait` for the end of the settling period.
     pub(super) fn outstanding(&self) -> Decided {
         let recoveries = self.recoveries.iter().map(|(at, fault)| ((*at).min(self.window.end), fault.clone()));
         let wait = (!self.is_over).then(|| (self.window.end + nanos(self.nemesis.settle), Fault::Wait));
@@ -168,7 +168,7 @@ impl ActiveNemesis {
         self.injections.push((time + 1 + self.rng.below(delay + 1), injection, target));
     }
 
-    /// Draws a duration near the typical one, in whole milliseconds unless the end of the window cuts it short.
+    /// Samples a fault duration near the typical one, rounded up to milliseconds and capped at the end of the window.
     fn length(&mut self, time: u64, injection: Injection) -> Duration {
         let length = (injection.length / 2 + self.rng.below(injection.length + 1)).next_multiple_of(MILLISECOND);
         Duration::from_nanos(length.min(self.window.end - time))

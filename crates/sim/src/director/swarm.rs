@@ -97,7 +97,7 @@ impl SwarmConfig {
         rng.choose(&self.injections).copied()
     }
 
-    /// The reaction to the signal with this hash, if there is one.
+    /// Returns this run's reaction to a signal, identified by its hash.
     pub(super) fn reaction(&self, signal: u64) -> Option<Reaction> {
         let rng = &mut Rng::new(self.salt ^ signal);
         let injection = self.draw_injection(rng).filter(|_| rng.chance(self.reactivity))?;

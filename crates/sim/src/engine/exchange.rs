@@ -152,7 +152,7 @@ impl Barrier {
     }
 }
 
-/// Breaks the barrier if it is dropped without being disarmed, which means that its thread panicked.
+/// Breaks the barrier on drop unless disarmed, so that a panicking thread releases the others.
 pub(super) struct PanicGuard<'a> {
     barrier: &'a Barrier,
     is_disarmed: bool,

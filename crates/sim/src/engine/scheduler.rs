@@ -107,7 +107,7 @@ impl Scheduler {
         }
     }
 
-    /// Returns the window that ends before bucket `end`, or its part up to `until`.
+    /// Returns the step for the window that ends before bucket `end`, truncated at `until`.
     fn window(&mut self, end: u64, until: u64) -> Step {
         let over = end << BUCKET_BITS;
         if until < over.min(self.time_limit) {

@@ -12,7 +12,7 @@ use crate::machine::Simulable;
 use crate::recording::Recording;
 use crate::shard::Shard;
 
-/// Maps each input on its own thread.
+/// Applies `make` to all inputs in parallel, with one thread per input.
 pub(super) fn in_parallel<I: Send, T: Send>(inputs: Vec<I>, make: impl Fn(I) -> T + Sync) -> Vec<T> {
     let made: Vec<Mutex<Option<T>>> = inputs.iter().map(|_| Mutex::new(None)).collect();
     std::thread::scope(|scope| {

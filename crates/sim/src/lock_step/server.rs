@@ -93,7 +93,7 @@ struct Server<P: Launch> {
     peers: BTreeMap<Handle, HostedPeer<P>>,
     invariants: BTreeMap<Handle, Box<dyn Invariant<P>>>,
     monitors: BTreeMap<Handle, Box<dyn Monitor + Send>>,
-    /// The failure of a command that has no reply. The next reply reports it.
+    /// A deferred error from a command that has no reply. It is sent with the next reply.
     error: Option<String>,
 }
 

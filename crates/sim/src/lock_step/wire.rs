@@ -16,7 +16,7 @@ pub const VERSION: u32 = 1;
 /// The maximum length of a line from the child.
 pub const LINE_BYTES_MAX: u64 = 16 << 20;
 
-/// The prefix of errors in the program's source rather than in the run. They end a search without a counterexample.
+/// The prefix that marks an error in the program's source. Such an error ends a search without a counterexample.
 pub const REFUSED: &str = "invalid program: ";
 
 /// A host-assigned id of an object in the child: a configuration, a peer, or a property's state.
@@ -171,7 +171,7 @@ pub enum Effect {
     Publish(String, u64, String),
 }
 
-/// Represents a message in the trace and the digest if its body is opaque.
+/// Stands in for an opaque message body in the trace and the digest.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Description {
     pub text: String,

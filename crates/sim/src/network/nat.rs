@@ -51,7 +51,7 @@ impl Nats {
         self.faults.is_empty()
     }
 
-    /// A peer's NAT and its timeout.
+    /// Returns a peer's NAT type and mapping timeout.
     fn of(&self, peer: u32) -> (NatKind, u64) {
         match self.faults.iter().rev().find(|scheduled| scheduled.names(peer)).map(|scheduled| &scheduled.fault) {
             Some(&Fault::Nat { kind, timeout, .. }) => (kind, nanos(timeout)),

@@ -11,7 +11,7 @@ use crate::limits::HELD_PER_PEER;
 /// A key and its new value. `None` removes the key.
 pub(crate) type Write = (Vec<u8>, Option<Vec<u8>>);
 
-/// The writes of several activations, each batch with the time at which it becomes durable.
+/// The write-behind queue: one batch per activation, with the time at which it becomes durable.
 pub(crate) type Behind = VecDeque<(u64, Vec<Write>)>;
 
 /// A peer's disk. `W` is the type of the effects that wait for writes.
@@ -20,7 +20,7 @@ pub(crate) struct Disk<W> {
     durable: BTreeMap<Vec<u8>, Vec<u8>>,
     /// Awaited writes and the effects queued behind them, in order.
     outbox: VecDeque<Held<W>>,
-    /// Writes for which no effect waits. They are newer than all writes in the outbox.
+    /// Write-behind batches, which block no effects. They are newer than all writes in the outbox.
     pub(crate) behind: Behind,
     pub(crate) faults: FaultState,
 }

@@ -26,7 +26,7 @@ pub(crate) enum Neighbors {
 const ROWS_MAX: u32 = 1_024;
 
 impl Neighbors {
-    /// Builds the lists of the peers from number `first` on, and stores each list's position in `metas`.
+    /// Builds the neighbor lists of the peers starting at `first`, and stores each list's position in `metas`.
     pub(crate) fn new<'a>(
         topology: Topology,
         seed: u64,

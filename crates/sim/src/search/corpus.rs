@@ -60,7 +60,7 @@ struct Item {
 pub(super) type Covered = BTreeMap<u32, Vec<Vec<(u64, u64)>>>;
 
 impl Item {
-    /// Returns the cell of a value, creating it unless the item is full.
+    /// Returns the cell for a coverage value, creating it unless `CELLS_MAX` has been reached.
     fn cell(&mut self, key: u64) -> Option<&mut Cell> {
         if self.cells.len() < CELLS_MAX && !self.index.contains_key(&key) {
             self.index.insert(key, self.cells.len());

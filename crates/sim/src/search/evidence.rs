@@ -25,7 +25,7 @@ impl fmt::Display for Inconclusive {
     }
 }
 
-/// The best evidence that each property had in any run.
+/// The strongest evidence for each property across all runs.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Witnessed(BTreeMap<String, Best>);
 

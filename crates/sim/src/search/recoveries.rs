@@ -80,7 +80,7 @@ pub(super) fn remove_redundant_recoveries(settings: &mut Settings) -> BTreeSet<A
             return true;
         }
         affected.iter().for_each(|ended| _ = active.remove(ended));
-        // A restart also revives peers that a damaged or full disk stopped.
+        // A restart also recovers peers that crashed because of a corrupt or full disk.
         active.len() < before || matches!(fault, Fault::Restart { .. }) && stops_peers
     });
     active

@@ -24,10 +24,10 @@ const EVENTS_MAX: u64 = 30_000_000;
 /// The bounds of the event budget for reproducing the failure with smaller settings.
 const RETRY_EVENTS: (u64, u64) = (50_000, 1_000_000);
 
-/// Selections of up to this many peers are replaced with their numbers.
+/// Peer selections up to this size are expanded to explicit peer numbers.
 const NAMED_MAX: usize = 16;
 
-/// Link conditions are replaced with at most this many per-message faults, before and after shrinking respectively.
+/// The maximum number of per-message faults that may replace link conditions: (before shrinking, after shrinking).
 const ITEMIZED_MAX: (usize, usize) = (2_000, 20);
 
 const MILLISECOND: Duration = Duration::from_millis(1);
@@ -177,7 +177,7 @@ impl Shrinker<'_> {
         self.run(&fault_free, |_| {}).is_some_and(|run| !self.search.subject.lacks_liveness(&run.report()))
     }
 
-    /// Makes a candidate the best run if it fails in the same way.
+    /// Runs a candidate, and accepts it as the new best if it reproduces the failure.
     fn attempt(&mut self, mut candidate: Settings) -> bool {
         candidate.plan.faults.sort_by_key(|timed| timed.at);
         if !remove_redundant_recoveries(&mut candidate).is_subset(&self.active) || candidate == self.best {
@@ -263,7 +263,7 @@ impl Shrinker<'_> {
     fn reduce_size(&mut self) -> bool {
         let mut has_shrunk = false;
         while (self.search.smaller)(&self.best).into_iter().any(|smaller| {
-            // The nemesis's faults may exceed the fault model of a smaller run, such as losing one of two disks.
+            // Existing faults may exceed a smaller cluster's fault model, for example by wiping one of only two disks.
             let mut adaptive = Settings { peers: smaller.peers, ..self.adaptive.clone() };
             restrict(&mut adaptive);
             if smaller.plan.is_adaptive() && nemeses(&smaller.plan).ne(nemeses(&adaptive.plan)) {

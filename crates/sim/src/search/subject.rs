@@ -83,7 +83,7 @@ impl Subject {
         Self { clone: Some(Dynamic::clone_as::<P>), ..self }
     }
 
-    /// Checks the properties with these names only in the runs that are repeated to detect nondeterminism.
+    /// Marks the named properties as sampled: they are checked only in the reruns that detect nondeterminism.
     #[must_use]
     pub fn sampling(mut self, names: &[&str]) -> Self {
         let known = self.names();
@@ -101,7 +101,7 @@ impl Subject {
         self.audit.properties.iter().map(|property| property.name).collect()
     }
 
-    /// Whether a property can be violated before the end of a run, other than through the trace.
+    /// Whether any checked property is a state invariant, as opposed to a liveness or trace property.
     pub(super) fn has_invariants(&self) -> bool {
         self.checks.properties.iter().any(|property| !matches!(property.rule, Rule::Eventually(_) | Rule::Trace(_)))
     }
@@ -131,7 +131,7 @@ impl Subject {
         Ok(engine)
     }
 
-    /// Describes how runs of these settings differ.
+    /// Reruns these settings and describes where the runs diverge.
     pub(super) fn describe_nondeterminism(&self, settings: &Settings) -> String {
         determinism::describe(&|| {
             let mut run = self.start(settings, Purpose::Record).ok()?;

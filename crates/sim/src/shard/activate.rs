@@ -22,7 +22,7 @@ pub(crate) struct Trigger<C> {
 }
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
-    /// Calls a handler of a peer that is up. `content` describes its input to the digest, and `input` to coverage.
+    /// Calls a handler on a live peer. `content` is hashed into the digest, and `input` labels the step for coverage.
     #[inline]
     pub(super) fn activate(
         &mut self,
@@ -139,7 +139,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
     }
 
-    /// Returns the reason if these effects crash their peer.
+    /// Returns the crash reason if these effects halt the peer or write to a full disk.
     fn failure_of(&self, index: usize, effects: &[Effect<P>]) -> Option<String> {
         let is_full = self.disks.get(&(index as u64)).is_some_and(|disk| disk.faults.is_full);
         effects.iter().find_map(|effect| match effect {

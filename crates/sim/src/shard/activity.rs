@@ -48,7 +48,7 @@ impl Table {
 }
 
 impl ActivityRecorder {
-    /// Counts an activation, given the same arguments as the digest.
+    /// Counts a handler call, identified by its digest `entry` and `content`.
     #[inline]
     pub(super) fn activated(&mut self, entry: Entry, content: u64) {
         let Handlers { start, message, timer, request, stop } = &mut self.handlers;

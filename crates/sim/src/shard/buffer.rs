@@ -190,7 +190,7 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
     }
 }
 
-/// Serves signatures and disk reads to a shard's peers.
+/// Provides signing and disk reads to a shard's peers.
 pub(crate) struct ShardHost<'a, W> {
     pub(crate) keys: &'a Keys,
     pub(crate) disks: &'a Sparse<Disk<W>>,

@@ -28,7 +28,7 @@ pub(crate) struct Hit {
     pub(crate) time: u64,
     /// The peer that was activated.
     pub(crate) peer: u32,
-    /// The complexity of the run up to this hit: its event count times its fault count.
+    /// The complexity of the run up to this hit, which grows with both its event count and its fault count.
     pub(crate) cost: u64,
 }
 
@@ -52,7 +52,7 @@ impl<P: Protocol> CoverageRecorder<P> {
 }
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
-    /// Records the activation whose effects are in the buffer. `input` is the kind of its message, if it had one.
+    /// Records coverage for the current activation. `input` is the kind of the received message, if any.
     pub(super) fn cover(&mut self, time: u64, index: usize, input: &str, wrote: bool) {
         let Some(CoverageRecorder { items, last, seen, hits }) = self.coverage.as_deref_mut() else { return };
         let (peerid, cost) = (index as u32 + 1, self.tally.events.saturating_mul(self.faults + 4));

@@ -73,7 +73,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
     }
 
-    /// Events that an earlier incarnation scheduled are ignored.
+    /// Whether `incarnation` is current. Events scheduled by an earlier incarnation are ignored.
     #[inline]
     fn is_current_incarnation(&self, index: usize, incarnation: u32) -> bool {
         u32::from(self.cells[index].meta.incarnation) == incarnation

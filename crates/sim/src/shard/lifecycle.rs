@@ -134,7 +134,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
     }
 
-    /// Stops waiting for a crashed peer to be done, unless the plan or churn restarts it.
+    /// Excludes a crashed peer from the completion condition, unless the plan or churn will restart it.
     fn exclude_if_gone(&mut self, index: usize) {
         let number = self.first + index as u32;
         let restarts = |fault: &Fault| matches!(fault, Fault::Restart { .. });

@@ -12,7 +12,7 @@ pub(crate) struct Probe<P> {
     /// The watched peer's index, or `None` if this shard has no watched peer.
     pub(crate) index: Option<usize>,
     pub(crate) clone: fn(&P) -> P,
-    /// The peer's state before its last activation up to the sought event.
+    /// The peer's state before its latest activation. No longer updated after the sought event.
     pub(crate) before: Option<P>,
     /// The peer's state just after the sought event, if another activation followed immediately.
     pub(crate) after: Option<P>,

@@ -117,7 +117,7 @@ pub(crate) struct Body<S, M, T, D> {
     pub(super) backlogs: Vec<StoredBacklog<M, T>>,
 }
 
-/// An event's receiver, sender or incarnation, and payload.
+/// An event's `to`, `from` (sender or incarnation) and input.
 pub(super) type StoredEvent<M, T> = (u32, u32, Input<M, T>);
 
 #[derive(Serialize, Deserialize)]

@@ -57,7 +57,7 @@ fn uptimes_and_downtimes_match_their_configured_means() {
     assert!(up.len() > 1_500, "{}", up.len());
     assert!((5.5..6.3).contains(&mean(&up)), "mean session {}", mean(&up));
     assert!((1.85..2.15).contains(&mean(&down)), "mean absence {}", mean(&down));
-    // In an exponential distribution, a fraction of 1/e exceeds the mean.
+    // In an exponential distribution, 1/e of the samples exceed the mean.
     let longer = down.iter().filter(|&&span| span > 2.0).count() as f64 / down.len() as f64;
     assert!((0.33..0.41).contains(&longer), "{longer}");
 }

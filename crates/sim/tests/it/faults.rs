@@ -104,7 +104,7 @@ fn a_resumed_peer_handles_its_queued_input() {
     let first = simulation.state(1).unwrap();
     assert_eq!(heard(&simulation, 1, 2), ALL);
     assert_eq!(first.heard.iter().filter(|heard| heard.0 == millis(565)).count(), 4 * 3, "beats 2 to 5 of the others");
-    // The timer due at 300 ms fires late, and the next one is set from then.
+    // The timer due at 300 ms fires late, which shifts all later ticks.
     assert_eq!(first.ticks, [100, 200, 565, 665, 765, 865, 965].map(millis));
     assert_eq!(simulation.report().messages.dropped, 0);
 }

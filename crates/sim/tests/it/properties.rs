@@ -1,4 +1,4 @@
-//! An injected violation is found at the right event however the run is paced, and checking does not change a run.
+//! Property checks locate violations exactly, regardless of pacing, and do not affect the run.
 
 use std::time::Duration;
 

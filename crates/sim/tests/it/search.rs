@@ -12,7 +12,7 @@ use rumormill_sim::{Checks, Settings, Simulation};
 
 use crate::beacon::Beat;
 
-/// Counts consecutive restarts on disk, but a restart resets the count 7 times in 8. Reaching `LIMIT` is a violation.
+/// Persists a counter that each restart increments (probability 1/8) or resets. Reaching `LIMIT` is a violation.
 #[derive(Clone)]
 struct Ladder<const LIMIT: u8>(u8);
 

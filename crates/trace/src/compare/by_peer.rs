@@ -135,7 +135,7 @@ impl Table {
         self.ahead <= AHEAD_MAX
     }
 
-    /// Returns the number of matching steps, and the earliest of the peers' differences.
+    /// Returns the number of matching steps and the earliest difference at any peer.
     fn end(self, left: &Run, right: &Run) -> (u64, Option<Difference>) {
         let is_whole = self.ahead <= AHEAD_MAX;
         let same = self.peers.values().map(|pair| pair.same).sum();

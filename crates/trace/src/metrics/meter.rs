@@ -33,7 +33,7 @@ pub struct Meter {
     pub(super) events: u64,
     pub(super) kinds: MessageKinds,
     pub(super) messages_in_flight: InFlight,
-    /// The changes in the number of messages in flight.
+    /// Per-column deltas of the number of messages in flight.
     pub(super) in_flight: TrackId,
     pub(super) peers: Peers,
     pub(super) targets: Vec<Target>,

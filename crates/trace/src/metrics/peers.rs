@@ -17,7 +17,7 @@ pub(super) struct Peers {
     tracked: usize,
     up: u64,
     done: u64,
-    /// The changes in the number of peers that are up.
+    /// Per-column deltas of the number of peers that are up.
     pub(super) up_track: TrackId,
     pub(super) done_track: TrackId,
     /// The number of peers beyond the limit.

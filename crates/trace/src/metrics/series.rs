@@ -187,7 +187,7 @@ impl View<'_> {
         counts.into_iter().map(|count| Some(count / self.dt)).collect()
     }
 
-    /// Returns the running total of a track of changes.
+    /// Returns the running total of a track of deltas.
     fn level(&self, track: TrackId) -> Vec<Option<f64>> {
         let mut level = 0.0;
         let changes = self.raw(track).into_iter();

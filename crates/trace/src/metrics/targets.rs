@@ -21,9 +21,9 @@ pub(super) struct Target {
     pub(super) least: TrackId,
     pub(super) median: TrackId,
     pub(super) most: TrackId,
-    /// The changes in the sum of all values.
+    /// Per-column deltas of the sum of all values.
     pub(super) sum: TrackId,
-    /// The changes in the number of peers that have met the target.
+    /// Per-column deltas of the number of peers that have met the target.
     pub(super) met: TrackId,
 }
 

@@ -220,7 +220,7 @@ struct PeerStates {
     /// The cause of the last exit, and the state that was exited.
     left: Option<(Option<EventId>, u32)>,
     recent: VecDeque<(EventId, String)>,
-    /// The peer's last indication, which is how an external chart reports an event that it raised itself.
+    /// The peer's last indication. External charts report internally raised events as indications.
     last_indication: Option<(EventId, String)>,
 }
 

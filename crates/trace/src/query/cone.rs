@@ -52,7 +52,7 @@ pub struct Frontier {
 impl Run {
     /// Returns the causal past and future of an event, or `None` if there is no event with this id.
     ///
-    /// A run-wide fault (peer 0) precedes only the events that descend from it through their causes.
+    /// A run-wide fault (peer 0) happens before only those events that descend from it through cause links.
     #[must_use]
     pub fn cone(&self, id: EventId) -> Option<Cone> {
         let event = self.find(&[id]).pop()?;

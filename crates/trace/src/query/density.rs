@@ -25,7 +25,7 @@ pub struct Density {
     pub columns: usize,
     /// The event counts, by row and then by column.
     pub rows: Vec<Vec<u32>>,
-    /// A sample of the messages sent in the range, selected by their ids alone.
+    /// A sample of the messages sent in the range, selected by a hash of their ids.
     pub messages: Vec<Message>,
     /// The number of messages sent in the range between the peers shown.
     pub messages_of: u64,

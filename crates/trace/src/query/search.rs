@@ -132,7 +132,7 @@ struct Search<'a> {
     waiting: VecDeque<Waiting>,
     /// The number of matches removed from `waiting`, which is the sequence number of its front.
     left: u64,
-    /// The sequence numbers of the unresolved matches, by peer, or all under 0 if the second event may be at any peer.
+    /// The sequence numbers of unresolved matches, keyed by peer. Patterns with `on any peer` use the single key 0.
     open: HashMap<u64, Vec<u64>>,
     /// The last event scanned.
     last: Option<EventId>,

@@ -294,8 +294,8 @@ fn messages(run: &Run, scope: Scope, rows: &Rows) -> Vec<Message> {
     messages.between(scope.from, scope.to).0
 }
 
-/// Returns a time early enough to include most sends of the messages in flight at `moment`: at least [`AROUND_EVENTS`]
-/// events earlier, or the start of the run.
+/// Returns where to start scanning for the sends of messages in flight at `moment`: at least [`AROUND_EVENTS`]
+/// events earlier, or the start of the run. This finds most sends, but not necessarily all.
 pub(super) fn before(run: &Run, moment: Instant) -> Instant {
     let mut left = AROUND_EVENTS;
     let earlier = run.segments().iter().rev().skip_while(|segment| segment.info.last >= moment);

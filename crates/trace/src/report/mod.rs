@@ -294,7 +294,7 @@ fn bar(share: f64) -> String {
     format!("<span class=\"bar\"><i style=\"width:{percent:.1}%;background:{color}\"></i></span>")
 }
 
-/// Writes a table whose cells are already HTML, unless it has no rows.
+/// Writes a table, or nothing if there are no rows. The cells must already be escaped HTML.
 fn table<const N: usize>(
     f: &mut fmt::Formatter<'_>,
     title: &str,

@@ -22,7 +22,7 @@ const EXPLAINED_MAX: usize = 5;
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Explanation {
-    /// The event that shows the violation. For a history, it is the last completion among the witness's operations.
+    /// The event that exposes the violation. For a history check, this is the last completion in the witness.
     pub event: Option<EventId>,
     /// The peers involved.
     pub peers: Vec<u64>,

@@ -25,7 +25,7 @@ const SHORT_TRACE: u64 = 1_000_000;
 /// The parts of a trace that explain a violation.
 #[derive(Default)]
 pub(super) struct Evidence {
-    /// The event that shows the violation: for a history, the last completion of its witness.
+    /// The event that exposes the violation. For a history check, this is the last completion in the witness.
     pub focus: Option<Event>,
     pub peers: BTreeSet<u64>,
     /// The operations that the violation names as `#ID`.
@@ -104,7 +104,7 @@ impl Evidence {
         evidence
     }
 
-    /// Adds the messages on the causal chain of an event, and returns the steps other than sends.
+    /// Adds the messages on an event's causal chain, and returns the chain without its send events.
     fn add_chain(&mut self, run: &Run, event: EventId) -> Vec<Event> {
         let Some(cone) = run.cone(event) else { return Vec::new() };
         let path = &cone.path[cone.origin.max(cone.path.len().saturating_sub(STEPS_MAX))..];
