@@ -61,8 +61,8 @@ impl<C: Command> Raft<C> {
         }
         self.follow(cx, Some(leader));
         self.heard_at = cx.now;
-        // A learner keeps its timeout running, so that it sends a join request: the leader may be addressing its old
-        // incarnation.
+        // A learner does not reset its timeout, because the leader may be addressing the peer's old incarnation. When
+        // the timeout expires, the learner sends a join request.
         if self.role() != Role::Learner {
             self.deadline = cx.now + self.election_timeout;
         }

@@ -32,7 +32,7 @@ pub(super) struct LeaderState {
     #[serde(rename = "confirms")]
     pub pending_reads: VecDeque<(u64, u64)>,
     round: u64,
-    /// The last round that a quorum has acknowledged and all later ones, as (round, start time).
+    /// The start times of heartbeat rounds, as (round, time), from the last quorum-acknowledged round onwards.
     rounds: VecDeque<(u64, Instant)>,
 }
 
@@ -73,7 +73,7 @@ impl LeaderState {
         self.rounds.push_back((self.round, now));
     }
 
-    /// Returns the last round that a quorum of `members` has acknowledged. The leader, `me`, counts for every round.
+    /// Returns the last round acknowledged by a quorum of `members`. The leader, `me`, acknowledges all implicitly.
     pub fn majority_round(&self, me: Member, members: &[Member]) -> u64 {
         let record_ack = members.iter().map(|member| match self.followers.get(member) {
             _ if *member == me => self.round,

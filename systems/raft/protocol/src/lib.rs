@@ -77,7 +77,7 @@ pub struct Raft<C> {
     commit: u64,
     state: State,
     leader: Option<Member>,
-    /// When this peer last heard from the leader, or started. It refuses to vote for one minimum timeout afterwards.
+    /// The time of the last leader contact, or of startup. Votes are refused for one minimum election timeout after it.
     heard_at: Instant,
     /// The current randomized election timeout.
     election_timeout: Duration,
@@ -135,7 +135,7 @@ pub enum Timer {
     Beat(u64),
 }
 
-/// Traces label a timer with this text, so it uses the standard terms.
+/// Uses the standard timer names, because this output appears in traces.
 impl std::fmt::Debug for Timer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {

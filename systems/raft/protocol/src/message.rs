@@ -163,7 +163,7 @@ pub enum Body<C> {
     TakeOver,
 }
 
-/// Traces show this text, so it uses the RPC names of the Raft paper.
+/// Uses the RPC names from the Raft paper, because this output appears in traces.
 impl<C: fmt::Debug> fmt::Debug for Body<C> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut write = |name, fields: &[(&str, &dyn fmt::Debug)]| {

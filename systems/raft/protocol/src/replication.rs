@@ -160,7 +160,7 @@ impl<C: Command> Raft<C> {
         self.advance(cx);
     }
 
-    /// Records a response and returns its sender's progress, or `None` if it is not a response to this leader.
+    /// Records a response and returns the follower's progress, or `None` if the term, round or sender does not match.
     fn record_ack(&mut self, cx: &Context<'_, Self>, member: Member, term: u64, round: u64) -> Option<&mut Progress> {
         let State::Leader(lead) = &mut self.state else { return None };
         let is_ours = term == self.vote.term && round <= lead.round();

@@ -101,7 +101,7 @@ impl<C: Command> Raft<C> {
         self.guard.as_ref().is_none_or(|guard| guard.answered.is_none() && last >= guard.last)
     }
 
-    /// Ends probing once all members respond or the guard gives up, and removes the guard after catching up.
+    /// Ends probing once all members respond or the wait times out, and removes the guard once the log has caught up.
     pub(super) fn advance_guard(&mut self, cx: &mut Context<'_, Self>) {
         if self.guard.is_none() {
             return;
@@ -147,8 +147,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// At the leader: reports a join request on behalf of a replaced incarnation that a rollback has revived. That
-    /// incarnation still considers itself a member, so it never sends one.
+    /// At the leader, treats a message from a replaced incarnation as a join request. A disk rollback can revive such
+    /// an incarnation, which still considers itself a member and so never asks to join.
     pub(super) fn readmit(&self, cx: &mut Context<'_, Self>, sender: Member) {
         let State::Leader(lead) = &self.state else { return };
         let is_replaced = self.log.members().iter().any(|member| member.peer == sender.peer && *member != sender);

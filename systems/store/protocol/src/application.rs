@@ -48,7 +48,7 @@ pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'stat
         self.query(query)
     }
 
-    /// The weakest order in which this update converges. A front end upgrades calls that request a weaker one.
+    /// Returns the weakest ordering under which this update converges. Front ends upgrade calls with a weaker one.
     fn least_order(update: &Self::Update) -> Order {
         let _ = update;
         Order::Causal
@@ -72,13 +72,13 @@ pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'stat
     /// If `value` is not an encoded part.
     fn restore(&mut self, key: &[u8], value: &[u8]) -> Result<(), PartError>;
 
-    /// The name of an update in traces and legends, for example `rate`.
+    /// Returns the name of an update in traces and legends, for example `rate`.
     fn name_of_update(update: &Self::Update) -> &'static str {
         let _ = update;
         "update"
     }
 
-    /// The name of a query in traces and legends.
+    /// Returns the name of a query in traces and legends.
     fn name_of_query(query: &Self::Query) -> &'static str {
         let _ = query;
         "query"
@@ -95,7 +95,7 @@ pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'stat
         digest
     }
 
-    /// A hash of the state at the time `now`, which must not be below the low watermark. It differs from
+    /// Returns a hash of the state at time `now`, which must not be below the low watermark. It differs from
     /// [`Application::digest`] only if parts of the state expire.
     fn digest_at(&self, now: u64) -> u64 {
         let _ = now;

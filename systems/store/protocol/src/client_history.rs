@@ -61,8 +61,8 @@ struct Writer<'a, A: Workload> {
     ended: RetiredIncarnations,
     /// The index of each update stream in the checkers' labels.
     slots: BTreeMap<Slot, usize>,
-    /// Each update's HLC time, which resolves concurrent writes. It comes from the replicas, which also know it for
-    /// unanswered calls. The primary assigns the times of ordered updates, in increasing order.
+    /// Each update's HLC time, which resolves concurrent writes. Times are taken from the replicas, so that unanswered
+    /// calls are covered too. The primary assigns increasing times to ordered updates.
     times: BTreeMap<CallId, u64>,
     /// The operation of each call.
     calls: BTreeMap<CallId, OperationId>,

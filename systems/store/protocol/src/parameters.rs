@@ -57,7 +57,7 @@ impl Config {
     }
 }
 
-/// The configuration of a consensus group with this minimum election timeout.
+/// Returns the Raft configuration for this minimum election timeout.
 #[must_use]
 pub fn consensus_config(timeout: Duration) -> raft::Config {
     // One entry may hold all updates of a barrier.

@@ -78,7 +78,7 @@ impl States {
         self.of.iter().map(|(node, state)| (node, state.number)).collect()
     }
 
-    /// Compares with another node's summary. Returns the link states that it lacks, and whether it has any newer ones.
+    /// Returns the link states that a peer lacks according to its summary, and whether the peer has any newer ones.
     #[must_use]
     pub fn compare(&self, mut have: Vec<(PeerId, u64)>) -> (Vec<Arc<LinkState>>, bool) {
         // A correct node sends the summary sorted, but the merge below must not depend on that.

@@ -44,7 +44,7 @@ impl fmt::Display for LazyExplanation<'_> {
         let Explanation { cost, links } = self.explained.get_or_init(self.explain);
         // The explanation omits links to nodes that have gone down.
         let Some(Reason { to, direct, carries, without, instead }) = links.get(self.nth) else { return Ok(()) };
-        // The wording for each metric: a higher cost means less bandwidth.
+        // Choose the wording for the metric. For bandwidth, a higher cost is reported as carrying less.
         let (costs, unit, cost_more, more) = match self.metric {
             Metric::Delay => ("costs", " ms", "cost", "more"),
             Metric::Load => ("costs", "", "cost", "more"),

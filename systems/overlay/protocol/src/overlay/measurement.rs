@@ -25,7 +25,7 @@ impl Overlay {
         cx.set_timer(cx.config.answer_within, Timer::Late(round));
     }
 
-    /// Pings all candidate neighbors, or a sample. With coordinates, it pings each once to learn its position.
+    /// Pings the candidate neighbors, or a sample of them. With coordinates enabled, the first round pings them all.
     pub(super) fn ping_candidates(&mut self, cx: &mut Context<'_, Self>) {
         let has_coordinates = !cx.config.coordinates || !self.peer_coordinates.is_empty();
         let mut peers = self.others(cx);
@@ -70,7 +70,7 @@ impl Overlay {
         costs.retain(|cost| cost.is_finite());
         cx.measure("reached", costs.len() as u64);
         if metric == Metric::Delay {
-            // EGOIST's efficiency (figure 4), to which an unreachable node adds nothing.
+            // Efficiency as defined by EGOIST (figure 4). An unreachable node contributes 0.
             let trips: f64 = costs.iter().map(|ms| MINUTE_MS / ms.max(0.001)).sum();
             cx.measure("efficiency_per_min", (trips / others) as u64);
         }

@@ -50,11 +50,11 @@ use wiring::{Explanation, Metric, Objective, explain};
 /// The name of the progress target: consecutive epochs without rewiring, plus completed packets.
 pub const TARGET: &str = "steady";
 
-/// The relative cost change above which a node announces its link state: during warm-up, and afterwards.
+/// The relative cost change that triggers a link-state announcement, during and after warm-up respectively.
 const ANNOUNCE_THRESHOLDS: [f64; 2] = [0.02, 0.1];
 
-/// Number of initial epochs in which a node rewires for any gain. Its first choices rest on poor data: delays measured
-/// during connection setup are too long, and so are those that other nodes announced.
+/// Number of initial epochs in which a node rewires for any gain. Early choices are unreliable because connection setup
+/// inflates the delays that this node measures and that other nodes announce.
 const WARM_UP_EPOCHS: u64 = 10;
 
 /// A stable node backs off: after `n` quiet epochs, it rewires about every `n / REWIRINGS_PER_DOUBLING` epochs.
@@ -130,7 +130,7 @@ pub enum Timer {
     Think,
 }
 
-/// Traces label a timer with this text, so it uses the standard terms.
+/// Uses the standard timer names, because this output appears in traces.
 impl std::fmt::Debug for Timer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
@@ -232,8 +232,8 @@ impl Overlay {
         self.distances.micros(peer).filter(|_| is_up).map(|micros| Duration::from_micros(micros.into()))
     }
 
-    /// Whether this node is in its warm-up epochs. A sampling node has none: it keeps finding new candidates, and would
-    /// never converge.
+    /// Whether this node is still warming up. A node that samples its candidates skips the warm-up, because it keeps
+    /// finding new ones and would never converge.
     fn is_warming_up(&self, cx: &Context<'_, Self>) -> bool {
         self.age <= WARM_UP_EPOCHS && cx.config.probes.is_none()
     }
@@ -337,7 +337,7 @@ impl Overlay {
             self.quiet = 0;
         }
         self.ping(cx, new, false);
-        // The clock was ahead before a restart, so others would discard this node's link state as stale.
+        // If the clock went back across a restart, supersede the old link state, which has a higher sequence number.
         if self.highest_echoed > 0 && self.states.get(cx.me).is_some_and(|own| own.number < self.highest_echoed) {
             self.announce(cx);
         }
@@ -377,7 +377,7 @@ impl Overlay {
 
 /// Whether a node rewires after this many stable epochs.
 fn rewires_after(quiet: u64) -> bool {
-    // Each interval is a power of two and so divides the longer ones, which avoids irregular gaps where it grows.
+    // Power-of-two intervals divide each other, so the schedule stays regular when the interval grows.
     let pause = 1 << (quiet / REWIRINGS_PER_DOUBLING).clamp(1, PAUSE_MAX).ilog2();
     quiet.is_multiple_of(pause)
 }

@@ -71,7 +71,7 @@ struct Open {
 }
 
 impl Traffic {
-    /// Sets the first sequence number. Those from before a restart must not be reused, as acks may still be in flight.
+    /// Sets the first sequence number. Numbers must not be reused after a restart, as old acks may still be in flight.
     pub(super) fn begin_at(&mut self, number: u64) {
         self.next = number;
     }

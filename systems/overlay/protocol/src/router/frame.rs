@@ -27,7 +27,7 @@ pub(super) enum Frame {
     Refuse(StreamId, String),
     /// Data at this offset.
     Data(StreamId, u64, #[serde(with = "serde_bytes")] Vec<u8>),
-    /// Window update: the receiver may send up to this offset.
+    /// Window update: the recipient of this frame may send data up to this offset.
     Room(StreamId, u64),
     /// The stream ends at this offset.
     End(StreamId, u64),

@@ -101,7 +101,7 @@ impl Router {
             Some(Frame::Accept(id)) => self.opened(cx, from, id),
             Some(Frame::Refuse(id, why)) => self.close(cx, from, id, Indication::Refused { stream: id, why }),
             Some(Frame::Data(id, offset, bytes)) => {
-                // Data can overtake the `Accept` frame, and so implies it.
+                // Data can arrive before the `Accept` frame, so treat it as an implicit accept.
                 self.opened(cx, from, id);
                 self.handle_data(cx, from, id, offset, bytes);
             }
@@ -213,7 +213,7 @@ impl Router {
         });
         let (nodes, Explanation { cost, links }) =
             explained.unwrap_or_else(|| (Vec::new(), Explanation { cost: 0.0, links: Vec::new() }));
-        // A total includes a large penalty for each unreachable node.
+        // Report `None` for a cost that includes the penalty for an unreachable node.
         let finite = |cost: f64| (cost < overlay::wiring::UNREACHABLE / 2.0).then_some(cost);
         let utility = |reason: Reason| LinkUtility {
             to: nodes[reason.to],

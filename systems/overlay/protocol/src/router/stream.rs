@@ -22,7 +22,7 @@ pub(super) struct Stream {
     allowed: u64,
     /// Whether the sending direction is closed.
     pub(super) is_finished: bool,
-    /// Bytes received in order. `read` counts those consumed, and `granted` is the other endpoint's limit.
+    /// Bytes received in order. `read` counts the bytes consumed, and `granted` is the limit granted to the sender.
     received: u64,
     read: u64,
     granted: u64,

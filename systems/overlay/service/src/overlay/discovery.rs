@@ -89,7 +89,7 @@ pub(super) async fn run(weak: WeakNode, tracker: TrackerClient, number: u32) {
 }
 
 impl Discovery {
-    /// Announces this node's links, after registering if `asks` is set. Returns `false` if it must register again.
+    /// Registers if `asks` is set, then announces this node's links. Returns `false` if the node must register again.
     async fn turn(&mut self, node: &Node, asks: bool) -> io::Result<bool> {
         if asks {
             for other in register(&self.tracker, &self.me).await? {
@@ -151,7 +151,7 @@ async fn announce(tracker: &TrackerClient, me: &Name, node: &Node) -> io::Result
         })
         .collect();
     if links.is_empty() {
-        // There is nothing to announce, but registering again also shows that this node is alive.
+        // With no links to announce, register again so that the tracker still gets a heartbeat.
         return Ok(false);
     }
     let answer = ask(tracker, &Packet::Update { source: me.clone(), links, stamp: None }).await?;

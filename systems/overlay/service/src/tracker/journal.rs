@@ -106,7 +106,7 @@ pub enum JournalError {
 pub(super) struct Journal {
     path: PathBuf,
     file: File,
-    /// The length of the file's complete lines.
+    /// The file's length in bytes, excluding any partial last line.
     bytes: u64,
     /// Whether the last write failed. Suppresses repeated warnings.
     is_failing: bool,

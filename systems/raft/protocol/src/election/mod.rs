@@ -70,11 +70,11 @@ pub enum Timer {
     /// Heartbeat timer, tagged with the leader's term.
     #[doc(alias = "Heartbeat")]
     Beat(u64),
-    /// Leader stability check. Carries the count of leader changes; the peer is done if that count is still current.
+    /// Leader stability check, tagged with the number of leader changes. The peer is done if there has been none since.
     Calm(u32),
 }
 
-/// Traces label a timer with this text, so it uses the standard terms.
+/// Uses the standard timer names, because this output appears in traces.
 impl std::fmt::Debug for Timer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {

@@ -25,7 +25,7 @@ pub struct Config {
     pub total: u64,
     /// Interval at which each peer creates entries.
     pub create_every: Duration,
-    /// Number of entries between compactions. The same number is retained for lagging followers.
+    /// Number of entries between compactions. Each compaction also retains this many entries for lagging followers.
     pub compact_every: u64,
 }
 

@@ -19,13 +19,13 @@ pub(super) fn coverage() -> Vec<Coverage<ReplicatedLog>> {
     ]
 }
 
-/// Asserts that at some point a member satisfies `holds`.
+/// Returns a coverage condition that is met once any member satisfies `holds`.
 fn any(name: &'static str, holds: fn(&Member) -> bool) -> Coverage<ReplicatedLog> {
     Coverage::<ReplicatedLog>::sometimes(name, move |world| world.peers().any(|peer| holds(&peer.state.raft)))
         .after_changes()
 }
 
-/// Returns whether the member is the leader and, for a candidate past PreVote, whether a transfer started its election.
+/// Returns (is leader, election kind). The latter is `Some(is_transfer)` only for a candidate that has passed PreVote.
 fn role(raft: &Member) -> (bool, Option<bool>) {
     let election = match &raft.state {
         State::Candidate(ballot) if !ballot.is_pre_vote => Some(ballot.is_transfer),

@@ -150,8 +150,8 @@ fn state_machine_safety(seen: &mut Seen<u64>, peer: &Of<'_>, world: &All<'_>) ->
     Ok(())
 }
 
-/// Checks uniqueness per term or index. Indications called `name` are grouped by the number after `key`. Each group
-/// must come from one peer if `by_peer` is set, and must otherwise have identical text.
+/// A trace monitor for uniqueness per term or index. It groups the indications named `name` by the number after `key`.
+/// All indications in a group must come from the same peer if `by_peer` is set, or else have the same text.
 #[derive(Clone)]
 struct OncePer {
     name: &'static str,

@@ -72,7 +72,7 @@ fn expected(setting: &Setting, weight: f64) -> f64 {
 mod tests {
     use super::*;
 
-    /// Evaluates the claims with the work spread over `shared(replicas)` replicas and update costs times `costlier`.
+    /// Evaluates the claims on fake data: `shared(replicas)` replicas do the work, and `costlier` scales update costs.
     fn holds(shared: fn(u32) -> u32, costlier: f64) -> Vec<bool> {
         let measure = |setting: Setting| {
             let (_, mut tally) = setting.ordered();

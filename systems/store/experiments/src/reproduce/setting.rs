@@ -55,7 +55,7 @@ impl Setting {
         }
     }
 
-    /// Returns the run request and its tally, which skips the replicas' startup and first election.
+    /// Returns the run request and an empty tally whose window starts after startup and the first election.
     pub(super) fn ordered(&self) -> (Order, Tally) {
         let begin = MIN_WARM_UP.max(self.gossip_every * 2);
         let millis = |span: Duration| format!("{}ms", span.as_millis());

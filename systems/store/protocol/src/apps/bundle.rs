@@ -31,27 +31,27 @@ pub fn instantiate(config: crate::Config) -> rumormill_core::dynamic::Config {
 /// An update of either application.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Update {
-    /// An update of the key-value store.
+    /// A key-value update.
     Kv(kv::Update),
-    /// An update of the movie ratings.
+    /// A movie ratings update.
     Ratings(ratings::Update),
 }
 
 /// A query of either application.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Query {
-    /// A query of the key-value store.
+    /// A key-value query.
     Kv(kv::Query),
-    /// A query of the movie ratings.
+    /// A movie ratings query.
     Ratings(ratings::Query),
 }
 
-/// An answer of either application.
+/// An answer from either application.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Answer {
-    /// An answer of the key-value store.
+    /// An answer from the key-value store.
     Kv(kv::Answer),
-    /// An answer of the movie ratings.
+    /// An answer from the ratings application.
     Ratings(ratings::Answer),
 }
 
@@ -170,7 +170,7 @@ impl Application for Bundle {
 /// The fraction of a synthetic load's operations that go to the ratings.
 const SHARE: f64 = 0.2;
 
-/// A client's first call imports movies; then most calls are on the key-value store.
+/// A client's first call imports movies. Most later calls go to the key-value store.
 impl Workload for Bundle {
     fn draw(rng: &mut Rng, session: SessionId, nth: u64, updates: f64, keys: Range<u32>) -> OpOf<Self> {
         if nth == 1 || rng.chance(SHARE) {

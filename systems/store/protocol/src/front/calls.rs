@@ -159,14 +159,14 @@ impl<A: Application> FrontEnd<A> {
         self.send(cx, out, index);
     }
 
-    /// The replica to try first.
+    /// Returns the replica to try first.
     fn first_target(routes: &mut super::Routes, now: Instant, order: Order, has_timeout: bool) -> PeerId {
         let to = match order {
             Order::Causal if has_timeout => routes.nearest(now),
             Order::Causal => routes.first(),
             Order::Forced | Order::Immediate => routes.ordering(),
         };
-        // The initial members are always known, so the default, which is no peer's id, is never used.
+        // The initial members are always known, so the fallback (an invalid peer ID) is never used.
         to.unwrap_or_default()
     }
 
@@ -208,7 +208,7 @@ impl<A: Application> FrontEnd<A> {
         let expiry = open.filter_map(|call| call.expires_at).min();
         let deadline = expiry.map_or(chain.retry_at, |expiry| expiry.min(chain.retry_at));
         session.chain = Some(chain);
-        // An earlier deadline can stay, because its handler schedules the next one. Most chains complete before then.
+        // Keep an earlier check: its handler reschedules it, and most chains complete before it fires.
         if session.check_at.is_none_or(|at| deadline < at) {
             if let Some(at) = session.check_at.replace(deadline) {
                 self.deadlines.remove(&(at, index));
@@ -252,13 +252,13 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// Handles a chain that no replica accepts: schedules a retry, or fails calls that have no timeout.
+    /// Schedules a retry with backoff after no replica accepted a chain. Calls without a timeout fail instead.
     fn back_off(&mut self, cx: &mut Context<'_, Store<A>>, index: u32, mut chain: Chain) {
         let Some(session) = self.sessions.at(index) else { return };
         let Some(first) = session.calls.front() else { return };
         let (order, has_timeout, is_update) = (first.order, first.expires_at.is_some(), first.is_update());
         if chain.is_late {
-            // Too old for every replica, but one may have accepted an earlier attempt.
+            // The updates are too old to retry. A replica may have accepted an earlier attempt.
             session.end_updates(&chain, Failure::Unknown);
         }
         if !has_timeout {
@@ -355,7 +355,7 @@ impl<A: Application> Session<A> {
         let (id, time, mut is_behind_query) = (self.id, &mut self.time, false);
         self.calls.iter_mut().take(chain.len).filter_map(move |call| {
             let is_update = call.is_update();
-            // For monotonic reads, an answered query is repeated whenever an earlier one is.
+            // To keep reads monotonic, resend an answered query if an earlier query is being resent.
             if is_behind_query && !is_update && matches!(call.outcome, Some(Ok(_))) {
                 call.outcome = None;
             }

@@ -71,8 +71,8 @@ impl Chain {
         let (mut len, mut bytes, mut has_token, mut is_behind_query) = (0, 0, false, false);
         for call in calls.iter().take(MAX_CHAIN) {
             let lane = Lane::of(call);
-            // An update after a query is timestamped only once the query is answered, because it must win over any
-            // write that the query sees.
+            // An update must supersede any write that a preceding query sees, so it cannot be timestamped until that
+            // query is answered.
             let is_timed = !(is_behind_query && call.is_update());
             let fits = lane == Lane::Causal && bytes + call.bytes <= MAX_CHAIN_BYTES && is_timed;
             if len > 0 && !fits {
@@ -114,8 +114,8 @@ impl Chain {
         Some(index)
     }
 
-    /// Classifies the failure of a call that timed out or that all replicas refused. An update fails definitely only if
-    /// no replica can have accepted it.
+    /// Classifies the failure of a call that timed out or that all replicas refused. An update is reported as a
+    /// definite failure only if no replica could have accepted it.
     pub fn failure(&self, is_update: bool, is_refused: bool) -> Failure {
         let is_certain = is_refused && !self.may_be_accepted;
         match self.missing {

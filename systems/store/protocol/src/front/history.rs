@@ -33,7 +33,7 @@ pub struct Entry<A: Application> {
 }
 
 impl<A: Application> Entry<A> {
-    /// The operation's id in the trace: the session, followed by the call number as five decimal digits.
+    /// Returns the operation's ID in the trace: the session, followed by the call number as five decimal digits.
     pub(crate) const fn id_in_trace(&self) -> u64 {
         self.operation.session.wrapping_mul(100_000).wrapping_add(self.operation.number)
     }

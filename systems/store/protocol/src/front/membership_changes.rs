@@ -101,7 +101,7 @@ impl<A: Application> FrontEnd<A> {
         if let Some(to) = to {
             cx.send(to, Message::Manage { ticket: start, errand: command });
         }
-        // Unless this replica responds, the next request goes to another.
+        // Try the next replica if this one does not respond.
         self.changes.to = to.and_then(|to| self.routes.after(to));
         cx.set_timer(PAUSE, crate::Timer::FrontEnd(Timer::Change { start }));
     }

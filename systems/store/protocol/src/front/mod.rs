@@ -104,7 +104,7 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// The calls made at this front end, for the checkers. Recorded only under a synthetic load.
+    /// Returns the calls made at this front end, for the checkers. They are recorded only under a synthetic load.
     #[must_use]
     pub fn history(&self) -> &[Entry<A>] {
         self.clients.as_ref().map_or(&[], |clients| clients.history.entries())
@@ -207,7 +207,7 @@ impl<A: Application> FrontEnd<A> {
 
     /// Processes the chains whose deadlines have passed.
     fn retry(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>) {
-        // If the clock was set back, the calls that this timer was set for are still due.
+        // Treat the timer's deadline as reached even if the clock was set back.
         let now = self.alarm.take().map_or(cx.now, |alarm| alarm.max(cx.now));
         let due: Vec<(Instant, u32)> = self.deadlines.range(..=(now, u32::MAX)).copied().collect();
         for (at, index) in due {

@@ -93,7 +93,7 @@ impl<A: Application> Outbox<A> {
 }
 
 fn empty<A: Application>(expected: usize) -> Calls<A> {
-    // A message that is flushed early asks for no membership update. The last one carries the real version.
+    // `u64::MAX` suppresses membership updates for messages flushed early. The last message carries the real version.
     Calls { labels: Vec::new(), calls: Vec::with_capacity(expected), finished: Vec::new(), knows: u64::MAX }
 }
 

@@ -185,7 +185,7 @@ pub(super) struct Sessions<A: Application> {
     by_handle: BySession<u32>,
     #[serde(rename = "line")]
     eviction_queue: VecDeque<u32>,
-    /// The merged labels of evicted sessions, which a client that returns without a token may have seen.
+    /// The merged labels of evicted sessions. New sessions inherit them, in case a client returns without its token.
     forgotten: Timestamp,
     /// Sessions with an acknowledgement to send.
     #[serde(rename = "owing")]

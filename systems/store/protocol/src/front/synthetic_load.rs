@@ -230,7 +230,7 @@ impl<A: Application> FrontEnd<A> {
         if let Some(index) = self.sessions.index(handle)
             && let Some(session) = self.sessions.at(index)
         {
-            // Its last call is still being delivered, and the session closes after that.
+            // The client's last answer is still being delivered, so close the session afterwards.
             session.closing = true;
         }
         self.write_client(cx, number);

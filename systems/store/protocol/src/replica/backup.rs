@@ -12,8 +12,8 @@ use crate::{Application, Replicas, Timestamp};
 const SLICE_BYTES: usize = 64 << 10;
 
 impl<A: Application> Replica<A> {
-    /// The exact set of updates in [`Replica::value`], or `None` while a stream has an unexecuted update before an
-    /// executed one. Two replicas that return the same set must have the same digest.
+    /// Returns the exact set of updates in [`Replica::value`], or `None` while the executed updates of some stream have
+    /// a gap. Two replicas that return the same set must have the same digest.
     #[must_use]
     pub fn executed_set(&self) -> Option<Timestamp> {
         let mut executed = self.value_timestamp.clone();
@@ -27,7 +27,7 @@ impl<A: Application> Replica<A> {
         !self.is_tainted && self.members.ended.covers(self.log.executed(), updates)
     }
 
-    /// The greatest time of any HLC timestamp that this replica has seen.
+    /// Returns the greatest HLC time that this replica has seen.
     #[must_use]
     pub fn latest_time(&self) -> u64 {
         self.latest_time

@@ -48,7 +48,7 @@ pub(super) struct Session<A: Application> {
     answers: VecDeque<CachedAnswer<A>>,
     /// The time of the newest executed update.
     newest: u64,
-    /// A (call number, time) pair: gaps up to that number are closed once the low watermark passes that time.
+    /// (call number, time): once the low watermark passes the time, gaps in `executed` up to the number are filled.
     mark: (u64, u64),
 }
 

@@ -29,8 +29,8 @@ const SLICES_PER_DOUBLING: u32 = 16;
 /// Estimated size of a log command. Commands count toward a checkpoint because Raft retains them until then.
 const LOG_COMMAND_BYTES: u64 = 512;
 
-/// Number of newly retired incarnations that triggers a checkpoint, so that those replayed at a restart fit into one
-/// vector clock.
+/// Number of newly retired incarnations that triggers a checkpoint. This keeps the incarnations that a restart must
+/// replay within the capacity of one vector clock.
 const RETIRED_MAX: u64 = 32;
 
 /// The progress of a checkpoint.

@@ -265,7 +265,7 @@ pub(super) fn set_aside<A: Application>(cx: &mut Context<'_, Store<A>>) {
     records.iter().for_each(|(name, _)| cx.forget(name));
 }
 
-/// The records of a disk that holds this checkpoint and nothing else.
+/// Returns the key-value records of a disk that contains only this checkpoint.
 pub(super) fn of_checkpoint(meta: Meta, slices: &[Slice]) -> Vec<(Vec<u8>, Vec<u8>)> {
     let mut records: Vec<_> = (0..).zip(slices).map(|(index, slice)| (slice_key(1, index), encode(slice))).collect();
     let bytes = records.iter().map(|(_, slice)| slice.len() as u64).sum();

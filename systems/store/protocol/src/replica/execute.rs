@@ -59,7 +59,7 @@ impl<A: Application> Replica<A> {
         answer
     }
 
-    /// Checks that a record can be appended. All records of a fully executed retired incarnation count as known.
+    /// Checks that a record can be appended. Returns `Known` if its incarnation is retired and fully executed.
     fn fits(&self, record: &Record<A>) -> Result<(), AppendError> {
         let is_retired_here =
             self.members.ended.get(record.slot).is_some_and(|ended| ended.nth <= self.executed_retirements());
@@ -118,7 +118,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Wakes the waiters for up to `number` updates of a stream.
+    /// Wakes the waiters that need at most the first `number` updates of stream `slot`.
     fn wake(&mut self, slot: Slot, number: u64) {
         for waiter in self.waiting.take_ready(slot, number) {
             match waiter {
@@ -148,7 +148,7 @@ impl<A: Application> Replica<A> {
         self.execute_ready(cx);
     }
 
-    /// Returns the number of retired incarnations, in order of retirement, whose updates are all executed here.
+    /// Returns the greatest `n` such that all updates of the first `n` retired incarnations are executed here.
     pub(super) fn executed_retirements(&self) -> u64 {
         self.value_timestamp.get(Slot::RETIRED)
     }

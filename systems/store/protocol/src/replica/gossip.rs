@@ -310,8 +310,8 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Checks whether this replica now holds everything in `upto`. If not, either an earlier message was lost, or the
-    /// sender has truncated the updates because an earlier incarnation of this replica held them.
+    /// Checks whether this replica now holds everything in `upto`. If a message was lost, pulls the missing updates. If
+    /// the sender has truncated them because an earlier incarnation of this replica held them, requests a snapshot.
     fn check_for_gaps(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, since: &Timestamp, upto: &Timestamp) {
         let (held, ended) = (self.log.held(), &self.members.ended);
         let mut upto = upto.clone();
@@ -373,7 +373,7 @@ impl Row {
         now.since(self.heard_at) > unresponsive_after(every)
     }
 
-    /// Records a sent message, after which the member holds `upto` and knows that this replica holds `held`.
+    /// Records that gossip was sent with the updates up to `upto` and this replica's timestamp `held`.
     fn record_sent(
         &mut self,
         now: Instant,

@@ -307,8 +307,8 @@ impl<A: Application> Replica<A> {
         Some(prev)
     }
 
-    /// Injected bug: returns the replica timestamp as in Ladin et al., where it also counts acknowledgements. It covers
-    /// updates that are not executed here, and the acknowledgement, which never will be.
+    /// Injected bug: returns the replica timestamp of Ladin et al., which also counts acknowledgements. It thus covers
+    /// updates that are not yet executed here, plus an acknowledgement that is never executed.
     fn overstated_timestamp(&self) -> Timestamp {
         let mut held = self.log.held().clone();
         held.raise(self.own_slot, held.get(self.own_slot) + 1);
@@ -401,7 +401,7 @@ impl<A: Application> Replica<A> {
     }
 }
 
-/// The number of members that must have an update on disk before it is executed.
+/// Returns the number of members that must have an update on disk before it is executed.
 pub(super) fn write_quorum(ack: Ack) -> usize {
     match ack {
         Ack::Memory | Ack::Fsync => 1,

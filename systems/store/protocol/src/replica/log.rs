@@ -172,7 +172,7 @@ impl<A: Application> Log<A> {
         true
     }
 
-    /// Truncates the executed records that all members hold, as `known` reports per stream. Calls `gone` for each.
+    /// Truncates executed records up to `known(stream)`, the prefix that all members hold. Calls `gone` for each.
     pub(super) fn collect(&mut self, known: impl Fn(Slot) -> u64, mut gone: impl FnMut(&Entry<A>)) {
         for (&slot, stream) in &mut self.streams {
             debug_assert!(

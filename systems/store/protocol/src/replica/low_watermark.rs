@@ -56,7 +56,7 @@ impl LowWatermarks {
     }
 }
 
-/// Raises `low_watermark` to the `reported` value once its updates are executed. A pending report waits in `next`.
+/// Raises `low_watermark` to the reported time once the reported updates are executed. `next` holds a pending report.
 fn advance(
     low_watermark: &mut u64,
     next: &mut Option<(u64, Timestamp)>,

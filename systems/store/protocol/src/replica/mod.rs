@@ -116,7 +116,7 @@ pub enum Timer {
     Council(raft::Timer),
 }
 
-/// Traces label a timer with this text, so it uses the standard terms.
+/// Uses the standard timer names, because this output appears in traces.
 impl std::fmt::Debug for Timer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {

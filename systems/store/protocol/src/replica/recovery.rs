@@ -173,7 +173,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Writes the records that are only in memory. If a crash lost a barrier's updates, no member could ever resume.
+    /// Flushes buffered records for a barrier. If a crash lost any of a barrier's updates, no member could resume.
     pub(super) fn write_for_barrier(&mut self, cx: &mut Context<'_, Store<A>>) {
         if cx.config.ack == Ack::Memory {
             self.disk.write(cx);

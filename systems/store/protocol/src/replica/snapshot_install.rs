@@ -170,7 +170,7 @@ impl<A: Application> Replica<A> {
             return;
         }
         let (held, collected) = (&incoming.head.held, self.log.collected());
-        // Raft delivers each ordered update once, so one that the snapshot lacks would never arrive again.
+        // Raft delivers each ordered update only once, so the snapshot must include all that were truncated here.
         let is_outdated = held.get(Slot::FORCED) < collected.get(Slot::FORCED)
             || recovery.attempts < MAX_REJECTED_SNAPSHOTS && !self.members.ended.covers(held, collected);
         if is_outdated && incoming.place == Place::Head {
@@ -237,8 +237,8 @@ impl<A: Application> Replica<A> {
         self.announce(cx);
     }
 
-    /// Records that this replica holds everything that `peer` does. After disk loss, it accepts calls again once the
-    /// members that it has caught up with intersect every write quorum that may have included it.
+    /// Records that this replica has caught up with `peer`. After disk loss, it resumes accepting calls once it has
+    /// caught up with at least one other member of every write quorum that may have included it.
     pub(super) fn on_caught_up_with(&mut self, cx: &mut Context<'_, Store<A>>, peer: PeerId) {
         if let Some(recovery) = &mut self.recovery {
             recovery.caught_up_with.insert(peer);

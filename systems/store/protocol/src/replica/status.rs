@@ -28,7 +28,7 @@ pub(super) struct Measured {
     calls: Option<usize>,
     /// Whether the replica was last reported as a non-member.
     outside: bool,
-    /// Number of activations since the last gossip round that reported changes.
+    /// Number of activations that have reported changes since the last gossip round.
     #[serde(rename = "told")]
     reports: u32,
     /// The last reported progress: done and total.

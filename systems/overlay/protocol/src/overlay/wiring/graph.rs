@@ -107,7 +107,7 @@ impl Graph {
         costs
     }
 
-    /// Lowers the path `costs` of node `me` to what they would be with these additional links.
+    /// Updates `costs`, the path costs from node `me`, as if that node also had `links`.
     pub(super) fn relax(
         &self,
         metric: Metric,

@@ -18,8 +18,8 @@ const SWAPS_MAX: usize = 1_000;
 /// A relative gain below this may be a rounding error.
 pub(super) const GAIN_MIN: f64 = 1e-9;
 
-/// The weight of the sum as a tie-breaker for the min-max objective. Without it, a node would link to neither of two
-/// unreachable nodes, because the other one keeps the maximum unchanged.
+/// The weight of the total cost as a tie-breaker for the min-max objective. Without it, a node would never link to
+/// either of two unreachable nodes, because reaching only one does not lower the maximum.
 const TIE: f64 = 1e-6;
 
 /// The quantity that a node minimizes.
@@ -259,7 +259,7 @@ impl Offers {
         best
     }
 
-    /// Returns the cost of swapping candidate `into` for each chosen link in turn.
+    /// Returns, for each chosen link, the total cost after replacing that link with candidate `into`.
     fn costs_with(&self, into: usize, best: &[Best], links: usize) -> Vec<f64> {
         // Removing a link affects only the destinations for which it was the best.
         let (mut kept, mut lost) = (vec![f64::NEG_INFINITY; links], vec![f64::NEG_INFINITY; links]);

@@ -92,7 +92,7 @@ pub struct VariableDegree {
 }
 
 impl Policy for VariableDegree {
-    /// Takes one step: above the target, swaps or adds a link; below it, drops one if the target still holds.
+    /// Swaps or adds one link if the cost exceeds the target. Otherwise drops one link if the target can still be met.
     fn choose(&self, view: &View<'_>, _rng: &mut Rng) -> Vec<usize> {
         let links: Vec<usize> = view.links.iter().copied().filter(|&link| view.is_up(link)).collect();
         let others = view.up().into_iter().filter(|node| !links.contains(node));
@@ -153,7 +153,7 @@ impl Policy for Closest {
     }
 }
 
-/// Replaces one link with a link to the ring successor if the overlay would be disconnected. Every node does the same.
+/// Replaces one link with the ring successor if the overlay would be disconnected. All nodes do so, closing the ring.
 pub(super) fn ensure_connected(view: &View<'_>, mut links: Vec<usize>) -> Vec<usize> {
     let Some(next) = view.after(1) else { return links };
     if !links.contains(&next) && !view.connects(&links) {

@@ -28,7 +28,7 @@ pub(super) struct Cell {
 /// A cell's uncompacted writes, in HLC timestamp order.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tail {
-    /// The value before these writes. Once `newest` is set, only whether there was a value matters.
+    /// The value before these writes. Once `newest` is set, only its presence matters, not its content.
     pub(super) base: Option<Bytes>,
     /// The writes, without values. An overwritten value never becomes visible again, but its write is kept because it
     /// determines the key's kind at that time.
@@ -149,7 +149,7 @@ impl Cell {
         old
     }
 
-    /// Drops `newest` and the tail if removing writes has made them obsolete.
+    /// Cleans up after writes were removed: clears `newest` if that write is gone, and drops an empty tail.
     pub(super) fn close(&mut self) {
         let Some(tail) = &mut self.tail else { return };
         tail.newest.take_if(|(newest, _)| !tail.ops.contains(*newest));

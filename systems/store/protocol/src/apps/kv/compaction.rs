@@ -15,8 +15,8 @@ pub(super) fn compact(
     changed: &mut impl FnMut(&Register, Option<u64>),
 ) -> usize {
     if entry.last_reset.take_if(|last_reset| last_reset.time < low_watermark).is_some() {
-        // Skip plain strings, which would all be written twice. A stale timestamp on disk is harmless, because every
-        // future update is newer.
+        // Skip plain strings, or each would be written to disk twice. A stale timestamp on disk is harmless, because
+        // every future update is newer.
         if entry.later.is_some() || entry.kind != Kind::String {
             changed(&Register::Text, None);
         }
@@ -61,7 +61,7 @@ fn compact_cells(
         if has_base {
             later.raise_base(kind);
         }
-        // An unfinished cell continues first. Others go to the back, so that a busy cell cannot starve the rest.
+        // Requeue a partly compacted cell at the front and others at the back, so a busy cell cannot starve the rest.
         match next {
             Some(time) if time < low_watermark => later.cells.push_front((time, register.clone())),
             Some(time) => later.cells.push_back((time, register.clone())),

@@ -26,7 +26,7 @@ pub(super) enum Register {
 }
 
 impl Register {
-    /// Returns the kind of key that has such a cell.
+    /// Returns the kind of key that this register belongs to.
     pub(super) fn kind(&self) -> Kind {
         match self {
             Self::Text => Kind::String,
@@ -66,7 +66,7 @@ pub(super) struct Entry {
 pub(super) struct WriteSummary {
     /// The greatest timestamp.
     last: Option<HlcTimestamp>,
-    /// The smallest timestamp, which may be compacted by now, and the kind of cell that it wrote.
+    /// The timestamp and cell kind of the earliest write, which may have been compacted since.
     first: Option<(HlcTimestamp, Kind)>,
     /// Which of [`KINDS`] were written.
     written: [bool; 3],
@@ -112,13 +112,13 @@ impl Entry {
         self.last_reset.is_some_and(|last_reset| hlc <= last_reset)
     }
 
-    /// The timestamp of the key's last uncompacted write.
+    /// Returns the timestamp of the key's last uncompacted write.
     pub(super) fn last(&self) -> Option<HlcTimestamp> {
         self.later.as_ref().map_or(self.last_reset, |later| later.last)
     }
 
     pub(super) fn later_mut(&mut self) -> &mut WriteSummary {
-        // A counter has one cell.
+        // Reserve room for a single cell, which is all that a counter needs.
         let later = || WriteSummary {
             base: self.kind,
             last: self.last_reset,
@@ -128,7 +128,7 @@ impl Entry {
         self.later.get_or_insert_with(|| Box::new(later()))
     }
 
-    /// The cells that have uncompacted writes.
+    /// Returns the cells that have uncompacted writes.
     pub(super) fn written_cells(&self) -> impl Iterator<Item = (&Register, &Cell)> {
         let registers = self.later.iter().flat_map(|later| &later.cells);
         registers.filter_map(|(_, register)| Some((register, self.cell(register)?)))
@@ -239,8 +239,8 @@ impl Entry {
         self.kind = if is_present { register.kind() } else { Kind::None };
     }
 
-    /// Returns the key's kind if the summary shows, without a replay, that the key never has a different one.
-    /// Writes of other kinds then have no effect, and the cells are independent.
+    /// Returns the key's kind if the summary alone proves that no uncompacted write changes it. In that case, writes of
+    /// other kinds have no effect and the cells are independent.
     pub(super) fn sole_kind(&self) -> Option<Kind> {
         let Some(later) = &self.later else {
             return Some(self.kind);
@@ -250,7 +250,7 @@ impl Entry {
             return Some(kind);
         }
         let begins = if later.base == Kind::None { later.first?.1 } else { later.base };
-        // Only DEL ends a string, and a collection without removals never becomes empty.
+        // The kind cannot change: only DEL removes a string, and a collection without removals never becomes empty.
         (begins == Kind::String || !later.removals).then_some(begins)
     }
 
@@ -318,7 +318,7 @@ impl Entry {
         }
     }
 
-    /// Compacts all writes before `low_watermark` by replay, for a key whose kind changes. Returns them by cell.
+    /// Replays and compacts all writes before `low_watermark`, and returns them by cell. Needed if the kind changes.
     pub(super) fn compact_all(&mut self, low_watermark: u64) -> Vec<(Register, Vec<(HlcTimestamp, Action)>)> {
         let registers = self.clear();
         self.show_bases(&registers);

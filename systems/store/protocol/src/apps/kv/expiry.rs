@@ -58,7 +58,7 @@ pub(super) struct Replayed {
 }
 
 impl Expiry {
-    /// The entry that readers see.
+    /// Returns the entry as readers see it, without expired writes.
     pub(super) fn visible<'a>(&'a self, entry: &'a Entry) -> &'a Entry {
         self.expired.as_ref().map_or(entry, |(_, rest)| rest)
     }
@@ -102,7 +102,7 @@ impl Expiry {
             self.deadline = deadline.filter(|_| self.visible(entry).kind != Kind::None);
             return;
         }
-        // A late write changes no lifetime if it is replaced before it passes, or if no write follows its deadline.
+        // A late deadline needs no replay if it is overwritten before it passes, or if it lies after the last write.
         let next = self.writes.since(hlc).nth(1).map(|(next, _)| next.time);
         match (self.lifetime(hlc), next) {
             (Some(lifetime), Some(next)) if lifetime.contains(&next) && !has_passed(deadline, next) => {}
@@ -115,7 +115,7 @@ impl Expiry {
         }
     }
 
-    /// Returns whether `hlc` follows all writes of the key. If so, the key first expires if its deadline has passed.
+    /// Returns whether `hlc` is the key's newest write. If so, also expires the key if its deadline has passed by then.
     fn advance(&mut self, entry: &Entry, hlc: HlcTimestamp) -> bool {
         let is_last = entry.last().max(self.writes.iter().next_back().map(|(last, _)| last)) <= Some(hlc);
         if is_last && let Some(deadline) = self.deadline.take_if(|deadline| nanos(*deadline) <= hlc.time) {
@@ -189,7 +189,7 @@ impl Replayed {
     }
 }
 
-/// The entry without the writes before the deadline.
+/// Returns `entry` without the writes that precede `deadline`.
 fn after(mut entry: Entry, deadline: u64) -> Box<Entry> {
     entry.reset(first_timestamp_at(nanos(deadline)), None);
     Box::new(entry)
@@ -224,7 +224,7 @@ impl<'a> Existence<'a> {
         if self.kind != Kind::None && self.kind != register.kind() {
             return;
         }
-        // The cell exists after any other write, even a failed increment.
+        // Every write except a removal leaves the cell present, even a failed increment.
         if action == Action::Remove {
             self.written.remove(register);
         } else {

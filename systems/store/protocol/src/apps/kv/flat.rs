@@ -62,7 +62,7 @@ impl<'de, T: Deserialize<'de>> Visitor<'de> for Refusing<T> {
     }
 }
 
-/// An enum whose variant has been read.
+/// An `EnumAccess` whose variant index has already been read.
 struct Chosen<V>(u32, V);
 
 impl<'de, V: VariantAccess<'de>> EnumAccess<'de> for Chosen<V> {

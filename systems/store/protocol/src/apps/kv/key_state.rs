@@ -14,17 +14,17 @@ pub(super) struct KeyState {
 }
 
 impl KeyState {
-    /// The value after the last write. It may have expired since.
+    /// Returns the value after the last write. It may have expired since.
     pub(super) fn visible(&self) -> &Entry {
         self.expiry.as_ref().map_or(&self.entry, |expiry| expiry.visible(&self.entry))
     }
 
-    /// The deadline after the last write, as a Unix time in milliseconds.
+    /// Returns the deadline after the last write, as a Unix time in milliseconds.
     pub(super) fn deadline(&self) -> Option<u64> {
         self.expiry.as_ref()?.deadline
     }
 
-    /// The value at the time `now`, if the key exists then.
+    /// Returns the value at time `now`, or `None` if the key is missing or expired.
     pub(super) fn at(&self, now: u64) -> Option<&Entry> {
         Some(self.visible()).filter(|entry| entry.kind != Kind::None && !has_passed(self.deadline(), now))
     }
@@ -37,7 +37,7 @@ impl KeyState {
         self.entry.is_compacted() && self.expiry.as_ref().is_none_or(|expiry| expiry.is_compact())
     }
 
-    /// The time of the oldest write that awaits compaction.
+    /// Returns the time of the oldest uncompacted write.
     pub(super) fn oldest(&self) -> Option<u64> {
         let expiry = self.expiry.as_ref().filter(|expiry| !expiry.is_compact());
         let deadline = expiry.and_then(|expiry| expiry.writes.oldest()).map(|hlc| hlc.time);

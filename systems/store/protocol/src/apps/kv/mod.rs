@@ -202,7 +202,7 @@ impl Application for KeyValue {
         query.name()
     }
 
-    /// Leaves out keys with a deadline, which replicas delete at different times.
+    /// Excludes keys with a deadline, because replicas delete them at different times.
     fn digest(&self) -> u64 {
         self.digest_at(u64::MAX)
     }
@@ -224,7 +224,7 @@ fn first_part<'a>(mut states: impl Iterator<Item = (&'a HashedKey, &'a KeyState)
 }
 
 impl KeyValue {
-    /// Changes a key, and updates the count and the indexes.
+    /// Runs `work` on a key's state, then updates the key count, the compaction queue and the deadline index.
     fn with<T>(&mut self, hashed_key: &HashedKey, work: impl FnOnce(&mut KeyState) -> T) -> T {
         let state = self.entries.or_default(hashed_key);
         let (existed, was_due, deadline) = (state.visible().kind != Kind::None, !state.is_compact(), state.deadline());
@@ -245,7 +245,7 @@ impl KeyValue {
         result
     }
 
-    /// The keys that exist at the time `now`, in order, with their values and deadlines.
+    /// Iterates in order over the keys that exist at time `now`, with their values and deadlines.
     fn seen(&self, now: u64) -> impl Iterator<Item = (&Bytes, Seen<'_>, Option<u64>)> {
         self.entries.iter().filter_map(move |(hashed_key, state)| {
             let entry = state.at(now)?;

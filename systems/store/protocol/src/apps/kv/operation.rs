@@ -211,7 +211,7 @@ pub enum Query {
     Batch(#[serde(deserialize_with = "flat::queries")] Vec<Self>),
 }
 
-/// An answer of the key-value store.
+/// The result of a key-value update or query.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Answer {

@@ -14,7 +14,7 @@ pub enum Deadline {
 }
 
 impl Deadline {
-    /// The Unix time in milliseconds, for an update at `now` nanoseconds.
+    /// Converts the deadline to a Unix time in milliseconds. `now` is the update's time in nanoseconds.
     pub(super) fn resolve(self, now: u64) -> u64 {
         match self {
             Self::After(span) => (now / super::expiry::MILLISECOND).saturating_add_signed(span),
@@ -42,13 +42,13 @@ pub struct Put {
 }
 
 impl Put {
-    /// A write without options.
+    /// Creates a `SET` without options.
     #[must_use]
     pub fn new(key: Bytes, value: Bytes) -> Self {
         Self { key, value, deadline: None, keep_deadline: false, if_exists: None, get: false }
     }
 
-    /// Whether its effect depends on the key's previous state.
+    /// Returns whether the write's effect depends on the key's previous state.
     #[must_use]
     pub fn is_conditional(&self) -> bool {
         self.keep_deadline || self.if_exists.is_some() || self.get

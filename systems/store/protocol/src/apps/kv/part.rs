@@ -65,7 +65,7 @@ pub(super) fn encode(hashed_key: &HashedKey, register: Option<&Register>, bucket
     bytes
 }
 
-/// Encodes a zero byte as `0 1` and the end as `0 0`, so that a name sorts before its extensions.
+/// Encodes a zero byte as `0 1` and the terminator as `0 0`, so that a prefix sorts before any longer name.
 fn escape(name: &[u8], bytes: &mut Vec<u8>) {
     for &byte in name {
         bytes.push(byte);

@@ -35,7 +35,7 @@ impl KeyValue {
     }
 }
 
-/// A page of a hash's fields with their values, or of a set's members.
+/// Returns one page of a hash's fields and values, or of a set's members.
 pub(super) fn scan_collection(entry: Option<&Entry>, cursor: u64, pattern: Option<&Bytes>, count: u32) -> Answer {
     let count = (count.clamp(1, MAX_SCAN) as usize).max(entry.map_or(0, |entry| entry.count / PAGES));
     let cells = entry.into_iter().flat_map(|entry| entry.rest.iter());

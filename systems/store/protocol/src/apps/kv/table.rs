@@ -135,7 +135,7 @@ mod tests {
 
     use super::*;
 
-    /// A test key: a number, and how many distinct hashes the keys share.
+    /// A test key, as (value, number of distinct hashes). Few distinct hashes force collisions.
     impl Key for (u64, u64) {
         fn tag(&self) -> u32 {
             (mix(self.0) % self.1) as u32

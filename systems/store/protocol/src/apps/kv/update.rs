@@ -25,7 +25,7 @@ impl Update {
         }
     }
 
-    /// Whether the update is conditional or a clear. Neither can be corrected when an older update arrives.
+    /// Whether the update is conditional or a `Clear`. Such updates cannot be re-evaluated when an older one arrives.
     pub(super) fn needs_total_order(&self) -> bool {
         match self {
             Self::Put(put) => put.is_conditional(),
@@ -91,7 +91,7 @@ impl KeyValue {
         }
     }
 
-    /// The key's deadline, if the key exists at the time `now`.
+    /// Returns the key's optional deadline, or `None` if the key does not exist at time `now`.
     fn deadline(&self, now: u64, key: &Bytes) -> Option<Option<u64>> {
         self.state(key).filter(|state| state.at(now).is_some()).map(|state| state.deadline())
     }

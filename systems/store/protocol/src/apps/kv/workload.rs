@@ -87,7 +87,7 @@ fn is_counter(key: &[u8]) -> bool {
     key.starts_with(b"counter:")
 }
 
-/// Records a failed update as a write to an unread key: it changed nothing, but it was still executed.
+/// Represents a failed update as a write to a dummy key: the update changed nothing, but was still executed.
 fn refused() -> Recorded {
     Recorded::Write { key: "refused".into(), value: None }
 }

@@ -97,7 +97,7 @@ enum Due {
 }
 
 impl Rating {
-    /// Returns the visible score, given the movie's first import. `since` is `None` if the movie is unknown.
+    /// Returns the visible score. `since` is the timestamp of the movie's first import, or `None` for an unknown movie.
     fn seen(&self, since: Option<Option<HlcTimestamp>>) -> Option<Score> {
         let since = since?;
         match &self.own {
@@ -323,7 +323,7 @@ impl Ratings {
         let row = &mut self.movies.get_mut(&id)?.row;
         changed.part(&part::movie_key(id));
         if let Some(since) = row.since.take_if(|since| is_old(since)) {
-            // Drop the changes that preceded the first import, which cannot be recognized without its timestamp.
+            // Drop changes older than the first import now: they cannot be identified once its timestamp is gone.
             let (first, last) = ((id, UserId(0)), (id, UserId(u64::MAX)));
             let mut vacant = Vec::new();
             for (&(_, user), rating) in self.ratings.range_mut(first..=last) {

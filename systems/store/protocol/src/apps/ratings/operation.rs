@@ -1,4 +1,4 @@
-//! The updates, queries and answers of the movie ratings.
+//! The updates, queries and answers of the ratings application.
 
 use std::fmt;
 use std::str::FromStr;
@@ -178,7 +178,7 @@ pub enum Query {
     Counts,
 }
 
-/// An answer of the movie ratings.
+/// The result of a ratings update or query.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Answer {

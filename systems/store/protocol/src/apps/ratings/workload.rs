@@ -51,7 +51,7 @@ impl Workload for Ratings {
         let key = |user: &UserId, movie: &MovieId| format!("{}/{}", user.0, movie.0);
         let value = |score: &Score| Value(score.to_string());
         vec![match (op, answer) {
-            // Recorded as a write to an unread key: it changed no rating, but it was still executed.
+            // Record a write to a dummy key: the update changed no rating, but was still executed.
             (Op::Update(Update::Import { .. }), _) | (Op::Update(_), Some(Answer::UnknownMovie)) => {
                 Kind::Write { key: "catalogue".into(), value: None }
             }

@@ -79,7 +79,7 @@ fn a_token_carries_dependencies_from_another_front_end() {
     let token = output.answers()[0].token.clone();
     assert_eq!(token.label, label(&[(1, 1), (3, 9)]));
     assert!(token.time > seen.time, "the token covers the call's own timestamp");
-    // The token survives the round trip through its text.
+    // The token round-trips through its text form.
     assert_eq!(token.to_string().parse(), Ok(token));
 }
 

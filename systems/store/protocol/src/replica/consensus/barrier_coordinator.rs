@@ -124,7 +124,7 @@ impl<A: Application> BarrierWork<A> {
         self.updates.is_empty() && self.queries.is_empty() && self.removal.is_none() && !self.has_dead_incarnations
     }
 
-    /// Whether the barrier determines the final lengths of update streams.
+    /// Whether the barrier retires incarnations, which fixes the final lengths of their update streams.
     fn retires_incarnations(&self) -> bool {
         self.has_dead_incarnations || self.removal.is_some()
     }
@@ -254,8 +254,8 @@ impl<A: Application> Replica<A> {
     }
 
     fn begin_barrier(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
-        // Until this member has executed the last barrier's updates, it starts another only to retire incarnations,
-        // which may establish that some of those updates are lost.
+        // While the last barrier's updates are unexecuted, start a new barrier only to retire incarnations. Retirement
+        // may establish that some of those updates are lost.
         let is_idle = self.consensus.stop.as_ref().is_none_or(barrier_participant::Stop::is_decided);
         let (is_waiting, is_fenced) = (self.is_stopped(), self.is_fenced());
         let Some(coordinator) = self
@@ -418,15 +418,15 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Returns the streams whose updates this member holds or waits for. An awaited stream may be lost at every member.
+    /// Returns the streams with updates that this member holds or awaits. Awaited updates may be lost at all members.
     fn known_streams(&self) -> BTreeSet<Slot> {
         let waited_for = self.waiting.lacks().into_iter().map(|(slot, _)| slot);
         let streams = self.log.held().parts().map(|(slot, _)| slot).chain(waited_for);
         streams.filter(|&slot| slot != Slot::FORCED && slot != Slot::RETIRED).collect()
     }
 
-    /// Requests a barrier that fixes the length of dead incarnations' update streams, whose lost updates would
-    /// otherwise block others.
+    /// Requests a barrier to retire dead incarnations. Until the lengths of their streams are final, any update that
+    /// depends on their lost updates stays blocked.
     pub(super) fn look_for_dead_incarnations(&mut self, cx: &mut Context<'_, Store<A>>) {
         let pause = cx.config.council.timeout * RETIRE_RETRY_TIMEOUTS;
         let is_over = |slot: Slot| match self.members.incarnation(slot.replica) {
@@ -440,7 +440,7 @@ impl<A: Application> Replica<A> {
         if has_ended && coordinator.last_attempt_at.is_none_or(|at| cx.now.since(at) >= pause) {
             coordinator.last_attempt_at = Some(cx.now);
             coordinator.work.has_dead_incarnations = true;
-            // The updates of a decided barrier may depend on lost ones, and then wait for the next barrier.
+            // A decided barrier may be stuck on lost dependencies, which only the next barrier can resolve.
             let decided = self.consensus.cursor.round;
             let is_blocked = |it: &mut ActiveBarrier<A>| it.barrier <= decided && cx.now.since(it.began_at) >= pause;
             if let Some(blocked) = coordinator.active.take_if(is_blocked) {

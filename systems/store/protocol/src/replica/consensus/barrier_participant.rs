@@ -53,7 +53,7 @@ struct PersistedBarrier {
     fenced: u64,
 }
 
-/// Whether these bytes are a [`PersistedBarrier`].
+/// Returns whether `bytes` decodes as a [`PersistedBarrier`].
 pub(in crate::replica) fn is_barrier(bytes: &[u8]) -> bool {
     postcard::from_bytes::<PersistedBarrier>(bytes).is_ok()
 }
@@ -86,8 +86,8 @@ impl<A: Application> Replica<A> {
         self.consensus.stop.is_some()
     }
 
-    /// Returns whether this member accepts gossiped updates. During an undecided barrier only the primary does, while
-    /// it collects them.
+    /// Returns whether this member accepts gossiped updates. During an undecided barrier, only the primary accepts
+    /// them, and only while it is collecting the members' updates.
     pub(in crate::replica) fn takes_records(&self) -> bool {
         let is_open = self.consensus.stop.as_ref().is_none_or(|stop| stop.until.is_some());
         is_open || self.consensus.coordinator.as_ref().is_some_and(|coordinator| coordinator.is_gathering())

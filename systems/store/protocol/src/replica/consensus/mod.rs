@@ -72,7 +72,7 @@ pub(super) struct ConsensusGroup<A: Application> {
     join_requests: BTreeMap<PeerId, Member>,
     /// The start of this member's lease, on its own clock.
     leased_at: Option<Instant>,
-    /// Whether this incarnation has joined the group. Until then, commands mean the peer's previous incarnation.
+    /// Whether this incarnation has joined the group. Until then, commands naming this peer refer to an earlier one.
     counts: bool,
     /// Whether this peer has been removed, and discards its state at the end of the activation.
     leaving: bool,
@@ -136,7 +136,7 @@ impl<A: Application> Replica<A> {
             self.boot_stopped(cx);
         }
         self.drive_raft(cx, |raft, cx| {
-            // After a lost disk, the keys that are being removed must not be read.
+            // After disk loss, Raft must not read its old keys, which are still being deleted.
             if mode == BootMode::Empty {
                 raft.start_empty(cx)
             } else {
@@ -262,7 +262,7 @@ impl<A: Application> Replica<A> {
         SnapshotMetadata { cursor, mark, stopped }
     }
 
-    /// Adopts a snapshot's applied state, if that is ahead of this member's, and its undecided barrier.
+    /// Adopts a snapshot's applied state if it is newer, and stops for any barrier that is undecided in the snapshot.
     pub(super) fn adopt_snapshot_metadata(&mut self, cx: &mut Context<'_, Store<A>>, metadata: &SnapshotMetadata) {
         if metadata.cursor.index > self.consensus.cursor.index {
             self.consensus.cursor = metadata.cursor.clone();
@@ -275,9 +275,9 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Returns whether a committed membership includes this incarnation. A replica that lost its disk must wait for
-    /// that before it accepts calls: it may have forgotten that it stopped, and a barrier could be decided without its
-    /// knowledge. With two members, the other one is the rest of the group and has already informed it.
+    /// Returns whether a committed membership includes this incarnation. Until then, a replica that lost its disk must
+    /// refuse calls: it may have forgotten stopping for a barrier, which could be decided without its knowledge.
+    /// Two-member stores are exempt, because the only other member has already reported any such barrier.
     pub(super) fn is_in_consensus_group(&self) -> bool {
         self.consensus.counts || self.members.replicas.members.len() <= 2
     }

@@ -288,7 +288,7 @@ fn a_repeated_removal_is_applied_once() {
             "there was one barrier"
         );
     }
-    // The same holds if two barriers remove it.
+    // The removal is also applied only once if a second barrier repeats it.
     let barrier = BarrierId { term: 1, number: 2 };
     let (held, updates, ended) = (Timestamp::new(), Vec::new(), Vec::new());
     let result = BarrierResult { round: barrier, held, time: 0, updates, ended, dismissed: Some(PeerId(3)) };

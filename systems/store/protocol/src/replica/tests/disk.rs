@@ -106,7 +106,7 @@ fn recovery_replays_incarnations_beyond_the_vector_clock_limit() {
     for number in 1..=crate::MAX_SLOTS as u64 + 5 {
         reboot(&mut replica);
         write(&mut replica, number);
-        // Each batch is taken off the disk, as though its incarnation had retired.
+        // Hide each batch from the next reboot, as though its incarnation had retired.
         let batches =
             replica.host.disk.borrow_mut().extract_if(.., |(_, key), _| key.starts_with(b"log/")).collect::<Vec<_>>();
         for (_, batch) in batches {

@@ -1,4 +1,4 @@
-//! Specific answers, limits and costs of the key-value store.
+//! Tests of the key-value store's Redis semantics, size limits and performance.
 
 use super::{hlc, seen};
 use crate::apps::Bytes;
@@ -90,7 +90,7 @@ fn scan_returns_all_stable_keys_despite_concurrent_writes() {
 fn a_hot_counter_has_bounded_part_size_and_compaction_work() {
     let (mut state, mut changed) = (KeyValue::default(), Changed::default());
     let count = 200_000;
-    // Increments from two replicas, those of the second arriving late, and one write of another kind.
+    // Two replicas increment the counter. The second one's increments arrive late, as does one write of another kind.
     for number in 0..count {
         state.update(hlc(1_000 + number * 6_000), &add("n", 1), &mut changed);
     }
