@@ -2,7 +2,7 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
-mod complete;
+mod completion;
 mod manual_faults;
 mod orphans;
 mod reporter;

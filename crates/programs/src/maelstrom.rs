@@ -11,11 +11,11 @@ mod network;
 mod node;
 mod options;
 mod report;
+mod runner;
 mod services;
-mod test;
 mod workloads;
 
 pub use network::{Traffic, fuzz};
 pub use options::{Distribution, FaultKind, NODES_MAX, Options, Topology, WORKERS_MAX, Workload};
 pub use report::{Counts, Report, Results, Step};
-pub use test::{run, run_with_report};
+pub use runner::{run, run_with_report};

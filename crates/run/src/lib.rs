@@ -28,12 +28,12 @@ mod reorder;
 mod replay;
 pub mod rewind;
 mod simulate;
+mod speed;
 mod start;
 mod sweep;
 mod trial;
 mod variants;
 mod verdict;
-mod watch;
 
 use std::path::PathBuf;
 

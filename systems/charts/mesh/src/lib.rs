@@ -24,7 +24,6 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod batch;
-mod body;
 mod broker;
 mod brokers;
 mod dedup;
@@ -39,6 +38,7 @@ mod lan;
 mod line;
 mod links;
 mod listener;
+mod message;
 mod node;
 mod pickle;
 mod printer;
@@ -50,7 +50,6 @@ mod trace_adapter;
 mod transport;
 
 pub use batch::fuzz_batch;
-pub use body::{Message, fuzz};
 pub use broker::{Broker, BrokerError, Network};
 pub use brokers::Brokers;
 pub use deprecated::*;
@@ -62,6 +61,7 @@ pub use lan::{Lan, LanError, Other, This, own_address, this_address};
 pub use line::{Colors, Line};
 pub use links::Links;
 pub use listener::{Listener, ListenerEvent};
+pub use message::{Message, fuzz};
 pub use node::{NetworkedChart, Settings};
 pub use publisher::Publisher;
 pub use rumormill_net::Contact;

@@ -13,9 +13,9 @@ mod http;
 pub mod movies;
 mod pending;
 mod process;
-mod random;
 mod replica;
 mod resp;
+mod session_id;
 mod status_view;
 mod supervisor;
 

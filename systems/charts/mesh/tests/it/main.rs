@@ -2,10 +2,10 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod broker;
+mod broker_admin;
 mod common;
 mod examples;
 mod exchange;
 mod links;
-mod operations;
 mod python;
 mod rabbit;

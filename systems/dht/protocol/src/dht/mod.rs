@@ -11,10 +11,10 @@
 mod admission;
 mod anti_entropy;
 mod attack;
-mod collection;
 mod config;
 mod coordinator;
 mod coverage;
+mod garbage_collection;
 mod hinted_handoff;
 mod key_store;
 pub mod load;
@@ -40,9 +40,9 @@ use serde::Serialize;
 
 pub use crate::deprecated::dht::*;
 pub use attack::Attack;
-pub use collection::Roots;
 pub use config::{Config, InjectedBug, REPLICATION_FACTOR_MAX};
 pub use coordinator::CALLS_MAX;
+pub use garbage_collection::Roots;
 pub use key_store::KeyStore;
 pub use message::{Message, ReplicaBatch, ReplicaState, Route};
 pub use preference_list::PreferenceList;
@@ -79,7 +79,7 @@ pub struct Dht {
     handoff: hinted_handoff::HintedHandoff,
     #[serde(rename = "allowances")]
     rate_limits: admission::RateLimits,
-    collection: Option<collection::Collection>,
+    collection: Option<garbage_collection::Collection>,
     load: load::Load,
     /// A hash of the replicas last published for the lab.
     shown: u64,

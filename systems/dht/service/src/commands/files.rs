@@ -14,8 +14,8 @@ use rumormill_dht_protocol::content::{Builder, Entry, EntryKind, Kind, Listing, 
 use serde::Serialize;
 
 use super::client::{Client, ClientError, Incoming, Source, UPLOAD_ATTEMPTS, Under};
-use super::concurrent;
 use super::local::{self, DEPTH_MAX, Unchanged};
+use super::parallel_upload;
 use rumormill_cli::bar::Bar;
 use rumormill_cli::output;
 
@@ -197,7 +197,7 @@ impl<'a> Transfer<'a> {
             with_file(path, |file| upload(client, Under::Nothing, Kind::File, file, &mut |_| {}))
         };
         let Self { client, bar, total, moved, uploaded, .. } = self;
-        concurrent::small_files(client, folder, uploaded, put, |file| {
+        parallel_upload::small_files(client, folder, uploaded, put, |file| {
             moved.count_file(&file.written);
             bar.set(moved.bytes, (*total).max(moved.bytes), || output::bytes(moved.bytes));
         })

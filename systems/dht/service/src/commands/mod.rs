@@ -3,13 +3,13 @@
 mod admin;
 mod args;
 mod client;
-mod concurrent;
 mod drizzle;
 mod files;
 mod local;
 #[cfg(feature = "jobs")]
 mod map;
 mod node;
+mod parallel_upload;
 mod prompt;
 mod requests;
 mod seeds;

@@ -7,7 +7,7 @@ use rumormill_core::rng::mix;
 use rumormill_core::{Instant, PeerId};
 use serde::Serialize;
 
-use super::by_peer::ByPeer;
+use super::peer_map::ByPeer;
 
 /// A delay is the minimum of this many recent samples, which filters out queuing.
 const SAMPLES: usize = 3;

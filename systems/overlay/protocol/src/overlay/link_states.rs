@@ -6,8 +6,8 @@ use rumormill_core::PeerId;
 use rumormill_core::rng::mix;
 use serde::Serialize;
 
-use super::by_peer::ByPeer;
 use super::message::{LINKS_MAX, LinkState};
+use super::peer_map::ByPeer;
 
 /// Maximum number of nodes whose link state is kept.
 const NODES_MAX: usize = 100_000;

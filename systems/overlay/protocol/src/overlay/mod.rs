@@ -11,7 +11,6 @@
 //! carries a digest of the sender's link states, and a receiver whose digest differs replies with a summary.
 
 mod bandwidth;
-mod by_peer;
 mod config;
 pub mod coordinates;
 mod distances;
@@ -21,6 +20,7 @@ mod link_utility;
 mod map;
 mod measurement;
 mod message;
+mod peer_map;
 mod properties;
 mod source_routing;
 #[cfg(test)]
@@ -42,9 +42,9 @@ pub use link_states::States;
 pub use message::{LINKS_MAX, LinkState, Message};
 
 use bandwidth::BandwidthEstimates;
-use by_peer::ByPeer;
 use coordinates::Coordinates;
 use map::Map;
+use peer_map::ByPeer;
 use wiring::{Explanation, Metric, Objective, explain};
 
 /// The name of the progress target: consecutive epochs without rewiring, plus completed packets.

@@ -17,7 +17,7 @@ use utoipa::{IntoParams, IntoResponses as _, PartialSchema as _};
 use super::channel::RequestChannel;
 use super::failure::CallFailed;
 use crate::pending::CallOptions;
-use crate::random;
+use crate::session_id;
 use rumormill_service::openapi;
 use rumormill_service::problem::Problem;
 
@@ -163,7 +163,7 @@ impl Session {
         channel: &RequestChannel,
         op: Op<BundleUpdate, BundleQuery>,
     ) -> Result<(Token, BundleAnswer), Problem> {
-        let session = random::session().map_err(|_| super::failure::stopped())?;
+        let session = session_id::session().map_err(|_| super::failure::stopped())?;
         let Self { seen, order, timeout } = self;
         let options = CallOptions { session, seen: seen.into_seen(), order, wait: true, timeout };
         let answer = channel.ask(op, options).await.ok_or_else(super::failure::stopped)?;

@@ -25,7 +25,7 @@ use tokio::net::TcpListener;
 use tokio::task::spawn_local;
 
 use crate::pending::PendingCalls;
-use crate::random;
+use crate::session_id;
 use client::Client;
 pub use fuzz::fuzz;
 use reply::{Reply, Version};
@@ -59,7 +59,7 @@ pub(crate) async fn listen(
             let _ = stream.try_write(&refusal);
             continue;
         };
-        let session = match random::session() {
+        let session = match session_id::session() {
             Ok(session) => session,
             Err(error) => {
                 tracing::warn!(%error, "cannot generate a session id");
