@@ -19,7 +19,7 @@ export interface Arrow {
   name: string;
   kind: number;
   /** The outcome, which is unknown if only the sender has a row. */
-  outcome: "delivered" | "lost" | "under way" | "unknown";
+  outcome: "delivered" | "lost" | "in flight" | "unknown";
   bytes: number;
 }
 
@@ -117,7 +117,7 @@ function arrowsOf(
   const numbers = new Map(kinds.map((name, number) => [name, number]));
   const typical = medianLatency(answer);
   return answer.messages.map(([sent, end, from, to, t0, t1, name, lost, bytes]) => {
-    const outcome = lost ? "lost" : t1 === null ? "under way" : "delivered";
+    const outcome = lost ? "lost" : t1 === null ? "in flight" : "delivered";
     // A loss is recorded at send time, so give its arrow the slope of a typical delivery.
     const ended = outcome === "lost" ? Math.max(t1 ?? t0, t0 + typical) : (t1 ?? answer.to);
     return {

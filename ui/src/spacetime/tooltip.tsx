@@ -53,7 +53,7 @@ function arrowTooltip(arrow: Arrow, label: (peer: number) => string): TooltipTex
   const isStub = arrow.fromRow < 0 || arrow.toRow < 0;
   if (arrow.fromRow >= 0) lines.push(`sent at ${span(arrow.t0)}`);
   if (arrow.outcome === "lost") lines.push("lost in transit");
-  if (arrow.outcome === "under way") lines.push("still in flight");
+  if (arrow.outcome === "in flight") lines.push("still in flight");
   if (arrow.outcome === "delivered") {
     const after = isStub ? "" : `, after ${span(arrow.t1 - arrow.t0)}`;
     lines.push(`delivered at ${span(arrow.t1)}${after}`);

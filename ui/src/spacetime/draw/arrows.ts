@@ -99,7 +99,7 @@ function strokeOf(
     heads: arrow.outcome === "delivered" && seen <= HEADS_MAX,
     crossed: lost && seen <= HEADS_MAX * 2,
     // The message's outcome is not known yet.
-    dashed: arrow.outcome === "under way",
+    dashed: arrow.outcome === "in flight",
   };
 }
 
