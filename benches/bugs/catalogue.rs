@@ -37,7 +37,8 @@ pub struct System {
     /// Whether the protocol declares abstract states, which guided search requires.
     #[allow(dead_code, reason = "only the benchmark reads it")]
     pub has_abstract_states: bool,
-    subject: fn() -> Subject,
+    /// Creates the protocol with all its properties.
+    pub subject: fn() -> Subject,
     source: Source,
 }
 
@@ -48,10 +49,14 @@ enum Source {
     Plans(&'static [u32], Box<[Plan; 2]>),
 }
 
-fn system<P: Simulate + Clone>(name: &'static str, bugs: impl Into<Vec<&'static str>>, source: Source) -> System {
+fn system<P: Simulate + Clone + serde::Serialize>(
+    name: &'static str,
+    bugs: impl Into<Vec<&'static str>>,
+    source: Source,
+) -> System {
     let subject = || {
         let properties = P::properties().into_iter().chain(general()).collect();
-        Subject::new::<P>(properties).with_snapshots::<P>().sampling(&RUNTIME_PROPERTIES)
+        Subject::new::<P>(properties).with_snapshots::<P>().with_serialized_states::<P>().sampling(&RUNTIME_PROPERTIES)
     };
     let has_abstract_states = P::coverage().iter().any(|item| matches!(item.probe, Probe::States(_)));
     System { name, bugs: bugs.into(), has_abstract_states, subject, source }

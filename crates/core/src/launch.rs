@@ -62,6 +62,12 @@ pub trait Launch: Protocol {
         Vec::new()
     }
 
+    /// Describes the state for explanations and the lab, usually as `Some(format!("{self:?}"))`. Text in the style of a
+    /// derived `Debug` is split into its fields. Without a view, a state is shown only if it is registered as `Serialize`.
+    fn view(&self) -> Option<String> {
+        None
+    }
+
     // The remaining methods support out-of-process protocols, which are reachable only through their configuration.
 
     /// Like [`Launch::config`], but called when parameters change during a run.

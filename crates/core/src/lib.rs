@@ -19,6 +19,7 @@ pub mod dynamic;
 mod effects;
 pub mod escape;
 mod evidence;
+pub mod explanation;
 mod id;
 mod launch;
 mod measure;

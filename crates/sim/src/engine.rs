@@ -194,7 +194,7 @@ pub(crate) fn needs_one_shard(fault: &Fault) -> bool {
 const PIECEWISE_PEERS: usize = 10_000;
 
 #[inline]
-fn emit_recorded<P: Simulable, F: Layout<P>>(shard: &mut Shard<P, F>, sink: &mut dyn FnMut(&TraceEvent)) {
+pub(crate) fn emit_recorded<P: Simulable, F: Layout<P>>(shard: &mut Shard<P, F>, sink: &mut dyn FnMut(&TraceEvent)) {
     let mut record = shard.take_record();
     if !record.is_empty() {
         shard.read(&mut record);

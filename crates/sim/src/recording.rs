@@ -251,7 +251,7 @@ impl Recording for Tracing {
 
 /// An optional event id without the size overhead of `Option`.
 #[derive(Clone, Copy)]
-pub(crate) struct Caused(EventId);
+pub(crate) struct Caused(pub(crate) EventId);
 
 impl Caused {
     fn id(self) -> Option<EventId> {
@@ -267,7 +267,12 @@ impl Default for Caused {
 
 /// Formats `value` with `Debug`, truncated to the trace's text limit.
 pub(crate) fn text_of(value: &(impl Debug + ?Sized)) -> String {
-    let mut text = Truncating { text: String::with_capacity(64), left: TRACE_TEXT };
+    text_within(&value, TRACE_TEXT)
+}
+
+/// Formats `value` with `Debug`, truncated to `limit` characters.
+pub(crate) fn text_within(value: &dyn Debug, limit: usize) -> String {
+    let mut text = Truncating { text: String::with_capacity(64), left: limit };
     // An error means that the limit was reached.
     let _ = write!(text, "{value:?}");
     text.text

@@ -21,6 +21,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use rumormill_core::Outcome;
+use rumormill_core::explanation::Explanation;
 use rumormill_core::plan::words::span;
 pub use rumormill_core::property::Gap;
 
@@ -33,6 +34,7 @@ mod case;
 mod corpus;
 mod evidence;
 mod explain;
+mod liveness;
 mod part;
 mod recoveries;
 mod rounds;
@@ -135,8 +137,10 @@ pub struct Counterexample {
     pub report: Report,
     /// A description of the failure.
     pub reason: String,
-    /// The faults and events that led to the failure, one per line.
+    /// The [lines](Explanation::lines) of `story`.
     pub explanation: Vec<String>,
+    /// The steps that led to the failure.
+    pub story: Explanation,
     /// The counterexample as JSON, in the format that [`replay`](crate::testing::replay) reads.
     pub json: String,
     /// The number of runs that shrinking tried.

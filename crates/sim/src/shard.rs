@@ -37,6 +37,7 @@ mod guards;
 mod input;
 pub(crate) mod intercept;
 mod lifecycle;
+pub(crate) mod observer;
 pub(crate) mod probe;
 
 /// Shards up to this size fit in the CPU cache and need no prefetching.
@@ -108,6 +109,7 @@ pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
     short_timers_at: u64,
     /// Captures states and messages during a replay.
     pub(crate) probe: Option<Box<Probe<P>>>,
+    pub(crate) observer: Option<Box<dyn observer::Observer<P>>>,
     pub(crate) monitor: Option<Box<InvariantMonitor<P>>>,
     pub(crate) intercepts: Sparse<intercept::Intercepts<EventOf<P, F>>>,
     /// The number of [`Fault::Wait`]s still to come.
@@ -195,6 +197,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             short_timers: Sparse::default(),
             short_timers_at: 0,
             probe: None,
+            observer: None,
             monitor: None,
             intercepts: Sparse::default(),
             waits: 0,
@@ -227,7 +230,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         self.happened.push(false);
     }
 
-    /// Copies the shard, without its probe, monitor, and coverage and activity recorders.
+    /// Copies the shard, without its probe, observer, monitor, and coverage and activity recorders.
     pub(crate) fn duplicate(&self, clone: fn(&P) -> P) -> Self {
         Self {
             shared: Arc::clone(&self.shared),
@@ -257,6 +260,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             short_timers: self.short_timers.clone(),
             short_timers_at: self.short_timers_at,
             probe: None,
+            observer: None,
             monitor: None,
             intercepts: self.intercepts.clone(),
             waits: self.waits,
@@ -305,7 +309,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 return false;
             }
             if touched == 0 {
-                touched = if P::takes_announcements(&self.config) {
+                touched = if self.may_announce() {
                     self.announce(time_max)
                 } else if self.cells.len() > CACHED_PEERS {
                     self.prefetch()

@@ -1,9 +1,12 @@
 //! Represents a state as a tree for display, and diffs two trees.
 
+mod changes;
+mod debug;
 mod encode;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use changes::changes;
 pub use encode::{bytes_text, tree};
 
 /// A structured view of a value. Long lists, maps and strings are truncated.

@@ -33,6 +33,25 @@ pub fn trimmed(number: f64) -> String {
 }
 
 impl Fault {
+    /// Like `to_string`, but lists all sides of a partition if the run has only a few `peers`.
+    #[must_use]
+    pub fn describe(&self, peers: u32) -> String {
+        let Self::Partition { groups } = self else { return self.to_string() };
+        if peers as usize > 2 * SHOWN || !groups.iter().all(|group| matches!(group, Peers::Numbers(_) | Peers::All)) {
+            return self.to_string();
+        }
+        let mut rest: Vec<u32> = (1..=peers).collect();
+        let sides = groups.iter().chain([&Peers::All]).filter_map(|group| {
+            let members = group.resolve(0, peers);
+            let side: Vec<u32> = rest.extract_if(.., |peer| members.contains(peer)).collect();
+            (!side.is_empty()).then(|| Peers::Numbers(side).to_string())
+        });
+        match sides.collect::<Vec<_>>().as_slice() {
+            [_] => "the network is not partitioned".into(),
+            sides => format!("partition: {}", sides.join(" | ")),
+        }
+    }
+
     /// Returns the fault's name in experiment files.
     #[must_use]
     pub const fn name(&self) -> &'static str {

@@ -288,7 +288,7 @@ impl<P: Simulate> Entry<P> {
     {
         Self {
             rewinder: |config, settings| Ok(Box::new(Rewinder::<P>::new(config, settings)?)),
-            with_snapshots: Subject::with_snapshots::<P>,
+            with_snapshots: |subject| subject.with_snapshots::<P>().with_serialized_states::<P>(),
             ..Self::opaque(name)
         }
     }

@@ -162,7 +162,8 @@ impl Runnable for External {
         let (host, chosen) = (self.host.clone()?, checks::chosen(self.all(), names));
         let (own, may_batch) = (host.properties(), allow_batches(&chosen));
         let configure = move |parameters: &Parameters| host.config(parameters, may_batch);
-        Some(Subject::new(chosen).configured_by(configure, &own).sampling(&RUNTIME_PROPERTIES))
+        let subject = Subject::new(chosen).configured_by(configure, &own).sampling(&RUNTIME_PROPERTIES);
+        Some(subject.in_child_process(|state| state.downcast_ref().map(Remote::tree)))
     }
 
     fn program(&self) -> Option<&Program> {

@@ -32,7 +32,7 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
     }
 
     /// Runs the final property checks. A violation overrides the outcome `Completed` or `TimeLimit`.
-    pub(super) fn check_end(&mut self, sink: &mut dyn FnMut(&TraceEvent)) {
+    pub(crate) fn check_end(&mut self, sink: &mut dyn FnMut(&TraceEvent)) {
         let Some(mut monitor) = self.shards[0].monitor.take() else { return };
         let known = monitor.violations.len();
         if let Some(Outcome::Completed | Outcome::TimeLimit) = self.scheduler.ended {

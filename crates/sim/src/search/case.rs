@@ -7,8 +7,8 @@ use rumormill_core::plan::Plan;
 use rumormill_core::{Instant, Outcome, Parameters, Topology};
 use serde::{Deserialize, Serialize};
 
-use super::subject::{Purpose, advance, guarded};
-use super::{Counterexample, Subject, explain};
+use super::subject::{Purpose, advance, guarded, reason};
+use super::{Counterexample, Subject};
 use crate::machine::Control;
 use crate::{Report, Settings, Simulate, StopRule};
 
@@ -98,7 +98,7 @@ impl Case {
             if run.report().outcome == Outcome::Completed {
                 return Ok(run.report());
             }
-            let (reason, lines) = explain::explain(subject, &settings)?;
+            let (reason, lines) = (reason(&run), subject.explain(&settings, &|| false)?.unwrap_or_default().lines());
             Err(format!("{reason}\n{}", lines.join("\n")))
         })
     }

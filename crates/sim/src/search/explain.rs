@@ -1,89 +1,278 @@
-//! Selects the events that explain a failing run, and describes them.
+//! Explains a failing run by running it again.
+//!
+//! A safety violation is reduced to the steps that it needs, and the explanation describes a replay of only those. A
+//! liveness failure would survive the removal of any step, so its explanation ranks the steps of the whole run instead.
 
-use std::collections::{BTreeMap, VecDeque};
+mod details;
+mod journal;
+mod narrate;
+mod rank;
+mod reduce;
+mod script;
+mod turning_point;
 
-use rumormill_core::Instant;
-use rumormill_core::plan::Fault;
-use rumormill_core::trace::{COMPLETED, Event, EventId, Kind, REACHED};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
-use super::subject::{Purpose, Subject, advance, reason};
-use crate::Settings;
-use crate::machine::Control;
+use rumormill_core::explanation::{Explanation, named_peers};
+use rumormill_core::plan::{Fault, Intercept};
+use rumormill_core::trace::{Event, EventId, Kind};
+use rumormill_core::{Instant, Outcome, Parameters, time::nanos};
 
-/// The number of recent events that are searched for causes.
-const RECENT_MAX: usize = 100_000;
+use super::liveness::is_liveness_failure;
+use super::subject::{Purpose, Subject, advance, guarded};
+use crate::machine::{CheckedEngine, Control};
+use crate::{Report, Settings};
+use details::Describer;
+use journal::{Input, Journal, Step};
+use script::Matching;
 
-/// The maximum numbers of lines for faults and operations, for state changes, and for the causal chain.
-const FAULTS_MAX: usize = 40;
-const STATES_MAX: usize = 12;
-const CHAIN_MAX: usize = 6;
+/// The maximum number of steps in an explanation.
+const STEPS_MAX: usize = 40;
 
-/// The maximum number of characters shown of a message or an indication.
-const TEXT_MAX: usize = 100;
+/// The maximum number of faults that are shown although no replay proved them necessary.
+const FAULTS_MAX: usize = 10;
 
-/// Returns why a run fails, and a timeline of its faults, operations, recent state changes and final causal chain.
-pub(super) fn explain(subject: &Subject, settings: &Settings) -> Result<(String, Vec<String>), String> {
-    let mut run = subject.start(settings, Purpose::Record)?;
-    let (mut recent, mut faults, mut states) = (VecDeque::new(), Vec::new(), Vec::new());
-    let mut record = |event: &Event| {
-        match event.kind {
-            Kind::Fault if event.name != Fault::Wait.name() => faults.push(event.clone()),
-            Kind::Note if event.name == COMPLETED => faults.push(event.clone()),
-            Kind::Entered => states.push(event.clone()),
-            Kind::Note if event.name == REACHED => states.push(event.clone()),
-            _ => {}
-        }
-        if recent.len() == RECENT_MAX {
-            recent.pop_front();
-        }
-        recent.push_back(event.clone());
-    };
-    advance(&mut run, Instant::MAX, &mut record, &|| false);
-    let report = run.report();
-    let violation = report.violations.first();
-    let end = violation.filter(|violation| violation.event.is_some()).map_or(Instant::MAX, |violation| violation.time);
-    let by_id: BTreeMap<EventId, &Event> = recent.iter().map(|event| (event.id, event)).collect();
-    let cause = |event: &Event| by_id.get(&event.cause?).copied();
-    let last = violation.and_then(|violation| by_id.get(&violation.event?).copied());
-    // Stop at a timer, whose cause is usually just the previous firing of the same timer.
-    let chain = std::iter::successors(last, |event| cause(event).filter(|_| event.kind != Kind::Timer));
-    let mut shown: Vec<&Event> = chain.filter(|event| event.kind != Kind::Sent).take(CHAIN_MAX).collect();
-    shown.reverse();
-    let faults: Vec<&Event> = faults.iter().filter(|event| event.time <= end).collect();
-    let omitted = faults.len().saturating_sub(FAULTS_MAX);
-    shown.extend(&faults[omitted..]);
-    shown.extend(states.iter().rev().filter(|event| event.time <= end).take(STATES_MAX));
-    shown.sort_by_key(|event| (event.time, event.id));
-    shown.dedup_by_key(|event| event.id);
-    let line = |event: &&Event| format!("{:>10.3} s  {}", event.time.as_secs_f64(), describe(event, cause(event)));
-    let network = &settings.plan.network;
-    let mut lines = Vec::new();
-    if network.conditions != Default::default() {
-        lines.push(format!("{:>12}  {}", "throughout", network.conditions));
+/// The maximum number of peers whose final states are shown.
+const PEERS_MAX: usize = 7;
+
+/// Only runs of up to this many activations are reduced.
+const REDUCED_MAX: u64 = 50_000;
+
+/// The maximum number of consecutive steps that are described and ranked.
+const DESCRIBED_MAX: usize = 5_000;
+
+impl Subject {
+    /// Explains why the run with these settings fails, or returns `None` if it passes. The result depends only on the
+    /// settings, unless `is_cancelled` ends the experiments early.
+    ///
+    /// # Errors
+    /// When the settings are invalid, or the protocol panics outside of its handlers.
+    pub fn explain(&self, settings: &Settings, is_cancelled: &dyn Fn() -> bool) -> Result<Option<Explanation>, String> {
+        with_explainer(self, settings, is_cancelled, |explainer| Ok(explainer.explain()?.0))
     }
-    if omitted > 0 {
-        lines.push(format!("{:>12}  {omitted} earlier faults and operations", "..."));
+
+    /// For tests of explanations. Replays the explained execution with `corrected` parameters, and returns the peer and
+    /// event of the first activation that behaves differently.
+    #[doc(hidden)]
+    pub fn first_difference(&self, settings: &Settings, corrected: Parameters) -> Option<(u32, EventId)> {
+        let corrected = Settings { parameters: corrected, ..settings.clone() };
+        let compare = |explainer: &Explainer<'_>| {
+            let steps = explainer.explain()?.1.journal.steps;
+            let [one, other] = [settings, &corrected].map(|it| explainer.replay(it, &steps, Matching::Exact, true));
+            let (one, other) = one.zip(other).map(|both| (both.0.journal, both.1.journal)).unwrap_or_default();
+            Ok(steps.into_iter().find(|step| one.details.get(&step.id) != other.details.get(&step.id)))
+        };
+        with_explainer(self, settings, &|| false, compare).ok()??.map(|step| (step.peer, step.event))
     }
-    lines.extend(shown.iter().map(line));
-    Ok((reason(&run), lines))
 }
 
-fn describe(event: &Event, cause: Option<&Event>) -> String {
-    let Event { peer, name, text, value, .. } = event;
-    let short = |text: &str| match text.char_indices().nth(TEXT_MAX) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.into(),
-    };
-    match event.kind {
-        Kind::Fault => text.clone(),
-        Kind::Delivered => {
-            let message = cause.map_or(name.as_ref(), |sent| &sent.text);
-            format!("peer {peer} receives from peer {}: {}", event.other.unwrap_or_default(), short(message))
-        }
-        Kind::Timer => format!("peer {peer} times out: {}", short(text)),
-        Kind::Entered => format!("peer {peer} becomes {name}"),
-        Kind::Note if name == COMPLETED => format!("peer {peer} completes #{value}: {}", short(text)),
-        Kind::Note if name == REACHED => format!("peer {peer} reaches {text:?}"),
-        kind => format!("peer {peer} {} {}", kind.name(), short(text)).trim_end().into(),
+/// Runs the settings once, and calls `then` if they fail.
+fn with_explainer<T>(
+    subject: &Subject,
+    settings: &Settings,
+    is_cancelled: &dyn Fn() -> bool,
+    then: impl FnOnce(&Explainer<'_>) -> Result<T, String>,
+) -> Result<Option<T>, String> {
+    guarded(|| {
+        let mut run = subject.start(settings, Purpose::Audit)?;
+        advance(&mut run, Instant::MAX, &mut |_| {}, &|| false);
+        let (report, settings) = (run.report(), &Settings { plan: run.concrete_plan(), ..settings.clone() });
+        drop(run);
+        let fails = report.outcome != Outcome::Completed;
+        fails.then(|| then(&Explainer { subject, settings, report, is_cancelled })).transpose()
+    })
+}
+
+/// A failing run. Its plan is concrete and in time order, so it has the indices of the simulator's timeline.
+struct Explainer<'a> {
+    subject: &'a Subject,
+    settings: &'a Settings,
+    report: Report,
+    is_cancelled: &'a dyn Fn() -> bool,
+}
+
+/// A finished run or replay.
+struct Recorded {
+    engine: Box<CheckedEngine>,
+    journal: Journal,
+    report: Report,
+}
+
+impl Recorded {
+    fn new(mut engine: Box<CheckedEngine>) -> Self {
+        let journal = Journal::of(&mut engine).map(std::mem::take).unwrap_or_default();
+        Self { report: engine.report(), engine, journal }
     }
+}
+
+impl Explainer<'_> {
+    /// Returns the explanation, and the execution that it describes.
+    fn explain(&self) -> Result<(Explanation, Recorded), String> {
+        let (report, violation) = (&self.report, self.report.violations.first());
+        let is_at_end = violation.map_or(report.outcome == Outcome::TimeLimit, |violation| violation.event.is_none());
+        // A run that fails at its end usually went wrong early, and then idled until its time limit.
+        let first =
+            if is_at_end { 0 } else { ((report.events + report.faults) as usize).saturating_sub(DESCRIBED_MAX) };
+        let whole = self.record(self.settings, first..first + DESCRIBED_MAX, self.end(), true)?;
+        let needed = match violation.is_some() && report.events <= REDUCED_MAX && !(self.is_cancelled)() {
+            true => reduce::reduce(self, &self.record(self.settings, 0..usize::MAX, self.end(), false)?.journal.steps),
+            false => None,
+        };
+        let reduced = (needed.as_ref())
+            .filter(|_| !is_liveness_failure(self.subject, self.settings, report, self.is_cancelled))
+            .and_then(|steps| self.replay(self.settings, steps, Matching::Exact, true))
+            .filter(|replay| self.is_same_failure(replay));
+        let told = reduced.as_ref().unwrap_or(&whole);
+
+        let text = violation.map(|violation| &violation.text).or(report.failure.as_ref()).map_or("", String::as_str);
+        let mut peers = named_peers(text);
+        peers.extend(violation.map(|violation| violation.peer));
+        peers.retain(|peer| (1..=self.settings.peers).contains(peer));
+        let needed = needed.iter().flatten().filter(|step| !step.is_lifecycle()).map(|step| step.id).collect();
+        let mut clues =
+            rank::Clues { text, peers: &peers, needed: &needed, passing: None, ends_with_violation: !is_at_end };
+        let candidates = self.candidates(&told.journal, &peers);
+        let turning_point = turning_point::find(self, &whole.journal, &best(&told.journal, &candidates, &clues));
+        clues.passing = turning_point.as_ref().map(|point| &point.passing.journal);
+
+        let mut explanation = Explanation::default();
+        explanation.is_sufficient = reduced.is_some() && candidates.len() <= STEPS_MAX;
+        let (total, count) = (whole.journal.count, candidates.len());
+        let mut shown = if count <= STEPS_MAX { candidates } else { best(&told.journal, &candidates, &clues) };
+        if reduced.is_some() {
+            self.add_context(&whole.journal, &mut shown);
+        }
+        explanation.method = match (&reduced, shown.len()) {
+            (Some(_), shown) if explanation.is_sufficient => {
+                format!("A replay of only {shown} of the run's {total} steps ends in the same violation:")
+            }
+            (Some(_), shown) => format!(
+                "A replay of only {count} of the run's {total} steps ends in the same violation. The {shown} most notable:"
+            ),
+            (None, _) if count <= STEPS_MAX && total <= DESCRIBED_MAX => "The run's steps:".into(),
+            (None, shown) => format!("The {shown} most notable of the run's {total} steps:"),
+        };
+        explanation.steps = shown.iter().map(|step| narrate::narrate(told, &whole.journal, &shown, step)).collect();
+        match &turning_point {
+            Some(point) => {
+                explanation.turning_point = point.describe(&whole);
+                explanation.turning_step = shown.iter().position(|step| step.time >= point.time);
+            }
+            None => explanation
+                .turning_point
+                .push("No turning point: none of the similar runs that were tried passes.".into()),
+        }
+        let mut involved = BTreeSet::new();
+        for peer in peers.into_iter().chain(shown.iter().rev().map(|step| step.peer).filter(|&peer| peer > 0)) {
+            involved.extend((involved.len() < PEERS_MAX).then_some(peer));
+        }
+        explanation.peers = involved.into_iter().collect();
+        narrate::add_states(told, &mut explanation);
+        Ok((explanation, reduced.unwrap_or(whole)))
+    }
+
+    /// The time of the failure.
+    fn end(&self) -> u64 {
+        nanos(self.report.virtual_time)
+    }
+
+    fn fault(&self, step: &Step) -> Option<&Fault> {
+        let Input::Fault(index) = step.input else { return None };
+        Some(&self.settings.plan.faults.get(index)?.fault)
+    }
+
+    /// Returns the steps that are worth a line. These exclude the starts of uninvolved peers, and the faults that another
+    /// step shows, such as a restart or the loss of a message.
+    fn candidates(&self, journal: &Journal, named: &BTreeSet<u32>) -> Vec<Step> {
+        let origins: BTreeSet<usize> = journal.steps.iter().filter_map(|step| step.origin).collect();
+        let active: BTreeSet<u32> = journal.steps.iter().filter(|step| step.activation > 0).map(|it| it.peer).collect();
+        let is_candidate = |step: &&Step| match self.fault(step) {
+            None => {
+                active.is_empty()
+                    || active.contains(&step.peer)
+                    || named.contains(&step.peer)
+                    || origins.contains(&step.id)
+            }
+            Some(Fault::Request { .. }) => !origins.contains(&step.id),
+            Some(Fault::Restart { .. } | Fault::Join { .. } | Fault::Shutdown { .. }) => false,
+            Some(Fault::Wait | Fault::DropInFlight | Fault::Link { .. } | Fault::Conditions(_)) => false,
+            Some(Fault::Intercept { action, .. }) => {
+                !matches!(action, Intercept::DropNext | Intercept::DelayNext(_) | Intercept::DuplicateNext(_))
+            }
+            Some(_) => true,
+        };
+        journal.steps.iter().filter(is_candidate).copied().collect()
+    }
+
+    /// Adds the partitions and pauses if there are few. A replay needs none, but they show why steps are missing or late.
+    fn add_context(&self, whole: &Journal, shown: &mut Vec<Step>) {
+        use Fault::{Cut, Heal, Intercept, Nat, Partition, Pause, Resume, Slow};
+        let mut context = self.candidates(whole, &BTreeSet::new());
+        context.retain(|step| {
+            let fault = self.fault(step);
+            shown.last().is_some_and(|last| step.id < last.id)
+                && (matches!(fault, Some(Partition { .. } | Cut { .. } | Heal | Intercept { .. } | Nat { .. }))
+                    || matches!(fault, Some(Pause { .. } | Resume { .. } | Slow { .. })))
+        });
+        if context.len() <= (FAULTS_MAX / 2).min(STEPS_MAX - shown.len()) {
+            shown.extend(context);
+            shown.sort_by_key(|step| step.id);
+            shown.dedup_by_key(|step| step.id);
+        }
+    }
+
+    /// Runs `settings` as usual, and records the steps in `window` up to the time `until`.
+    fn record(
+        &self,
+        settings: &Settings,
+        window: Range<usize>,
+        until: u64,
+        describe: bool,
+    ) -> Result<Recorded, String> {
+        let mut engine = self.subject.start(settings, if describe { Purpose::Record } else { Purpose::Audit })?;
+        let describer = describe.then(|| Describer::new(self.subject.view));
+        engine.shards[0].observer = Some(Box::new(Journal::new(window, until, describer)));
+        let mut losses = BTreeMap::new();
+        let mut sink = |event: &Event| {
+            if event.kind == Kind::Dropped && (losses.len() as u64) < REDUCED_MAX {
+                losses.extend(event.cause.map(|sent| (sent, event.text.clone())));
+            }
+        };
+        advance(&mut engine, Instant::MAX, &mut sink, &|| false);
+        let mut recorded = Recorded::new(engine);
+        recorded.journal.sends.iter_mut().for_each(|(id, sent)| sent.loss = losses.remove(id));
+        Ok(recorded)
+    }
+
+    /// Executes only `steps`, and checks only the violated property.
+    fn replay(&self, settings: &Settings, steps: &[Step], matching: Matching, describe: bool) -> Option<Recorded> {
+        let replay = || {
+            let mut engine = self.subject.start(settings, Purpose::Record)?;
+            let property = self.report.violations.first().map_or("", |violation| &violation.property);
+            self.subject.check_only(&mut engine, property, describe);
+            let journal = Journal::new(0..usize::MAX, self.end(), describe.then(|| Describer::new(self.subject.view)));
+            Ok(script::replay(&mut engine, journal, steps, matching).map(|()| Recorded::new(engine)))
+        };
+        guarded(replay).ok()?
+    }
+
+    fn is_same_failure(&self, replay: &Recorded) -> bool {
+        let [original, replayed] = [&self.report, &replay.report]
+            .map(|report| report.violations.first().map(|it| (&it.property, it.time, it.peer, &it.text)));
+        original == replayed && replay.journal.script.as_ref().is_some_and(|script| !script.has_diverged)
+    }
+}
+
+/// Returns the highest-ranking candidates in order, with the latest faults among them.
+fn best(journal: &Journal, candidates: &[Step], clues: &rank::Clues<'_>) -> Vec<Step> {
+    let scores = rank::scores(journal, clues);
+    let score = |step: &Step| journal.position(step.id).map_or(0, |index| scores[index]);
+    let mut activations: Vec<&Step> = candidates.iter().filter(|step| score(step) > 0).collect();
+    activations.sort_by_key(|step| Reverse(score(step)));
+    let faults = candidates.iter().rev().filter(|step| step.peer == 0).take(FAULTS_MAX);
+    let mut best: Vec<Step> = faults.chain(activations).take(STEPS_MAX).copied().collect();
+    best.sort_by_key(|step| step.id);
+    best
 }

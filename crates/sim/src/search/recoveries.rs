@@ -20,6 +20,11 @@ pub(super) enum ActiveFault {
     Hold(String),
 }
 
+/// Returns whether a plan entry is workload rather than an adversarial fault.
+pub(super) fn is_input(fault: &Fault) -> bool {
+    matches!(fault, Fault::Request { .. } | Fault::Join { .. } | Fault::Set { .. } | Fault::Wait)
+}
+
 /// Returns whether a fault only ends other faults.
 pub(super) fn is_recovery(fault: &Fault) -> bool {
     match fault {

@@ -10,16 +10,16 @@ use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Latency, Neme
 use rumormill_core::{Instant, Outcome, Value};
 
 use super::corpus::Reseeding;
-use super::recoveries::{ActiveFault, is_recovery, remove_redundant_recoveries};
+use super::liveness::{is_liveness_failure, without_faults};
+use super::recoveries::{ActiveFault, is_input, is_recovery, remove_redundant_recoveries};
 use super::rounds::reseed;
-use super::subject::{Purpose, advance, guarded};
-use super::{Case, Counterexample, Finding, Progress, Search, explain};
+use super::subject::{Purpose, advance, guarded, reason};
+use super::{Case, Counterexample, Finding, Progress, Search};
 use crate::machine::{CheckedEngine, Control};
 use crate::{Digest, Report, Settings, lighter_plans};
 
-/// The maximum number of runs while shrinking. Shrinking also stops after 30 million events.
+/// The maximum number of runs while shrinking. Long runs exhaust a budget of simulated events first.
 pub const SHRINK_TRIES_MAX: u32 = 10_000;
-const EVENTS_MAX: u64 = 30_000_000;
 
 /// The bounds of the event budget for reproducing the failure with smaller settings.
 const RETRY_EVENTS: (u64, u64) = (50_000, 1_000_000);
@@ -57,6 +57,7 @@ pub(super) fn confirm(
             purpose: Purpose::Check,
             property: report.violations.first().map(|violation| violation.property.clone()),
             adaptive: Settings { parameters: settings.parameters.clone(), ..search.settings_of(seed) },
+            is_liveness: is_liveness_failure(subject, &settings, &report, is_cancelled),
             best: settings,
             report,
             active,
@@ -67,13 +68,24 @@ pub(super) fn confirm(
         shrinker.shrink(events);
         let is_minimal = !shrinker.is_exhausted();
         let Shrinker { best: settings, report, tries, .. } = shrinker;
-        let (reason, explanation) = explain::explain(subject, &settings)?;
+        let story = subject.explain(&settings, is_cancelled)?.unwrap_or_default();
+        let explanation = story.lines();
+        let mut run = subject.start(&settings, Purpose::Audit)?;
+        advance(&mut run, Instant::MAX, &mut |_| {}, &|| false);
+        let reason = reason(&run);
         let json = Case::json(subject, &settings, &report, &reason);
         Ok(Some(Finding::Counterexample(
-            Counterexample { settings, report, reason, explanation, json, tries, is_minimal, branched_at }.into(),
+            Counterexample { settings, report, reason, explanation, story, json, tries, is_minimal, branched_at }
+                .into(),
         )))
     });
     found.unwrap_or_else(|text| Some(Finding::Invalid { seed, text }))
+}
+
+/// Estimates the processor time of a run deterministically, in events. Sends count because a message storm sends far more
+/// than it delivers, and bytes because protocols with large messages do more work for each.
+pub(super) fn cost(report: &Report) -> u64 {
+    report.events.max(report.messages.sent) + report.faults + report.messages.bytes / 16 + 20
 }
 
 /// The default of [`Search::smaller`].
@@ -118,6 +130,8 @@ struct Shrinker<'a> {
     active: BTreeSet<ActiveFault>,
     /// Whether the original run is live without its faults.
     needs_liveness: bool,
+    /// Whether the failure is one of liveness. Its calls and recoveries then keep their times.
+    is_liveness: bool,
     tries: u32,
     events: u64,
 }
@@ -141,12 +155,12 @@ impl Shrinker<'_> {
 
     fn repeat_steps(&mut self) {
         while self.remove_faults() | self.reduce_size() | self.simplify_network() | self.weaken_faults()
-            || self.shorten_gaps()
+            || !self.is_liveness && self.shorten_gaps()
         {}
     }
 
     fn is_exhausted(&self) -> bool {
-        self.tries >= SHRINK_TRIES_MAX || self.events >= EVENTS_MAX || (self.is_cancelled)()
+        self.tries >= SHRINK_TRIES_MAX || self.events >= self.search.subject.shrink_budget || (self.is_cancelled)()
     }
 
     /// Runs a simulation to its end, unless the settings are invalid or the budget is spent.
@@ -160,8 +174,7 @@ impl Shrinker<'_> {
             prepare(&mut run);
             Ok(advance(&mut run, Instant::MAX, &mut |_| {}, self.is_cancelled).map(|()| run))
         });
-        // Charge sends to the budget too, because a message storm sends far more than it delivers.
-        run.ok().flatten().inspect(|run| self.events += run.events().max(run.report().messages.sent))
+        run.ok().flatten().inspect(|run| self.events += cost(&run.report()))
     }
 
     fn fails(&self, report: &Report) -> bool {
@@ -171,9 +184,7 @@ impl Shrinker<'_> {
     }
 
     fn is_live_without_faults(&mut self, settings: &Settings) -> bool {
-        let mut fault_free = settings.clone();
-        fault_free.plan.faults.retain(|timed| is_input(&timed.fault));
-        (fault_free.plan.churn, fault_free.plan.network.conditions) = (None, Conditions::default());
+        let fault_free = without_faults(settings);
         self.run(&fault_free, |_| {}).is_some_and(|run| !self.search.subject.lacks_liveness(&run.report()))
     }
 
@@ -203,7 +214,7 @@ impl Shrinker<'_> {
 
     /// Searches for the failure with fewer peers and new random faults, since the original faults rarely reproduce it.
     fn retry_smaller(&mut self, events: u64) {
-        'smaller: while self.adaptive.plan.is_adaptive() && self.events < EVENTS_MAX / 4 {
+        'smaller: while self.adaptive.plan.is_adaptive() && self.events < self.search.subject.shrink_budget / 4 {
             let peers = self.adaptive.peers;
             for mut smaller in (self.search.smaller)(&self.adaptive).into_iter().filter(|smaller| smaller.peers < peers)
             {
@@ -249,7 +260,7 @@ impl Shrinker<'_> {
         while chunk > 0 {
             let mut end = usize::MAX;
             while end > 0 && !self.is_exhausted() {
-                let indices = removable(&self.best.plan, chunk == 1);
+                let indices = removable(&self.best.plan, chunk == 1 && !self.is_liveness);
                 let last = end.min(indices.len());
                 end = last.saturating_sub(chunk);
                 has_shrunk |= self
@@ -356,11 +367,6 @@ impl Shrinker<'_> {
 
 fn nemeses(plan: &Plan) -> impl Iterator<Item = &Fault> {
     plan.faults.iter().map(|timed| &timed.fault).filter(|fault| matches!(fault, Fault::Nemesis(_)))
-}
-
-/// Returns whether a plan entry is workload rather than an adversarial fault.
-fn is_input(fault: &Fault) -> bool {
-    matches!(fault, Fault::Request { .. } | Fault::Join { .. } | Fault::Set { .. } | Fault::Wait)
 }
 
 /// Removes nonexistent peers from the plan, and drops faults that are left without a target.

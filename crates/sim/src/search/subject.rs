@@ -1,5 +1,6 @@
 //! The type-erased protocol under test, and helpers for running it once.
 
+use std::any::Any;
 use std::sync::Arc;
 
 use rumormill_core::coverage::Coverage;
@@ -10,6 +11,7 @@ use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Val
 
 use crate::machine::{self, CheckedEngine, Control};
 use crate::shard::coverage::CoverageRecorder;
+use crate::tree::{Tree, tree};
 use crate::{Checks, Report, Settings, Simulate, catch_panic, determinism};
 
 /// A protocol and the properties to check.
@@ -25,6 +27,18 @@ pub struct Subject {
     /// The protocol's properties that are checked, without the built-in ones.
     pub(super) own: Vec<&'static str>,
     pub(super) coverage: Arc<[Coverage<Dynamic>]>,
+    pub(super) view: StateView,
+    /// The total [cost](super::shrinker::cost) of the runs that shrinking may try. Explaining may add half as much.
+    pub(super) shrink_budget: u64,
+}
+
+/// Converts a peer's state for display.
+pub(super) type StateView = fn(&dyn Any) -> Option<Tree>;
+
+const SHRINK_BUDGET: u64 = 6_000_000;
+
+fn view_of<P: Simulate>(state: &dyn Any) -> Option<Tree> {
+    state.downcast_ref().and_then(P::view).as_deref().map(Tree::from_debug)
 }
 
 type Configure = dyn Fn(&Parameters) -> Result<Config, ParameterError> + Send + Sync;
@@ -52,6 +66,8 @@ impl Subject {
             type_name: std::any::type_name::<P>(),
             configure: Box::new(|parameters| P::config(parameters).map(Config::new::<P>)),
             clone: None,
+            view: view_of::<P>,
+            shrink_budget: SHRINK_BUDGET,
             unchecked,
             own,
             audit: Checks::new(checks.properties.clone()),
@@ -81,6 +97,21 @@ impl Subject {
     #[must_use]
     pub fn with_snapshots<P: Simulate + Clone>(self) -> Self {
         Self { clone: Some(Dynamic::clone_as::<P>), ..self }
+    }
+
+    /// Shows states through `Serialize` if they have no [view](rumormill_core::Launch::view). `P` must be the subject's
+    /// protocol.
+    #[must_use]
+    pub fn with_serialized_states<P: Simulate + serde::Serialize>(self) -> Self {
+        Self { view: |state| view_of::<P>(state).or_else(|| state.downcast_ref::<P>().map(tree)), ..self }
+    }
+
+    /// Declares that the peers are in another process, from which `view` fetches their states. Shrinking then tries fewer
+    /// runs, because each activation is a round trip.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn in_child_process(self, view: fn(&dyn Any) -> Option<Tree>) -> Self {
+        Self { view, shrink_budget: SHRINK_BUDGET / 15, ..self }
     }
 
     /// Marks the named properties as sampled: they are checked only in the reruns that detect nondeterminism.
@@ -129,6 +160,15 @@ impl Subject {
         // Without a monitor, a panic or a timer loop is reported as a failed run rather than a violation.
         shard.monitor.take_if(|_| self.audit.properties.is_empty());
         Ok(engine)
+    }
+
+    /// Makes a new run check only one property. Unless `record` is set, it builds only the events that this one reads.
+    pub(super) fn check_only(&self, run: &mut CheckedEngine, name: &str, record: bool) {
+        let properties = self.audit.properties.iter().filter(|property| property.name == name);
+        run.install_monitors(&Checks::new(properties.cloned().collect()));
+        if !record {
+            run.build_checked_events_only();
+        }
     }
 
     /// Reruns these settings and describes where the runs diverge.

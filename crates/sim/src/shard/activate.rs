@@ -4,6 +4,7 @@ use rumormill_core::trace::Kind;
 use rumormill_core::{Activation, Context, Instant, PeerId, Rng, Wire};
 
 use super::buffer::{Effect, EffectBuffer, ShardHost};
+use super::observer::Hook;
 use super::{CauseOf, Shard};
 use crate::catch_panic;
 use crate::digest::Entry;
@@ -33,6 +34,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     ) {
         let Trigger { time, index, cause } = trigger;
         self.probe_state(index, cause);
+        self.notify_activation(&trigger, false);
         let number = self.first + index as u32;
         let cell = &mut self.cells[index];
         let activation = cell.meta.activations;
@@ -68,6 +70,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             run(&mut cell.state, &mut Context::new(parts, &mut buffer));
             buffer.wrote
         };
+        self.notify_activation(&trigger, true);
         if F::Recorder::ON && self.monitor.is_some() {
             self.check_activation(&trigger);
         }
@@ -164,8 +167,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     }
 
     #[inline]
-    pub(super) fn deliver(&mut self, trigger: Trigger<CauseOf<P, F>>, from: u32, message: P::Message) {
+    pub(crate) fn deliver(&mut self, trigger: Trigger<CauseOf<P, F>>, from: u32, message: P::Message) {
         self.tally.messages.delivered += 1;
+        self.notify(&trigger, Hook::Message(from, &message));
         let trigger = self.record_delivery(trigger, from, &message);
         let sender = PeerId(u64::from(from));
         let input = (u64::from(from), if F::Recorder::ON { message.former_kind() } else { "" });
@@ -173,7 +177,8 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     }
 
     #[inline]
-    pub(super) fn fire(&mut self, trigger: Trigger<CauseOf<P, F>>, timer: F::Timer) {
+    pub(crate) fn fire(&mut self, trigger: Trigger<CauseOf<P, F>>, timer: F::Timer) {
+        self.notify(&trigger, Hook::Timer(timer.value()));
         let trigger = self.record_timer(trigger, timer.value());
         self.activate(trigger, Entry::Timer, (0, ""), |state, cx| state.on_timer(cx, timer.release()));
     }

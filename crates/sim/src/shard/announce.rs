@@ -16,6 +16,12 @@ use crate::peers::{BACKLOGGED, CRASHED, INTERCEPTED, SKEWED, UP};
 pub(super) const BATCH: usize = 256;
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
+    /// An observer needs each peer's state before its activation, so it rules out batches.
+    #[inline]
+    pub(super) fn may_announce(&self) -> bool {
+        P::takes_announcements(&self.config) && self.observer.is_none()
+    }
+
     /// Announces the next messages and timers. Returns the number of events covered, at least 1.
     pub(super) fn announce(&mut self, time_max: u64) -> usize {
         // A director may cause a fault after any activation.

@@ -8,6 +8,7 @@ use rumormill_core::{Measure, PeerId, Wire, time::nanos};
 use super::activate::Trigger;
 use super::buffer::Effect;
 use super::guards::SHORT_TIMER;
+use super::observer::Hook;
 use super::{CauseOf, Shard};
 use crate::digest::Entry;
 use crate::event::{Event, Hold, Input, Layout};
@@ -65,6 +66,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let place = u64::from(from) << 32 | u64::from(sequence);
         self.tally.digest.add(Entry::Send, time, place, measure.hash ^ to.0.rotate_left(32));
         let cause = self.record_send(trigger, to, measure, &message);
+        if self.notify(trigger, Hook::Send(to.0, F::Recorder::id(cause).unwrap_or_default(), &message)) {
+            return;
+        }
         let fate = if to.0.wrapping_sub(1) >= u64::from(self.shared.peers) {
             Fate::Lost(Loss::UnknownReceiver)
         } else if measure.bytes as usize > P::max_message_bytes(&self.config) {
@@ -122,6 +126,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let &Trigger { time, index, cause } = trigger;
         let meta = self.cells[index].meta;
         let after = if meta.is(SKEWED) { self.clocks[&(index as u64)].run_duration(after) } else { after };
+        if self.notify(trigger, Hook::SetTimer(time.saturating_add(after), &timer)) {
+            return;
+        }
         let input = Input::Timer(F::Timer::hold(timer));
         let event = Event { to: self.first + index as u32, from: u32::from(meta.incarnation), cause, input };
         self.calendar.push(time.saturating_add(after), event);

@@ -8,6 +8,7 @@ use rumormill_core::time::nanos;
 use rumormill_core::trace::Kind;
 
 use super::activate::Trigger;
+use super::observer::Hook;
 use super::{CauseOf, Shard};
 use crate::digest::{Entry, hash_bytes};
 use crate::event::{Event, Input, Layout};
@@ -17,8 +18,8 @@ use crate::peers::{BACKLOGGED, CRASHED, INTERCEPTED, SKEWED, UP};
 use crate::recording::Recording;
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
-    /// Applies the fault at this timeline index.
-    pub(super) fn fault(&mut self, time: u64, place: usize) {
+    /// Applies the fault at this timeline index, and returns its trace event.
+    pub(crate) fn fault(&mut self, time: u64, place: usize) -> CauseOf<P, F> {
         let scheduled = Arc::clone(&self.timeline[place]);
         self.happened[place] = true;
         if self.is_first() {
@@ -28,11 +29,13 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         self.faults += 1;
         let cause = self.recorder.write(time, 0, Kind::Fault, CauseOf::<P, F>::default(), |event| {
             event.name = scheduled.fault.name().into();
-            event.text = scheduled.fault.to_string();
+            event.text = scheduled.fault.describe(self.shared.peers);
         });
+        let is_scripted = self.notify(&Trigger { time, index: 0, cause }, Hook::Fault(place));
         self.network.apply(&scheduled);
         match &scheduled.fault {
             Fault::Set { parameters } => self.set(parameters),
+            Fault::Request { .. } if is_scripted => return cause,
             Fault::Request { text, .. } => self.activity.iter_mut().for_each(|it| it.requested(None, text)),
             Fault::Wait => (self.waits, self.tally.done_at) = (self.waits.saturating_sub(1), time),
             Fault::DropInFlight | Fault::Nat { .. } => {
@@ -55,6 +58,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 }
             }
         }
+        cause
     }
 
     /// Changes some parameters and rebuilds the configuration.
@@ -106,11 +110,12 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     }
 
     /// Submits the request at this timeline index to a peer.
-    pub(super) fn submit_request(&mut self, trigger: Trigger<CauseOf<P, F>>, place: usize) {
+    pub(crate) fn submit_request(&mut self, trigger: Trigger<CauseOf<P, F>>, place: usize) {
         let scheduled = Arc::clone(&self.timeline[place]);
         if let Fault::Request { text, .. } = &scheduled.fault
             && let Some(request) = P::parse_request(&self.config, text)
         {
+            self.notify(&trigger, Hook::Request(place));
             self.request(trigger, request);
         }
     }

@@ -16,6 +16,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Crashes a peer whose handler panicked, and discards the handler's effects.
     #[cold]
     pub(super) fn panicked(&mut self, trigger: &Trigger<CauseOf<P, F>>, why: String) {
+        self.notify_activation(trigger, true);
         self.effects.clear();
         self.crash(trigger.time, trigger.index, &why);
         self.abort(trigger, "no_panic", || why);

@@ -7,6 +7,7 @@ use rumormill_core::trace::Kind;
 
 use super::activate::Trigger;
 use super::announce::BATCH;
+use super::observer::Hook;
 use super::{CauseOf, Shard};
 use crate::digest::Entry;
 use crate::event::Layout;
@@ -21,7 +22,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         // Each start records a few events. Unused capacity is never touched, so it costs nothing.
         self.recorder.reserve(4 * self.cells.len());
         for index in 0..self.cells.len() {
-            if index % BATCH == 0 && P::takes_announcements(&self.config) {
+            if index % BATCH == 0 && self.may_announce() {
                 self.announce_starts(time, index);
             }
             if !self.cells[index].meta.is(UP | CRASHED) && !self.joins_later(index) {
@@ -59,6 +60,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     pub(super) fn shut_down(&mut self, trigger: Trigger<CauseOf<P, F>>) {
         let Trigger { time, index, .. } = trigger;
         if self.cells[index].meta.is(UP) {
+            self.notify(&trigger, Hook::Stop);
             self.activate(trigger, Entry::Request, (1, "stop"), P::on_stop);
             self.flush_until(time, index, u64::MAX);
         }

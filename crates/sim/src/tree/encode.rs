@@ -5,11 +5,11 @@ use serde::ser::{self, Serialize};
 use super::Tree;
 
 /// The maximum number of items shown of one list or map.
-const ITEMS_MAX: usize = 100;
+pub(super) const ITEMS_MAX: usize = 100;
 
 const NODES_MAX: usize = 4_000;
 
-const DEPTH_MAX: usize = 24;
+pub(super) const DEPTH_MAX: usize = 24;
 
 /// The maximum number of characters shown of a string.
 const TEXT_MAX: usize = 500;

@@ -1,0 +1,171 @@
+//! The explanation of a failed run, as data. The simulator computes it, and the terminal and the page show it.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::Instant;
+use crate::trace::EventId;
+
+/// The width at which [`Explanation::lines`] wraps changes and states.
+const WIDTH: usize = 120;
+
+/// The indentation of a step's details.
+const INDENT: usize = 18;
+
+/// The steps that led to a failure, where it parts from a passing run, and the final states.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Explanation {
+    /// A sentence on how the steps were chosen.
+    pub method: String,
+    /// Whether replaying only these steps reproduces the violation.
+    pub is_sufficient: bool,
+    /// The steps in order. Texts refer to them by position, counting from 1.
+    pub steps: Vec<Step>,
+    /// The comparison with the nearest passing run, one sentence per item.
+    pub turning_point: Vec<String>,
+    /// The index of the first step at or after the turning point.
+    pub turning_step: Option<usize>,
+    /// The peers involved, in ascending order.
+    pub peers: Vec<u32>,
+    /// The final states: a field's path, and its value at each of `peers`.
+    pub states: Vec<(String, Vec<String>)>,
+    /// What the explanation leaves out.
+    pub remarks: Vec<String>,
+}
+
+/// An activation of a peer, or a fault.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Step {
+    /// The time on the run's clock.
+    pub time: Instant,
+    /// The activated peer, or 0 for a fault.
+    pub peer: u32,
+    /// The step's event in a recording of the whole run.
+    pub event: EventId,
+    /// What happened, such as `peer 2 receives from peer 1 (step 4)`.
+    pub summary: String,
+    /// The whole message, timer or request.
+    pub input: String,
+    /// For a delivery: the sender, the time of the sending step, and the message's kind.
+    pub sent: Option<(u32, Instant, String)>,
+    /// The fields of the state that changed.
+    pub changes: Vec<Change>,
+    /// The protocol's notes, its writes and its messages, including their loss.
+    pub effects: Vec<String>,
+}
+
+/// A change to one field of a peer's state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Change {
+    /// The dot-separated path of the field. Published [views](crate::view) are under `view`.
+    pub path: String,
+    /// The old value, or `None` if `after` was added.
+    pub before: Option<String>,
+    /// The new value, or `None` if `before` was removed.
+    pub after: Option<String>,
+}
+
+impl fmt::Display for Change {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (&self.before, &self.after) {
+            (Some(before), Some(after)) => write!(f, "{}: {before} → {after}", self.path),
+            (Some(before), None) => write!(f, "{}: removed {before}", self.path),
+            (None, after) => write!(f, "{}: added {}", self.path, after.as_deref().unwrap_or_default()),
+        }
+    }
+}
+
+impl Step {
+    /// Returns the summary, followed by the input if there is one.
+    #[must_use]
+    pub fn headline(&self) -> String {
+        if self.input.is_empty() { self.summary.clone() } else { format!("{}: {}", self.summary, self.input) }
+    }
+}
+
+impl Explanation {
+    /// Formats the explanation for a terminal. Control characters become spaces.
+    #[must_use]
+    pub fn lines(&self) -> Vec<String> {
+        let mut lines = vec![self.method.clone()];
+        for (index, step) in self.steps.iter().enumerate() {
+            let mark = if self.turning_step == Some(index) { '>' } else { ' ' };
+            lines.push(format!("{mark}{:>2} {:>8.3} s  {}", index + 1, step.time.as_secs_f64(), step.headline()));
+            for items in [step.changes.iter().map(Change::to_string).collect(), step.effects.clone()] {
+                lines.extend(fill(items, "; ", WIDTH - INDENT).iter().map(|line| format!("{:INDENT$}{line}", "")));
+            }
+        }
+        for section in [self.turning_point.clone(), self.table(), self.remarks.clone()] {
+            lines.extend(section.first().map(|_| String::new()));
+            lines.extend(section);
+        }
+        lines.iter().map(|line| line.trim_end().replace(char::is_control, " ")).collect()
+    }
+
+    /// Formats the final states with a column for each peer.
+    fn table(&self) -> Vec<String> {
+        if self.states.is_empty() {
+            return Vec::new();
+        }
+        let head = ("Final states".into(), self.peers.iter().map(|peer| format!("peer {peer}")).collect());
+        let rows = || std::iter::once(&head).chain(&self.states);
+        let first = rows().map(|(path, _)| path.chars().count()).max().unwrap_or(0).min(WIDTH / 3);
+        let widest = rows().flat_map(|(_, cells)| cells).map(|cell| cell.chars().count()).max().unwrap_or(0);
+        let width = ((WIDTH - first) / self.peers.len().max(1)).saturating_sub(2).max(12).min(widest);
+        let mut lines = Vec::new();
+        for (path, cells) in rows() {
+            let cells: Vec<_> = cells.iter().map(|cell| wrap(cell, width)).collect();
+            let path = wrap(path, first);
+            for row in 0..cells.iter().map(Vec::len).fold(path.len(), usize::max) {
+                let pad = |cell: &[String], width: usize| format!("{:width$}  ", cell.get(row).map_or("", |it| it));
+                lines.push(cells.iter().fold(pad(&path, first), |line, cell| line + &pad(cell, width)));
+            }
+        }
+        lines
+    }
+}
+
+/// Wraps text at spaces, and breaks words that are wider than a line.
+fn wrap(text: &str, width: usize) -> Vec<String> {
+    let words: Vec<Vec<char>> = text.split(' ').map(|word| word.chars().collect()).collect();
+    fill(words.iter().flat_map(|word| word.chunks(width.max(1))).map(String::from_iter).collect(), " ", width)
+}
+
+/// Packs whole items into lines.
+fn fill(items: Vec<String>, separator: &str, width: usize) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for item in items {
+        match lines.last_mut() {
+            Some(line) if line.chars().count() + separator.len() + item.chars().count() <= width => {
+                line.extend([separator, &item]);
+            }
+            _ => lines.push(item),
+        }
+    }
+    lines
+}
+
+/// Returns the numbers in phrases such as "peer 3", "replica 2's" and "nodes 1, 2 and 4".
+#[must_use]
+pub fn named_peers(text: &str) -> BTreeSet<u32> {
+    let (mut peers, mut expected) = (BTreeSet::new(), 0);
+    for word in text.split_whitespace().map(|word| word.trim_matches(|c: char| !c.is_alphanumeric())) {
+        match (word, word.trim_end_matches("'s").parse()) {
+            ("peer" | "node" | "replica", _) => expected = 1,
+            ("peers" | "nodes" | "replicas", _) => expected = usize::MAX,
+            (_, Ok(peer)) if expected > 0 => {
+                peers.insert(peer);
+                expected -= 1;
+            }
+            ("and", _) => {}
+            _ => expected = 0,
+        }
+    }
+    peers
+}

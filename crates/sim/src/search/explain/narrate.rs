@@ -1,0 +1,185 @@
+//! Puts steps and final states into words.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use rumormill_core::Instant;
+use rumormill_core::explanation::{self, Change, Explanation};
+use rumormill_core::plan::words::span;
+use rumormill_core::plan::{DiskFate, Fault, Peers};
+
+use super::Recorded;
+use super::details::Details;
+use super::journal::{Input, Journal, Step};
+use crate::machine::{Control, Machine};
+use crate::tree::Tree;
+
+/// The maximum number of changes, and of effects, that a step lists.
+const ITEMS_MAX: usize = 16;
+
+/// The maximum number of characters shown of a field's value, or of a message that no step receives.
+const VALUE_MAX: usize = 240;
+
+/// The maximum number of rows in the table of final states.
+const ROWS_MAX: usize = 20;
+
+/// In the table, a longer value is split into its fields.
+const CELL_WIDTH: usize = 40;
+
+pub(super) fn seconds(time: u64) -> String {
+    format!("{:.3} s", Instant::from_nanos(time).as_secs_f64())
+}
+
+fn shorten(text: &str) -> String {
+    text.char_indices().nth(VALUE_MAX).map_or_else(|| text.into(), |(end, _)| format!("{}…", &text[..end]))
+}
+
+/// Describes a step without reference to others.
+pub(super) fn alone(run: &Recorded, step: &Step) -> explanation::Step {
+    narrate(run, &run.journal, &[], step)
+}
+
+/// Describes one of the `shown` steps of `run`. `whole` is the original run, which knows the lost messages.
+pub(super) fn narrate(run: &Recorded, whole: &Journal, shown: &[Step], step: &Step) -> explanation::Step {
+    let (peer, journal, timeline) = (step.peer, &run.journal, &run.engine.shards[0].timeline);
+    let details = journal.details.get(&step.id).cloned().unwrap_or_default();
+    let mut told = explanation::Step::default();
+    (told.time, told.peer, told.event) = (Instant::from_nanos(step.time), peer, step.event);
+    told.input.clone_from(&details.text);
+    told.summary = match step.input {
+        Input::Fault(index) => timeline[index].fault.describe(run.engine.settings.peers),
+        Input::Start if step.activation == 0 => format!("peer {peer} starts"),
+        Input::Start => {
+            let mut faults = timeline.iter().filter(|it| it.at == step.time && it.names(peer));
+            let is_empty = faults.any(|it| matches!(it.fault, Fault::Restart { disk: DiskFate::Lost, .. }));
+            format!("peer {peer} restarts{}", if is_empty { " with an empty disk" } else { "" })
+        }
+        Input::Stop => format!("peer {peer} shuts down"),
+        Input::Timer { .. } => format!("peer {peer}'s timer fires"),
+        Input::Request(index) => {
+            if let Fault::Request { text, .. } = &timeline[index].fault {
+                told.input.clone_from(text);
+            }
+            format!("peer {peer} is asked")
+        }
+        Input::Message { from, kind, .. } => {
+            let origin = step.origin.and_then(|id| journal.position(id)).map(|index| journal.steps[index]);
+            told.sent = origin.map(|origin| (from, Instant::from_nanos(origin.time), kind.into()));
+            let sent = origin.map(|origin| {
+                let number = shown.iter().position(|other| other.id == origin.id);
+                let number = number.map(|index| format!(" in step {},", index + 1)).unwrap_or_default();
+                let age = Duration::from_micros((step.time - origin.time) / 100_000 * 100);
+                format!(" (sent{number} {} earlier)", span(age))
+            });
+            let again = if step.is_duplicate { " a duplicate" } else { "" };
+            format!("peer {peer} receives{again} from peer {from}{}", sent.unwrap_or_default())
+        }
+    };
+    told.effects = effects(&details, whole, shown, step);
+    let more = [(details.changes.len(), "changes"), (told.effects.len(), "effects")];
+    told.effects.truncate(ITEMS_MAX);
+    let more = more.iter().filter(|(count, _)| *count > ITEMS_MAX);
+    told.effects.extend(more.map(|(count, items)| format!("({} more {items})", count - ITEMS_MAX)));
+    let short = |value: Option<String>| value.as_deref().map(shorten);
+    let changes = details.changes.into_iter().take(ITEMS_MAX);
+    told.changes =
+        changes.map(|it| Change { path: it.path, before: short(it.before), after: short(it.after) }).collect();
+    told
+}
+
+fn effects(details: &Details, whole: &Journal, shown: &[Step], step: &Step) -> Vec<String> {
+    let mut effects = details.notes.clone();
+    for writes in details.writes.chunk_by(|one, other| one.0 == other.0) {
+        let keys = Vec::from_iter(writes.iter().map(|write| write.1.as_str()).collect::<BTreeSet<_>>());
+        // Binary keys mean nothing to a reader.
+        let keys = match keys.len() {
+            ..=4 if keys.iter().all(|key| key.starts_with('"')) => keys.join(", "),
+            1 => "a key".into(),
+            count => format!("{count} keys"),
+        };
+        effects.push(format!("{} {keys}", writes[0].0));
+    }
+    let sent: Vec<_> = whole.sends.values().filter(|sent| sent.origin == Some(step.id)).collect();
+    for sends in details.sends.chunk_by(|one, other| one.1 == other.1) {
+        let (_, input @ Input::Message { kind, .. }, text) = &sends[0] else { continue };
+        let is_shown = shown.iter().any(|other| other.origin == Some(step.id) && other.input == *input);
+        let mut fates: BTreeMap<Option<&str>, Vec<u32>> = BTreeMap::new();
+        for (to, ..) in sends {
+            let lost = sent.iter().find(|sent| sent.to == *to && sent.input == *input && !sent.is_delivered);
+            fates.entry(lost.and_then(|sent| sent.loss.as_deref())).or_default().push(*to as u32);
+        }
+        let message = match *kind {
+            _ if !is_shown && (text.len() <= CELL_WIDTH || fates.keys().any(Option::is_some)) => shorten(text),
+            "message" => "a message".into(),
+            kind => kind.into(),
+        };
+        let fates = fates.into_iter().map(|(loss, to)| {
+            format!("to {}{}", Peers::Numbers(to), loss.map(|why| format!(" (lost: {why})")).unwrap_or_default())
+        });
+        effects.push(format!("sends {message} {}", fates.collect::<Vec<_>>().join(" and ")));
+    }
+    effects
+}
+
+/// Fills in the final states of the explanation's peers. If there are too many fields, keeps the published views, and
+/// then the fields that the last steps changed.
+pub(super) fn add_states(run: &Recorded, explanation: &mut Explanation) {
+    let (Some(describer), peers) = (&run.journal.describer, &explanation.peers) else { return };
+    let mut rows = Vec::new();
+    if peers.iter().any(|&peer| !run.engine.is_up(peer)) {
+        let status = |&peer: &u32| if run.engine.is_up(peer) { "up" } else { "down" }.into();
+        rows.push(("(process)".into(), peers.iter().map(status).collect()));
+    }
+    let views = describer.published.keys().filter(|(_, peer)| peers.contains(peer));
+    for path in views.map(|(path, _)| path).collect::<BTreeSet<_>>().into_iter().take(ROWS_MAX / 2) {
+        let value = |&peer: &u32| describer.published.get(&(path.clone(), peer)).cloned().unwrap_or_default();
+        rows.push((path.clone(), peers.iter().map(value).collect()));
+    }
+    let trees: Vec<_> = peers.iter().map(|&peer| describer.state(peer, run.engine.state(peer)?)).collect();
+    let mut fields = Vec::new();
+    add_rows("", &trees.iter().map(Option::as_ref).collect::<Vec<_>>(), &mut fields);
+    let mut order: Vec<usize> = (0..fields.len()).collect();
+    order.sort_by_cached_key(|&index| {
+        let (path, cells) = &fields[index];
+        let touches = |change: &Change| change.path.starts_with(path) || path.starts_with(&change.path);
+        let age = explanation.steps.iter().rev().position(|step| step.changes.iter().any(touches));
+        (age.unwrap_or(usize::MAX), cells.iter().all(|cell| *cell == cells[0]))
+    });
+    order.truncate(ROWS_MAX - rows.len());
+    order.sort_unstable();
+    rows.extend(order.iter().map(|&index| fields[index].clone()));
+    if order.len() < fields.len() {
+        explanation
+            .remarks
+            .push(format!("The states have {} more fields, which the lab shows.", fields.len() - order.len()));
+    } else if !trees.is_empty() && trees.iter().all(Option::is_none) {
+        explanation.remarks.push("To see the fields of the state here, implement Launch::view.".into());
+    }
+    explanation.states = rows;
+}
+
+/// Adds a row for the field at `path`, or one for each of its fields.
+fn add_rows(path: &str, trees: &[Option<&Tree>], rows: &mut Vec<(String, Vec<String>)>) {
+    let present = || trees.iter().flatten();
+    let Some(first) = present().next() else { return };
+    let cells: Vec<String> =
+        trees.iter().map(|tree| tree.map(|it| shorten(&it.to_string())).unwrap_or_default()).collect();
+    let is_long = path.is_empty() || cells.iter().any(|cell| cell.len() > CELL_WIDTH);
+    if is_long && present().all(|tree| tree.has_shape_of(first)) {
+        let mut seen = BTreeSet::new();
+        for (name, _) in present().flat_map(|tree| tree.fields()).filter(|(name, _)| seen.insert(name)) {
+            let fields: Vec<_> = trees.iter().map(|tree| (*tree)?.field(name)).collect();
+            add_rows(&first.path_of(path, name), &fields, rows);
+        }
+    } else if path.is_empty() && present().all(|tree| !tree.fields().is_empty()) {
+        // The peers are different variants of an enum, such as clients and servers.
+        let (same, others): (Vec<_>, Vec<_>) = trees
+            .iter()
+            .map(|&it| if it.is_some_and(|it| it.has_shape_of(first)) { (it, None) } else { (None, it) })
+            .unzip();
+        add_rows(path, &same, rows);
+        add_rows(path, &others, rows);
+    } else {
+        rows.push((if path.is_empty() { "state" } else { path }.into(), cells));
+    }
+}

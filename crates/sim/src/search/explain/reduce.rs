@@ -1,0 +1,92 @@
+//! Removes single deliveries, timers and faults while the violation stays, after DEMi (Scott et al., "Minimizing Faulty
+//! Executions of Distributed Systems", NSDI 2016).
+
+use rumormill_core::plan::Fault;
+
+use super::journal::{Input, Step};
+use super::script::Matching;
+use super::{Explainer, STEPS_MAX};
+
+/// Returns a subsequence of `steps` that ends in the same violation, with the same text and at the same time, or `None`
+/// if not even all of them do.
+pub(super) fn reduce(explainer: &Explainer<'_>, steps: &[Step]) -> Option<Vec<Step>> {
+    let mut reducer = Reducer { explainer, best: steps.to_vec(), matching: Matching::Exact, spent: 0 };
+    reducer.attempt(|_| false).then_some(())?;
+    // Exact matching keeps every message as it was in the run, but a counter in a message then ties it to all earlier ones.
+    for (matching, share) in [(Matching::Exact, 8), (Matching::Similar, 4)] {
+        (reducer.matching, reducer.spent) = (matching, 0);
+        let budget = explainer.subject.shrink_budget / share;
+        reducer.remove_classes(budget);
+        while reducer.remove_chunks(budget) {}
+        if reducer.best.len() <= STEPS_MAX / 2 {
+            break;
+        }
+    }
+    Some(reducer.best)
+}
+
+struct Reducer<'a> {
+    explainer: &'a Explainer<'a>,
+    best: Vec<Step>,
+    matching: Matching,
+    spent: u64,
+}
+
+impl Reducer<'_> {
+    fn is_removable(&self, step: &Step) -> bool {
+        !step.is_lifecycle() && !matches!(self.explainer.fault(step), Some(Fault::Set { .. }))
+    }
+
+    fn is_within(&self, budget: u64) -> bool {
+        self.spent < budget && !(self.explainer.is_cancelled)()
+    }
+
+    /// Removes the selected steps, and those that depend on them, if the violation stays.
+    fn attempt(&mut self, is_selected: impl Fn(&Step) -> bool) -> bool {
+        let mut steps = self.best.clone();
+        steps.retain(|step| !(is_selected(step) && self.is_removable(step)));
+        let Some(replay) = self.explainer.replay(self.explainer.settings, &steps, self.matching, false) else {
+            self.spent += steps.len() as u64;
+            return false;
+        };
+        self.spent += crate::search::shrinker::cost(&replay.report);
+        let is_kept = self.explainer.is_same_failure(&replay);
+        if is_kept {
+            self.best = replay.journal.steps;
+        }
+        is_kept
+    }
+
+    /// Tries to remove all steps of one peer, and then all of one kind at one peer, such as its heartbeats.
+    fn remove_classes(&mut self, budget: u64) {
+        for by_kind in [false, true] {
+            let class = |step: &Step| (step.peer, if by_kind { step.input.without_content() } else { Input::Start });
+            let mut tried = Vec::new();
+            while self.is_within(budget / 2)
+                && let Some(next) =
+                    self.best.iter().filter(|step| self.is_removable(step)).map(class).find(|it| !tried.contains(it))
+            {
+                self.attempt(|step| class(step) == next);
+                tried.push(next);
+            }
+        }
+    }
+
+    /// One pass of delta debugging: tries to remove ever smaller chunks, starting from the end.
+    fn remove_chunks(&mut self, budget: u64) -> bool {
+        let (before, mut size) = (self.best.len(), self.best.len());
+        while size > 1 {
+            size = size.min(self.best.len()).div_ceil(2);
+            let mut end = usize::MAX;
+            while self.is_within(budget)
+                && let Some(first) =
+                    self.best.iter().rev().filter(|step| step.id < end && self.is_removable(step)).take(size).last()
+            {
+                let chunk = first.id..end;
+                self.attempt(|step| chunk.contains(&step.id));
+                end = chunk.start;
+            }
+        }
+        self.best.len() < before
+    }
+}

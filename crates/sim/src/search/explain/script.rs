@@ -1,0 +1,148 @@
+//! Replays a subsequence of a run's steps. Each step keeps its time and its random numbers, so removing one affects
+//! only the steps that depend on it.
+//!
+//! A replay is a possible execution: it delivers only messages that were sent in it, and never fires a timer early.
+
+use std::collections::BTreeMap;
+
+use rumormill_core::Outcome;
+use rumormill_core::dynamic::{Message, Timer};
+use rumormill_core::trace::EventId;
+
+use super::journal::{Input, Journal, Step};
+use crate::calendar::Calendar;
+use crate::engine::emit_recorded;
+use crate::event::Hold;
+use crate::machine::{CheckedEngine, Control};
+use crate::recording::Caused;
+use crate::shard::activate::Trigger;
+
+/// Which pending message a step may deliver.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Matching {
+    /// Only the same message from the same step.
+    Exact,
+    /// Failing that, the latest message of the same kind from the same peer.
+    Similar,
+}
+
+#[derive(Clone)]
+pub(super) enum Payload {
+    /// A message and its sender.
+    Message(u32, Message),
+    Timer(Timer),
+}
+
+struct Pending {
+    due: u64,
+    origin: Option<usize>,
+    cause: EventId,
+    input: Input,
+    payload: Payload,
+    is_delivered: bool,
+}
+
+/// The state of a replay.
+pub(super) struct Script {
+    /// The messages and timers of each peer, oldest first.
+    pending: BTreeMap<u64, Vec<Pending>>,
+    /// The starts and stops, which the simulator triggers, by time, peer and whether it is a start.
+    lifecycle: BTreeMap<(u64, u32, bool), Step>,
+    current: Option<Step>,
+    /// Whether a peer started or stopped where the original run has no such step.
+    pub has_diverged: bool,
+}
+
+impl Script {
+    pub fn hold(&mut self, to: u64, due: u64, origin: Option<usize>, cause: EventId, input: Input, payload: Payload) {
+        self.pending.entry(to).or_default().push(Pending { due, origin, cause, input, payload, is_delivered: false });
+    }
+
+    /// Gives a step that is beginning the identity and the random numbers of its original.
+    pub fn pin(&mut self, step: &mut Step) {
+        let original = if step.is_lifecycle() {
+            let pending = self.pending.entry(step.peer.into()).or_default();
+            pending.retain(|pending| matches!(pending.payload, Payload::Message(..)));
+            self.lifecycle.remove(&lifecycle_key(step))
+        } else {
+            self.current
+        };
+        match original {
+            Some(Step { id, event, activation, .. }) => *step = Step { id, event, activation, ..*step },
+            None => self.has_diverged = true,
+        }
+    }
+
+    /// Takes the best match for a step's input. A timer may stand in for a later one of its kind, so that removing one
+    /// tick does not remove all later ticks.
+    fn take(&mut self, step: &Step, matching: Matching) -> Option<(EventId, Payload)> {
+        let pending = self.pending.get_mut(&step.peer.into())?;
+        let is_timer = matches!(step.input, Input::Timer { .. });
+        let likeness = |it: &Pending| (it.origin == step.origin, it.input == step.input);
+        let candidates = pending.iter().enumerate().filter(|(_, it)| {
+            it.due <= step.time
+                && (step.is_duplicate || !it.is_delivered)
+                && it.input.without_content() == step.input.without_content()
+                && (is_timer || matching == Matching::Similar || likeness(it) == (true, true))
+        });
+        let (index, _) = candidates.max_by_key(|(_, it)| likeness(it))?;
+        if is_timer {
+            return Some(pending.remove(index)).map(|it| (it.cause, it.payload));
+        }
+        pending[index].is_delivered = true;
+        Some((pending[index].cause, pending[index].payload.clone()))
+    }
+}
+
+impl Step {
+    /// Whether the step is a start or a stop, which a replay cannot leave out by itself.
+    pub fn is_lifecycle(&self) -> bool {
+        matches!(self.input, Input::Start | Input::Stop)
+    }
+}
+
+fn lifecycle_key(step: &Step) -> (u64, u32, bool) {
+    (step.time, step.peer, step.input == Input::Start)
+}
+
+/// Executes `steps` in a new run, up to the end of `journal`, and checks its properties. A step whose input does not
+/// exist is skipped.
+pub(super) fn replay(run: &mut CheckedEngine, mut journal: Journal, steps: &[Step], matching: Matching) -> Option<()> {
+    let lifecycle = steps.iter().filter(|step| step.is_lifecycle()).map(|step| (lifecycle_key(step), *step)).collect();
+    journal.script = Some(Script { pending: BTreeMap::new(), lifecycle, current: None, has_diverged: false });
+    let (end, shard) = (journal.until, &mut run.shards[0]);
+    // The event queue keeps only the initial starts, churn and disk flushes.
+    shard.calendar = Calendar::new();
+    shard.observer = Some(Box::new(journal));
+    shard.plan(&[]);
+    let mut requests = BTreeMap::new();
+    for step in steps.iter().filter(|step| !step.is_lifecycle()) {
+        // Faults and their requests precede the other events of the same time.
+        let is_planned = matches!(step.input, Input::Fault(_) | Input::Request(_));
+        step.time.checked_sub(is_planned.into()).into_iter().for_each(|time| run.shards[0].run(u64::MAX, time));
+        if step.peer > 0 && !run.is_up(step.peer) {
+            continue;
+        }
+        let script = Journal::of(run)?.script.as_mut()?;
+        script.current = Some(*step);
+        let (taken, shard) = (script.take(step, matching), &mut run.shards[0]);
+        let trigger = |cause| Trigger { time: step.time, index: step.peer as usize - 1, cause };
+        match (step.input, taken) {
+            (Input::Fault(index), _) => _ = requests.insert(index, shard.fault(step.time, index)),
+            (Input::Request(index), _) => {
+                requests.get(&index).into_iter().for_each(|&cause| shard.submit_request(trigger(cause), index));
+            }
+            (_, Some((cause, Payload::Message(from, message)))) => shard.deliver(trigger(Caused(cause)), from, message),
+            (_, Some((cause, Payload::Timer(timer)))) => shard.fire(trigger(Caused(cause)), Hold::hold(timer)),
+            (_, None) => {}
+        }
+        if shard.monitor.as_ref().is_some_and(|monitor| monitor.has_found()) {
+            break;
+        }
+    }
+    run.shards[0].run(u64::MAX, end);
+    emit_recorded(&mut run.shards[0], &mut |_| {});
+    (run.scheduler.ended, run.scheduler.ended_at) = (Some(Outcome::Completed), Some(end));
+    run.check_end(&mut |_| {});
+    Some(())
+}

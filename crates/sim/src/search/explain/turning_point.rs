@@ -1,0 +1,128 @@
+//! Finds the nearest run that passes, and the step at which the failing run parts from it.
+
+use std::time::Duration;
+
+use rumormill_core::plan::words::span;
+use rumormill_core::plan::{Fault, Intercept};
+use rumormill_core::{Instant, Outcome};
+
+use super::journal::{Input, Journal, Step};
+use super::{Explainer, Recorded, narrate};
+use crate::Settings;
+use crate::director::InFlight;
+use crate::machine::Control;
+use crate::search::liveness::without_faults;
+use crate::search::recoveries::{is_input, is_recovery};
+use crate::search::shrinker::cost;
+use crate::search::subject::{Purpose, advance, guarded};
+
+/// The maximum number of candidates of each kind: a fault removed, or a message delayed.
+const CANDIDATES_MAX: usize = 20;
+
+pub(super) struct TurningPoint {
+    pub passing: Recorded,
+    /// How the passing run's settings differ.
+    difference: String,
+    /// The time of the first activation that only one run has.
+    pub time: u64,
+    /// That activation's peer, and the peer's next step in the failing and in the passing run.
+    parting: Option<(u32, [Option<Step>; 2])>,
+}
+
+/// Tries the runs that differ from the failing one in one respect. The `relevant` steps of `whole` come first, and
+/// among them the latest, because those runs share the longest prefix with the failing one.
+pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]) -> Option<TurningPoint> {
+    let settings = explainer.settings;
+    let sent_at = |step: &Step| Some(whole.steps[whole.position(step.origin?)?].time);
+    let affects = |fault: &Step, step: &Step| match (explainer.fault(fault), step.input) {
+        (Some(Fault::Intercept { messages, .. }), Input::Message { from, kind, .. }) => {
+            let flight = InFlight { from, to: step.peer, kind, arrives: 0 }.intercept(Intercept::Hold);
+            matches!(flight, Fault::Intercept { messages: same, .. } if same == *messages)
+                && sent_at(step).is_some_and(|sent| (sent..=step.time).contains(&fault.time))
+        }
+        _ => fault.id == step.id,
+    };
+    let mut faults: Vec<(&Step, &Fault)> =
+        whole.steps.iter().rev().filter_map(|step| Some((step, explainer.fault(step)?))).collect();
+    faults.retain(|(_, fault)| !is_input(fault) && !is_recovery(fault));
+    faults.sort_by_cached_key(|(fault, _)| !relevant.iter().any(|step| affects(fault, step)));
+    let removals = faults.into_iter().take(CANDIDATES_MAX).map(|(step, fault)| {
+        let (mut candidate, at) = (settings.clone(), Duration::from_nanos(step.time));
+        candidate.plan.faults.retain(|timed| (timed.at, &timed.fault) != (at, fault));
+        (
+            candidate,
+            format!("without the fault at {} ({})", narrate::seconds(step.time), fault.describe(settings.peers)),
+        )
+    });
+    // A race needs no fault. Reverse it by delaying a message until the receiver has handled its next relevant one.
+    let delays = relevant.iter().enumerate().rev().filter_map(|(index, step)| {
+        let Input::Message { from, kind, .. } = step.input else { return None };
+        let next = relevant[index + 1..].iter().find(|next| next.peer == step.peer && next.origin != Some(step.id))?;
+        let delay = Duration::from_millis((next.time - step.time) / 1_000_000 + 1);
+        let fault = InFlight { from, to: step.peer, kind, arrives: 0 }.intercept(Intercept::DelayNext(delay));
+        let plan = settings.plan.clone().with_fault(Duration::from_nanos(step.time), fault);
+        let (to, at, delay) = (step.peer, narrate::seconds(step.time), span(delay));
+        let text = format!("if the message from peer {from} that reaches peer {to} at {at} arrives {delay} later");
+        Some((Settings { plan, ..settings.clone() }, text))
+    });
+    let fault_free = Some((without_faults(settings), "without any faults".into())).filter(|it| it.0 != *settings);
+    let mut spent = 0;
+    let mut passes = |candidate: &Settings| {
+        let mut run = explainer.subject.start(candidate, Purpose::Audit)?;
+        if spent < explainer.subject.shrink_budget / 8 && !(explainer.is_cancelled)() {
+            advance(&mut run, Instant::MAX, &mut |_| {}, explainer.is_cancelled);
+        }
+        spent += cost(&run.report());
+        Ok(run.report().outcome == Outcome::Completed)
+    };
+    let mut candidates = removals.chain(delays.take(CANDIDATES_MAX)).chain(fault_free);
+    let (nearest, difference) = candidates.find(|(candidate, _)| guarded(|| passes(candidate)) == Ok(true))?;
+    let passing = explainer.record(&nearest, 0..whole.window.len(), u64::MAX, true).ok()?;
+    let (time, parting) = match first_difference([whole, &passing.journal]) {
+        Some((step, next)) => (step.time, Some((step.peer, next))),
+        None => (u64::MAX, None),
+    };
+    Some(TurningPoint { passing, difference, time, parting })
+}
+
+/// Returns the first activation that only one run has, and the next step of its peer in each run.
+fn first_difference(journals: [&Journal; 2]) -> Option<(Step, [Option<Step>; 2])> {
+    let runs = journals.map(|journal| journal.steps.iter().filter(|step| step.peer > 0));
+    let is_same = |(one, other): &(&Step, &Step)| {
+        (one.time, one.peer) == (other.time, other.peer)
+            && journals[0].details.get(&one.id) == journals[1].details.get(&other.id)
+    };
+    let shared = runs[0].clone().zip(runs[1].clone()).take_while(is_same).count();
+    let rests = runs.map(|run| run.skip(shared));
+    let is_known = |index: usize| {
+        let Journal { window, count, .. } = journals[index];
+        window.start == 0 && (*count <= window.end || rests[index].clone().next().is_some())
+    };
+    (is_known(0) && is_known(1)).then_some(())?;
+    let first = *rests.clone().into_iter().filter_map(|mut rest| rest.next()).min_by_key(|step| step.time)?;
+    Some((first, rests.map(|mut rest| rest.find(|step| step.peer == first.peer).copied())))
+}
+
+impl TurningPoint {
+    pub fn describe(&self, failing: &Recorded) -> Vec<String> {
+        let mut lines = vec![format!("Turning point: the run passes {}.", self.difference)];
+        let Some((peer, next)) = self.parting else { return lines };
+        lines.push(format!("The two runs part at {}, with the next step of peer {peer}:", narrate::seconds(self.time)));
+        let steps = [(failing, next[0]), (&self.passing, next[1])].map(|(run, step)| Some(narrate::alone(run, &step?)));
+        let headlines = steps.each_ref().map(|step| step.as_ref().map(|step| (step.time, step.headline())));
+        for (index, name) in ["failing", "passing"].into_iter().enumerate() {
+            let Some((time, mut text)) = headlines[index].clone() else {
+                lines.push(format!("  in the {name} run, it has none"));
+                continue;
+            };
+            // The same input had different effects, for example because of a clock or a disk.
+            if let (Some(step), Some(other), true) = (&steps[index], &steps[1 - index], headlines[0] == headlines[1]) {
+                let changes = step.changes.iter().filter(|it| !other.changes.contains(it)).map(ToString::to_string);
+                let effects = step.effects.iter().filter(|it| !other.effects.contains(it)).cloned();
+                text.extend(changes.chain(effects).take(3).map(|item| format!("; {item}")));
+            }
+            lines.push(format!("  in the {name} run, at {}, {text}", narrate::seconds(time.as_nanos())));
+        }
+        lines
+    }
+}

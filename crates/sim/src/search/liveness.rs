@@ -1,0 +1,59 @@
+//! Tells liveness failures from safety failures. Taking time or messages away from a run makes even a correct protocol
+//! miss a liveness property, so these failures must be shrunk with more care.
+
+use std::time::Duration;
+
+use rumormill_core::plan::Conditions;
+use rumormill_core::{Instant, Outcome};
+
+use super::recoveries::is_input;
+use super::subject::{Purpose, Subject, advance, guarded};
+use crate::machine::Control;
+use crate::{Report, Settings};
+
+/// The number of prefixes that end at evenly spaced times, and the maximum number that end at a request.
+const PREFIXES: u32 = 8;
+
+/// Returns the settings with their workload, but without faults.
+pub(super) fn without_faults(settings: &Settings) -> Settings {
+    let mut fault_free = settings.clone();
+    fault_free.plan.faults.retain(|timed| is_input(&timed.fault));
+    (fault_free.plan.churn, fault_free.plan.network.conditions) = (None, Conditions::default());
+    fault_free
+}
+
+/// Returns whether a run fails because something did not happen.
+///
+/// A property that is checked at the end may be of either kind. A safety property holds at the start, and no extension
+/// of a run repairs its violation (Alpern and Schneider, "Defining Liveness", 1985). This function looks for a
+/// counterexample among some prefixes of the run, with and without its faults.
+pub(super) fn is_liveness_failure(
+    subject: &Subject,
+    settings: &Settings,
+    report: &Report,
+    is_cancelled: &dyn Fn() -> bool,
+) -> bool {
+    let Some(violation) = report.violations.first().filter(|violation| violation.event.is_none()) else {
+        return report.outcome == Outcome::TimeLimit;
+    };
+    let is_violated_by = |settings: &Settings, time_limit: Duration| {
+        let violations = guarded(|| {
+            let mut run = subject.start(&Settings { time_limit, ..settings.clone() }, Purpose::Audit)?;
+            subject.check_only(&mut run, &violation.property, false);
+            advance(&mut run, Instant::MAX, &mut |_| {}, is_cancelled);
+            Ok(run.report().violations)
+        });
+        violations.is_ok_and(|all| all.iter().any(|other| other.property == violation.property))
+    };
+    let (start, end) = (Duration::from_nanos(1), report.virtual_time);
+    let requests = settings.plan.faults.iter().filter(|timed| is_input(&timed.fault) && timed.at < end);
+    let mut times: Vec<Duration> = requests.map(|timed| timed.at + start).take(PREFIXES as usize).collect();
+    times.extend((1..=PREFIXES).flat_map(|index| [end / PREFIXES * index, end / (PREFIXES << index)]));
+    times.push(settings.time_limit);
+    times.sort();
+    let recovers = |settings: &Settings| {
+        let verdicts = times.iter().take_while(|_| !is_cancelled()).map(|&time| is_violated_by(settings, time));
+        !verdicts.is_sorted()
+    };
+    is_violated_by(settings, start) || recovers(&without_faults(settings)) || recovers(settings)
+}

@@ -1,0 +1,62 @@
+//! The hooks through which an explanation follows a run step by step, and takes over its scheduling.
+
+use std::any::Any;
+
+use rumormill_core::Protocol;
+use rumormill_core::trace::EventId;
+
+use super::activate::Trigger;
+use super::buffer::Effect;
+use super::{CauseOf, Shard};
+use crate::event::Layout;
+use crate::machine::Simulable;
+use crate::recording::Recording;
+
+/// A point in a shard's execution. Each comes with the trace event that its variant names.
+pub(crate) enum Hook<'a, P: Protocol> {
+    /// The fault at this timeline index applies. The event is the fault.
+    Fault(usize),
+    /// The next activation handles the request at this timeline index. The event is the request.
+    Request(usize),
+    /// The next activation handles a message from this peer. The event is the send.
+    Message(u32, &'a P::Message),
+    /// The next activation handles a timer. The event began the activation that set it.
+    Timer(&'a P::Timer),
+    /// The next activation is `on_stop`. The event is the shutdown.
+    Stop,
+    /// The event begins an activation. Changing the peer's activation count changes the handler's random numbers.
+    Before(&'a P, &'a mut u32),
+    /// The handler of the event has returned or panicked, and requested these effects.
+    After(&'a P, &'a [Effect<P>]),
+    /// The handler of the event sends a message to this peer, as this event.
+    Send(u64, EventId, &'a P::Message),
+    /// The handler of the event sets a timer that is due at this time.
+    SetTimer(u64, &'a P::Timer),
+}
+
+pub(crate) trait Observer<P: Protocol>: Any + Send {
+    /// Returns whether the observer schedules messages, timers and requests in place of the shard.
+    fn observe(&mut self, time: u64, peer: u32, event: EventId, hook: Hook<'_, P>) -> bool;
+}
+
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
+    /// Calls the observer, if there is one: see [`Observer::observe`].
+    #[inline]
+    pub(super) fn notify(&mut self, trigger: &Trigger<CauseOf<P, F>>, hook: Hook<'_, P>) -> bool {
+        let (peer, event) = (self.first + trigger.index as u32, F::Recorder::id(trigger.cause).unwrap_or_default());
+        F::Recorder::ON && self.observer.as_mut().is_some_and(|it| it.observe(trigger.time, peer, event, hook))
+    }
+
+    /// Calls the observer with [`Hook::Before`] or [`Hook::After`].
+    #[inline]
+    pub(super) fn notify_activation(&mut self, trigger: &Trigger<CauseOf<P, F>>, is_after: bool) {
+        let Some(observer) = self.observer.as_mut().filter(|_| F::Recorder::ON) else { return };
+        let cell = &mut self.cells[trigger.index];
+        let hook = match is_after {
+            true => Hook::After(&cell.state, &self.effects),
+            false => Hook::Before(&cell.state, &mut cell.meta.activations),
+        };
+        let event = F::Recorder::id(trigger.cause).unwrap_or_default();
+        observer.observe(trigger.time, self.first + trigger.index as u32, event, hook);
+    }
+}

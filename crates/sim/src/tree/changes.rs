@@ -1,0 +1,96 @@
+//! Formats trees and their differences for an explanation.
+
+use std::fmt;
+
+use rumormill_core::explanation::Change;
+
+use super::Tree;
+
+/// A list of up to this many characters is shown whole when it changes.
+const SHORT: usize = 30;
+
+/// Formats the tree on one line.
+impl fmt::Display for Tree {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let is_tuple = self.is_tuple();
+        let (name, [open, close], more) = match self {
+            Self::Leaf { text } => return f.write_str(text),
+            Self::Struct { name, .. } => (name.as_str(), if is_tuple { ["(", ")"] } else { ["{", "}"] }, 0),
+            Self::Map { more, .. } => ("", ["{", "}"], *more),
+            Self::List { more, .. } => ("", ["[", "]"], *more),
+        };
+        let named =
+            self.fields().iter().map(|(key, it)| if is_tuple { it.to_string() } else { format!("{key}: {it}") });
+        let mut parts: Vec<String> = named.collect();
+        if let Self::List { items, .. } = self {
+            parts.extend(items.iter().map(Self::to_string));
+        }
+        parts.extend((more > 0).then(|| format!("… {more} more")));
+        write!(f, "{name}{open}{}{close}", parts.join(", "))
+    }
+}
+
+impl Tree {
+    /// Returns the fields of a struct or the entries of a map.
+    pub(crate) fn fields(&self) -> &[(String, Self)] {
+        match self {
+            Self::Struct { fields, .. } | Self::Map { entries: fields, .. } => fields,
+            _ => &[],
+        }
+    }
+
+    pub(crate) fn field(&self, name: &str) -> Option<&Self> {
+        self.fields().iter().find(|(known, _)| known == name).map(|(_, tree)| tree)
+    }
+
+    fn is_tuple(&self) -> bool {
+        matches!(self, Self::Struct { fields, .. } if fields.first().is_some_and(|(name, _)| name == "0"))
+    }
+
+    /// Returns the path of a field of this tree, which is at `path`. The only field of a newtype adds no segment.
+    pub(crate) fn path_of(&self, path: &str, field: &str) -> String {
+        match path {
+            _ if self.is_tuple() && self.fields().len() == 1 => path.into(),
+            "" => field.into(),
+            _ => format!("{path}.{field}"),
+        }
+    }
+
+    /// Returns whether both trees are maps, or the same struct or variant.
+    pub(crate) fn has_shape_of(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Struct { name, .. }, Self::Struct { name: other, .. }) => name == other,
+            both => matches!(both, (Self::Map { .. }, Self::Map { .. })),
+        }
+    }
+}
+
+/// Appends the differences between two versions of the field at `path`.
+pub(crate) fn changes(path: &str, before: Option<&Tree>, after: Option<&Tree>, all: &mut Vec<Change>) {
+    let change = |before, after| Change { path: if path.is_empty() { "state" } else { path }.into(), before, after };
+    let is_short = || before.iter().chain(&after).all(|tree| tree.to_string().len() <= SHORT);
+    match before.zip(after) {
+        _ if before == after => {}
+        Some((old, new)) if old.has_shape_of(new) && !(new.is_tuple() && is_short()) => {
+            let removed = old.fields().iter().filter(|(name, _)| new.field(name).is_none());
+            for (name, _) in new.fields().iter().chain(removed) {
+                changes(&new.path_of(path, name), old.field(name), new.field(name), all);
+            }
+        }
+        Some((Tree::List { items: old, .. }, Tree::List { items: new, .. })) if old != new && !is_short() => {
+            let start = old.iter().zip(new).take_while(|(old, new)| old == new).count();
+            let (old, new) = (&old[start..], &new[start..]);
+            let end = old.iter().rev().zip(new.iter().rev()).take_while(|(old, new)| old == new).count();
+            let (old, new) = (&old[..old.len() - end], &new[..new.len() - end]);
+            if old.len() == new.len() && old.iter().zip(new).all(|(old, new)| old.has_shape_of(new)) {
+                for (index, (old, new)) in (start..).zip(old.iter().zip(new)) {
+                    changes(&format!("{path}.{index}"), Some(old), Some(new), all);
+                }
+            } else {
+                let text = |items: &[Tree]| items.iter().map(Tree::to_string).reduce(|all, item| all + ", " + &item);
+                all.push(change(text(old), text(new)));
+            }
+        }
+        _ => all.push(change(before.map(Tree::to_string), after.map(Tree::to_string))),
+    }
+}
