@@ -71,7 +71,7 @@ impl Failure {
 
 /// How a tool reports failures.
 struct Format {
-    /// Returns the title if a line begins a failure.
+    /// Returns the failure's title if this line starts a failure report.
     title: fn(&str) -> Option<&str>,
     /// Returns whether a line ends the current failure's message.
     is_end: fn(&str) -> bool,

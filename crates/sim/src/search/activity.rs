@@ -31,7 +31,7 @@ pub struct Activity {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Handlers {
-    /// `on_start`, also after a restart.
+    /// Calls to `on_start`, including restarts.
     pub start: u64,
     /// `on_message`.
     pub message: u64,

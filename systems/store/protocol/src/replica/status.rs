@@ -111,7 +111,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Traces changed metrics at a gossip round, and resets the limit.
+    /// Called once per gossip round: records any changed metrics and resets the per-round report count.
     pub(super) fn measure_round(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.measure(cx);
         self.measured.reports = 0;
