@@ -1,8 +1,9 @@
 //! Catches a protocol's panics and captures their locations, without printing them.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::panic::{self, AssertUnwindSafe};
-use std::sync::Once;
+use std::sync::{Mutex, Once};
 
 thread_local! {
     static IS_CATCHING: Cell<bool> = const { Cell::new(false) };
@@ -11,7 +12,8 @@ thread_local! {
 
 /// Calls `run` and describes its panic, if any. After a panic, the state that `run` was mutating may be inconsistent.
 ///
-/// The previous panic hook runs only if `RUST_BACKTRACE` is enabled, because a search hits the same panic many times.
+/// A search repeats a panic many times, so the previous panic hook sees it only if `RUST_BACKTRACE` asks for backtraces,
+/// and only once for each location.
 ///
 /// # Errors
 /// The location and message of the panic.
@@ -28,17 +30,29 @@ pub fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, String> {
     })
 }
 
+/// Returns the source location in the text of a panic, or the innermost one in a Python traceback.
+pub(crate) fn location(text: &str) -> Option<String> {
+    if let Some((_, rest)) = text.split_once("panicked at ") {
+        return rest.split(": ").next().map(Into::into);
+    }
+    let (file, rest) = text.rsplit_once("File \"")?.1.split_once("\", line ")?;
+    Some(format!("{file}:{}", rest.split(|c: char| !c.is_ascii_digit()).next()?))
+}
+
 fn install_hook() {
     static INSTALLED: Once = Once::new();
     INSTALLED.call_once(|| {
-        let previous = panic::take_hook();
+        let (previous, printed) = (panic::take_hook(), Mutex::new(BTreeSet::new()));
         panic::set_hook(Box::new(move |info| {
-            if IS_CATCHING.get() {
-                LOCATION.set(info.location().map(ToString::to_string));
+            if !IS_CATCHING.get() {
+                return previous(info);
             }
-            if !IS_CATCHING.get() || std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0") {
+            let location = info.location().map(ToString::to_string);
+            let wants_backtrace = std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0");
+            if wants_backtrace && printed.lock().is_ok_and(|mut printed| printed.insert(location.clone())) {
                 previous(info);
             }
+            LOCATION.set(location);
         }));
     });
 }

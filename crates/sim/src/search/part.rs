@@ -11,7 +11,7 @@ use super::{Activity, Finding, Findings, Search, shrinker};
 use crate::lock_step::wire::REFUSED;
 use crate::machine::{CheckedEngine, Control};
 use crate::testing::Summary;
-use crate::{Digest, Settings};
+use crate::{Digest, Report, Settings};
 
 /// The maximum number of seeds that a [`Cause`] lists.
 const SEEDS_MAX: usize = 10;
@@ -41,6 +41,9 @@ impl Part {
 pub struct Cause {
     /// The violated property, or else the run's outcome, `nondeterminism` or `invalid`.
     pub cause: String,
+    /// The source location of a panic or an exception.
+    #[serde(default)]
+    pub location: Option<String>,
     /// The number of failing seeds.
     pub count: u64,
     /// The first ten failing seeds.
@@ -50,7 +53,10 @@ pub struct Cause {
 impl Cause {
     /// Merges this cause into a list that is ordered by first occurrence.
     pub(super) fn add_to(self, causes: &mut Vec<Self>) {
-        let Some(same) = causes.iter_mut().find(|known| known.cause == self.cause) else { return causes.push(self) };
+        let Some(same) = causes.iter_mut().find(|known| known.cause == self.cause && known.location == self.location)
+        else {
+            return causes.push(self);
+        };
         same.count += self.count;
         same.seeds.extend(self.seeds);
         same.seeds.truncate(SEEDS_MAX);
@@ -69,6 +75,8 @@ pub(super) enum Failed {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct FailedRun {
     cause: String,
+    #[serde(default)]
+    location: Option<String>,
     digest: [u64; 2],
     branched_at: Option<Duration>,
     #[serde(with = "crate::settings::StoredSettings")]
@@ -84,7 +92,13 @@ impl Failed {
         }
         let cause = report.violations.first().map_or(report.outcome.name(), |violation| &violation.property).into();
         let settings = Settings { plan, ..run.settings.clone() };
-        Self::Run(Box::new(FailedRun { cause, digest: report.digest.0, branched_at, settings }))
+        Self::Run(Box::new(FailedRun {
+            cause,
+            location: panic_location(&report),
+            digest: report.digest.0,
+            branched_at,
+            settings,
+        }))
     }
 
     pub(super) fn cause(&self) -> Cause {
@@ -93,8 +107,14 @@ impl Failed {
             Self::Nondeterminism { seed, .. } => ("nondeterminism", *seed),
             Self::Invalid { seed, .. } => ("invalid", *seed),
         };
-        Cause { cause: cause.into(), count: 1, seeds: vec![seed] }
+        let location = if let Self::Run(run) = self { run.location.clone() } else { None };
+        Cause { cause: cause.into(), location, count: 1, seeds: vec![seed] }
     }
+}
+
+/// Returns the location of the panic that ended a run.
+pub(super) fn panic_location(report: &Report) -> Option<String> {
+    crate::panics::location(report.violations.first().map(|violation| &violation.text).or(report.failure.as_ref())?)
 }
 
 pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>) -> Findings {

@@ -11,6 +11,7 @@ use rumormill_core::{Instant, Outcome, Value};
 
 use super::corpus::Reseeding;
 use super::liveness::{is_liveness_failure, without_faults};
+use super::part::panic_location;
 use super::recoveries::{ActiveFault, is_input, is_recovery, remove_redundant_recoveries};
 use super::rounds::reseed;
 use super::subject::{Purpose, advance, guarded, reason};
@@ -27,8 +28,11 @@ const RETRY_EVENTS: (u64, u64) = (50_000, 1_000_000);
 /// Peer selections up to this size are expanded to explicit peer numbers.
 const NAMED_MAX: usize = 16;
 
-/// The maximum number of per-message faults that may replace link conditions: (before shrinking, after shrinking).
-const ITEMIZED_MAX: (usize, usize) = (2_000, 20);
+/// Rates are replaced with at most this many faults of single messages.
+const ITEMIZED_MAX: usize = 5_000;
+
+/// Random latencies are given up if their first reduction leaves more than this many delays.
+const DELAYS_MAX: usize = 100;
 
 const MILLISECOND: Duration = Duration::from_millis(1);
 
@@ -64,6 +68,7 @@ pub(super) fn confirm(
             needs_liveness: false,
             tries: 0,
             events: 0,
+            budget: subject.shrink_budget / 3 * 2,
         };
         shrinker.shrink(events);
         let is_minimal = !shrinker.is_exhausted();
@@ -133,13 +138,15 @@ struct Shrinker<'a> {
     /// Whether the failure is one of liveness. Its calls and recoveries then keep their times.
     is_liveness: bool,
     tries: u32,
+    /// The cost of the runs so far, and its limit. Part of the budget is held back for replacing rates.
     events: u64,
+    budget: u64,
 }
 
 impl Shrinker<'_> {
     fn shrink(&mut self, search_events: u64) {
         let original = self.best.clone();
-        if !self.run(&original, |_| {}).is_some_and(|run| self.fails(&run.report())) {
+        if !self.run(&original, Instant::MAX, |_| {}).is_some_and(|run| self.fails(&run.report())) {
             self.purpose = Purpose::Audit;
         }
         self.needs_liveness = self.is_live_without_faults(&original);
@@ -147,7 +154,9 @@ impl Shrinker<'_> {
         // Remove peers first: the failure is most likely to persist while all faults are still present.
         self.reduce_size();
         self.repeat_steps();
+        self.budget = self.search.subject.shrink_budget;
         self.itemize(None);
+        self.repeat_steps();
         if let Latency::Uniform { min, .. } = self.best.plan.network.latency {
             self.itemize(Some(min));
         }
@@ -160,11 +169,16 @@ impl Shrinker<'_> {
     }
 
     fn is_exhausted(&self) -> bool {
-        self.tries >= SHRINK_TRIES_MAX || self.events >= self.search.subject.shrink_budget || (self.is_cancelled)()
+        self.tries >= SHRINK_TRIES_MAX || self.events >= self.budget || (self.is_cancelled)()
     }
 
-    /// Runs a simulation to its end, unless the settings are invalid or the budget is spent.
-    fn run(&mut self, settings: &Settings, prepare: impl FnOnce(&mut CheckedEngine)) -> Option<Box<CheckedEngine>> {
+    /// Runs a simulation up to `until`, unless the settings are invalid or the budget is spent.
+    fn run(
+        &mut self,
+        settings: &Settings,
+        until: Instant,
+        prepare: impl FnOnce(&mut CheckedEngine),
+    ) -> Option<Box<CheckedEngine>> {
         if self.is_exhausted() {
             return None;
         }
@@ -172,20 +186,35 @@ impl Shrinker<'_> {
         let run = guarded(|| {
             let mut run = self.search.subject.start(settings, self.purpose)?;
             prepare(&mut run);
-            Ok(advance(&mut run, Instant::MAX, &mut |_| {}, self.is_cancelled).map(|()| run))
+            Ok(advance(&mut run, until, &mut |_| {}, self.is_cancelled).map(|()| run))
         });
         run.ok().flatten().inspect(|run| self.events += cost(&run.report()))
+    }
+
+    /// The time after which a violation is no improvement on the best run's, so that a candidate need not run longer.
+    fn horizon(&self) -> Instant {
+        let violation = self.report.violations.first().filter(|violation| violation.event.is_some());
+        violation.map_or(Instant::MAX, |it| it.time + self.report.virtual_time / 4 + 100 * MILLISECOND)
     }
 
     fn fails(&self, report: &Report) -> bool {
         let mut violated = report.violations.iter().map(|violation| &violation.property);
         report.outcome == self.report.outcome
+            && panic_location(report) == panic_location(&self.report)
             && self.property.as_ref().is_none_or(|wanted| violated.any(|name| name == wanted))
+    }
+
+    /// Returns whether a failure may be about the calls as a whole, as in "most calls succeed". Any protocol misses such a
+    /// property once only the calls during a fault are left.
+    fn depends_on_all_calls(&self, report: &Report) -> bool {
+        let mut violations = report.violations.iter().filter(|it| Some(&it.property) == self.property.as_ref());
+        self.is_liveness && violations.any(|it| self.search.subject.reads_trace(&it.property) && !it.text.contains('#'))
     }
 
     fn is_live_without_faults(&mut self, settings: &Settings) -> bool {
         let fault_free = without_faults(settings);
-        self.run(&fault_free, |_| {}).is_some_and(|run| !self.search.subject.lacks_liveness(&run.report()))
+        self.run(&fault_free, Instant::MAX, |_| {})
+            .is_some_and(|run| !self.search.subject.lacks_liveness(&run.report()))
     }
 
     /// Runs a candidate, and accepts it as the new best if it reproduces the failure.
@@ -194,10 +223,11 @@ impl Shrinker<'_> {
         if !remove_redundant_recoveries(&mut candidate).is_subset(&self.active) || candidate == self.best {
             return false;
         }
-        let Some(report) = self.run(&candidate, |_| {}).map(|run| run.report()) else { return false };
+        let Some(report) = self.run(&candidate, self.horizon(), |_| {}).map(|run| run.report()) else { return false };
         let inputs = |settings: &Settings| settings.plan.faults.iter().filter(|timed| is_input(&timed.fault)).count();
         let has_other_input = inputs(&candidate) != inputs(&self.best) || candidate.parameters != self.best.parameters;
         let is_kept = self.fails(&report)
+            && (inputs(&candidate) == inputs(&self.best) || !self.depends_on_all_calls(&report))
             && (!has_other_input || !self.needs_liveness || self.is_live_without_faults(&candidate));
         if is_kept {
             (self.best, self.report) = (candidate, report);
@@ -222,7 +252,7 @@ impl Shrinker<'_> {
                 let (events, tries) = (self.events + events, self.tries + SHRINK_TRIES_MAX / 20);
                 while self.events < events && self.tries < tries {
                     let reseeding = Reseeding { time: 0, seed: self.tries.into(), focus: None };
-                    let Some(run) = self.run(&smaller, |run| reseed(run, &reseeding)) else { break };
+                    let Some(run) = self.run(&smaller, Instant::MAX, |run| reseed(run, &reseeding)) else { break };
                     if self.fails(&run.report()) {
                         if !self.attempt(Settings { plan: run.concrete_plan(), ..smaller.clone() }) {
                             break;
@@ -343,9 +373,9 @@ impl Shrinker<'_> {
     /// random latencies also become per-message delays, so they stay fixed when other messages are removed.
     fn itemize(&mut self, latency: Option<Duration>) {
         let (best, report) = (self.best.clone(), self.report.clone());
-        let run = self.run(&best, |run| run.shards[0].itemized = Some((Vec::new(), latency)));
+        let run = self.run(&best, Instant::MAX, |run| run.shards[0].itemized = Some((Vec::new(), latency)));
         let (items, _) = run.and_then(|mut run| run.shards[0].itemized.take()).unwrap_or_default();
-        let is_itemized = (1..=ITEMIZED_MAX.0).contains(&items.len())
+        let is_itemized = (1..=ITEMIZED_MAX).contains(&items.len())
             && self.attempt_plan(|plan| {
                 plan.network.conditions = Conditions::default();
                 latency.into_iter().for_each(|latency| plan.network.latency = Latency::Constant(latency));
@@ -355,10 +385,10 @@ impl Shrinker<'_> {
         if is_itemized {
             self.remove_faults();
             let added = |shrinker: &Self| shrinker.best.plan.faults.len().saturating_sub(best.plan.faults.len());
-            if added(self) <= 5 * ITEMIZED_MAX.1 {
+            if latency.is_some() && added(self) <= DELAYS_MAX {
                 self.repeat_steps();
             }
-            if added(self) > if latency.is_some() { 0 } else { ITEMIZED_MAX.1 } {
+            if latency.is_some() && added(self) > 0 {
                 (self.best, self.report) = (best, report);
             }
         }

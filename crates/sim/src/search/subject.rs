@@ -128,6 +128,10 @@ impl Subject {
         test_line(self.type_name, file)
     }
 
+    pub(super) fn reads_trace(&self, name: &str) -> bool {
+        self.audit.properties.iter().any(|property| property.name == name && matches!(property.rule, Rule::Trace(_)))
+    }
+
     pub(crate) fn names(&self) -> Vec<&'static str> {
         self.audit.properties.iter().map(|property| property.name).collect()
     }
