@@ -10,6 +10,7 @@ mod deprecated;
 mod describe;
 mod expression;
 mod fault;
+mod foreign;
 mod gallery;
 mod language;
 mod matrix;

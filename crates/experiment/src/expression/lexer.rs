@@ -20,9 +20,9 @@ pub(super) enum Kind {
 }
 
 /// Longer operators come first, so that `//` is not read as two divisions.
-const OPERATORS: [&str; 27] = [
+const OPERATORS: [&str; 26] = [
     "**", "//", "<<", ">>", "<=", ">=", "==", "!=", "+", "-", "*", "/", "%", "&", "|", "^", "~", "<", ">", "(", ")",
-    "[", "]", ",", "=", ".", ":",
+    "[", "]", ",", ".", ":",
 ];
 
 /// Splits `source` into tokens, ending with [`Kind::End`].
@@ -31,6 +31,9 @@ pub(super) fn tokens(source: &str) -> Result<Vec<Token<'_>>, ExpressionError> {
     let mut start = 0;
     while let Some(first) = source[start..].chars().next() {
         let rest = &source[start..];
+        if let Some((operator, advice)) = crate::foreign::operator(rest) {
+            return Err(ExpressionError::new(start, format!("unexpected \"{operator}\"")).next(advice));
+        }
         let (kind, len) = match first {
             space if space.is_whitespace() => {
                 start += space.len_utf8();

@@ -167,6 +167,9 @@ impl<'a> Parser<'a, '_> {
             }
             let holds = parser.or()?;
             if !parser.eat("else") {
+                if !matches!(parser.peek().text, "" | ")" | "]" | "," | "if") {
+                    return Err(parser.unexpected_token());
+                }
                 let at = if parser.peek().kind == Kind::End { condition.start } else { parser.peek().start };
                 return Err(ExpressionError::new(at, "\"if\" needs an \"else\"").next(EXAMPLE));
             }
@@ -323,6 +326,7 @@ impl<'a> Parser<'a, '_> {
         let position = self.scope.find(token.text).ok_or_else(|| {
             let error = ExpressionError::new(token.start, format!("unknown variable \"{}\"", token.text));
             match self.scope.names() {
+                _ if matches!(token.text, "true" | "false") => error.next("write True or False"),
                 names if names.is_empty() => error.next("write a number"),
                 names => error.next(format!("available: {names}")),
             }
@@ -371,7 +375,8 @@ impl<'a> Parser<'a, '_> {
         let token = self.peek();
         let error = ExpressionError::new(token.start, format!("unexpected \"{}\"", token.text));
         match token.text {
-            "=" => error.next("to compare, write =="),
+            "is" => error.next("to compare, write == or !="),
+            "AND" | "OR" | "IF" | "ELSE" | "IN" => error.next("write it in lower case"),
             "else" => error.next("\"else\" needs an \"if\" before it; ".to_string() + EXAMPLE),
             "," => error.next("write a single number"),
             _ => error.next(EXAMPLE),

@@ -16,7 +16,7 @@ use starlark_syntax::syntax::ast::{AstStmt, StmtP};
 use super::cache::Cache;
 use super::data::{Parts, Stop};
 use super::{adaptive, bounded, call, durations, functions, precheck, programs, read, text};
-use crate::{Parameter, Problem};
+use crate::{Parameter, Problem, foreign};
 
 /// Maximum number of steps per file: operators, function calls and loop iterations. Checked every thousand steps.
 const STEPS_MAX: u64 = 300_000;
@@ -251,6 +251,26 @@ fn problem(file: &str, error: &starlark::Error) -> Problem {
     if let Some(span) = error.span() {
         let begin = span.resolve_span().begin;
         problem = problem.at(begin.line as u32 + 1, begin.column as u32 + 1);
+        if matches!(error.kind(), ErrorKind::Parser(_)) {
+            blame_foreign_operator(&mut problem, span.file.source_line(begin.line), begin.column);
+        }
     }
     problem
+}
+
+/// Rewords a syntax error at an operator of another language. The parser may have accepted the start of the operator.
+fn blame_foreign_operator(problem: &mut Problem, line: &str, column: usize) {
+    let is_condition =
+        problem.message.ends_with("'else'") || matches!(line.split_whitespace().next(), Some("if" | "elif"));
+    for (start, (offset, _)) in line.char_indices().enumerate().take(column + 1).skip(column.saturating_sub(2)) {
+        // Outside of a condition, an unexpected "=" more likely follows a missing bracket.
+        if let Some((operator, advice)) = foreign::operator(&line[offset..])
+            && start + operator.len() > column
+            && (operator != "=" || is_condition)
+        {
+            (problem.message, problem.next) = (format!("unexpected \"{operator}\""), Some(advice.into()));
+            problem.column = Some(start as u32 + 1);
+            return;
+        }
+    }
 }
