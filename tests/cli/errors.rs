@@ -37,6 +37,46 @@ fn error_names_unknown_parameter() {
 }
 
 #[test]
+fn suggestions_fit_the_command() {
+    for (line, advice) in [
+        ("run raft --theads 2", "did you mean --threads?"),
+        ("run raft --peeds 2", "did you mean peers?"),
+        ("run raft --messages 2", "available: peers"),
+        ("run raft --set seed=2", "--seed is an option of `run`, not a parameter"),
+        ("run raft --time-budget 1s", "--time-budget is an option of `explore`, not of `run`"),
+        ("explore raft --as sim", "--as is an option of `run`, not of `explore`"),
+        ("explore raft --no-recrod", "available: peers"),
+    ] {
+        run(folder().path(), line.split(' ')).expect(2).expect_stderr(&[advice]);
+    }
+}
+
+#[test]
+fn operators_of_other_languages_are_blamed() {
+    let folder = folder();
+    let file = |source: &str| {
+        fs::write(folder.path().join("e.star"), source).unwrap();
+        run(folder.path(), ["run", "e.star"]).expect(2)
+    };
+    for (source, column, operator, advice) in [
+        ("1 if peerid = 1 else 0", 13, "=", "to compare, write =="),
+        ("1 if peerid => 1 else 0", 13, "=>", "to compare, write >="),
+        ("1 if peerid === 1 else 0", 13, "===", "write =="),
+        ("1 if peerid <> 1 else 0", 13, "<>", "write !="),
+        ("1 if peerid && 1 else 0", 13, "&&", "write \"and\""),
+        ("(peerid||1)", 8, "||", "write \"or\""),
+        ("1 if !peerid else 0", 6, "!", "write \"not\""),
+        ("peerid != 1 ? 1 : 0", 13, "?", "write: VALUE if CONDITION else OTHER"),
+    ] {
+        let expected = format!("{column}: unexpected \"{operator}\" ({advice})");
+        flood(&["--messages", source]).expect(2).expect_stderr(&[&expected]);
+        file(source).expect_stderr(&[&expected]);
+    }
+    flood(&["--messages", "1 if peerid is 1 else 0"]).expect(2).expect_stderr(&["13: unexpected \"is\" (to compare"]);
+    assert!(!file("experiment(parameters = [1, title = 't')").err.contains("to compare"));
+}
+
+#[test]
 fn out_of_range_peer_counts_are_rejected() {
     flood(&["--peers", "0"]).expect(2).expect_stderr(&["peers", "1"]);
     flood(&["--peers", "1000000000"]).expect(2).expect_stderr(&["peers", "1000000000"]);

@@ -41,3 +41,32 @@ fn completions_are_written_for_each_shell() {
         assert!(output.out.contains("explore"), "{shell}: {}", output.out);
     }
 }
+
+/// Returns the section on parameters in a command's help, without its line breaks and alignment.
+fn parameters(folder: &std::path::Path, line: &str) -> String {
+    let help = run(folder, line.split(' ')).expect(0).out;
+    let (_, section) = help.split_once("Parameters of ").unwrap_or_else(|| panic!("{line}: {help}"));
+    section.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn help_lists_parameters_with_explored_values() {
+    for line in ["run raft --help", "explore --help raft", "run --sweep peers=3,5 raft --lose-disk -h"] {
+        let help = parameters(folder().path(), line);
+        for row in ["--peers <N> Number of peers [default: 5] [explore: 3, 5]", "[explore: no]", "always-truncates"] {
+            assert!(help.contains(row), "{line}: {help}");
+        }
+    }
+    run(folder().path(), ["run", "rat", "--help"]).expect(0).expect_stderr(&["did you mean raft?"]);
+}
+
+#[test]
+fn help_lists_parameters_of_a_file() {
+    let folder = folder();
+    let source = "experiment(title = '{t', protocol = 'flood', parameters = [count('peers', 2), count('speed', 7)])";
+    std::fs::write(folder.path().join("mine.star"), source).unwrap();
+    for line in ["run mine.star --help", "--experiments . run mine --help"] {
+        let expected = "mine ({t): --peers <N> [default: 2] --set speed=<N> [default: 7]";
+        assert_eq!(parameters(folder.path(), line), expected);
+    }
+}

@@ -4,29 +4,37 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::error::{ContextKind, ContextValue};
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, Parser};
 use rumormill_experiment::Gallery;
 use rumormill_run::Registry;
 
 use crate::{Command, CommandResult, Context, Exit, Failure, Folders, Run, command::parsed, serve::LabArgs};
 use crate::{
-    branch, check, cluster, compare, explore, list, maelstrom, new, options, output, recorded, reproduce, run,
+    branch, check, cluster, compare, explore, help, list, maelstrom, new, options, output, recorded, reproduce, run,
 };
 
-/// A workbench for distributed and peer-to-peer systems: write a protocol once, simulate it, run it as
-/// real processes, and watch it.
+/// Rumormill finds bugs in distributed protocols. It runs yours in a deterministic simulator under crashes, partitions
+/// and message loss, shrinks a failing run, and shows its cause.
 #[derive(Parser)]
 #[command(
     name = "rumormill",
     version,
-    max_term_width = 100,
+    max_term_width = help::WIDTH,
     after_help = "\
-Examples:
-  rumormill                                    start the lab and open its page
-  rumormill run flood --peers 1000             a thousand peers in the simulator
-  rumormill run flood --as processes           ten real processes over encrypted sockets
-  rumormill explore flood-faults --seeds 1..100"
+Find a bug in Raft:
+  rumormill explore raft --bug always-truncates
+  rumormill explore raft --help          list its parameters and the other injected bugs
+
+Start your own protocol:
+  rumormill new gossip --python          without --python, a Rust crate
+  cd gossip
+  rumormill explore gossip
+
+Watch a run:
+  rumormill                              start the lab and open its page
+  rumormill run flood --peers 1000       a thousand peers in the simulator
+  rumormill run flood --as processes     ten real processes over encrypted sockets"
 )]
 struct Cli {
     #[command(flatten)]
@@ -35,32 +43,59 @@ struct Cli {
     folders: Folders,
 }
 
-/// The built-in commands, in the order in which `--help` lists them.
-const BUILT_IN: &[(&str, Command)] = &[
-    ("lab", Command::new::<LabArgs>()),
-    ("list", Command::new::<list::ListArgs>()),
-    ("run", Command::new::<run::RunArgs>()),
-    ("explore", Command::new::<explore::ExploreArgs>()),
-    ("collect", Command::new::<cluster::CollectArgs>()),
-    ("merge", Command::new::<cluster::MergeArgs>()),
-    ("show", Command::new::<recorded::ShowArgs>()),
-    ("replay", Command::new::<recorded::ReplayArgs>()),
-    ("check", Command::new::<check::CheckArgs>()),
-    ("maelstrom", Command::new::<maelstrom::Maelstrom>()),
-    ("branch", Command::new::<branch::BranchArgs>()),
-    ("compare", Command::new::<compare::CompareArgs>()),
-    ("reproduce", Command::new::<reproduce::ReproduceArgs>()),
-    ("export", Command::new::<recorded::ExportArgs>()),
-    ("new", Command::new::<new::NewArgs>()),
-    ("completions", Command::new::<CompletionsArgs>()),
-    ("peer", Command::new::<PeerArgs>()),
-    ("agent", Command::new::<cluster::AgentArgs>()),
-    ("shard", Command::new::<cluster::ShardArgs>()),
+/// The built-in commands, in the groups and the order in which `--help` lists them.
+const BUILT_IN: &[(&str, &[(&str, Command)])] = &[
+    (
+        "Find bugs",
+        &[
+            ("new", Command::new::<new::NewArgs>()),
+            ("explore", Command::new::<explore::ExploreArgs>()),
+            ("run", Command::new::<run::RunArgs>()),
+            ("maelstrom", Command::new::<maelstrom::Maelstrom>()),
+            ("check", Command::new::<check::CheckArgs>()),
+        ],
+    ),
+    (
+        "Inspect runs",
+        &[
+            ("lab", Command::new::<LabArgs>()),
+            ("show", Command::new::<recorded::ShowArgs>()),
+            ("replay", Command::new::<recorded::ReplayArgs>()),
+            ("branch", Command::new::<branch::BranchArgs>()),
+            ("compare", Command::new::<compare::CompareArgs>()),
+            ("export", Command::new::<recorded::ExportArgs>()),
+        ],
+    ),
+    (
+        "Cluster jobs",
+        &[("collect", Command::new::<cluster::CollectArgs>()), ("merge", Command::new::<cluster::MergeArgs>())],
+    ),
+    (
+        "Other commands",
+        &[
+            ("list", Command::new::<list::ListArgs>()),
+            ("reproduce", Command::new::<reproduce::ReproduceArgs>()),
+            ("completions", Command::new::<CompletionsArgs>()),
+            ("peer", Command::new::<PeerArgs>()),
+            ("agent", Command::new::<cluster::AgentArgs>()),
+            ("shard", Command::new::<cluster::ShardArgs>()),
+        ],
+    ),
 ];
+
+fn built_in() -> impl Iterator<Item = &'static (&'static str, Command)> {
+    BUILT_IN.iter().flat_map(|(_, commands)| *commands)
+}
+
+/// Returns the heading under which `--help` lists a command.
+fn group(name: &str) -> &'static str {
+    let group = BUILT_IN.iter().find(|(_, commands)| commands.iter().any(|(known, _)| *known == name));
+    group.map_or("Systems and extensions", |(heading, _)| heading)
+}
 
 /// Finds a command and builds its definition.
 fn find(name: &str) -> Option<(&'static Command, clap::Command)> {
-    if let Some((name, command)) = BUILT_IN.iter().find(|(known, _)| *known == name) {
+    if let Some((name, command)) = built_in().find(|(known, _)| *known == name) {
         return Some((command, (command.definition)().name(name)));
     }
     inventory::iter::<Command>().map(|it| (it, (it.definition)())).find(|(_, it)| it.get_name() == name)
@@ -69,7 +104,7 @@ fn find(name: &str) -> Option<(&'static Command, clap::Command)> {
 fn all() -> Vec<clap::Command> {
     let mut registered: Vec<_> = inventory::iter::<Command>().map(|command| (command.definition)()).collect();
     registered.sort_by(|left, right| left.get_name().cmp(right.get_name()));
-    BUILT_IN.iter().map(|(name, command)| (command.definition)().name(name)).chain(registered).collect()
+    built_in().map(|(name, command)| (command.definition)().name(name)).chain(registered).collect()
 }
 
 /// Parses the arguments and runs the command.
@@ -85,8 +120,17 @@ pub(crate) fn main(registry: Registry, gallery: Gallery) -> ExitCode {
     });
     let is_maelstrom = first == "maelstrom";
     let arguments = options::rewrite(arguments, &table, &gallery);
-    let matches = match table.try_get_matches_from(arguments) {
+    let for_help = arguments.iter().any(help::is_request).then(|| table.clone());
+    let table = if for_help.is_some() { help::with_groups(table, group) } else { table };
+    let matches = match table.try_get_matches_from(&arguments) {
         Ok(matches) => matches,
+        Err(error) if error.kind() == ErrorKind::DisplayHelp => {
+            _ = error.print();
+            if let Some(table) = for_help {
+                help::print_parameters(&table, &arguments, gallery);
+            }
+            return ExitCode::SUCCESS;
+        }
         Err(error) if is_maelstrom && error.use_stderr() => {
             _ = error.print();
             return ExitCode::from(maelstrom::BAD_ARGUMENTS);

@@ -14,13 +14,15 @@ use super::run::{chosen, print_notes};
 use super::search_report::{report, show_shrinking};
 use super::{CommandResult, Context, Run, output};
 
-/// Run an experiment with many seeds; the first that fails is shrunk and saved
+/// Search many seeds for a bug, then shrink, explain and save the failure
 #[derive(clap::Parser)]
 #[command(after_help = "\
-The exit code is 0 when every seed completed, 1 when one failed, 2 when none could be tried, and 3 when the runs
-exercised too little to count as a pass.
+Every parameter of the experiment is also an option; `rumormill explore raft --help` lists Raft's.
+The exit code is 0 when every seed completed, 1 when one failed, 2 when none could be tried, and 3
+when the runs exercised too little to count as a pass.
 
 Examples:
+  rumormill explore raft --bug always-truncates
   rumormill explore flood-faults --seeds 1..1000
   rumormill explore flood-faults --seeds 1..100 --anti-entropy no
   rumormill explore flood-faults --seeds 1..1000000 --keep-going --on slurm")]
@@ -30,6 +32,9 @@ pub(crate) struct ExploreArgs {
     /// The seeds to try, as in 1..1000 (inclusive) [default: 1..100, or as many as the time budget allows]
     #[arg(long, value_name = "FIRST..LAST", value_parser = seeds)]
     seeds: Option<Seeds>,
+    /// Try only this seed
+    #[arg(long, value_name = "N", conflicts_with = "seeds")]
+    seed: Option<u64>,
     /// Stop searching after this much wall time, as in 60s
     #[arg(long, value_name = "DURATION", value_parser = positive_duration)]
     time_budget: Option<std::time::Duration>,
@@ -52,8 +57,8 @@ impl Run for ExploreArgs {
     fn run(self, context: &Context) -> CommandResult {
         let workbench = &context.workbench()?;
         let order = chosen(&self.choice)?;
-        let (first, last) =
-            self.seeds.map(seed_range).unwrap_or((1, if self.time_budget.is_some() { u64::MAX } else { 100 }));
+        let seeds = self.seeds.map(seed_range).or(self.seed.map(|seed| (seed, seed)));
+        let (first, last) = seeds.unwrap_or((1, if self.time_budget.is_some() { u64::MAX } else { 100 }));
         workbench.gallery.find(&order.experiment).iter().for_each(|it| print_notes(it, &order.values));
         if self.cluster.on.is_some() || self.cluster.shard.is_some() {
             let work =

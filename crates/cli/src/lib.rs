@@ -34,6 +34,7 @@ mod compare;
 mod dispatch;
 mod exit;
 mod explore;
+mod help;
 mod history;
 pub mod interrupt;
 mod lab;

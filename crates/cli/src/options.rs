@@ -3,12 +3,12 @@
 use std::ffi::OsString;
 
 use clap::{Command, CommandFactory};
-use rumormill_experiment::{Gallery, Problems, did_you_mean};
+use rumormill_experiment::{Gallery, Problem, Problems, did_you_mean};
 
 use crate::{Failure, explore::ExploreArgs, run::RunArgs};
 
 /// The subcommands that accept experiment parameters.
-const WITH_PARAMETERS: [&str; 2] = ["run", "explore"];
+pub(crate) const WITH_PARAMETERS: [&str; 2] = ["run", "explore"];
 
 /// Options added after the first release. A parameter of the same name takes precedence, unless `--on` is given.
 const NEWER: [&str; 12] = [
@@ -27,11 +27,13 @@ const NEWER: [&str; 12] = [
 ];
 
 /// Returns the newer options in `words` that are shadowed by a parameter of the experiment.
-fn shadowed(words: &[&str], gallery: &Gallery) -> Vec<&'static str> {
+fn shadowed(command: &str, words: &[&str], gallery: &Gallery) -> Vec<&'static str> {
     let is_given = |name: &&str| {
         words.iter().any(|word| word.strip_prefix("--").and_then(|it| it.split('=').next()) == Some(name))
     };
-    let mut given: Vec<&str> = NEWER.into_iter().filter(is_given).collect();
+    // `run` has always had `--seed`, but `explore` has not.
+    let mut given: Vec<&str> =
+        NEWER.into_iter().chain((command == "explore").then_some("seed")).filter(is_given).collect();
     if given.is_empty() {
         return given;
     }
@@ -44,7 +46,7 @@ fn shadowed(words: &[&str], gallery: &Gallery) -> Vec<&'static str> {
     let is_parameter =
         |name: &str| experiment.as_ref().is_some_and(|it| it.parameter(&name.replace('-', "_")).is_some());
     let is_on_cluster = given.contains(&"on") && !is_parameter("on");
-    given.retain(|name| !is_on_cluster && is_parameter(name));
+    given.retain(|name| (!is_on_cluster || *name == "seed") && is_parameter(name));
     given
 }
 
@@ -54,7 +56,7 @@ pub(crate) fn rewrite(arguments: Vec<OsString>, table: &Command, gallery: &Galle
     let place = (1..arguments.len()).find(|&at| text(at).is_some_and(|word| WITH_PARAMETERS.contains(&word)));
     let Some(place) = place else { return arguments };
     let Some(command) = text(place).and_then(|name| table.find_subcommand(name)) else { return arguments };
-    let shadowed = shadowed(&(1..arguments.len()).filter_map(text).collect::<Vec<_>>(), gallery);
+    let shadowed = shadowed(command.get_name(), &(1..arguments.len()).filter_map(text).collect::<Vec<_>>(), gallery);
     let known: Vec<&str> = command
         .get_arguments()
         .chain(table.get_arguments().filter(|one| one.is_global_set()))
@@ -74,7 +76,8 @@ pub(crate) fn rewrite(arguments: Vec<OsString>, table: &Command, gallery: &Galle
                 rewritten.extend(rest.next().cloned());
             }
         } else {
-            let next = || rest.next_if(|next| next.to_str().is_some_and(|next| !next.starts_with("--")))?.to_str();
+            let is_value = |next: &str| !next.starts_with("--") && next != "-h";
+            let next = || rest.next_if(|next| next.to_str().is_some_and(is_value))?.to_str();
             // An option without a value is a flag.
             let value = value.or_else(next).unwrap_or("true");
             rewritten.push(format!("--set={}={value}", name.replace('-', "_")).into());
@@ -90,19 +93,31 @@ pub(crate) fn with_suggestions(mut failure: Failure, command: &str) -> Failure {
         && let Some(Problems(problems)) = error.downcast_mut()
     {
         for problem in problems.iter_mut().filter(|problem| problem.message.ends_with("has no such parameter")) {
-            if let Some(option) = problem.field.as_deref().and_then(suggest_option) {
-                *problem = problem.clone().next(format!("did you mean {option}?"));
-            }
+            problem.next = suggest_option(problem, command).or(problem.next.take());
         }
     }
     failure
 }
 
-/// Suggests the option whose name is closest to an unknown parameter.
-fn suggest_option(parameter: &str) -> Option<String> {
-    let commands = [RunArgs::command(), ExploreArgs::command()];
-    let options = commands.iter().flat_map(Command::get_arguments).filter_map(clap::Arg::get_long);
-    did_you_mean(&parameter.replace('_', "-"), options).map(|meant| format!("--{meant}"))
+/// Returns the long options of a command, except those that set the parameter of the same name.
+pub(crate) fn own(command: &Command) -> impl Iterator<Item = &str> {
+    command.get_arguments().filter_map(clap::Arg::get_long).filter(|name| !["peers", "messages"].contains(name))
+}
+
+/// Returns advice on an unknown parameter, if it resembles an option more than it resembles a parameter.
+fn suggest_option(problem: &Problem, command: &str) -> Option<String> {
+    let typed = problem.field.as_ref()?.replace('_', "-");
+    let (run, explore) = (RunArgs::command().name("run"), ExploreArgs::command().name("explore"));
+    let (this, other) = if command == "run" { (run, explore) } else { (explore, run) };
+    if own(&this).any(|option| option == typed) {
+        return Some(format!("--{typed} is an option of `{command}`, not a parameter"));
+    }
+    if own(&other).any(|option| option == typed) {
+        return Some(format!("--{typed} is an option of `{}`, not of `{command}`", other.get_name()));
+    }
+    let parameter = problem.next.as_deref().and_then(|next| next.strip_prefix("did you mean ")?.strip_suffix('?'));
+    let meant = did_you_mean(&typed, own(&this).chain(parameter))?;
+    (Some(meant) != parameter).then(|| format!("did you mean --{meant}?"))
 }
 
 #[cfg(test)]
@@ -149,11 +164,5 @@ mod tests {
         ] {
             assert_eq!(rewritten(line), line);
         }
-    }
-
-    #[test]
-    fn a_misspelled_option_gets_a_suggestion() {
-        assert_eq!(suggest_option("theads").as_deref(), Some("--threads"));
-        assert_eq!(suggest_option("zebra"), None);
     }
 }

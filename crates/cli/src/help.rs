@@ -1,0 +1,106 @@
+//! The parts of `--help` that clap cannot derive: commands in groups, and an experiment's parameters.
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+
+use clap::Command;
+use rumormill_experiment::{Experiment, Gallery, Kind, Parameter, Values};
+use serde_json::Value as Json;
+
+use crate::{options, output};
+
+/// The maximum width of a help text, in columns.
+pub(crate) const WIDTH: usize = 100;
+
+/// Whether the argument may be a request for help.
+pub(crate) fn is_request(argument: &OsString) -> bool {
+    argument == "--help" || argument == "-h" || argument == "help"
+}
+
+/// Lists the commands of `table` under the headings that `group` gives their names.
+pub(crate) fn with_groups(table: Command, group: impl Fn(&str) -> &'static str) -> Command {
+    let visible: Vec<_> = table.get_subcommands().filter(|command| !command.is_hide_set()).collect();
+    let width = visible.iter().map(|command| command.get_name().len()).max().unwrap_or(0);
+    let row = |it: &&Command| (format!("{:width$}", it.get_name()), it.get_about().unwrap_or_default().to_string());
+    let groups = visible.chunk_by(|one, other| group(one.get_name()) == group(other.get_name()));
+    let sections: Vec<_> = groups.map(|it| section(group(it[0].get_name()), it.iter().map(row))).collect();
+    let options = heading("Options of the lab, which starts if there is no command");
+    table.before_help(sections.join("\n\n")).help_template(format!(
+        "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{{before-help}}{options}\n{{options}}{{after-help}}"
+    ))
+}
+
+/// Prints the parameters of the experiment that the arguments name, if any.
+pub(crate) fn print_parameters(table: &Command, arguments: &[OsString], gallery: Gallery) {
+    let arguments = arguments.iter().filter(|argument| !is_request(argument));
+    let matches = table.clone().ignore_errors(true).try_get_matches_from(arguments).unwrap_or_default();
+    if let Some((name, matches)) = matches.subcommand().filter(|(name, _)| options::WITH_PARAMETERS.contains(name))
+        && let Some(command) = table.find_subcommand(name)
+        && let Some(experiment) = matches.get_one::<String>("experiment")
+    {
+        let gallery = matches.get_one::<PathBuf>("experiments").into_iter().fold(gallery, Gallery::with_folder);
+        match gallery.find(experiment) {
+            Ok(experiment) => output::line(&format!("\n{}", parameters(&experiment, command))),
+            Err(problem) => output::warning(&format!("cannot list the parameters: {problem}")),
+        }
+    }
+}
+
+fn parameters(experiment: &Experiment, command: &Command) -> String {
+    let variants = experiment.variants(&Values::new());
+    let rows = experiment.parameters.iter().map(|it| (usage(it, command), description(it, &variants)));
+    section(&format!("Parameters of {} ({})", experiment.name, experiment.title), rows)
+}
+
+fn usage(Parameter { name, kind, .. }: &Parameter, command: &Command) -> String {
+    let value = match kind {
+        Kind::Count => "N",
+        Kind::Number => "NUMBER",
+        Kind::Flag => "yes|no",
+        Kind::Choice => "CHOICE",
+        Kind::Span => "DURATION",
+        Kind::Expression => "EXPR",
+        _ => "TEXT",
+    };
+    let option = name.replace('_', "-");
+    if options::own(command).any(|own| own == option) {
+        format!("--set {name}=<{value}>")
+    } else {
+        format!("--{option} <{value}>")
+    }
+}
+
+fn description(parameter: &Parameter, variants: &[Values]) -> String {
+    let mut explored = Vec::new();
+    for value in variants.iter().filter_map(|variant| variant.get(&parameter.name)).map(typed) {
+        if !explored.contains(&value) {
+            explored.push(value);
+        }
+    }
+    let default = vec![typed(&parameter.default)];
+    let lists = [("default", &default), ("explore", &explored), ("possible values", &parameter.choices)];
+    let lists = lists.iter().filter(|(_, values)| !values.is_empty());
+    let text = lists.fold(parameter.help.clone(), |text, (name, it)| format!("{text} [{name}: {}]", it.join(", ")));
+    text.trim_start().into()
+}
+
+/// Formats a value as on a command line.
+fn typed(value: &Json) -> String {
+    match value {
+        Json::Bool(flag) => if *flag { "yes" } else { "no" }.into(),
+        Json::String(text) if !text.is_empty() && !text.contains(' ') => text.clone(),
+        other => other.to_string(),
+    }
+}
+
+fn heading(text: &str) -> String {
+    console::style(format!("{text}:")).bold().underlined().to_string()
+}
+
+/// Formats names and their descriptions. They pose as subcommands, so that clap aligns and wraps them.
+fn section(title: &str, rows: impl Iterator<Item = (String, String)>) -> String {
+    let list = Command::new("").subcommands(rows.map(|(name, about)| Command::new(name).about(about)));
+    let list = list.disable_help_subcommand(true).max_term_width(WIDTH).help_template("{subcommands}").render_help();
+    let list = if console::colors_enabled() { list.ansi().to_string() } else { list.to_string() };
+    format!("{}\n{}", heading(title), list.trim_end())
+}
