@@ -79,14 +79,18 @@ fn show(checked: &Rechecked) {
     }
 }
 
-/// Prints a violation with its time and event.
+/// Prints a violation with its time and peer. A text of several lines, such as a traceback, starts on its own line.
 pub(crate) fn violation(violation: &Violation) {
     let Violation { property, at_s, event, peer, text } = violation;
-    let place = match (event, peer) {
-        (Some(event), 0) => format!("(event {})", event.0),
-        (Some(event), peer) => format!("(peer {peer}, event {})", event.0),
-        (None, _) => "(at the end of the run)".into(),
-    };
-    let property = console::style(label(property)).red().bold();
-    output::line(&format!("{property} at {}: {text} {}", output::seconds(*at_s), output::quiet(&place)));
+    let place = output::quiet(&match (event, peer) {
+        (Some(_), 0) => String::new(),
+        (Some(_), peer) => format!(" (at peer {peer})"),
+        (None, _) => " (at the end of the run)".into(),
+    });
+    let head = format!("{} at {}", console::style(label(property)).red().bold(), output::seconds(*at_s));
+    output::line(&match text.trim() {
+        "" => format!("{head}: does not hold{place}"),
+        text if text.contains('\n') => format!("{head}{place}:\n{text}"),
+        text => format!("{head}: {text}{place}"),
+    });
 }

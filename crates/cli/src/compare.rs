@@ -49,9 +49,9 @@ fn show(compared: &Compared) {
         let ended = run.outcome.map_or_else(|| "not ended".to_string(), output::outcome);
         output::line(&format!("{}  {}  {ended}", output::strong(&letter.to_string()), run.name));
     }
+    asked(compared);
     output::line("");
     totals(compared);
-    asked(compared);
     for (letter, ((difference, same), aligned)) in
         ('B'..).zip(compared.differences.iter().zip(&compared.same).zip(&compared.aligned))
     {
