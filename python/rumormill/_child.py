@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 import copy
-import enum
 import gc
 import io
-import itertools
 import json
 import os
 import signal
 import socket
 import sys
 import traceback
-from collections import deque
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from random import Random
@@ -22,18 +19,15 @@ from types import MappingProxyType, ModuleType
 from typing import Any
 
 from rumormill import Call, Context, Property, Protocol, _encode, _Peer, _printable
+from rumormill._display import state_tree
 from rumormill._lint import Refusal, lint, refuse_lazy_result, refuse_truthy_result
+from rumormill._reason import of_assertion, of_result
 
 OK = '{"ok":true}'
 NO_EFFECTS = '{"effects":[]}'
 
 # The replies of a batch are sent this often, in seconds, so that the host can work on them meanwhile.
 FLUSH_EVERY = 0.0002
-
-# The limits of a displayed state.
-DEPTH_MAX = 12
-ITEMS_MAX = 101
-NODES_MAX = 4000
 
 
 def load(target: str) -> type[Protocol]:
@@ -65,6 +59,8 @@ def load(target: str) -> type[Protocol]:
 
 def describe(error: BaseException) -> str:
     """Formats a traceback without the frames of this package."""
+    if isinstance(error, AssertionError) and not str(error).strip() and (reason := of_assertion(error, {})):
+        error.args = (reason,)
     report = traceback.TracebackException.from_exception(error)
     report.stack[:] = [frame for frame in report.stack if not frame.filename.startswith(("<rumormill", "<string"))]
     return _printable("".join(report.format()).rstrip())
@@ -90,35 +86,6 @@ def parse_call(text: str) -> Call:
     if first[:1] == "#" and first[1:].isdecimal() and isinstance(value, dict) and "f" in value:
         return Call(int(first[1:]), value["f"], value.get("value"))
     return Call(None, first, value)
-
-
-def display(state: object) -> object:
-    """Converts a state to JSON of bounded size."""
-    nodes = itertools.count()
-
-    def convert(value: Any, depth: int) -> object:
-        if next(nodes) > NODES_MAX or depth > DEPTH_MAX:
-            return "…"
-        if value is None or isinstance(value, bool) or (type(value) is int and abs(value) < 1 << 63):
-            return value
-        if isinstance(value, float) and abs(value) < float("inf"):
-            return value
-        if isinstance(value, (set, frozenset)):
-            value = sorted(value, key=lambda item: (0, item, "") if isinstance(item, int) else (1, 0, repr(item)))
-        if isinstance(value, (list, tuple, deque)):
-            items = [convert(item, depth + 1) for item in itertools.islice(value, ITEMS_MAX - 2)]
-            return items if len(items) == len(value) else [*items, f"… {len(value) - len(items)} more"]
-        if not isinstance(value, (Mapping, enum.Enum)) and not callable(value):
-            slots = {name: getattr(value, name, None) for name in getattr(value, "__slots__", ())}
-            if slots or hasattr(value, "__dict__"):
-                value = slots | getattr(value, "__dict__", {})
-        if isinstance(value, Mapping):
-            entries = itertools.islice(value.items(), ITEMS_MAX - 2)
-            fields = {_printable(str(key)): convert(item, depth + 1) for key, item in entries}
-            return fields if len(value) <= ITEMS_MAX - 2 else {**fields, "…": f"{len(value) - len(fields)} more"}
-        return _printable(str(value)[:500])
-
-    return convert(state, 0)
 
 
 class Child:
@@ -237,7 +204,7 @@ class Child:
         return _encode({"operation": [f"#{fields['id']} {_encode({'f': f, 'value': value})}", None]})
 
     def state(self, handle: int) -> str:
-        return _encode({"state": display(self.peer(handle).state)})
+        return _encode({"tree": state_tree(self.peer(handle).state)})
 
     def check(self, fields: dict[str, Any]) -> str:
         name, rule = self.properties[fields["property"]]
@@ -249,13 +216,19 @@ class Child:
                 holds = rule.check(case)
                 if holds is not True:
                     refuse_truthy_result(name, rule.check, holds)
-                why = "" if holds else f"false: {about(name, rule)}"
+                if holds:
+                    continue
                 if holds is None:
                     why = f"{name} returned None; return True or False"
+                else:
+                    reason = of_result(rule.check, case, peer_names(states))
+                    why = expectation(name, rule) + (reason or f"{name} returned {holds!r}")
             except AssertionError as error:
-                why = _printable(str(error)) or describe(error)
-            if why:
-                return _encode({"error": f"peer {number}: {why}" if rule.at_end and number else why})
+                if not (why := str(error).strip()):
+                    reason = of_assertion(error, peer_names(states))
+                    why = expectation(name, rule) + reason if reason else describe(error)
+            self.take_printed()
+            return _encode({"error": _printable(f"peer {number}: {why}" if rule.at_end and number else why)})
         self.take_printed()
         return OK
 
@@ -263,6 +236,16 @@ class Child:
 def about(name: str, rule: Property) -> str:
     """Returns the first line of a property's docstring."""
     return (rule.check.__doc__ or name).strip().split("\n")[0]
+
+
+def expectation(name: str, rule: Property) -> str:
+    """Returns the start of a reason, which quotes the property's docstring if it has one."""
+    return f'expected "{about(name, rule).removesuffix(".")}", but ' if rule.check.__doc__ else ""
+
+
+def peer_names(states: Mapping[int, Protocol]) -> dict[int, str]:
+    """Returns the names of the peers in a reason, by `id`. An empty name omits the dict of all peers."""
+    return {id(states): ""} | {id(state): f"peer {number}" for number, state in states.items()}
 
 
 def main(target: str) -> None:

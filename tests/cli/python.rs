@@ -118,17 +118,62 @@ def few(peers): assert len(peers) < 2, f'{sorted(peers)} are up'; return True
 @staticmethod
 def total(peers):
     'the numbers add up to 7'
-    return sum(peer.me for peer in peers.values()) == 7";
+    total = sum(peer.me for peer in peers.values())
+    return total == 7";
     write(folder.path(), body, "");
     for (name, text) in [
-        ("small", "false: small"),
+        ("small", "`self.me < 3` is false at p.py:6, where self.me = 3"),
         ("silent", "peer 1: silent returned None; return True or False"),
         ("few", "[1, 2] are up"),
-        ("total", "false: the numbers add up to 7"),
+        ("total", "expected \"the numbers add up to 7\", but `total == 7` is false at p.py:17, where total = 6"),
     ] {
         let report = run(folder.path(), ["run", "e", "--check", name, "--json"]).expect(1).json();
         assert_eq!(report["violations"][0]["text"], text);
     }
+}
+
+#[test]
+fn check_without_message_shows_condition_and_values() {
+    let folder = folder();
+    for (check, text) in [
+        ("for p in peers.values(): assert p.me < 3", "`p.me < 3` is false at p.py:8, where p = peer 3, p.me = 3"),
+        ("if len(peers) > 2: return False", "`len(peers) > 2` is true at p.py:8"),
+        ("n = 9; return all([n < 2 for n in peers])", "`all([n < 2 for n in peers])` is false at p.py:8"),
+        ("todo = [1, 0]; assert todo.pop(), ''", "`todo.pop()` is false at p.py:8, where todo = [1]"),
+        ("peers[1].me += 1; return peers[1].me > 2", "holds returned False"),
+    ] {
+        let head = "def on_start(self, cx): self.me = cx.me; cx.done()\n@eventually\n@staticmethod\ndef holds(peers):";
+        write(folder.path(), &format!("{head}\n    {check}"), "");
+        let report = run(folder.path(), ["run", "e", "--no-record", "--json"]).expect(1).json();
+        assert_eq!(report["violations"][0]["text"], text);
+    }
+}
+
+#[test]
+fn traceback_is_printed_once_with_its_lines() {
+    let output = explore("assert message == 'pong'").expect(1);
+    assert_eq!(output.out.matches("Traceback").count(), 1, "{}", output.out);
+    output.expect_stdout(&[
+        " (at peer 1):\nTraceback (most recent call last):\n  File",
+        "\nAssertionError: `message == 'pong'` is false at p.py:7, where message = \"ping\"\n",
+    ]);
+}
+
+#[test]
+fn explanation_shows_python_values() {
+    let values = "self.v = {(10, None), (9, True)}; self.call = Call(1, 'read'); raise ValueError";
+    explore(values).expect(1).expect_stdout(&["[(9, True), (10, None)]", "Call{id: 1, f: \"read\", value: None}"]);
+}
+
+#[test]
+fn explore_takes_one_seed_unless_it_is_a_parameter() {
+    let folder = folder();
+    write(folder.path(), "def on_start(self, cx): raise ValueError(cx.config.get('seed'))", "");
+    let explore = || run(folder.path(), ["explore", "e", "--seed", "5"]).expect(1);
+    explore().expect_stdout(&["seed 5: ", "ValueError: None"]);
+    let file = folder.path().join("experiments/e.star");
+    fs::write(&file, fs::read_to_string(&file).unwrap().replace("'step'", "'seed'")).unwrap();
+    explore().expect_stdout(&["seed 1: ", "ValueError: 5"]);
 }
 
 /// A protocol that uses timers, randomness, the disk and its parameters.

@@ -9,9 +9,11 @@ use serde::{Deserialize, Serialize};
 use crate::Invocation;
 
 /// The SDK's embedded modules. A child uses this copy, so it needs no installed package and versions always match.
-const MODULES: [(&str, &str); 4] = [
+const MODULES: [(&str, &str); 6] = [
     ("rumormill", include_str!("../python/__init__.py")),
     ("rumormill._lint", include_str!("../python/_lint.py")),
+    ("rumormill._display", include_str!("../python/_display.py")),
+    ("rumormill._reason", include_str!("../python/_reason.py")),
     ("rumormill._child", include_str!("../python/_child.py")),
     ("rumormill.testing", include_str!("../python/testing.py")),
 ];

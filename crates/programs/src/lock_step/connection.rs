@@ -177,6 +177,9 @@ impl Connection {
         loop {
             match self.read()? {
                 Reply::Query(query) => self.push(&Command::Answer(answer(query))),
+                Reply::Error(text) if text.trim().is_empty() => {
+                    return Err("the program reported a failure without a message".into());
+                }
                 Reply::Error(text) => return Err(text),
                 reply => return Ok(reply),
             }
@@ -274,6 +277,16 @@ impl Connection {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn empty_error_gets_a_message() {
+        let script = r#"echo '{"lock_step":1}' >&0; while read -r _; do echo '{"error":""}' >&0; done"#;
+        let command = ["sh", "-c", script].map(String::from).into();
+        let invocation = Invocation { command, folder: ".".into(), environment: Vec::new() };
+        let (mut connection, _) = Connection::open(&invocation, Arc::new(10_000.into())).unwrap();
+        let error = connection.call(&Command::State(1), &|_| Vec::new()).err();
+        assert_eq!(error.as_deref(), Some("the program reported a failure without a message"));
+    }
 
     #[test]
     fn batch_larger_than_socket_buffers_does_not_deadlock() {

@@ -60,7 +60,8 @@ fn ask(
 fn verdict(reply: Result<Reply, String>) -> Result<(), String> {
     match reply? {
         Reply::Ok(true) => Ok(()),
-        _ => Err("the program did not confirm it".into()),
+        Reply::Ok(false) => Err("the program's check returned false".into()),
+        _ => Err("the program's reply to a check is not a verdict".into()),
     }
 }
 
