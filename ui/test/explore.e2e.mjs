@@ -3,7 +3,7 @@
 import { execFile } from "node:child_process";
 import { openRun, post } from "./runs.mjs";
 import { bin, full } from "./sandbox.mjs";
-import { finish, holds, id } from "./steps.mjs";
+import { finish, flush, holds, id } from "./steps.mjs";
 import { visit } from "./visit.mjs";
 
 /** Runs the command line and parses its JSON output, whatever its exit code. */
@@ -90,6 +90,31 @@ async function explained(lab) {
   await lab.darkPicture("failure");
 }
 
+async function findsBug(lab) {
+  const { page } = lab;
+  await holds("the landing page says what Rumormill does, and how to start a protocol", () =>
+    lab.is("welcome", /Find bugs.*rumormill new/),
+  );
+  await lab.picture("landing");
+  await lab.darkPicture("landing");
+  await lab.click("find-a-bug");
+  await holds("one click finds a bug in Raft and opens it", () => lab.seen("failure"));
+  await page.goBack();
+  await page.waitForSelector(id("found"));
+  await flush(page, 100);
+  await holds("going back stays on the exploration", () => lab.seen("open-found"), 0);
+}
+
+async function withoutRaft(lab) {
+  await lab.page.route("**/api/experiments", async (route) => {
+    const { experiments } = await (await route.fetch()).json();
+    await route.fulfill({ json: { experiments: experiments.filter((of) => of.name !== "raft") } });
+  });
+  await lab.load("#/");
+  await lab.page.waitForSelector(id("experiment-flood"));
+  await holds("a lab without Raft does not offer it", async () => !(await lab.seen("find-a-bug")));
+}
+
 async function sweep(lab) {
   const points = full ? [5, 20, 80] : [5, 20];
   const order = {
@@ -126,7 +151,7 @@ async function sweep(lab) {
 }
 
 async function tests(lab) {
-  for (const part of [wall, shrunk, explained, sweep]) await part(lab);
+  for (const part of [findsBug, wall, shrunk, explained, sweep, withoutRaft]) await part(lab);
 }
 
 await finish(() => visit(tests));

@@ -20,6 +20,15 @@ import "./explore.css";
 
 const EVERY_MS = 300;
 
+/** The job whose failure opens as soon as it is recorded. Cleared then, so that Back returns to the exploration. */
+let jobToOpen: string | null = null;
+
+/** Starts an exploration, shows its progress, and then opens its failure. */
+export async function exploreAndOpen(order: Parameters<typeof analysis.explore>[0]): Promise<void> {
+  jobToOpen = await analysis.explore(order);
+  go({ at: "explore", job: jobToOpen });
+}
+
 export function ExploreView({ job }: { job: string }) {
   const { value, error } = usePolled(
     job,
@@ -28,6 +37,12 @@ export function ExploreView({ job }: { job: string }) {
     (now) => now.state !== "running",
   );
   const [refused, setRefused] = useState<string | null>(null);
+  const failedRun = value?.found?.run;
+  useEffect(() => {
+    if (!failedRun || job !== jobToOpen) return;
+    jobToOpen = null;
+    go(runRoute(failedRun));
+  }, [job, failedRun]);
   if (!value) return <p class="empty">{error ?? "Loading the exploration…"}</p>;
   const attempt = async (action: () => Promise<unknown>) => {
     try {

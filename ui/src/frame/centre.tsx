@@ -55,7 +55,7 @@ export function Centre() {
       <main class="centre">
         <section class="view">
           {at.at === "compare" && <CompareView runs={at.runs} />}
-          {at.at === "explore" && <ExploreView job={at.job} />}
+          {at.at === "explore" && <ExploreView key={at.job} job={at.job} />}
           {at.at === "sweep" && <SweepView job={at.job} />}
           {at.at === "store" && <StoreView key={at.address} address={at.address} />}
           {at.at === "tracker" && <TrackerView key={at.address} address={at.address} />}

@@ -7,6 +7,7 @@ import { choose, chosen, startWithDefaults } from "../state/run-form";
 import { JoinButton } from "../systems/chart-network/join";
 import { ExperimentThumbnail } from "./thumbnail";
 import { firstSentence } from "./thumbnail-model";
+import { Welcome } from "./welcome";
 
 const OWN = "Your experiments";
 
@@ -29,8 +30,9 @@ export function Gallery() {
   const isAlone = leftTab.value === "experiments";
   return (
     <div class="landing" data-testid="gallery">
+      <Welcome />
       <header>
-        <h1>Choose an experiment to run</h1>
+        <h2>Run an experiment</h2>
         <span class="grow" />
         {isAlone && <Open tab="runs" text={`Runs ${runs.value?.length || ""}`} />}
         {isAlone && <Open tab="services" text="Services" />}

@@ -1,4 +1,4 @@
-// The tour's four steps, which walk through the flood experiment.
+// The tour's four steps: start a run, inspect it, rewind it and break it.
 
 import type { RunModel } from "../model/run";
 import { inPast } from "../state/cursor";
@@ -23,16 +23,16 @@ const isBranch = (of: RunModel | null) => of?.run.parent != null;
 
 export const STEPS: readonly Step[] = [
   {
-    title: "Choose an experiment",
-    text: "An experiment is a protocol with its parameters, a network and its faults. Click one to run it. The simulation is deterministic: the same seed gives the same run.",
+    title: "Find a bug",
+    text: "Rumormill finds bugs by running a protocol with many seeds, each with different faults. To search an experiment, choose Configure, then Explore seeds. To watch one run, click it.",
     at: ['[data-testid="experiment-flood"]', ".landing"],
     side: "right",
     done: () => openModel.value !== null,
   },
   {
     title: "Inspect a peer",
-    text: "Each disc is a peer, and its ring shows progress toward its targets. Click one to see its targets, state and messages on the right.",
-    at: [".pictures", '[data-testid="graph-canvas"]'],
+    text: "In the Graph view, each disc is a peer, and its ring shows progress toward its targets. Click one to see its targets, state and messages on the right.",
+    at: [".pictures", '[data-testid="graph-canvas"]', ".panel.left"],
     side: "inside",
     done: peerSelected,
   },
