@@ -64,7 +64,7 @@ async fn invalid_state_and_branch_requests_are_rejected() {
         ("state?peer=x", 400, "peer: expected a whole number"),
         ("state?peer=21", 404, "there is no peer 21"),
         ("state?peer=3&t=soon", 400, "t: "),
-        ("state?peer=3&event=7", 404, "no event 7"),
+        ("state?peer=3&event=7", 404, "no event with this id"),
         ("message?event=x", 400, "is not an event id"),
         ("message?event=1", 400, "has no message"),
     ] {

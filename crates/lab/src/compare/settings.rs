@@ -1,11 +1,11 @@
 //! The settings that differ between compared runs.
 
-use rumormill_core::plan::Plan;
 use rumormill_core::plan::words::span;
-use rumormill_trace::{Run, RunFile};
+use rumormill_trace::{Mode, Run, RunFile};
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use super::totals::reports_only_sends;
 use crate::view::RunLine;
 
 /// Maximum number of faults listed individually.
@@ -42,11 +42,12 @@ pub(super) fn differing(runs: &[(RunLine, Run)]) -> Vec<SettingDiff> {
             add(name, &|file| if is_entered { json!(entered(file, name)) } else { resolved(file, name) });
         }
     }
-    add("topology", &|file| json!(file.topology));
-    add("latency", &|file| json!(file.plan.network.latency.to_string()));
-    add("network", &|file| json!(file.plan.network.conditions.to_string()));
+    add("topology", &|file| json!((!reports_only_sends(file)).then_some(&file.topology)));
+    let uses_plan = |file: &RunFile| file.mode != Mode::Reporter && !reports_only_sends(file);
+    add("latency", &|file| json!(uses_plan(file).then(|| file.plan.network.latency.to_string())));
+    add("network", &|file| json!(uses_plan(file).then(|| file.plan.network.conditions.to_string())));
     add("disk", &|file| json!(file.plan.disk));
-    add("faults", &|file| json!(faults(&file.plan)));
+    add("faults", &|file| json!(faults(file)));
     add("churn", &|file| json!(file.plan.churn));
     add("ends", &|file| json!(file.stop));
     add("time limit", &|file| json!(file.time_limit_s));
@@ -66,9 +67,12 @@ fn resolved(file: &RunFile, name: &str) -> Value {
     json!(file.parameters.0.get(name).map(ToString::to_string))
 }
 
-fn faults(plan: &Plan) -> String {
-    let faults = plan.schedule();
-    let shown = faults.iter().take(FAULTS_SHOWN).map(|timed| format!("{}: {}", span(timed.at), timed.fault));
+fn faults(file: &RunFile) -> String {
+    let faults = file.plan.schedule();
+    let shown = faults
+        .iter()
+        .take(FAULTS_SHOWN)
+        .map(|timed| format!("{}: {}", span(timed.at), timed.fault.describe(file.peers)));
     let shown = shown.collect::<Vec<_>>().join("; ");
     match faults.len().saturating_sub(FAULTS_SHOWN) {
         0 => shown,

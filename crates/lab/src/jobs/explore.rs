@@ -21,6 +21,7 @@ const NOT_YET: u8 = b'.';
 
 pub(crate) struct ExploreJob {
     values: Values,
+    time_limit_s: Option<f64>,
     seeds: (u64, u64),
     status: Mutex<ExploreStatus>,
 }
@@ -48,11 +49,11 @@ pub(crate) struct OutputDirs {
 
 impl ExploreJob {
     /// Prepares to explore the inclusive range `seeds`, which must contain at most [`SEEDS_MAX`] seeds.
-    pub(crate) fn new(values: Values, seeds: (u64, u64)) -> Self {
+    pub(crate) fn new(values: Values, time_limit_s: Option<f64>, seeds: (u64, u64)) -> Self {
         let count = usize::try_from((seeds.1 - seeds.0).saturating_add(1).min(SEEDS_MAX)).unwrap_or(0);
         let status =
             ExploreStatus { outcomes: vec![NOT_YET; count], done: 0, shrink: None, found: None, summary: None };
-        Self { values, seeds, status: Mutex::new(status) }
+        Self { values, time_limit_s, seeds, status: Mutex::new(status) }
     }
 
     /// Returns the numbers of tried and requested seeds.
@@ -142,6 +143,7 @@ impl ExploreJob {
             "job": job.id(),
             "experiment": job.experiment(),
             "values": self.values,
+            "time_limit_s": self.time_limit_s,
             "state": job.state(),
             "seeds": [self.seeds.0, self.seeds.1],
             "done": status.done,

@@ -125,7 +125,7 @@ impl Player {
                 return Ok(());
             }
         }
-        Err(format!("the recording has no event {}", id.0))
+        Err("the recording has no event with this id".into())
     }
 
     /// Restores the checkpoint if the seek goes backward, or if the checkpoint is ahead of the current position.

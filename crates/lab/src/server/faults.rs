@@ -30,12 +30,13 @@ pub(super) async fn inject(
     new: Result<Json<New>, JsonRejection>,
 ) -> Result<Json<Value>, ApiError> {
     let Json(New { fault }) = new?;
-    let timed = lab.work(move |lab| match lab.manager.find(&id)? {
-        Found::Live(run) => Ok(run.inject(fault)?),
+    let injected = lab.work(move |lab| match lab.manager.find(&id)? {
+        Found::Live(run) => Ok((run.inject(fault)?, run.file())),
         Found::Recorded(_) => Err(not_running("the run is not live in this lab")),
     });
-    let timed = timed.await??;
-    Ok(Json(json!({ "at_s": timed.at.as_secs_f64(), "text": timed.fault.to_string() })))
+    let (timed, file) = injected.await??;
+    let text = file.map_or_else(|| timed.fault.to_string(), |file| timed.fault.describe(file.peers));
+    Ok(Json(json!({ "at_s": timed.at.as_secs_f64(), "text": text })))
 }
 
 fn not_running(why: &str) -> ApiError {

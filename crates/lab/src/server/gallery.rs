@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::Lab;
 use super::error::{ApiError, ProblemJson};
 use crate::view::groups::PEERS_SHOWN_MAX;
-use rumormill_experiment::{Entry, Problem, Values};
+use rumormill_experiment::{Entry, Problem, ProgramKind, Values};
 use rumormill_run::Registry;
 use rumormill_run::checks;
 use rumormill_run::{Mode, Order, Resolved};
@@ -28,12 +28,16 @@ fn entry(entry: Entry, registry: &Registry) -> Value {
     match entry.experiment {
         Ok(experiment) => {
             // Listing does not start external programs, so their properties are unknown.
-            let properties =
-                experiment.program().map_or_else(|| registry.properties(&experiment.protocol), |_| Vec::new());
+            let program = experiment.program();
+            let properties = program.as_ref().map_or_else(|| registry.properties(&experiment.protocol), |_| Vec::new());
             let checked = checks::resolve(&experiment.check, &properties).unwrap_or_default();
             let mut body = serde_json::to_value(&experiment).unwrap_or_default();
             body["seed"] = experiment.seed().into();
             body["topic"] = experiment.topic().into();
+            body["explore"] = json!(experiment.variants(&Values::new()).first());
+            if program.is_some_and(|program| program.kind == ProgramKind::Reporter) {
+                body["network"] = "the program's own sockets".into();
+            }
             body["checks"] = json!(checked);
             body["properties"] = json!(properties);
             body["broken"] = Value::Null;

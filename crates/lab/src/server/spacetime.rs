@@ -164,7 +164,7 @@ pub(super) async fn cone(
         let run = lab.history.run(lab, &id)?;
         lab.history.answer(&run, &format!("cone {}", event.0), || {
             let cone = run.cone(event);
-            cone.map(|cone| cone_json(&cone)).ok_or_else(|| no_event(event))
+            cone.map(|cone| cone_json(&cone)).ok_or_else(no_event)
         })
     })
     .await?
@@ -214,7 +214,7 @@ pub(super) fn event_id(field: &str, text: &str) -> Result<EventId, ApiError> {
     text.trim().parse().map(EventId).map_err(|_| ApiError::bad(format!("{field}: \"{text}\" is not an event id")))
 }
 
-fn no_event(id: EventId) -> ApiError {
-    ApiError::not_found(format!("the recording has no event {}", id.0))
+fn no_event() -> ApiError {
+    ApiError::not_found("the recording has no event with this id")
         .next("the events of a live run can be queried a second after they happen")
 }

@@ -168,7 +168,10 @@ pub(super) async fn message(
         })?;
         let Some((new, body)) = repeated else { return recorded(lab, &id, &inspected.file, event) };
         let event = old.unwrap_or(new);
-        Ok(message_json(&event, &body.text, &body.bytes, body.bytes.len() as u64, "re-executed"))
+        // A lock-step program's message is its JSON text. Its size excludes the envelope that the encoding adds.
+        let is_wrapped = body.text.len() as u64 == event.bytes && body.bytes.len() > body.text.len();
+        let bytes = if is_wrapped { body.text.as_bytes() } else { &body.bytes };
+        Ok(message_json(&event, &body.text, bytes, bytes.len() as u64, "re-executed"))
     });
     Ok(Json(response.await??))
 }
@@ -209,12 +212,12 @@ pub(super) fn event_id(text: &str) -> Result<EventId, ApiError> {
 
 impl From<RewindError> for ApiError {
     fn from(error: RewindError) -> Self {
-        let text = error.to_string();
         match error {
             RewindError::NoMessage { .. } => {
-                Self::bad(text).next("choose an event that sends, delivers or drops a message")
+                Self::bad("the event has no message").next("choose an event that sends, delivers or drops a message")
             }
-            _ => Self::not_found(text),
+            RewindError::Event { .. } => Self::not_found("the run has no event with this id"),
+            _ => Self::not_found(error.to_string()),
         }
     }
 }
