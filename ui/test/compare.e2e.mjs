@@ -44,6 +44,9 @@ async function differentSeeds(lab, [one, , other]) {
     console.log(`        ${values} on the page, ${sent} in the traces`);
     return values[0] === sent[0] && values[1] === sent[1];
   });
+  await holds("the comparison begins with the parameters that differ", async () =>
+    /^Parameters that differ.*seed78/.test(await lab.page.textContent(`${id("compare")} section`)),
+  );
   await lab.picture("compare");
 }
 

@@ -63,15 +63,11 @@ function ComparisonBody({ ids }: { ids: string[] }) {
         </p>
       )}
       {!comparison && !known.error && <p class="empty">Comparing…</p>}
+      {comparison && <DifferingParameters of={comparison} />}
       {comparison && <FirstDifference of={comparison} />}
       <Thumbnails ids={ids} at={at} to={to} move={setAt} />
       <Overlays all={metrics} ids={ids} at={at} move={setAt} />
-      {comparison && (
-        <div class="compare-tables">
-          <Totals of={comparison} />
-          <DifferingParameters of={comparison} />
-        </div>
-      )}
+      {comparison && <Totals of={comparison} />}
     </div>
   );
 }
