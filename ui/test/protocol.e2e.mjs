@@ -145,6 +145,11 @@ async function membership(lab) {
       const count = [...cells.values()].filter((it) => it === value).length;
       return count > 0 && (await lab.number(`matrix-${value}`, "count")) === count;
     });
+  const fill = (value) => lab.page.getAttribute(`.matrix [data-value="${value}"]`, "fill");
+  await holds("alive is green and suspect is amber", async () => {
+    return (await fill("alive")) === "#009e73" && (await fill("suspect")) === "#e69f00";
+  });
+  await lab.picture("membership");
 }
 
 async function python(lab) {

@@ -7,6 +7,24 @@ import { loadPreference, savePreference } from "./preferences";
 const NAMES_MAX = 64;
 const known = new Map<string, string[]>();
 
+/** Roles and matrix values with a conventional colour: green, amber, red and grey. */
+const STATUS_SLOTS = new Map(
+  Object.entries({
+    alive: 2,
+    up: 2,
+    suspect: 1,
+    suspected: 1,
+    failed: 5,
+    dead: 5,
+    down: 5,
+    left: NAMES_MAX,
+  }),
+);
+/** The slots that cannot be mistaken for a status. */
+const NEUTRAL_SLOTS = [0, 3, 4, 7, 8, 10];
+
+const statusSlot = (name: string) => STATUS_SLOTS.get(name.toLowerCase());
+
 function slotOf(sort: string, model: RunModel, name: string): number {
   const key = `rumormill-${sort}:${model.communities[0] ?? ""}`;
   const names = known.get(key) ?? loadPreference(key)?.split("\n") ?? [];
@@ -15,6 +33,9 @@ function slotOf(sort: string, model: RunModel, name: string): number {
     names.push(name);
     savePreference(key, names.join("\n"));
   }
+  const neutral = sort === "kinds" ? names : names.filter((it) => statusSlot(it) === undefined);
+  if (neutral.length < names.length)
+    return statusSlot(name) ?? NEUTRAL_SLOTS[neutral.indexOf(name)] ?? NAMES_MAX;
   return names.includes(name) ? names.indexOf(name) : NAMES_MAX;
 }
 
