@@ -37,7 +37,7 @@ async function lasso(lab) {
   await lab.picture("break-lasso");
   await lab.click("partition");
   await holds("the selection can be partitioned from the rest", () =>
-    lab.is("toast", /partition: peers .* the rest/),
+    lab.is("toast", /partition: peers [\d, ]+ \| peers \d/),
   );
   await press(page, "Escape");
   await setDetails(page, { link: "1-2" });

@@ -323,6 +323,7 @@ async function tour(open) {
     "a first visit begins the tour",
     async () => (await lab.number("tour", "step")) === 1,
   );
+  await holds("the tour says what Rumormill does", () => lab.is("tour", /finds bugs/));
   await lab.picture("tour-1");
   await lab.click("experiment-flood");
   await holds(

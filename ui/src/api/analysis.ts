@@ -1,5 +1,6 @@
 // API for results computed from runs: metrics, comparisons, seed explorations and sweeps.
 
+import { withoutUnmeasured } from "../model/measured";
 import type { Histogram } from "../plot/histogram";
 import { post, request } from "./client";
 import type { LogLine, Mode, Outcome, Run, Value } from "./types";
@@ -69,6 +70,7 @@ export interface Exploration {
   summary?: Coverage | null;
   error?: string | null;
   values?: Record<string, Value>;
+  time_limit_s?: number | null;
 }
 
 /** Progress of shrinking a failing run. Each pair is [original, current]. */
@@ -138,7 +140,9 @@ const of = (id: string) => `/api/runs/${encodeURIComponent(id)}`;
 
 export const analysis = {
   metrics: (run: string, width: number, signal?: AbortSignal) =>
-    request<Metrics>(`${of(run)}/metrics?width=${width}`, { signal: signal ?? null }),
+    request<Metrics>(`${of(run)}/metrics?width=${width}`, { signal: signal ?? null }).then(
+      withoutUnmeasured,
+    ),
   compare: (runs: string[], signal?: AbortSignal) =>
     request<Comparison>(`/api/compare?runs=${runs.map(encodeURIComponent).join(",")}`, {
       signal: signal ?? null,

@@ -27,7 +27,7 @@ export class LabError extends Error {
   }
 }
 
-const UNREACHABLE = "The lab is not responding. Restart it with: rumormill lab";
+const UNREACHABLE = "The lab has stopped or is not responding. Restart it with: rumormill lab";
 const SIGNED_OUT =
   "This page is not authorized. Open the URL that the lab printed in the terminal.";
 

@@ -9,6 +9,10 @@ export interface Span {
   nanos: number;
 }
 
+export function secondsOf(span: Span): number {
+  return span.secs + span.nanos / 1e9;
+}
+
 /** Selects a subset of a run's peers. */
 export type Peers =
   | "all"

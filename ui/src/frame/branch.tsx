@@ -62,11 +62,11 @@ function Branch({ of }: { of: RunModel }) {
         <ul class="pairs" data-testid="branch-faults">
           {faults.map((fault, i) => (
             <li key={i}>
-              <span>{describeFault(fault)}</span>
+              <span>{describeFault(fault, of.size)}</span>
               <button
                 type="button"
                 class="plain"
-                aria-label={`Remove: ${describeFault(fault)}`}
+                aria-label={`Remove: ${describeFault(fault, of.size)}`}
                 onClick={() => changeBranch({ faults: faults.filter((_, j) => j !== i) })}
               >
                 Remove

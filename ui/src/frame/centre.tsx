@@ -11,6 +11,7 @@ import type { RunModel } from "../model/run";
 import { About } from "../setup/about";
 import { Gallery } from "../setup/gallery";
 import { SpacetimeView } from "../spacetime/view";
+import { labError } from "../state/gallery";
 import { openModel, runError, watchRun } from "../state/open-run";
 import { route, updateRoute, VIEWS, type View } from "../state/route";
 import { isOffered } from "../state/views";
@@ -63,15 +64,16 @@ export function Centre() {
       </main>
     );
   const of = openModel.value;
+  const problem = runError.value ?? labError.value;
   return (
     <main class="centre">
       <div class="views" role="tablist" aria-label="Views">
         <Tabs of={of} at={at.view} />
         {of && <Outcome of={of} />}
       </div>
-      {runError.value && (
-        <p class="notice" role="alert">
-          {runError.value}
+      {problem && (
+        <p class="notice" role="alert" data-testid="run-notice">
+          {problem}
         </p>
       )}
       {of ? (
@@ -79,7 +81,7 @@ export function Centre() {
           <OpenView of={of} view={at.view} />
         </section>
       ) : (
-        !runError.value && <p class="empty">Opening the run…</p>
+        !problem && <p class="empty">Opening the run…</p>
       )}
     </main>
   );

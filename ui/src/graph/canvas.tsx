@@ -145,9 +145,18 @@ export function GraphCanvas({ model, community, layout, branches, name }: Props)
         aria-label={`${plural(report?.units ?? 0, model.aggregated ? "group" : "peer")} and ${plural(report?.edges ?? 0, "link")}; the peer list is the text alternative`}
       />
       <svg class="overlay" ref={svg} aria-hidden="true" />
+      {!report && model.size > 0 && <GraphLoading />}
       {report && <GraphSummary model={model} report={report} layout={layout} branches={branches} />}
       {tip && <Tooltip {...tip} size={viewport?.size ?? { width: 0, height: 0 }} />}
     </div>
+  );
+}
+
+export function GraphLoading() {
+  return (
+    <p class="graph-empty" role="status" data-testid="graph-loading">
+      Loading the graph…
+    </p>
   );
 }
 

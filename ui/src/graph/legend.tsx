@@ -1,6 +1,7 @@
 // Legend of message kinds and neighbor relations, with colours and counts. A click toggles an entry.
 
 import { useState } from "preact/hooks";
+import { measuresBytes } from "../model/measured";
 import type { RunModel } from "../model/run";
 import { kindSlots } from "../state/colors";
 import { watchRun } from "../state/open-run";
@@ -27,12 +28,13 @@ export function Legend({ model }: { model: RunModel }) {
             const of = model.kindCounts[kind];
             if (!of) return null;
             const hidden = hiddenKinds.value.has(kind);
+            const size = measuresBytes(model.present) ? `, ${plural(of.bytes, "byte")}` : "";
             return (
               <li key={name}>
                 <button
                   type="button"
                   aria-pressed={!hidden}
-                  title={`${plural(of.sent, "message")}, ${plural(of.bytes, "byte")}. Click to ${hidden ? "show" : "hide"}.`}
+                  title={`${plural(of.sent, "message")}${size}. Click to ${hidden ? "show" : "hide"}.`}
                   onClick={() => toggleKind(kind)}
                 >
                   <i class="swatch" style={{ background: kindColor(slots[kind] ?? kind, dark) }} />

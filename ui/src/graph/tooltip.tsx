@@ -1,8 +1,10 @@
 // Tooltips of the graph.
 
 import { roleLabel } from "../model/caption";
+import { measuredBytes } from "../model/measured";
+import { natLabel } from "../model/nat";
 import type { RunModel } from "../model/run";
-import { bytes, exact, outOf, plural, span } from "../text/format";
+import { exact, outOf, plural, span } from "../text/format";
 import type { Size } from "./camera";
 import type { Branch } from "./layout/tree";
 import { bar } from "./settings";
@@ -63,7 +65,11 @@ export function tipOfUnit(
       .filter(([, , goal]) => goal > 0)
       .map(([t, now, goal]) => `${model.targets[t] ?? ""}: ${now}/${goal}`);
     const more = [...neighborLines(model, unit), ...firstDeliveryLines(model, unit, branches)];
-    return { title, at, lines: [roleLabel(model, unit), ...lines, ...more].filter(Boolean) };
+    return {
+      title,
+      at,
+      lines: [roleLabel(model, unit), natLabel(model, unit), ...lines, ...more].filter(Boolean),
+    };
   }
   const card = model.aggregated
     ? model.groups.list[groupOfUnit(unit)]
@@ -93,8 +99,10 @@ function firstDeliveryLines(model: RunModel, unit: Unit, branches: readonly Bran
 export function tipOfLink(viewport: Viewport, link: LinkSummary, at: [number, number]): Tip {
   const { model } = viewport;
   const [from, to] = [unitName(model, viewport, link.from), unitName(model, viewport, link.to)];
-  const kinds = link.kinds.map(
-    ([kind, count, size]) => `${model.kinds[kind] || "message"}: ${exact(count)}, ${bytes(size)}`,
+  const kinds = link.kinds.map(([kind, count, size]) =>
+    [`${model.kinds[kind] || "message"}: ${exact(count)}`, measuredBytes(model.present, size)]
+      .filter(Boolean)
+      .join(", "),
   );
   const lines = link.lost > 0 ? [...kinds, `${exact(link.lost)} lost`] : kinds;
   return { title: `${from} → ${to}: ${plural(link.count, "message")}`, lines, at };

@@ -8,7 +8,7 @@ import { Spread } from "../protocol/spread";
 import { watchRun } from "../state/open-run";
 import { route, selectedPeer, updateRoute } from "../state/route";
 import { graphedCommunities, networkProblem } from "../systems/chart-network/status";
-import { GraphCanvas } from "./canvas";
+import { GraphCanvas, GraphLoading } from "./canvas";
 import { Legend } from "./legend";
 import { PeerList } from "./peer-list";
 import { followPlan } from "./plan";
@@ -38,6 +38,7 @@ export function GraphView({ model }: { model: RunModel }) {
   const one = wanted === null ? -1 : names.indexOf(wanted);
   const shown = shownCommunities(names.length, one);
   const size = model.aggregated ? model.groups.list.length : model.peers.size;
+  const isLoading = size === 0 && (!model.hasHello || model.loading !== null);
   const now = layoutOf(model, layout.value);
   return (
     <div class={names.length > 1 ? "graph many" : "graph"}>
@@ -64,7 +65,8 @@ export function GraphView({ model }: { model: RunModel }) {
         )}
         <Dock model={model} />
       </div>
-      {size === 0 && (
+      {isLoading && <GraphLoading />}
+      {size === 0 && !isLoading && (
         <p class="graph-empty">{networkProblem(model) ?? "Waiting for the first peer to start."}</p>
       )}
       <Legend model={model} />

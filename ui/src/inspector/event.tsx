@@ -10,7 +10,7 @@ import type { RunModel } from "../model/run";
 import { resultText } from "../protocol/operations";
 import { cursor, seekEvent } from "../state/cursor";
 import { updateRoute } from "../state/route";
-import { bytes, exact, plural, span } from "../text/format";
+import { exact, plural, span } from "../text/format";
 import { describeCone } from "../text/sentences";
 import { formatDebugText } from "../text/values";
 import { EFFECTS_MAX, type Effects, effectsOf } from "./effects";
@@ -53,7 +53,8 @@ function useEvent(of: Run, id: string): EventDetails {
     };
     const load = async () => {
       const line = await fetchRecordedEvent(of, id, stop.signal);
-      if (!line) return add({ error: `The run has no event ${id}. It may not be recorded yet.` });
+      if (!line)
+        return add({ error: "The run has no event with this id. It may not be recorded yet." });
       add({ line });
       const cone = recording.cone(run, id, stop.signal).then((cone) => add({ cone }));
       const effects = effectsOf(of, line, stop.signal)
@@ -187,9 +188,7 @@ function Body({ known }: { known: EventDetails }) {
   const short = body.bytes.length / 2 < body.length;
   return (
     <section data-testid="message" data-source={body.source}>
-      <h3>
-        Message <span class="quiet number">{bytes(body.length)}</span>
-      </h3>
+      <h3>Message</h3>
       {body.text && <pre class="body-text">{formatDebugText(body.text)}</pre>}
       <table class="hex code">
         <caption class="unseen">Message bytes</caption>

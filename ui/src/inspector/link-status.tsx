@@ -1,7 +1,10 @@
 // Describes a link's conditions and latency at the cursor.
 
 import type { LinkStats } from "../api/recording";
+import { measuresLoss } from "../model/measured";
+import { natOf, Reach, reachOf } from "../model/nat";
 import { linkStateOf, type NetworkState } from "../model/network-state";
+import type { RunModel } from "../model/run";
 import { describeConditions } from "../text/faults";
 import { plural, span } from "../text/format";
 
@@ -11,16 +14,29 @@ interface Ends {
 }
 
 /** Shows the active faults on one direction of a link. */
-export function LinkConditions({ networkState, from, to }: Ends & { networkState: NetworkState }) {
+export function LinkConditions({
+  model,
+  networkState,
+  from,
+  to,
+}: Ends & { model: RunModel; networkState: NetworkState }) {
+  const reach = reachOf(natOf(model, from), natOf(model, to));
+  const isBlocked = reach === Reach.Never;
   const { apart, cut, own } = linkStateOf(networkState, from, to);
   const { everywhere } = networkState;
-  const lost = [cut ? "cut" : "", apart ? "partitioned" : ""].filter(Boolean);
+  const lost = [
+    cut ? "cut" : "",
+    apart ? "partitioned" : "",
+    isBlocked ? "blocked by NATs" : "",
+  ].filter(Boolean);
   const effective = own ?? everywhere;
   const quality = effective ? describeConditions(effective) : "good";
   const parts = [
     ...lost,
+    ...(isBlocked || reach === Reach.Always ? [] : [`receiver reachable ${reach}`]),
     ...(quality === "good" ? [] : [own ? quality : `${quality} (network default)`]),
   ];
+  if (parts.length === 0 && !measuresLoss(model.present)) return null;
   return (
     <p
       class="number"

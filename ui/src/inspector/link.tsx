@@ -4,11 +4,12 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useMemo } from "preact/hooks";
 import { followPlan } from "../graph/plan";
 import type { Edge } from "../model/edges";
+import { measuredBytes } from "../model/measured";
 import { NetworkHistory } from "../model/network-state";
 import type { RunModel } from "../model/run";
 import { watchRun } from "../state/open-run";
 import { updateRoute } from "../state/route";
-import { bytes, exact, span } from "../text/format";
+import { exact, span } from "../text/format";
 import { LinkFaultControls } from "./fault-controls";
 import { LinkReason } from "./link-reason";
 import { useLinkStats } from "./link-stats";
@@ -31,12 +32,12 @@ export function LinkPanel({ model, link }: { model: RunModel; link: [number, num
         <PeerName model={model} peer={from} /> and <PeerName model={model} peer={to} />
       </p>
       <Direction model={model} from={from} to={to} edges={edges}>
-        <LinkConditions networkState={networkState} from={from} to={to} />
+        <LinkConditions model={model} networkState={networkState} from={from} to={to} />
         <LinkLatency times={times?.there ?? null} from={from} to={to} />
         <LinkReason model={model} from={from} to={to} />
       </Direction>
       <Direction model={model} from={to} to={from} edges={back}>
-        <LinkConditions networkState={networkState} from={to} to={from} />
+        <LinkConditions model={model} networkState={networkState} from={to} to={from} />
         <LinkLatency times={times?.back ?? null} from={to} to={from} />
         <LinkReason model={model} from={to} to={from} />
       </Direction>
@@ -87,7 +88,15 @@ function Direction({ model, from, to, edges, children }: DirectionProps) {
       <h3>
         {model.peers.label(from)} → {model.peers.label(to)}
         <span class="number quiet">
-          {exact(count)} · {bytes(sum((e) => e.bytes))}
+          {[
+            exact(count),
+            measuredBytes(
+              model.present,
+              sum((e) => e.bytes),
+            ),
+          ]
+            .filter(Boolean)
+            .join(" · ")}
         </span>
       </h3>
       {children}
@@ -100,7 +109,8 @@ function Direction({ model, from, to, edges, children }: DirectionProps) {
               <li key={kind}>
                 <span>{model.kinds[kind] || "message"}</span>
                 <span class="number">
-                  {exact(cell.count)} <span class="quiet">{bytes(cell.bytes)}</span>
+                  {exact(cell.count)}{" "}
+                  <span class="quiet">{measuredBytes(model.present, cell.bytes)}</span>
                   {cell.lost > 0 && <span class="lost"> {exact(cell.lost)} lost</span>}
                 </span>
               </li>

@@ -26,14 +26,14 @@ export function Neighbors({ model, id }: { model: RunModel; id: number }) {
       </h3>
       <dl class="facts">
         {rows.map(([name, others]) => (
-          <Row key={name} name={name} others={others} model={model} />
+          <PeerRow key={name} name={name} others={others} model={model} />
         ))}
       </dl>
     </section>
   );
 }
 
-function Row({
+export function PeerRow({
   name,
   others,
   model,

@@ -1,8 +1,9 @@
 // Lists the peers with which the selected peer exchanged the most messages.
 
+import { measuredBytes } from "../model/measured";
 import type { RunModel } from "../model/run";
 import { updateRoute } from "../state/route";
-import { bytes, exact } from "../text/format";
+import { exact } from "../text/format";
 import type { Partner } from "./partners";
 
 const SHOWN = 6;
@@ -25,7 +26,7 @@ export function Partners({ title, list, model, link }: Props) {
       <h3>
         {title} {list.length === 1 ? "1 peer" : `${exact(list.length)} peers`}
         <span class="number quiet">
-          {exact(count)} · {bytes(size)}
+          {exact(count)} · {measuredBytes(model.present, size)}
         </span>
       </h3>
       <ul>

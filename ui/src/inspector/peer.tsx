@@ -7,6 +7,7 @@ import { watchRun } from "../state/open-run";
 import { Bar } from "../targets/bar";
 import { exact } from "../text/format";
 import { PeerFaultControls } from "./fault-controls";
+import { PeerNat } from "./nat";
 import { Neighbors } from "./neighbors";
 import { Partners } from "./partner-list";
 import { partners } from "./partners";
@@ -53,6 +54,7 @@ export function PeerPanel({ model, id }: { model: RunModel; id: number }) {
           <dd>{communities.join(", ")}</dd>
         </dl>
       )}
+      <PeerNat model={model} id={id} />
       <Neighbors model={model} id={id} />
       <StateSection model={model} id={id} />
       <Partners title="Sent to" list={to} model={model} link={(peer) => [id, peer]} />

@@ -1,13 +1,14 @@
 // Inspector sections for a run's parent, violations and fault plan.
 
 import type { Timed } from "../api/faults";
+import { secondsOf } from "../api/faults";
 import type { Run } from "../api/types";
 import { partitionAt } from "../model/partition";
 import { cursor, seek, seekEvent } from "../state/cursor";
 import { branchOpen, faultMode, planFaults, saveOpen } from "../state/faults";
 import { watchRun } from "../state/open-run";
 import { format, runRoute, updateRoute } from "../state/route";
-import { describeFault, secondsOf } from "../text/faults";
+import { describeFault } from "../text/faults";
 import { exact, span } from "../text/format";
 import { propertyLabel } from "../text/property-label";
 import { Heal } from "./fault-controls";
@@ -106,7 +107,7 @@ export function Faults({ run, now }: { run: Run; now: number }) {
             "Move the cursor back and select a peer to inject one in a branch."}
         </p>
       ) : (
-        <TimedList rows={rows} testid="faults" />
+        <TimedList rows={rows} size={run.peers} testid="faults" />
       )}
       {can === "branch" && (
         <button
@@ -124,14 +125,14 @@ export function Faults({ run, now }: { run: Run; now: number }) {
       {requests.length > 0 && (
         <>
           <h3>Requests</h3>
-          <TimedList rows={requests} testid="plan-requests" />
+          <TimedList rows={requests} size={run.peers} testid="plan-requests" />
         </>
       )}
     </section>
   );
 }
 
-function TimedList({ rows, testid }: { rows: readonly Row[]; testid: string }) {
+function TimedList({ rows, size, testid }: { rows: readonly Row[]; size: number; testid: string }) {
   return (
     <ul class="timed" data-testid={testid}>
       {rows.slice(0, SHOWN).map(({ at, fault, hand }, i) => (
@@ -140,7 +141,7 @@ function TimedList({ rows, testid }: { rows: readonly Row[]; testid: string }) {
             {span(secondsOf(at))}
           </button>
           <span>
-            {describeFault(fault)}
+            {describeFault(fault, size)}
             {hand && <span class="quiet"> · manual</span>}
           </span>
         </li>

@@ -1,5 +1,6 @@
-// Builds the caption beside a peer: its name or site, followed by its role or its target progress.
+// Builds the caption beside a peer: its name or site, followed by its NAT type and role, or else its target progress.
 
+import { hasNats, natOf } from "./nat";
 import { Status, statusLabel } from "./peers";
 import type { RunModel } from "./run";
 import { siteName } from "./sites";
@@ -30,6 +31,7 @@ export function captionOf(model: RunModel, peer: number): string {
     .filter(([, , goal]) => goal > 0)
     .map(([target, current, goal]) => `${model.targets[target] ?? ""}: ${current}/${goal}`);
   const hasCrashed = model.statusOf(peer) === Status.Crashed;
-  const state = hasCrashed ? [statusLabel(Status.Crashed)] : role ? [role] : targets;
-  return [name, ...state].filter(Boolean).join(", ");
+  const nat = hasNats(model) ? natOf(model, peer) : "";
+  const state = hasCrashed ? [statusLabel(Status.Crashed)] : role || nat ? [role] : targets;
+  return [name, nat, ...state].filter(Boolean).join(", ");
 }

@@ -1,7 +1,7 @@
 // Derives the active network faults from a run's plan. The rules match the simulator and the real link layer.
 
 import type { Conditions, Fault, Peers, Timed } from "../api/faults";
-import { secondsOf } from "../text/faults";
+import { secondsOf } from "../api/faults";
 import { resolve, type Sides, sidesOf } from "./partition";
 
 export type PeerPredicate = (peer: number) => boolean;
@@ -38,7 +38,7 @@ const NO_FAULTS: NetworkState = {
 };
 
 /** Converts a peer selector to a predicate. `size` is the number of peers in the run. */
-function predicateOf(peers: Peers, size: number): PeerPredicate {
+export function predicateOf(peers: Peers, size: number): PeerPredicate {
   if (peers === "all") return () => true;
   const numbers = new Set(resolve(peers, size) ?? []);
   return (peer) => numbers.has(peer);

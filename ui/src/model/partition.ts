@@ -1,7 +1,6 @@
 // Derives each peer's side of the active partition from the run's plan.
 
-import type { Fault, Peers, Timed } from "../api/faults";
-import { secondsOf } from "../text/faults";
+import { type Fault, type Peers, secondsOf, type Timed } from "../api/faults";
 
 export interface Sides {
   /** The side of each peer, indexed by peer number. Peers in no group form the last side. */

@@ -1,7 +1,9 @@
-// The panel beside the graph: the protocol's matrices, tables and operations, one at a time.
+// The panel beside the graph: the NATs, and the protocol's matrices, tables and operations, one at a time.
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
+import { Nats } from "../inspector/nat";
+import { hasNats } from "../model/nat";
 import { byTitle } from "../model/published";
 import type { RunModel } from "../model/run";
 import { watchRun } from "../state/open-run";
@@ -15,6 +17,7 @@ export function Dock({ model }: { model: RunModel }) {
   const [chosen, choose] = useState(0);
   const { matrices, tables, operationsTotal } = model.published;
   const panels: Panel[] = [];
+  if (hasNats(model) && !model.aggregated) panels.push(["NATs", <Nats model={model} />]);
   for (const [title, table] of byTitle(matrices))
     panels.push([title, <Matrix {...{ model, table }} />]);
   for (const [title, table] of byTitle(tables))

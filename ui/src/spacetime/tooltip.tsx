@@ -1,7 +1,9 @@
 // Tooltip text for the space-time diagram.
 
 import { describe } from "../log/format";
+import { measuresLoss } from "../model/measured";
 import type { RunModel } from "../model/run";
+import { openModel } from "../state/open-run";
 import { bytes, plural, span } from "../text/format";
 import { describeViolation } from "../text/sentences";
 import { countAt } from "./draw/density";
@@ -53,7 +55,10 @@ function arrowTooltip(arrow: Arrow, label: (peer: number) => string): TooltipTex
   const isStub = arrow.fromRow < 0 || arrow.toRow < 0;
   if (arrow.fromRow >= 0) lines.push(`sent at ${span(arrow.t0)}`);
   if (arrow.outcome === "lost") lines.push("lost in transit");
-  if (arrow.outcome === "in flight") lines.push("still in flight");
+  if (arrow.outcome === "in flight") {
+    const run = openModel.peek()?.present;
+    lines.push(run && !measuresLoss(run) ? "no delivery was reported" : "still in flight");
+  }
   if (arrow.outcome === "delivered") {
     const after = isStub ? "" : `, after ${span(arrow.t1 - arrow.t0)}`;
     lines.push(`delivered at ${span(arrow.t1)}${after}`);

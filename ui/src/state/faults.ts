@@ -79,7 +79,7 @@ async function injectNow(fault: Fault): Promise<void> {
   busy.value = true;
   try {
     const { at_s, text } = await inject(of.run.id, fault);
-    showToast(`At ${span(at_s)}: ${text || describeFault(fault)}.`);
+    showToast(`At ${span(at_s)}: ${text || describeFault(fault, of.size)}.`);
     refreshTimeline();
     await refreshRun();
   } catch (error) {

@@ -1,6 +1,7 @@
 // The cursor's position as text, and the message totals up to it.
 
 import { describe } from "../log/format";
+import { measuresBytes, measuresLoss } from "../model/measured";
 import type { RunModel } from "../model/run";
 import { cursor, inPast, seekTarget } from "../state/cursor";
 import { watchRun } from "../state/open-run";
@@ -61,29 +62,34 @@ function CursorPosition({ of }: { of: RunModel }) {
 function MessageTotals({ of }: { of: RunModel }) {
   watchRun();
   const { messages } = of.run;
+  const delivered = messages.delivered > 0 ? `, ${exact(messages.delivered)} delivered` : "";
   return (
     <dl class="figures">
       <Figure
         name="messages"
         value={count(messages.sent)}
-        title={`${exact(messages.sent)} sent, ${exact(messages.delivered)} delivered`}
+        title={`${exact(messages.sent)} sent${delivered}`}
         testid="messages-sent"
         data={messages.sent}
       />
-      <Figure
-        name="lost"
-        value={count(messages.dropped)}
-        title={`${plural(messages.dropped, "message")} lost`}
-        testid="messages-dropped"
-        data={messages.dropped}
-      />
-      <Figure
-        name=""
-        value={bytes(messages.bytes)}
-        title={`${plural(messages.bytes, "byte")} sent`}
-        testid="messages-bytes"
-        data={messages.bytes}
-      />
+      {measuresLoss(of.present) && (
+        <Figure
+          name="lost"
+          value={count(messages.dropped)}
+          title={`${plural(messages.dropped, "message")} lost`}
+          testid="messages-dropped"
+          data={messages.dropped}
+        />
+      )}
+      {measuresBytes(of.present) && (
+        <Figure
+          name=""
+          value={bytes(messages.bytes)}
+          title={`${plural(messages.bytes, "byte")} sent`}
+          testid="messages-bytes"
+          data={messages.bytes}
+        />
+      )}
     </dl>
   );
 }

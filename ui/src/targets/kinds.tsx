@@ -1,11 +1,12 @@
 // The table of message and byte counts by kind.
 
 import { kindColor } from "../graph/colors";
+import { measuredBytes, measuresLoss } from "../model/measured";
 import type { RunModel } from "../model/run";
 import { kindSlots } from "../state/colors";
 import { watchRun } from "../state/open-run";
 import { theme } from "../state/preferences";
-import { bytes, exact } from "../text/format";
+import { exact } from "../text/format";
 
 export function Kinds({ model }: { model: RunModel }) {
   watchRun();
@@ -37,7 +38,7 @@ export function Kinds({ model }: { model: RunModel }) {
                 {name || "message"}
               </th>
               <td class="number">{exact(of.sent)}</td>
-              <td class="number">{bytes(of.bytes)}</td>
+              <td class="number">{measuredBytes(model.present, of.bytes)}</td>
             </tr>
           ) : null;
         })}
@@ -46,13 +47,15 @@ export function Kinds({ model }: { model: RunModel }) {
         <tr>
           <th scope="row">total</th>
           <td class="number">{exact(messages.sent)}</td>
-          <td class="number">{bytes(messages.bytes)}</td>
+          <td class="number">{measuredBytes(model.present, messages.bytes)}</td>
         </tr>
         <tr>
           <th scope="row" class="quiet">
             lost
           </th>
-          <td class="number quiet">{exact(messages.dropped)}</td>
+          <td class="number quiet">
+            {measuresLoss(model.present) ? exact(messages.dropped) : "not measured"}
+          </td>
           <td />
         </tr>
       </tfoot>

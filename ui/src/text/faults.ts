@@ -1,14 +1,14 @@
 // Describes a run's plan in the same words as the lab, and parses durations entered by the user.
 
 import type { Conditions, DiskFault, Fault, Parameter, Peers, Span } from "../api/faults";
+import { secondsOf } from "../api/faults";
+import { sidesOf } from "../model/partition";
 import { exact, plural } from "./format";
 
 /** Maximum number of peers listed individually. */
 const SHOWN = 8;
-
-export function secondsOf(span: Span): number {
-  return span.secs + span.nanos / 1e9;
-}
+/** The largest run whose partitions are resolved to find out whether any peer is in no group. */
+const RESOLVED_MAX = 2000;
 
 /** Converts seconds to the plan's duration format. */
 export function spanOf(seconds: number): Span {
@@ -123,8 +123,25 @@ function clause(peers: Peers, [several, one]: [string, string], rest = ""): stri
 
 const HALVES = "peers from 0 to 50 % | peers from 50 to 100 %";
 
-/** Describes a fault in one line. */
-export function describeFault(fault: Fault): string {
+/** Lists the sides of a partition. Like the lab's `Fault::describe`, it names the remaining peers of a small run. */
+function describePartition(groups: Peers[], size: number): string {
+  const named = groups.map(describePeers).join(" | ");
+  if (named === HALVES) return "partition into two halves";
+  const resolved = size <= RESOLVED_MAX ? sidesOf(groups, size) : null;
+  if (!resolved || size > 2 * SHOWN) {
+    const hasRest = resolved?.counts.length !== groups.length;
+    return `partition: ${named}${hasRest ? " | the rest" : ""}`;
+  }
+  const peers = Array.from({ length: size }, (_, i) => i + 1);
+  const sides = resolved.counts
+    .map((_, side) => peers.filter((peer) => resolved.of[peer] === side))
+    .filter((numbers) => numbers.length > 0)
+    .map((numbers) => describePeers({ numbers }));
+  return sides.length > 1 ? `partition: ${sides.join(" | ")}` : "the network is not partitioned";
+}
+
+/** Describes a fault in one line. `size` is the number of peers in the run. */
+export function describeFault(fault: Fault, size = Number.POSITIVE_INFINITY): string {
   if (fault === "heal") return "all links are healed";
   if (fault === "drop_in_flight") return "partitions also drop messages in flight";
   if (fault === "wait") return "the run may complete from now on";
@@ -132,10 +149,7 @@ export function describeFault(fault: Fault): string {
     const { from, to } = fault.intercept.messages;
     return `messages from ${describePeers(from)} to ${describePeers(to)} are intercepted`;
   }
-  if ("partition" in fault) {
-    const groups = fault.partition.groups.map(describePeers).join(" | ");
-    return groups === HALVES ? "partition into two halves" : `partition: ${groups} | the rest`;
-  }
+  if ("partition" in fault) return describePartition(fault.partition.groups, size);
   if ("cut" in fault) {
     const [from, to] = [describePeers(fault.cut.from), describePeers(fault.cut.to)];
     return fault.cut.both ? `cut between ${from} and ${to}` : `cut from ${from} to ${to}`;

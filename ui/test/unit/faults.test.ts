@@ -1,6 +1,7 @@
 // Tests of parsing and describing manual faults, and of the inspector's state tree and hex dump.
 
 import { describe, expect, it } from "vitest";
+import { type Peers, secondsOf } from "../../src/api/faults";
 import type { Tree } from "../../src/api/recording";
 import type { Run } from "../../src/api/types";
 import {
@@ -18,7 +19,6 @@ import {
   formatDuration,
   formatParameter,
   parseDuration,
-  secondsOf,
   spanOf,
 } from "../../src/text/faults";
 import { line } from "./log-line";
@@ -77,6 +77,17 @@ describe("faults", () => {
     );
   });
 
+  it("mention the rest of a partition only if peers are left", () => {
+    const split = (size: number, ...groups: Peers[]) =>
+      describeFault({ partition: { groups } }, size);
+    expect(split(3, { numbers: [2] })).toBe("partition: peer 2 | peers 1, 3");
+    expect(split(3, { numbers: [1, 2, 3] })).toBe("the network is not partitioned");
+    expect(split(50, { numbers: [2] })).toBe("partition: peer 2 | the rest");
+    expect(split(50, { share: { from: 0, to: 0.2 } }, { share: { from: 0.2, to: 1 } })).toMatch(
+      /100 %$/,
+    );
+  });
+
   it("format resolved parameters with their units and totals", () => {
     const runs: [number, number][] = [
       [1, 1],
@@ -111,7 +122,7 @@ describe("faults", () => {
   it("are created for both directions of a link", () => {
     const both = parseLinkConditions([1, 2], "100ms", "30 %", true);
     if (!("faults" in both)) throw new Error(both.problem);
-    expect(both.faults.map(describeFault)).toEqual([
+    expect(both.faults.map((fault) => describeFault(fault))).toEqual([
       "from peer 1 to peer 2: 30 % loss, 100 ms slower",
       "from peer 2 to peer 1: 30 % loss, 100 ms slower",
     ]);

@@ -1,0 +1,68 @@
+// Derives each peer's NAT type from a run's plan, and which senders can pass it. The rules match the simulator.
+
+import type { Timed } from "../api/faults";
+import { secondsOf } from "../api/faults";
+import { type PeerPredicate, predicateOf } from "./network-state";
+import type { RunModel } from "./run";
+
+export const PUBLIC = "public";
+
+interface NatFault {
+  t: number;
+  has: PeerPredicate;
+  kind: string;
+}
+
+/** Each plan's NAT faults in time order. Captions need them for every peer in every frame. */
+const cache = new WeakMap<Timed[], NatFault[]>();
+
+function natFaults({ run }: RunModel): NatFault[] {
+  const faults = (run.plan as { faults?: Timed[] } | null | undefined)?.faults ?? [];
+  const known = cache.get(faults);
+  if (known) return known;
+  const nats = faults.flatMap(({ at, fault }) => {
+    if (typeof fault === "string" || !("nat" in fault)) return [];
+    const { peers, kind } = fault.nat;
+    return { t: secondsOf(at), has: predicateOf(peers, run.peers), kind: kind.replace("_", "-") };
+  });
+  nats.sort((a, b) => a.t - b.t);
+  cache.set(faults, nats);
+  return nats;
+}
+
+/** Returns whether the run has a NAT at any time. */
+export function hasNats(model: RunModel): boolean {
+  return natFaults(model).length > 0;
+}
+
+/** Returns a peer's NAT type at the cursor. */
+export function natOf(model: RunModel, peer: number): string {
+  return natFaults(model).findLast(({ t, has }) => t <= model.now && has(peer))?.kind ?? PUBLIC;
+}
+
+/** Formats a peer's NAT type: "symmetric NAT". Empty if the run has no NATs. */
+export function natLabel(model: RunModel, peer: number): string {
+  if (!hasNats(model)) return "";
+  const kind = natOf(model, peer);
+  return kind === PUBLIC ? kind : `${kind} NAT`;
+}
+
+/** When a receiver's NAT lets a message in. */
+export const Reach = {
+  Always: "always",
+  AfterAnySend: "after it contacts any peer",
+  AfterPuncture: "after it contacts the sender",
+  Never: "never",
+} as const;
+
+/** Returns when a peer behind a NAT of type `to` is reachable from one behind a NAT of type `from`. */
+export function reachOf(from: string, to: string): (typeof Reach)[keyof typeof Reach] {
+  if (to === PUBLIC) return Reach.Always;
+  if (to === "full-cone") return Reach.AfterAnySend;
+  // A symmetric NAT uses a new port for each destination, which a NAT that filters by port has not opened.
+  const filtersByPort = (kind: string) => kind === "port-restricted" || kind === "symmetric";
+  const ends = [from, to];
+  return ends.includes("symmetric") && ends.every(filtersByPort)
+    ? Reach.Never
+    : Reach.AfterPuncture;
+}
