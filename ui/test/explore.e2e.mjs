@@ -56,7 +56,14 @@ async function explained(lab) {
   await page.selectOption(id("param-bug"), "always-truncates");
   await page.click(`${id("explore-open")}:not([disabled])`);
   await lab.fill("explore-seeds", "1..40");
+  await holds("the dialog shows the values that differ from the form's", () =>
+    lab.is("search-values", /peers 3 instead of 5/),
+  );
+  await lab.picture("explore-dialog");
   await lab.click("explore-start");
+  await holds("the form shows the values that the search uses", async () => {
+    return (await page.inputValue(id("param-peers"))) === "3";
+  });
   await holds("an exploration shows its parameters, including the nemesis", () =>
     lab.is("explore-parameters", /bug = always-truncates.*nemesis = 3s/),
   );
@@ -88,6 +95,27 @@ async function explained(lab) {
   });
   await lab.picture("failure");
   await lab.darkPicture("failure");
+}
+
+async function formValues(lab) {
+  const { page } = lab;
+  await page.route("**/api/explore/*", async (route) => {
+    const job = await (await route.fetch()).json();
+    await route.fulfill({ json: { ...job, shrink: { tries: 1, faults: [2, 3], peers: [5, 3] } } });
+  });
+  await lab.load("#/experiment/raft");
+  await page.click(`${id("explore-open")}:not([disabled])`);
+  await lab.fill("explore-seeds", "1..1");
+  await lab.fill("explore-limit", "90");
+  await lab.click("search-value-peers");
+  await lab.click("explore-start");
+  await holds("a search can keep a default of the form", () =>
+    lab.is("explore-parameters", /nemesis = 3s · peers = 5.*time limit = 90 s/),
+  );
+  await holds("only a size that shrank has an arrow", () =>
+    lab.is("shrink", /^faults 3peers 5 → 3/),
+  );
+  await page.unrouteAll({ behavior: "wait" });
 }
 
 async function findsBug(lab) {
@@ -151,7 +179,8 @@ async function sweep(lab) {
 }
 
 async function tests(lab) {
-  for (const part of [findsBug, wall, shrunk, explained, sweep, withoutRaft]) await part(lab);
+  for (const part of [findsBug, wall, shrunk, explained, formValues, sweep, withoutRaft])
+    await part(lab);
 }
 
 await finish(() => visit(tests));

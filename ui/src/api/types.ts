@@ -32,6 +32,8 @@ export interface Experiment {
   stop: string;
   /** The seed set in the experiment's file, if any. */
   seed?: number | null;
+  /** The values that a search uses instead of the defaults. */
+  explore?: Record<string, Value>;
   /** The properties that the experiment checks. */
   checks?: string[];
   source: string;

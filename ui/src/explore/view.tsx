@@ -9,9 +9,10 @@ import {
   type ShrunkFailure,
 } from "../api/analysis";
 import { LabError, lab } from "../api/client";
-import { loadExperiments } from "../state/gallery";
+import { experiments, loadExperiments } from "../state/gallery";
 import { usePolled } from "../state/polled";
 import { format, go, runRoute } from "../state/route";
+import { adopt } from "../state/run-form";
 import { exact, outOf, percent, plural } from "../text/format";
 import { propertyLabel } from "../text/property-label";
 import { Mark, OutcomeGrid, outcomeLabel, tally } from "./outcome-grid";
@@ -37,6 +38,10 @@ export function ExploreView({ job }: { job: string }) {
     (now) => now.state !== "running",
   );
   const [refused, setRefused] = useState<string | null>(null);
+  const isLoaded = value !== null && experiments.value !== null;
+  useEffect(() => {
+    if (isLoaded) adopt({ ...value, mode: "sim", seed: value.seeds[0] });
+  }, [isLoaded]);
   const failedRun = value?.found?.run;
   useEffect(() => {
     if (!failedRun || job !== jobToOpen) return;
@@ -54,9 +59,13 @@ export function ExploreView({ job }: { job: string }) {
   };
   const runSeed = (seed: number) =>
     attempt(async () => {
-      const { experiment, values } = value;
+      const { experiment, values, time_limit_s } = value;
       const order = { experiment, values: values ?? {}, as: "sim" as const, seed, speed: "max" };
-      go(runRoute(await lab.start({ ...order, record: true })));
+      go(
+        runRoute(
+          await lab.start({ ...order, record: true, ...(time_limit_s ? { time_limit_s } : {}) }),
+        ),
+      );
     });
   return (
     <div class="page-view" data-testid="explore" data-state={value.state} data-done={value.done}>
@@ -66,6 +75,7 @@ export function ExploreView({ job }: { job: string }) {
       <p class="quiet" data-testid="explore-parameters">
         {Object.entries(value.values ?? {})
           .map(([name, given]) => `${name} = ${given}`)
+          .concat(value.time_limit_s ? `time limit = ${value.time_limit_s} s` : [])
           .join(" · ")}
       </p>
       <Progress of={value} stop={() => void attempt(() => analysis.stopExploration(job))} />
@@ -176,11 +186,12 @@ function CoverageSummary({ of }: { of: Coverage }) {
   );
 }
 
+/** A size, after its original if it has shrunk. Faults can grow in number, because a rate becomes single faults. */
 function Pair({ name, of }: { name: string; of: [number, number] | undefined }) {
-  if (!of) return null;
+  if (!of?.some((size) => size > 0)) return null;
   return (
     <li data-pair={name}>
-      {name} <span class="number">{exact(of[0])}</span> →{" "}
+      {name} {of[1] < of[0] && <span class="number">{exact(of[0])} → </span>}
       <strong class="number">{exact(of[1])}</strong>
     </li>
   );
@@ -207,7 +218,7 @@ function ShrunkSummary({ of }: { of: ShrunkFailure }) {
   return (
     <section data-testid="found" data-run={of.run ?? ""} data-event={of.event ?? ""}>
       <h2>Smallest failing case</h2>
-      <p>{of.text}</p>
+      <p class="found-text">{of.text}</p>
       <p>
         Saved as the experiment{" "}
         <button
@@ -223,7 +234,8 @@ function ShrunkSummary({ of }: { of: ShrunkFailure }) {
         <p>
           <a class="primary" href={format(shrunkRoute)} data-testid="open-found">
             Open the failure
-          </a>
+          </a>{" "}
+          {of.event && <span class="quiet">to see the steps that cause it.</span>}
         </p>
       )}
     </section>

@@ -6,7 +6,7 @@ import { analysis } from "../api/analysis";
 import { LabError } from "../api/client";
 import { Dialog } from "../frame/dialog";
 import { go } from "../state/route";
-import { experiment, isModified, mode, ready, values } from "../state/run-form";
+import { experiment, isModified, mode, ready, settings, values } from "../state/run-form";
 import { plural } from "../text/format";
 import { parameterLabel } from "./field";
 import { listedPoints, seedRange } from "./ranges";
@@ -105,7 +105,11 @@ const sentence = (error: unknown) => (error instanceof LabError ? error.sentence
 
 function Explore({ close }: { close: () => void }) {
   const [seeds, setSeeds] = useState("1..100");
-  const [limit, setLimit] = useState("");
+  const [limit, setLimit] = useState(settings.peek().time_limit_s);
+  const [declined, setDeclined] = useState<Record<string, boolean>>({});
+  const suggested = Object.entries(experiment.value?.explore ?? {}).filter(
+    ([name, value]) => !isModified(name) && String(value) !== String(values.value[name]),
+  );
   const [refused, setRefused] = useState<string | null>(null);
   const range = seedRange(seeds);
   const submit = async (event: Event) => {
@@ -114,13 +118,12 @@ function Explore({ close }: { close: () => void }) {
     const seconds = Number(limit);
     if (limit.trim() && !(seconds > 0))
       return setRefused("time limit: enter a positive number of seconds, or leave it empty");
-    // Send only the changed values, because an experiment can have separate defaults for exploration.
-    const changed = Object.entries(values.value).filter(([name]) => isModified(name));
+    const accepted = suggested.filter(([name]) => !declined[name]);
     try {
       const job = await analysis.explore({
         ...{
           experiment: experiment.value?.name ?? "",
-          values: Object.fromEntries(changed),
+          values: { ...values.value, ...Object.fromEntries(accepted) },
           seeds: range.seeds,
         },
         ...(limit.trim() ? { time_limit_s: seconds } : {}),
@@ -137,6 +140,27 @@ function Explore({ close }: { close: () => void }) {
         Simulates the experiment once per seed with the parameters in the form. The first run that
         fails or violates a property is shrunk and saved, and you can open it at the failure.
       </p>
+      {suggested.length > 0 && (
+        <fieldset class="search-values" data-testid="search-values">
+          <legend>
+            The experiment has its own values for a search. Untick one to keep the form's.
+          </legend>
+          {suggested.map(([name, value]) => (
+            <label key={name}>
+              <input
+                type="checkbox"
+                data-testid={`search-value-${name}`}
+                checked={!declined[name]}
+                onChange={() => setDeclined({ ...declined, [name]: !declined[name] })}
+              />
+              <span>
+                {parameterLabel(name)} <strong>{String(value)}</strong>{" "}
+                <span class="quiet">instead of {String(values.value[name])}</span>
+              </span>
+            </label>
+          ))}
+        </fieldset>
+      )}
       <TextField
         name="explore-seeds"
         label="seeds"

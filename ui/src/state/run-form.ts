@@ -152,8 +152,8 @@ export function canAdopt(run: Run): boolean {
   return of != null && of.broken === null;
 }
 
-/** Fills the form with the values that a run was started with. */
-export function adopt(run: Run): void {
+/** Fills the form with the values that a run or an exploration was started with. */
+export function adopt(run: Pick<Run, "experiment" | "values" | "mode" | "seed">): void {
   const of = experiments.peek()?.find((e) => e.name === run.experiment);
   if (!of) return;
   const known = Object.entries(run.values ?? {}).filter(([name]) =>
