@@ -25,7 +25,7 @@ export const STEPS: readonly Step[] = [
   {
     title: "Find a bug",
     text: "Rumormill finds bugs by running a protocol with many seeds, each with different faults. To search an experiment, choose Configure, then Explore seeds. To watch one run, click it.",
-    at: ['[data-testid="experiment-flood"]', ".landing"],
+    at: ['.card:has([data-testid="experiment-flood"])', ".landing"],
     side: "right",
     done: () => openModel.value !== null,
   },
