@@ -3,10 +3,11 @@
 use std::time::{Duration, Instant as Wall};
 
 use crate::{Checked, Simulated};
+use rumormill_core::explanation::Explanation;
 use rumormill_core::plan::Timed;
 use rumormill_core::{Instant, Outcome};
-use rumormill_sim::Status;
-use rumormill_trace::{Messages, Target};
+use rumormill_sim::{Settings, Status};
+use rumormill_trace::{Messages, RunFile, Target};
 
 use super::handle::{FaultRequest, InjectError};
 use super::start::{End, Running};
@@ -17,6 +18,13 @@ const SLICE: Duration = Duration::from_millis(40);
 
 /// The interval between the steps of a paced run.
 const TICK: Duration = Duration::from_millis(20);
+
+/// Explaining repeats a run dozens of times, so it is skipped for runs with more activations or wall-clock time.
+const EXPLAINED_EVENTS_MAX: u64 = 100_000;
+const EXPLAINED_BUSY_MAX: Duration = Duration::from_secs(5);
+
+/// After this wall-clock time, an explanation uses what its replays have found so far.
+const EXPLAIN_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl Running {
     pub(super) fn simulate(&mut self) -> End {
@@ -38,6 +46,19 @@ impl Running {
         End { outcome, digest: Some(report.digest.to_string()), error }
     }
 
+    /// Explains a checked simulation that failed, by running it again. A stop request ends the replays early.
+    pub(super) fn explain(&self, file: &RunFile) -> Option<Explanation> {
+        let has_failed = matches!(file.outcome?, Outcome::Violated | Outcome::TimeLimit | Outcome::Failed);
+        let is_small = file.events <= EXPLAINED_EVENTS_MAX && self.busy <= EXPLAINED_BUSY_MAX;
+        // Only a simulation has a digest.
+        if !has_failed || !is_small || file.digest.is_none() || file.checks.is_empty() {
+            return None;
+        }
+        let (settings, began) = (Settings { plan: file.plan.clone(), ..self.resolved.settings() }, Wall::now());
+        let is_cancelled = || self.control.is_stopped() || began.elapsed() > EXPLAIN_TIMEOUT;
+        self.protocol.subject(&file.checks)?.explain(&settings, &is_cancelled).ok()?
+    }
+
     fn drive(&mut self, simulation: &mut dyn Simulated) -> (Outcome, Option<String>) {
         let order = &self.resolved.order;
         let speed = order.speed;
@@ -57,6 +78,7 @@ impl Running {
             pace.set(self.control.lock().speed.unwrap_or(speed));
             let begun = Wall::now();
             let ended = simulation.run_until(pace.next());
+            self.busy += begun.elapsed();
             let status = simulation.status();
             self.publish(status.now, self.progress(&status));
             if let Some(outcome) = ended {

@@ -2,7 +2,7 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Instant as Wall;
+use std::time::{Duration, Instant as Wall};
 
 use crate::Runnable;
 use crate::cluster::Cluster;
@@ -57,6 +57,7 @@ pub(super) fn start(
         wants_events: recorder.is_some() || observer.wants_events(),
         sinks: EventSinks(Arc::new(Mutex::new(Consumers { recorder, observer, trace_checker: None }))),
         began: Wall::now(),
+        busy: Duration::ZERO,
     };
     let thread = std::thread::Builder::new().name(format!("run {}", file.experiment));
     let thread = thread.spawn(move || run.execute()).map_err(StartError::Thread)?;
@@ -74,6 +75,8 @@ pub(super) struct Running {
     pub(super) wants_events: bool,
     pub(super) sinks: EventSinks,
     pub(super) began: Wall,
+    /// The wall-clock time spent simulating, without the sleeps of a paced run.
+    pub(super) busy: Duration,
 }
 
 /// The result of a run, which goes into its run file with the final progress.
@@ -106,6 +109,11 @@ impl Running {
         self.control.close();
         let file = self.ended(end);
         let out = &mut *self.sinks.lock();
+        if let Some(recorder) = &out.recorder
+            && let Some(explanation) = self.explain(&file)
+        {
+            recorder.save_explanation(&explanation);
+        }
         let file = match out.recorder.take() {
             None => file,
             Some(recorder) => recorder.finish(file.clone()).unwrap_or_else(|error| {

@@ -4,6 +4,7 @@
 //! runs/2026-11-20T03-31-07Z-flood-42/
 //!   run.json                 a RunFile
 //!   events-00000.parquet     the events, in segments that are complete files
+//!   explanation.json         the steps that led to a failure, if a simulation failed
 //!   report.html              one self-contained page to share
 //! ```
 //!
@@ -20,6 +21,7 @@ mod deprecated;
 mod disk;
 mod done;
 mod events;
+mod explanation_file;
 mod export;
 mod fuzz;
 mod hash;
