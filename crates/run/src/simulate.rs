@@ -56,7 +56,10 @@ impl Running {
         }
         let (settings, began) = (Settings { plan: file.plan.clone(), ..self.resolved.settings() }, Wall::now());
         let is_cancelled = || self.control.is_stopped() || began.elapsed() > EXPLAIN_TIMEOUT;
-        self.protocol.subject(&file.checks)?.explain(&settings, &is_cancelled).ok()?
+        let mut explanation = self.protocol.subject(&file.checks)?.explain(&settings, &is_cancelled).ok()??;
+        let remark = "The replays ended early, so a shorter explanation or a nearer passing run may exist.";
+        explanation.remarks.extend(is_cancelled().then(|| remark.into()));
+        Some(explanation)
     }
 
     fn drive(&mut self, simulation: &mut dyn Simulated) -> (Outcome, Option<String>) {
