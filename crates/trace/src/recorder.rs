@@ -6,6 +6,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant, SystemTime};
 
+use rumormill_core::Outcome;
 use rumormill_core::chart::Chart;
 use rumormill_core::trace::{Event, Sink};
 
@@ -198,7 +199,8 @@ impl Recorder {
             ..file
         };
         // The report is written first, so that a run marked as ended has one.
-        let run = if file.violations.is_empty() { None } else { Run::at(&self.folder).ok() };
+        let has_passed = file.violations.is_empty() && file.outcome == Some(Outcome::Completed);
+        let run = if has_passed { None } else { Run::at(&self.folder).ok() };
         let report = page(&file, &mut aggregates, &[], run.as_ref());
         let written = write_file(self.folder.join("report.html"), report.as_bytes());
         let written = written.and(write_run_file(&self.folder, &file));

@@ -90,6 +90,7 @@ pub enum OpenError {
 
 impl Run {
     /// Opens a run by its name in the folder `runs` or by its path. The name `latest` selects the newest run.
+    /// The path of a `report.html` gives the run's settings and outcome without its events, which suffices to replay it.
     ///
     /// # Errors
     /// When there is no such run, or its `run.json` cannot be read. Corrupt segments are not an error: see
@@ -102,6 +103,12 @@ impl Run {
         }
         match Self::named(run, runs) {
             Err(OpenError::NotFound { .. }) if Path::new(run).join("run.json").is_file() => Self::at(Path::new(run)),
+            Err(OpenError::NotFound { .. }) if run.ends_with(".html") => Ok(Self {
+                folder: run.into(),
+                file: crate::report::read_embedded(run.as_ref())?,
+                segments: Arc::default(),
+                damage: vec![Damage { file: run.into(), why: "a report has no events; use `rumormill replay`".into() }],
+            }),
             opened => opened,
         }
     }

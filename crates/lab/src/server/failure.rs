@@ -1,31 +1,39 @@
-//! The route that explains a run's violations.
+//! The routes that explain a run's failure and download its report.
 
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
-use axum::response::Response;
-use serde_json::json;
+use axum::http::header::CONTENT_DISPOSITION;
+use axum::response::{Html, IntoResponse, Response};
+use rumormill_trace::Explanation;
+use serde_json::{Value, json};
 
 use super::Lab;
+use super::error::ApiError;
 
 /// Maximum number of violations that are explained.
 const EXPLAINED_MAX: usize = 5;
 
 /// `GET /api/runs/{id}/failure`: for each violation, its event, the peers involved and an HTML explanation.
-pub(super) async fn failure(
-    State(lab): State<Arc<Lab>>,
-    Path(id): Path<String>,
-) -> Result<Response, super::error::ApiError> {
+/// `outcome` has the same for a run that failed without a violation.
+pub(super) async fn failure(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> Result<Response, ApiError> {
     lab.work(move |lab| {
         let run = lab.history.run(lab, &id)?;
         lab.history.answer(&run, "failure", || {
-            let explained = run.file().violations.iter().take(EXPLAINED_MAX).map(|violation| {
-                let explanation = run.explain(violation);
-                let event = explanation.event.map(|event| event.0.to_string());
-                json!({ "property": violation.property, "event": event, "peers": explanation.peers, "html": explanation.html })
-            });
-            Ok(json!({ "violations": explained.collect::<Vec<_>>() }))
+            let violations = run.file().violations.iter().take(EXPLAINED_MAX);
+            let violations: Vec<_> = violations.map(|it| to_json(Some(&it.property), &run.explain(it))).collect();
+            Ok(json!({ "violations": violations, "outcome": run.explain_outcome().map(|it| to_json(None, &it)) }))
         })
     })
     .await?
+}
+
+fn to_json(property: Option<&str>, Explanation { event, peers, html, .. }: &Explanation) -> Value {
+    json!({ "property": property, "event": event.map(|event| event.0.to_string()), "peers": peers, "html": html })
+}
+
+/// `GET /api/runs/{id}/report.html`: the report as a download. It is rendered again, so that old runs get a replayable one.
+pub(super) async fn report(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> Result<Response, ApiError> {
+    let html = lab.work(move |lab| lab.history.run(lab, &id).map(|run| rumormill_trace::report(&run))).await??;
+    Ok(([(CONTENT_DISPOSITION, "attachment; filename=\"report.html\"")], Html(html)).into_response())
 }

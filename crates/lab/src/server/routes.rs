@@ -36,6 +36,7 @@ pub(super) fn routes(lab: Arc<Lab>) -> Router {
         .route("/runs/{id}/stop", post(runs::stop))
         .route("/runs/{id}/speed", post(runs::speed))
         .route("/runs/{id}/failure", get(failure::failure))
+        .route("/runs/{id}/report.html", get(failure::report))
         .route("/runs/{id}/log", get(log::lines))
         .route("/runs/{id}/live", get(runs::live))
         .route("/runs/{id}/timeline", get(timeline::timeline))

@@ -19,6 +19,7 @@ use crate::summary::{Summary, Tally};
 use crate::{Link, Meter, Metrics, Run, RunFile, State};
 pub use failure::Explanation;
 use formatting::{bytes, count, seconds};
+pub(crate) use rerun::read_embedded;
 
 /// A value longer than this gets its own row.
 const LONG: usize = 40;
@@ -260,6 +261,7 @@ impl Page<'_> {
                 xml(&self.file.experiment)
             )?;
         }
+        rerun::embed(f, self.file)?;
         writeln!(f, "</html>")
     }
 }

@@ -1,10 +1,16 @@
-//! The commands that reproduce a run.
+//! The commands that reproduce a run, and the copy of `run.json` that lets a report be replayed by itself.
 
-use std::fmt::Write;
+use std::fmt::{self, Write};
+use std::path::Path;
 
+use rumormill_core::Outcome;
 use serde_json::Value;
 
-use crate::{Mode, RunFile, State};
+use crate::disk::read_bounded;
+use crate::{Mode, OpenError, RunFile, State};
+
+/// The start tag of the embedded `run.json`, as a browser also writes it when it saves the page.
+const EMBEDDED: &str = r#"<pre id="run-json" hidden="">"#;
 
 pub(super) struct Command {
     pub line: String,
@@ -14,15 +20,50 @@ pub(super) struct Command {
 /// Returns the commands that reproduce this run, the most exact first.
 pub(super) fn commands(file: &RunFile) -> Vec<Command> {
     let mut commands = Vec::new();
-    if file.mode == Mode::Sim && file.state == State::Ended && file.digest.is_some() {
-        let line = format!("rumormill replay {}", quoted(&file.name));
-        commands.push(Command { line, purpose: "replays the recording and compares digests" });
+    if is_replayable(file) {
+        let purpose = "repeats this run exactly, from this file and the protocol's code";
+        commands.push(Command { line: "rumormill replay report.html".into(), purpose });
+        // A failure's experiment is often a shrunk one, which the reader does not have.
+        if file.outcome != Some(Outcome::Completed) || file.by_hand > 0 {
+            return commands;
+        }
     }
     // A branch cannot be reproduced from its experiment alone.
     if matches!(file.mode, Mode::Sim | Mode::Processes) && file.parent.is_none() && !file.experiment.is_empty() {
-        commands.push(Command { line: run(file), purpose: "runs the experiment again" });
+        let purpose = match file.by_hand {
+            0 => "runs the experiment again",
+            _ => "runs the experiment again, without the manual faults",
+        };
+        commands.push(Command { line: run(file), purpose });
     }
     commands
+}
+
+fn is_replayable(file: &RunFile) -> bool {
+    let has_finished = file.state == State::Ended && file.outcome != Some(Outcome::Stopped);
+    file.mode == Mode::Sim && has_finished && file.digest.is_some()
+}
+
+/// Writes the run file of a replayable run. JSON escapes replace the characters that are special in HTML.
+pub(super) fn embed(f: &mut fmt::Formatter<'_>, file: &RunFile) -> fmt::Result {
+    if !is_replayable(file) {
+        return Ok(());
+    }
+    let json = serde_json::to_string(file).map_err(|_| fmt::Error)?;
+    writeln!(f, "{EMBEDDED}{}</pre>", json.replace('<', r"\u003c").replace('>', r"\u003e").replace('&', r"\u0026"))
+}
+
+/// Reads the run file in a report.
+pub(crate) fn read_embedded(path: &Path) -> Result<RunFile, OpenError> {
+    let html =
+        read_bounded(path, 2 * RunFile::BYTES_MAX).map_err(|source| OpenError::Read { path: path.into(), source })?;
+    let file = match String::from_utf8_lossy(&html).split_once(EMBEDDED).and_then(|(_, rest)| rest.split_once('<')) {
+        Some((json, _)) => RunFile::parse(json.as_bytes()),
+        None => {
+            Err("not a complete report of a finished simulation; download it again, or pass the run's folder".into())
+        }
+    };
+    file.map_err(|why| OpenError::Malformed { path: path.into(), why })
 }
 
 fn run(file: &RunFile) -> String {
@@ -67,6 +108,7 @@ mod tests {
             experiment: "flood".into(),
             seed: 7,
             state: State::Ended,
+            outcome: Some(Outcome::Completed),
             digest: Some("ab".into()),
             values: json!({ "peers": 10, "messages": "100 if peerid == 1 else 0", "loss": 0.3, "name": "it's", "none": null }),
             ..RunFile::default()
@@ -75,13 +117,17 @@ mod tests {
         assert_eq!(
             lines(&file),
             [
-                "rumormill replay a-flood-7",
+                "rumormill replay report.html",
                 r"rumormill run flood --seed 7 --set loss=0.3 --messages '100 if peerid == 1 else 0' --set 'name=it'\''s' --peers 10",
             ]
         );
         let real = RunFile { mode: Mode::Processes, values: json!({}), ..file.clone() };
         assert_eq!(lines(&real), ["rumormill run flood --seed 7 --as processes"]);
+        let failed = RunFile { outcome: Some(Outcome::Violated), ..file.clone() };
+        let manual = RunFile { by_hand: 1, ..file.clone() };
         let branch = RunFile { parent: Some(Parent { run: "a".into(), at_s: 1.0 }), ..file };
-        assert_eq!(lines(&branch), ["rumormill replay a-flood-7"]);
+        for file in [failed, manual, branch] {
+            assert_eq!(lines(&file), ["rumormill replay report.html"]);
+        }
     }
 }

@@ -318,12 +318,15 @@ fn report_shows_violation_causes_and_replay_command() {
         violations: vec![violation, at_end],
         ..recorder.file().clone()
     };
-    let name = recorder.finish(end).unwrap().name;
+    let file = recorder.finish(end).unwrap();
+    assert_eq!(Run::open(folder.join("report.html").to_str().unwrap(), runs.path()).unwrap().file(), &file);
     let page = fs::read_to_string(folder.join("report.html")).unwrap();
-    assert!(page.contains(&format!("rumormill replay {name}")) && page.contains("Branched from another at 10 ms"));
+    assert!(page.contains("rumormill replay report.html") && page.contains("Branched from another at 10 ms"));
     assert!(page.contains("◆ never &lt;told&gt;</span> violated at 35 ms at peer 3") && page.contains("too late"));
     assert_eq!(page.matches("<section class=\"failure\"").count(), 2);
     assert!(page.contains(&format!("class=\"here\" data-event=\"{}\"", arrived.id.0)), "{page}");
+    let detected_later = Violation { at_s: 0.5, ..file.violations[0].clone() };
+    assert!(Run::at(&folder).unwrap().explain(&detected_later).html.contains("violated at 500 ms"));
     let opened = page.matches('<').count() - page.matches("</").count();
     let void = ["<!", "<meta"].iter().map(|tag| page.matches(tag).count()).sum::<usize>() + page.matches("/>").count();
     assert_eq!(opened - void, page.matches("</").count(), "every tag is closed");

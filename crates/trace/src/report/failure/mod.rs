@@ -1,24 +1,28 @@
-//! The explanation of a violation as HTML, for both `report.html` and the lab's page. `failure.css` styles it.
+//! The explanation of a failure as HTML, for both `report.html` and the lab's page. `failure.css` styles it.
 
 mod diagram;
 mod select;
+mod story;
+mod views;
 
-use std::fmt::Write;
+use std::fmt::{self, Display};
 
-use rumormill_core::Instant;
+use rumormill_core::explanation::Explanation as Story;
 use rumormill_core::property::label;
 use rumormill_core::trace::{Event, EventId, Kind};
+use rumormill_core::{Instant, Outcome};
 
 use super::formatting::seconds;
 use crate::export::xml;
 use crate::{Operation, Run, RunFile, Violation};
 use diagram::Diagram;
 use select::Evidence;
+use views::Views;
 
 /// The number of violations that a report explains; it only lists the others.
 const EXPLAINED_MAX: usize = 5;
 
-/// Why a property was violated.
+/// Why a run failed.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Explanation {
@@ -34,34 +38,93 @@ impl Run {
     /// Explains one of this run's violations. Operations that its text mentions as `#ID` form the witness.
     #[must_use]
     pub fn explain(&self, violation: &Violation) -> Explanation {
-        let evidence = Evidence::of(self, violation);
-        let html = section(violation, &evidence);
-        Explanation { event: evidence.focus.map(|focus| focus.id), peers: evidence.peers.into_iter().collect(), html }
+        explain(self, violation, self.file().violations.first() == Some(violation))
+    }
+
+    /// Explains a run that failed or reached its time limit without violating a property.
+    #[must_use]
+    pub fn explain_outcome(&self) -> Option<Explanation> {
+        outcome(self.file()).map(|failure| explain(self, &failure, true))
     }
 }
 
-/// Renders a section for each violation.
+/// Describes an error or a time limit as a violation without a property.
+fn outcome(file: &RunFile) -> Option<Violation> {
+    let text = match (file.outcome.filter(|_| file.violations.is_empty())?, file.error.as_deref()) {
+        (Outcome::TimeLimit, Some(error)) => format!("The time limit was reached: {error}"),
+        (Outcome::TimeLimit, None) => "The time limit was reached.".into(),
+        (Outcome::Failed, error) => error?.into(),
+        _ => return None,
+    };
+    Some(Violation { property: String::new(), at_s: file.virtual_seconds, event: None, peer: 0, text })
+}
+
+/// The stored explanation is about the run's first failure. Others have only the trace.
+fn explain(run: &Run, violation: &Violation, is_first: bool) -> Explanation {
+    let (mut evidence, story) = (Evidence::of(run, violation), is_first.then(|| run.explanation()).flatten());
+    if let Some(story) = &story {
+        story::select(story, run, &mut evidence);
+    }
+    let until_s = witness_end(violation, &evidence).unwrap_or(violation.at_s);
+    let views = Views::of(run.events().flatten(), &evidence.peers, until_s).with_causes(run);
+    let html = section(violation, &evidence, &views, story.as_ref()).to_string();
+    Explanation { event: evidence.focus.map(|focus| focus.id), peers: evidence.peers.into_iter().collect(), html }
+}
+
+/// Returns the time in seconds at which a history's witness ends, if the violation was detected later.
+fn witness_end(violation: &Violation, evidence: &Evidence) -> Option<f64> {
+    let end_s = evidence.focus.as_ref()?.time.as_secs_f64();
+    (!evidence.operations.is_empty() && end_s + 1e-6 < violation.at_s).then_some(end_s)
+}
+
+/// Renders a section for each violation, or for another failure that has a stored explanation.
 pub(super) fn sections(file: &RunFile, run: Option<&Run>) -> String {
     let html = |(index, violation)| match run.filter(|_| index < EXPLAINED_MAX) {
-        Some(run) => run.explain(violation).html,
-        None => section(violation, &Evidence::default()),
+        Some(run) => explain(run, violation, index == 0).html,
+        None => section(violation, &Evidence::default(), &Views::default(), None).to_string(),
     };
-    file.violations.iter().enumerate().map(html).collect()
+    let outcome = outcome(file).filter(|_| run.and_then(Run::explanation).is_some());
+    file.violations.iter().chain(&outcome).enumerate().map(html).collect()
 }
 
-fn section(violation: &Violation, evidence: &Evidence) -> String {
-    let at = seconds(evidence.focus.as_ref().map_or(violation.at_s, |focus| focus.time.as_secs_f64()));
-    let peer = if violation.peer == 0 { String::new() } else { format!(" at peer {}", violation.peer) };
-    let mut html = format!(
-        "<section class=\"failure\"><h2><span class=\"violated\">◆ {}</span> violated at {at}{peer}</h2>\n<p class=\"cause\">{}</p>\n",
-        xml(label(&violation.property)),
-        xml(&violation.text)
-    );
-    if let Some(diagram) = Diagram::new(evidence) {
-        let caption = "Events are in order from left to right, evenly spaced. A cross is a lost message or a crash, \
-                       and a dashed line a fault.";
-        let _ = writeln!(html, "<figure>{diagram}<figcaption>{caption}</figcaption></figure>");
-    }
+/// Puts the summaries before the list of steps, so that they fit on the first screen.
+fn section(violation: &Violation, evidence: &Evidence, views: &Views, story: Option<&Story>) -> impl Display {
+    fmt::from_fn(move |f| {
+        f.write_str("<section class=\"failure\">")?;
+        heading(f, violation, evidence)?;
+        views.logs(f)?;
+        views.quotes(f, story.map_or(&[], |story| &story.steps))?;
+        story.iter().try_for_each(|story| story::turning_point(f, story))?;
+        if let Some(diagram) = Diagram::new(evidence) {
+            let caption = "Events are in order from left to right, not to scale. A cross is a lost message or a crash, \
+                           and a dashed line a fault.";
+            writeln!(f, "<figure>{diagram}<figcaption>{caption}</figcaption></figure>")?;
+        }
+        story
+            .iter()
+            .filter(|_| views.truncations().next().is_none())
+            .try_for_each(|story| story::overview(f, story))?;
+        views.tables(f)?;
+        match story {
+            Some(story) => story::steps(f, story, evidence.focus.as_ref()).and_then(|()| story::states(f, story))?,
+            None => traced_steps(f, evidence)?,
+        }
+        writeln!(f, "</section>")
+    })
+}
+
+fn heading(f: &mut fmt::Formatter<'_>, violation: &Violation, evidence: &Evidence) -> fmt::Result {
+    let Violation { property, at_s, peer, text, .. } = violation;
+    let (name, verb) = if property.is_empty() { ("The run", "failed") } else { (label(property), "violated") };
+    let peer = if *peer == 0 { String::new() } else { format!(" at peer {peer}") };
+    let when = witness_end(violation, evidence).map_or("", |_| ", when the history was checked");
+    writeln!(f, "<h2><span class=\"violated\">◆ {}</span> {verb} at {}{peer}{when}</h2>", xml(name), seconds(*at_s))?;
+    let tag = if text.contains('\n') { "pre" } else { "p" };
+    writeln!(f, "<{tag} class=\"cause\">{}</{tag}>", xml(text))
+}
+
+/// Lists the events that were selected from the trace.
+fn traced_steps(f: &mut fmt::Formatter<'_>, evidence: &Evidence) -> fmt::Result {
     let steps = evidence.steps.iter().map(|event| (event.time, event.id, describe(event)));
     let mut steps: Vec<_> = steps.collect();
     for operation in &evidence.operations {
@@ -72,22 +135,16 @@ fn section(violation: &Violation, evidence: &Evidence) -> String {
         );
     }
     steps.sort();
-    html += "<ol>";
+    f.write_str("<ol>")?;
     if evidence.earlier_faults > 0 {
-        let _ = write!(html, "<li><time>…</time> earlier faults: {}</li>", evidence.earlier_faults);
+        write!(f, "<li><time>…</time> earlier faults: {}</li>", evidence.earlier_faults)?;
     }
     for (time, event, text) in steps {
         let class =
             if evidence.focus.as_ref().is_some_and(|focus| focus.id == event) { " class=\"violated\"" } else { "" };
-        let _ = writeln!(
-            html,
-            "<li{class} data-event=\"{}\"><time>{}</time> {}</li>",
-            event.0,
-            format_time(time),
-            xml(&text)
-        );
+        writeln!(f, "<li{class} data-event=\"{}\"><time>{}</time> {}</li>", event.0, format_time(time), xml(&text))?;
     }
-    html + "</ol></section>\n"
+    f.write_str("</ol>")
 }
 
 fn format_time(time: Instant) -> String {
