@@ -1,11 +1,21 @@
-// Checks how the page lists and marks a property violation, against run.json and the trace.
+// Checks how the page lists, marks and explains a failure, against run.json and the trace.
 
-import { readFileSync } from "node:fs";
+import { execFile } from "node:child_process";
+import { cpSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { simulate } from "./oracle.mjs";
-import { addressSettled, cursorOf, seekTo, setDetails } from "./runs.mjs";
-import { runs } from "./sandbox.mjs";
-import { finish, holds, id } from "./steps.mjs";
+import {
+  addressSettled,
+  cursorOf,
+  openRun,
+  post,
+  runInAddress,
+  seekTo,
+  setDetails,
+} from "./runs.mjs";
+import { bin, experiments, runs, sandbox } from "./sandbox.mjs";
+import { finish, holds, id, WAIT_MS } from "./steps.mjs";
 import { visit } from "./visit.mjs";
 
 /** The diagram's left gutter, right margin and axis height, in pixels. */
@@ -111,8 +121,150 @@ async function flagged(lab, run, events) {
   await lab.picture("violated-event");
 }
 
+/** Returns the text of the failure view's matching elements that are visible without scrolling. */
+function onScreen(lab, selector) {
+  return lab.page.locator(`${id("failure")} ${selector}`).evaluateAll((all) => {
+    const isVisible = (element) => {
+      const { right, bottom, height } = [...element.getClientRects()].at(-1);
+      return element.contains(
+        document.elementFromPoint(right - 3, bottom - Math.min(3, height / 2)),
+      );
+    };
+    return all.filter(isVisible).map((element) => element.textContent);
+  });
+}
+
+/** Downloads the report into a folder that has only the code, and runs the report's command there. */
+async function shared(lab, what) {
+  const folder = mkdtempSync(join(sandbox, "colleague-"));
+  addElection(join(folder, "experiments"));
+  const [download] = await Promise.all([
+    lab.page.waitForEvent("download"),
+    lab.click("download-report"),
+  ]);
+  const report = join(folder, download.suggestedFilename());
+  await download.saveAs(report);
+  const { digest } = await openRun(lab.page);
+  const steps = () => lab.page.locator(".steps li").allTextContents();
+  const shown = await steps();
+  await addressSettled(lab.page);
+  await lab.page.goto(`file://${report}`);
+  await holds(`the report of ${what} has the page's steps`, async () => {
+    return shown.length > 0 && String(await steps()) === String(shown);
+  });
+  const [, ...args] = (await lab.page.textContent(".commands")).split("#")[0].trim().split(" ");
+  const { stdout } = await promisify(execFile)(bin, args, { cwd: folder });
+  await holds(
+    `the report's command repeats ${what} elsewhere`,
+    async () => stdout.includes(digest),
+    0,
+  );
+}
+
+/** Raft's `always-truncates` loses a committed entry when an old AppendEntries arrives late. */
+async function truncation(lab) {
+  const { page } = lab;
+  await lab.click("find-a-bug");
+  await page.waitForSelector(id("failure"), { timeout: 3 * WAIT_MS });
+  const [{ text }] = (await openRun(page)).violations;
+  const [, peer, entry] = /peer (\d+) is leader .* without entry (\d+)/.exec(text);
+  const event = await page.locator(".quote").last().getAttribute("data-event");
+  const row = `.truncation[data-event="${event}"]`;
+  await holds("one click shows the truncation of the missing entry", async () => {
+    return (await onScreen(lab, `${row} [data-index="${entry}"]`)).length === 1;
+  });
+  await holds("the logs include the violating step, which waits for the disk", async () => {
+    return (await page.textContent(".log-grid")).includes(`peer ${peer}leader`);
+  });
+  await holds("the whole message that truncated it is on the screen", async () => {
+    return /AppendEntries \{[^…]*\}\)$/.test(
+      await onScreen(lab, `.quote[data-event="${event}"] code`),
+    );
+  });
+  await page.click(row);
+  await holds("a click on the truncation opens its delivery", async () => {
+    return (
+      (await lab.attribute("event", "event")) === event &&
+      (await lab.attribute("event", "kind")) === "delivered"
+    );
+  });
+  await lab.picture("failure-raft");
+  await lab.darkPicture("failure-raft");
+  await page.press(`.quote[data-event="${event}"] a`, "Enter");
+  await holds("a step's number scrolls to the step", async () => {
+    return (await onScreen(lab, ".steps [aria-current] code")).length === 1;
+  });
+  await lab.picture("failure-steps");
+  await shared(lab, "a shrunk run");
+  await lab.picture("failure-report");
+}
+
+function addElection(folder) {
+  cpSync(new URL("election", import.meta.url), folder, { recursive: true });
+}
+
+async function election(lab) {
+  addElection(experiments);
+  await lab.load("#/experiment/election");
+  await lab.run();
+  await holds("both leaders are on the screen", async () => {
+    return String(await onScreen(lab, ".overview h3 b")) === "leader,follower,leader";
+  });
+  await holds("both votes are on the screen, with their notes as text", async () => {
+    const shown = await onScreen(lab, '.overview [data-peer="2"] .effect');
+    return [1, 3].every((peer) => shown.includes(`note: votes for <peer ${peer}>`));
+  });
+  await holds("the protocol's matrix is on the screen", async () => {
+    return (await onScreen(lab, 'h3:text-is("Ballots") + div td:text-is("granted")')).length === 2;
+  });
+  await holds("the final states are side by side", async () => {
+    const cells = lab.page.locator('.final-states tr:has(th:text-is("votes")) td');
+    return String(await cells.allTextContents()) === "2,0,2";
+  });
+  await lab.picture("failure-election");
+  await lab.darkPicture("failure-election");
+  await shared(lab, "a Python protocol");
+}
+
+/** Without candidates, the election idles until a manual request raises an exception. */
+async function traceback(lab) {
+  await lab.load("#/experiment/election");
+  await lab.fill("param-timeout", "3000");
+  await lab.page.selectOption(id("speed"), "1");
+  await lab.run();
+  const fault = { request: { peers: { numbers: [2] }, text: "resign" } };
+  const { error } = await post(lab.page, `runs/${runInAddress(lab.page)}/faults`, { fault });
+  if (error) throw new Error(error.message);
+  await holds("a traceback keeps its lines", async () => {
+    return /in on_request\n +raise ValueError/.test(await lab.page.innerText(".cause"));
+  });
+  await holds("the steps include the manual request", async () => {
+    return /peer 2 .*resign/.test(await lab.page.textContent(".steps"));
+  });
+  await lab.picture("failure-traceback");
+  await shared(lab, "a run with a manual fault");
+}
+
+async function timeLimit(lab) {
+  const run = await simulate(lab, "election", { timeout: 4000 }, 1);
+  await open(lab, run, "failure");
+  await holds("a time limit is explained", () => lab.is("failure", /time limit.*peer 1 starts/s));
+  await lab.picture("failure-time-limit");
+}
+
+async function fallback(lab, run) {
+  writeFileSync(join(runs, run.name, "explanation.json"), "{");
+  await open(lab, run, "failure");
+  await holds("without a readable explanation, the steps come from the trace", async () => {
+    return (await lab.page.locator(".failure ol:not(.steps) li").count()) > 0;
+  });
+}
+
 async function main() {
   await visit(async (lab) => {
+    for (const part of [truncation, election, traceback]) await part(lab);
+    await lab.load("#/");
+    await timeLimit(lab);
     const run = await simulate(lab, "flood-faults", { anti_entropy: false }, 2);
     const file = JSON.parse(readFileSync(join(runs, run.name, "run.json"), "utf8"));
     const events = run.trace.filter((e) => e.kind === "violated");
@@ -121,6 +273,7 @@ async function main() {
       const traced = events.map((e) => `${e.name} ${e.t} ${e.text}`);
       return reported.length > 0 && String(reported) === String(traced);
     });
+    await fallback(lab, run);
     await listed(lab, run, file.violations);
     await marked(lab, run, file.violations, events);
     await flagged(lab, run, events);

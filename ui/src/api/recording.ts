@@ -102,9 +102,10 @@ export interface Cone {
   path: LogLine[];
 }
 
-/** Why a property was violated. */
+/** Why a run failed. */
 export interface Explanation {
-  property: string;
+  /** Null for an error or a time limit. */
+  property: string | null;
   event: string | null;
   peers: number[];
   html: string;
@@ -157,9 +158,10 @@ export const recording = {
       abortable(signal),
     ).then(({ origin, ...cone }): Cone => ({ ...cone, path: cone.path.slice(origin) })),
   failure: (run: string) =>
-    request<{ violations: Explanation[] }>(`${runUrl(run)}/failure`).then(
-      (answer) => answer.violations,
-    ),
+    request<{ violations: Explanation[]; outcome: Explanation | null }>(
+      `${runUrl(run)}/failure`,
+    ).then(({ violations, outcome }) => (outcome ? [outcome] : violations)),
+  reportUrl: (run: string) => `${runUrl(run)}/report.html`,
   events: (run: string, ids: readonly string[], signal?: AbortSignal) =>
     request<{ events: LogLine[] }>(
       `${runUrl(run)}/events?${query({ ids: ids.join(",") })}`,

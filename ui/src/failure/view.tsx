@@ -1,12 +1,13 @@
 // The failure view: the lab's explanation of each violation, as in report.html.
 
-import { useEffect } from "preact/hooks";
+import { useEffect, useRef } from "preact/hooks";
 import { recording } from "../api/recording";
 import type { RunModel } from "../model/run";
 import { usePolled } from "../state/polled";
 import { route, updateRoute } from "../state/route";
 import { propertyLabel } from "../text/property-label";
 import "../../../crates/trace/src/report/failure.css";
+import "./view.css";
 
 const POLL_INTERVAL_MS = 300;
 
@@ -23,20 +24,41 @@ export function FailureView({ model }: { model: RunModel }) {
     const at = route.peek();
     if (first?.event && at.at === "run" && at.event === null) updateRoute({ event: first.event });
   }, [first?.event]);
+  const sections = useRef<HTMLDivElement>(null);
+  const selected = route.value.at === "run" ? route.value.event : null;
+  useEffect(() => {
+    for (const mark of sections.current?.querySelectorAll("[data-event]") ?? [])
+      mark.ariaCurrent = mark.getAttribute("data-event") === selected ? "true" : null;
+  }, [selected, value]);
   if (!value || !first) {
-    const text = violations.map((of) => `${propertyLabel(of.property)}: ${of.text}`).join(" ");
-    return (
-      <p class="empty">{error ? `${text} (${error})` : text || "No property was violated."}</p>
-    );
+    const text = violations.map((of) => `${propertyLabel(of.property)}: ${of.text}`).join("\n");
+    const status = value ? "No property was violated." : "Reading the recording…";
+    return <p class="empty failure-text">{error ? `${text} (${error})` : text || status}</p>;
   }
-  const select = ({ target }: MouseEvent) => {
-    const event = (target as Element).closest("[data-event]")?.getAttribute("data-event");
+  const select = (click: MouseEvent) => {
+    const target = click.target as Element;
+    const step = target.closest("a")?.hash;
+    if (step) {
+      // Following the link would replace the route, which is also in the fragment.
+      click.preventDefault();
+      sections.current?.querySelector(step)?.scrollIntoView({ block: "nearest" });
+    }
+    const event = target.closest("[data-event]")?.getAttribute("data-event");
     if (event) updateRoute({ event });
   };
   return (
     <div class="page-view failure-view" data-testid="failure" data-event={first.event}>
-      {/* biome-ignore lint/a11y: the keyboard reaches the same events in the space-time view */}
+      <a
+        class="plain failure-download"
+        href={recording.reportUrl(id)}
+        download
+        data-testid="download-report"
+      >
+        Download report
+      </a>
+      {/* biome-ignore lint/a11y: the keyboard reaches the same events through the steps' links and the space-time view */}
       <div
+        ref={sections}
         onClick={select}
         // The lab escapes all text in this HTML, and the content security policy forbids inline scripts.
         dangerouslySetInnerHTML={{ __html: value.map((of) => of.html).join("") }}
