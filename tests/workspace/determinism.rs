@@ -37,11 +37,13 @@ const BANNED: [(&str, &str); 29] = [
 ];
 
 /// Exceptions that cannot affect a run: a file, and the banned identifier that it may use.
-const ALLOWED: [(&str, &str); 6] = [
+const ALLOWED: [(&str, &str); 8] = [
     ("crates/sim/src/engine/threads.rs", "std::thread"),
     ("crates/sim/src/explore.rs", "std::thread"),
     ("crates/sim/src/search/case.rs", "std::fs"),
     ("crates/sim/src/search/rounds.rs", "std::time::Instant"),
+    ("crates/sim/src/search/subject/cargo_test.rs", "std::env::var"),
+    ("crates/sim/src/search/subject/cargo_test.rs", "std::thread"),
     ("crates/sim/src/panics.rs", "thread_local!"),
     ("crates/sim/src/panics.rs", "std::env::var"),
 ];

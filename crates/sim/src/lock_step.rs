@@ -10,4 +10,6 @@ mod server;
 pub mod wire;
 
 #[cfg(unix)]
-pub use server::serve;
+pub(crate) use server::Served;
+#[cfg(unix)]
+pub use server::{serve, serve_opaque};

@@ -48,12 +48,7 @@ impl<P: Simulate + Clone> Retrace<P> {
     /// # Errors
     /// When the settings are invalid; the error names the field.
     pub fn new(config: P::Config, settings: Settings) -> Result<Self, SettingsError> {
-        settings.validate_against::<P>(&config)?;
-        let machine = machine::recorded(Config::new::<P>(config), settings);
-        let mut retrace = Self { machine, watched: 0, clone: Dynamic::clone_as::<P>, protocol: PhantomData };
-        retrace.machine.count_only();
-        retrace.watch(0);
-        Ok(retrace)
+        Self::copying_with::<P>(config, settings, Dynamic::clone_as::<P>)
     }
 
     /// The watched peer's state before its last activation, or `None` if it has not been activated while watched.
@@ -76,6 +71,22 @@ impl<P: Simulate + Clone> Retrace<P> {
 }
 
 impl<P: ?Sized> Retrace<P> {
+    /// Creates a replay of `Q` that copies states with `clone`. If the replay itself is never cloned, that may return a
+    /// stand-in of another type.
+    #[doc(hidden)]
+    pub fn copying_with<Q: Simulate>(
+        config: Q::Config,
+        settings: Settings,
+        clone: fn(&Dynamic) -> Dynamic,
+    ) -> Result<Self, SettingsError> {
+        settings.validate_against::<Q>(&config)?;
+        let machine = machine::recorded(Config::new::<Q>(config), settings);
+        let mut retrace = Self { machine, watched: 0, clone, protocol: PhantomData };
+        retrace.machine.count_only();
+        retrace.watch(0);
+        Ok(retrace)
+    }
+
     /// Advances to exactly this time: see [`Simulation::run_until`](crate::Simulation::run_until).
     pub fn run_until(&mut self, until: Instant) -> Option<Outcome> {
         self.machine.advance(until, &mut |_| {})

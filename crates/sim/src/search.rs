@@ -32,6 +32,7 @@ use crate::{Report, Settings, Simulate};
 mod activity;
 mod case;
 mod corpus;
+mod events;
 mod evidence;
 mod explain;
 mod liveness;
@@ -42,11 +43,14 @@ mod shrinker;
 mod subject;
 
 pub use activity::{Activity, Handlers, Operations};
-pub(crate) use case::Case;
+#[doc(hidden)]
+pub use case::{Case, shell_word};
 pub use evidence::Inconclusive;
 pub use part::{Cause, Part};
 pub use shrinker::SHRINK_TRIES_MAX;
 pub use subject::Subject;
+#[doc(hidden)]
+pub use subject::cargo_test::CargoTest;
 pub(crate) use subject::test_line;
 
 /// Returns settings with fewer peers or operations than the given ones, smallest first.
@@ -225,7 +229,7 @@ impl<'a> Search<'a> {
         self
     }
 
-    /// Makes [`Search::check`] save a counterexample in this folder.
+    /// Makes [`Search::check`] save a counterexample in this folder instead of `target/debug/failures`.
     #[must_use]
     pub fn save_to(self, folder: impl Into<PathBuf>) -> Self {
         Self { folder: Some(folder.into()), ..self }
@@ -270,11 +274,13 @@ impl<'a> Search<'a> {
         self.cancel.is_some_and(|cancel| cancel.load(Ordering::Relaxed))
     }
 
-    /// Runs the search as a test.
+    /// Runs the search as a test. A counterexample is [saved](Search::save_to) for `rumormill run`, which gets the
+    /// protocol by running the test again: this method then serves it and exits the process.
     ///
     /// # Errors
     /// When a run fails, or the search is [inconclusive](Gap).
     pub fn check(&self) -> Result<Summary, Failure> {
+        self.subject.serve_if_requested();
         if self.subject.names().is_empty() && !self.seeds.is_empty() {
             return Err(Failure::NoProperties);
         }
@@ -286,7 +292,7 @@ impl<'a> Search<'a> {
                 Err(Failure::Seed { seed, reason: text })
             }
             Some(Finding::Counterexample(found)) => {
-                let saved = self.folder.as_ref().map(|folder| case::save(folder, &self.subject, &found));
+                let saved = Case::parse(&found.json).map(|case| case.save(self.folder.as_deref(), &self.subject));
                 Err(Failure::Seed {
                     seed: found.settings.seed,
                     reason: format!("{found}{}", saved.unwrap_or_default()),

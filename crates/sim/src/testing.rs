@@ -15,7 +15,8 @@ use crate::{Report, Settings, Simulate};
 /// `settings` maps a seed to its settings. The `seed` field is overwritten, and the protocol is configured from
 /// `parameters`, with `peers` added if missing. A run passes if it completes, every property holds and every message
 /// round-trips through its codec. Seeds run in parallel, some twice to detect [nondeterminism](crate::determinism). A
-/// failing run is shrunk and explained. Use [`Search`] for coverage guidance, a time budget or saved counterexamples.
+/// failing run is shrunk, explained, and saved under `target` for `rumormill run`. Use [`Search`] for coverage guidance,
+/// a time budget or another folder.
 ///
 /// ```no_run
 /// use rumormill_core::Duration;
@@ -56,6 +57,7 @@ pub fn replay<P: Simulate>(file: impl AsRef<Path>) -> Result<Report, Failure> {
     let failure = |reason| Failure::Replay { file: file.as_ref().into(), reason };
     let case = Case::read(file.as_ref()).map_err(failure)?;
     let subject = case.subject::<P>().map_err(failure)?;
+    subject.serve_if_requested();
     case.replay(&subject).map_err(failure)
 }
 

@@ -9,7 +9,10 @@ use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 
 use super::wire::{Description, Effect, Octets, Query};
-use crate::recording::text_of;
+use crate::recording::{text_of, text_within};
+
+/// The maximum number of characters in the description of a message or timer.
+const TEXT_MAX: usize = 4_000;
 
 /// A peer's pending timers. They need not be serializable, so the host gets only their numbers.
 pub(super) type Timers<T> = BTreeMap<u64, T>;
@@ -27,7 +30,7 @@ impl<P: Protocol> Effects<P> for Collector<'_, P> {
     fn send(&mut self, to: PeerId, message: P::Message) {
         let (mut encoded, Measure { bytes, hash }) = (Vec::new(), message.measure());
         message.encode(&mut encoded);
-        let description = Some(Description { text: text_of(&message), bytes, hash });
+        let description = Some(Description { text: text_within(&message, TEXT_MAX), bytes, hash });
         self.effects.push(Effect::Send {
             to: vec![to.0],
             // The wire format has one kind field. Use the former kind, as the nemesis does in-process.
@@ -39,7 +42,8 @@ impl<P: Protocol> Effects<P> for Collector<'_, P> {
 
     fn set_timer(&mut self, after: Duration, timer: P::Timer) {
         let number = self.timers.last_key_value().map_or(0, |(last, _)| last + 1);
-        self.effects.push(Effect::Timer { after: nanos(after), body: raw(&number), text: Some(text_of(&timer)) });
+        let text = Some(text_within(&timer, TEXT_MAX));
+        self.effects.push(Effect::Timer { after: nanos(after), body: raw(&number), text });
         self.timers.insert(number, timer);
     }
 

@@ -6,9 +6,10 @@ use std::io::{self, BufRead, BufReader, Write};
 use std::os::fd::AsFd;
 use std::os::unix::net::UnixStream;
 
+use rumormill_core::dynamic::Hosted;
 use rumormill_core::property::{Invariant, Monitor, Peer, Peers, Property, Rule, World};
 use rumormill_core::trace::{Event, Kind};
-use rumormill_core::{Activation, Context, Init, Instant, Launch, Link, PeerId, Rng, Seat, Wire};
+use rumormill_core::{Activation, Context, Init, Instant, Launch, Link, ParameterError, Parameters, PeerId, Rng, Seat};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
@@ -16,6 +17,7 @@ use serde_json::value::RawValue;
 use super::effects::{Collector, QueryHost, Timers};
 use super::wire::{Check, Command, Greeting, Handle, Hello, Octets, PropertyInfo, Query, Reply, Scope, VERSION};
 use crate::catch_panic;
+use crate::tree::{Tree, tree};
 
 /// Serves a protocol to the `rumormill` that started this program, until it disconnects. Call this from `main`,
 /// and name the program in an experiment: `protocol = lock_step(["cargo", "run", "--release"])`.
@@ -25,32 +27,60 @@ use crate::catch_panic;
 /// # Errors
 /// When `rumormill` did not start this program.
 pub fn serve<P: Launch + Clone + Serialize>() -> Result<(), String> {
-    let socket = io::stdin().as_fd().try_clone_to_owned().map(UnixStream::from);
-    let socket = socket.ok().filter(|socket| socket.local_addr().is_ok());
-    let socket = socket.ok_or("this program is started by an experiment; run `rumormill` in its folder instead")?;
-    let channel = Channel(RefCell::new(BufReader::new(socket)));
-    let mut server = Server::<P> {
-        properties: P::properties(),
-        configs: BTreeMap::new(),
-        peers: BTreeMap::new(),
-        invariants: BTreeMap::new(),
-        monitors: BTreeMap::new(),
-        error: None,
-    };
-    channel.write(&Greeting { hello: server.hello(), warnings: Vec::new(), reports_evidence: true })?;
-    while let Some(command) = channel.read()? {
-        let expects_reply = !matches!(
-            command,
-            Command::New { .. } | Command::Environment { .. } | Command::Copy(..) | Command::Drop(_)
-        );
-        let result = catch_panic(|| server.execute(command, &channel)).flatten();
-        if expects_reply {
-            channel.write(&server.error.take().map_or(result, Err).unwrap_or_else(Reply::Error))?;
-        } else {
-            server.error = server.error.or(result.err());
+    let view = |state: &P| Some(state.view().as_deref().map_or_else(|| tree(state), Tree::from_debug));
+    let (type_name, properties) = (std::any::type_name::<P>(), P::properties());
+    Served { type_name, properties, configure: &P::config, clone: Some(P::clone), view: &view }.serve()
+}
+
+/// Like [`serve`], for a state that is not `Clone` or not `Serialize`. The lab shows its [`Launch::view`], and rewinds
+/// by running again.
+///
+/// # Errors
+/// When `rumormill` did not start this program.
+pub fn serve_opaque<P: Launch>() -> Result<(), String> {
+    let view = |state: &P| state.view().as_deref().map(Tree::from_debug);
+    let (type_name, properties) = (std::any::type_name::<P>(), P::properties());
+    Served { type_name, properties, configure: &P::config, clone: None, view: &view }.serve()
+}
+
+/// A protocol to serve, which may be type-erased.
+pub(crate) struct Served<'a, P: Hosted> {
+    pub type_name: &'static str,
+    pub properties: Vec<Property<P>>,
+    pub configure: &'a dyn Fn(&Parameters) -> Result<P::Config, ParameterError>,
+    pub clone: Option<fn(&P) -> P>,
+    pub view: &'a dyn Fn(&P) -> Option<Tree>,
+}
+
+impl<P: Hosted> Served<'_, P> {
+    pub(crate) fn serve(self) -> Result<(), String> {
+        let socket = io::stdin().as_fd().try_clone_to_owned().map(UnixStream::from);
+        let socket = socket.ok().filter(|socket| socket.local_addr().is_ok());
+        let socket = socket.ok_or("this program is started by an experiment; run `rumormill` in its folder instead")?;
+        let channel = Channel(RefCell::new(BufReader::new(socket)));
+        let mut server = Server {
+            protocol: self,
+            configs: BTreeMap::new(),
+            peers: BTreeMap::new(),
+            invariants: BTreeMap::new(),
+            monitors: BTreeMap::new(),
+            error: None,
+        };
+        channel.write(&Greeting { hello: server.hello(), warnings: Vec::new(), reports_evidence: true })?;
+        while let Some(command) = channel.read()? {
+            let expects_reply = !matches!(
+                command,
+                Command::New { .. } | Command::Environment { .. } | Command::Copy(..) | Command::Drop(_)
+            );
+            let result = catch_panic(|| server.execute(command, &channel)).flatten();
+            if expects_reply {
+                channel.write(&server.error.take().map_or(result, Err).unwrap_or_else(Reply::Error))?;
+            } else {
+                server.error = server.error.or(result.err());
+            }
         }
+        Ok(())
     }
-    Ok(())
 }
 
 struct Channel(RefCell<BufReader<UnixStream>>);
@@ -77,8 +107,7 @@ impl Channel {
     }
 }
 
-#[derive(Clone)]
-struct HostedPeer<P: Launch> {
+struct HostedPeer<P: Hosted> {
     state: P,
     seat: Seat,
     config: Handle,
@@ -86,8 +115,8 @@ struct HostedPeer<P: Launch> {
     timers: Timers<P::Timer>,
 }
 
-struct Server<P: Launch> {
-    properties: Vec<Property<P>>,
+struct Server<'a, P: Hosted> {
+    protocol: Served<'a, P>,
     /// Each configuration with its number of peers.
     configs: BTreeMap<Handle, (P::Config, u32)>,
     peers: BTreeMap<Handle, HostedPeer<P>>,
@@ -103,7 +132,7 @@ fn parse<T: DeserializeOwned>(body: &RawValue) -> Result<T, String> {
     serde_json::from_str(body.get()).map_err(|error| error.to_string())
 }
 
-impl<P: Launch + Clone + Serialize> Server<P> {
+impl<P: Hosted> Server<'_, P> {
     fn hello(&self) -> Hello {
         let describe = |property: &Property<P>| {
             let (scope, monitor) = match &property.rule {
@@ -119,17 +148,23 @@ impl<P: Launch + Clone + Serialize> Server<P> {
         };
         Hello {
             lock_step: VERSION,
-            properties: self.properties.iter().map(describe).collect(),
+            properties: self.protocol.properties.iter().map(describe).collect(),
             draws_operations: true,
-            test: crate::search::test_line(std::any::type_name::<P>(), "{file}.json".as_ref()),
+            test: crate::search::test_line(self.protocol.type_name, "{file}.json".as_ref()),
             ..Hello::default()
         }
+    }
+
+    /// Parsing needs a configuration only for the type of an erased protocol.
+    fn any_config(&self) -> Result<&P::Config, String> {
+        Ok(&self.configs.values().next().ok_or(UNKNOWN)?.0)
     }
 
     fn execute(&mut self, command: Command<'_>, channel: &Channel) -> Result<Reply, String> {
         match command {
             Command::Configure(handle, parameters) => {
-                let config = P::config(&parameters).and_then(|config| Ok((config, parameters.peers()?)));
+                let config =
+                    (self.protocol.configure)(&parameters).and_then(|config| Ok((config, parameters.peers()?)));
                 self.configs.insert(handle, config.map_err(|error| error.to_string())?);
             }
             Command::New { peer, config, number, random } => {
@@ -137,7 +172,7 @@ impl<P: Launch + Clone + Serialize> Server<P> {
                 let seat = Seat { peerid: number, peers: *peers };
                 let mut init = Init::new(seat, PeerId(number.into()), 0, 0);
                 init.rng = random;
-                let state = P::init(configured, init);
+                let state = P::new_peer(configured, init);
                 self.peers
                     .insert(peer, HostedPeer { state, seat, config, neighbors: Vec::new(), timers: Timers::new() });
             }
@@ -146,16 +181,19 @@ impl<P: Launch + Clone + Serialize> Server<P> {
                 (peer.config, peer.neighbors) = (config, neighbors.into_iter().map(|id| PeerId(id.into())).collect());
             }
             Command::Copy(from, to) => {
-                self.peers.extend(self.peers.get(&from).cloned().map(|peer| (to, peer)));
+                if let Some((peer, clone)) = self.peers.get(&from).zip(self.protocol.clone) {
+                    let (state, neighbors, timers) = (clone(&peer.state), peer.neighbors.clone(), peer.timers.clone());
+                    self.peers.insert(to, HostedPeer { state, neighbors, timers, ..*peer });
+                }
                 self.invariants.extend(self.invariants.get(&from).map(|invariant| (to, invariant.fork())));
             }
             Command::Drop(handle) => {
                 drop((self.peers.remove(&handle), self.configs.remove(&handle)));
                 drop((self.invariants.remove(&handle), self.monitors.remove(&handle)));
             }
-            Command::Accepts(text) => return Ok(Reply::Ok(P::request(&text).is_some())),
+            Command::Accepts(text) => return Ok(Reply::Ok(P::parse_request(self.any_config()?, &text).is_some())),
             Command::Operation { config, mut random, id } => {
-                let text = P::operation(&self.configs.get(&config).ok_or(UNKNOWN)?.0, &mut random, id);
+                let text = P::draw_operation(&self.configs.get(&config).ok_or(UNKNOWN)?.0, &mut random, id);
                 return Ok(Reply::Operation(text, Some(random)));
             }
             Command::Check(check) => self.check(&check)?,
@@ -164,7 +202,8 @@ impl<P: Launch + Clone + Serialize> Server<P> {
                 return Ok(Reply::State(serde_json::json!(monitor.evidence())));
             }
             Command::State(peer) => {
-                return Ok(Reply::Tree(crate::tree::tree(&self.peers.get(&peer).ok_or(UNKNOWN)?.state)));
+                let state = &self.peers.get(&peer).ok_or(UNKNOWN)?.state;
+                return (self.protocol.view)(state).map(Reply::Tree).ok_or("implement Launch::view to see it".into());
             }
             activation => return self.dispatch(activation, channel),
         }
@@ -179,7 +218,7 @@ impl<P: Launch + Clone + Serialize> Server<P> {
                 self.activate((peer, now, rng), host, P::on_start)
             }
             Command::Message(peer, now, rng, from, body) => {
-                let message = P::Message::decode(&parse::<Octets>(&body)?.0);
+                let message = P::decode_message(self.any_config()?, &parse::<Octets>(&body)?.0);
                 let message = message.map_err(|error| format!("a message does not survive its codec: {error}"))?;
                 self.activate((peer, now, rng), host, |state, cx| state.on_message(cx, PeerId(from.into()), message))
             }
@@ -188,7 +227,7 @@ impl<P: Launch + Clone + Serialize> Server<P> {
                 self.activate((peer, now, rng), host, |state, cx| state.on_timer(cx, timer))
             }
             Command::Request(peer, now, rng, text) => {
-                let request = P::request(&text).ok_or("the protocol has no such request")?;
+                let request = P::parse_request(self.any_config()?, &text).ok_or("the protocol has no such request")?;
                 self.activate((peer, now, rng), host, |state, cx| state.on_request(cx, request))
             }
             Command::Link(peer, now, rng, other, is_up) => {
@@ -222,7 +261,7 @@ impl<P: Launch + Clone + Serialize> Server<P> {
         let world = World::new(time, check.seed, config, &states);
         let peer = check.peer.and_then(|peer| self.peers.get(&peer)).ok_or(UNKNOWN);
         let peer = peer.map(|peer| Peer { seat: peer.seat, is_up: true, state: &peer.state, config, time });
-        match &self.properties.get(check.property).ok_or(UNKNOWN)?.rule {
+        match &self.protocol.properties.get(check.property).ok_or(UNKNOWN)?.rule {
             Rule::Each(holds) => holds(&peer?),
             Rule::Always(holds) | Rule::Eventually(holds) => holds(&world),
             Rule::Incremental(new) => {
@@ -233,7 +272,7 @@ impl<P: Launch + Clone + Serialize> Server<P> {
     }
 
     fn monitor(&mut self, property: usize, memory: Handle, event: Option<&Event>) -> Result<(), String> {
-        let Some(Rule::Trace(new)) = self.properties.get(property).map(|property| &property.rule) else {
+        let Some(Rule::Trace(new)) = self.protocol.properties.get(property).map(|property| &property.rule) else {
             return Err("this property does not read the trace".into());
         };
         let monitor = self.monitors.entry(memory).or_insert_with(|| new());
@@ -246,7 +285,7 @@ impl<P: Launch + Clone + Serialize> Server<P> {
 
 struct States<'a, P>(Vec<(&'a P, bool)>);
 
-impl<P: Launch> Peers<P> for States<'_, P> {
+impl<P: Hosted> Peers<P> for States<'_, P> {
     fn count(&self) -> u32 {
         self.0.len() as u32
     }

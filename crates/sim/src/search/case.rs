@@ -1,14 +1,16 @@
 //! The file format of a saved counterexample: JSON with the settings of one run.
 
-use std::path::Path;
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write};
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use rumormill_core::plan::Plan;
-use rumormill_core::{Instant, Outcome, Parameters, Topology};
+use rumormill_core::{Instant, Outcome, Parameters, Topology, Value};
 use serde::{Deserialize, Serialize};
 
 use super::subject::{Purpose, advance, guarded, reason};
-use super::{Counterexample, Subject};
+use super::{CargoTest, Subject};
 use crate::machine::Control;
 use crate::{Report, Settings, Simulate, StopRule};
 
@@ -17,9 +19,16 @@ const FORMAT: u32 = 1;
 /// The properties that the simulator itself checks.
 const GUARDS: [&str; 3] = ["no_panic", "no_livelock", "no_storm"];
 
+/// A saved counterexample.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Case {
+pub struct Case {
     format: u32,
+    /// The protocol's Rust type, or its name in an experiment.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub protocol: Option<String>,
+    /// The test that saved the file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub test: Option<CargoTest>,
     /// A human-readable description of the failure.
     failure: String,
     /// The property that was violated.
@@ -43,6 +52,8 @@ impl Case {
         let failure = reason.into();
         let case = Self {
             format: FORMAT,
+            protocol: Some(subject.type_name.into()),
+            test: None,
             failure,
             property,
             unchecked,
@@ -54,17 +65,30 @@ impl Case {
             stop,
             plan,
         };
+        case.to_json()
+    }
+
+    /// Returns the text of the file.
+    #[must_use]
+    pub fn to_json(&self) -> String {
         // Put each fault on its own line. The pattern cannot match inside a string, where quotes are escaped.
-        serde_json::to_string(&case).unwrap_or_default().replace(r#"{"at":"#, "\n{\"at\":") + "\n"
+        serde_json::to_string(self).unwrap_or_default().replace(r#"{"at":"#, "\n{\"at\":") + "\n"
     }
 
     pub(crate) fn read(file: &Path) -> Result<Self, String> {
+        Self::parse(&fs::read_to_string(file).map_err(|error| error.to_string())?)
+    }
+
+    /// Parses the text of a file.
+    ///
+    /// # Errors
+    /// When it is not a counterexample, or has a newer format.
+    pub fn parse(text: &str) -> Result<Self, String> {
         #[derive(Deserialize)]
         struct Version {
             format: u32,
         }
 
-        let text = std::fs::read_to_string(file).map_err(|error| error.to_string())?;
         let text = text.trim_start_matches('\u{feff}');
         let wrong = |error| format!("{error}; pass a .json file that a search saved");
         match serde_json::from_str(text).map_err(wrong)? {
@@ -75,13 +99,44 @@ impl Case {
         }
     }
 
+    /// Returns the settings of the run.
+    #[must_use]
+    pub fn settings(&self) -> Settings {
+        let Self { seed, peers, topology, time_limit, stop, .. } = *self;
+        let (mut parameters, plan) = (self.parameters.clone(), self.plan.clone());
+        parameters.0.entry("peers".into()).or_insert(Value::Count(peers.into()));
+        Settings { topology, parameters, time_limit, stop, plan, ..Settings::new(seed, peers) }
+    }
+
+    /// Returns the violated property, unless the simulator itself checks it.
+    #[must_use]
+    pub fn property(&self) -> Option<&str> {
+        self.property.as_deref().filter(|name| !GUARDS.contains(name))
+    }
+
+    /// Whether the file names the subject's Rust type.
+    #[must_use]
+    pub fn names_type_of(&self, subject: &Subject) -> bool {
+        self.protocol.as_deref() == Some(subject.type_name)
+    }
+
+    /// Returns the subject's properties that a replay checks: the violated one, and those of the protocol itself that
+    /// the search did not exclude.
+    #[must_use]
+    pub fn checks(&self, subject: &Subject) -> Vec<String> {
+        let is_relevant =
+            |name: &&str| subject.own.is_empty() || subject.own.contains(name) || self.property() == Some(*name);
+        let names = subject.names().into_iter().filter(is_relevant).map(String::from);
+        names.filter(|name| !self.unchecked.contains(name)).collect()
+    }
+
     /// Builds a subject with the properties that the original search checked, plus any added to `P` since.
     pub(crate) fn subject<P: Simulate>(&self) -> Result<Subject, String> {
         let mut properties = P::properties();
         properties.retain(|property| !self.unchecked.iter().any(|name| name == property.name));
         let subject = Subject::new(properties);
-        match self.property.as_deref() {
-            Some(name) if !subject.names().contains(&name) && !GUARDS.contains(&name) => {
+        match self.property() {
+            Some(name) if !subject.names().contains(&name) => {
                 Err(format!("it violated {name}, which is not a property of {}", subject.type_name))
             }
             _ => Ok(subject),
@@ -90,8 +145,7 @@ impl Case {
 
     /// Runs the case, and explains it if it fails.
     pub(crate) fn replay(self, subject: &Subject) -> Result<Report, String> {
-        let Self { seed, peers, topology, parameters, time_limit, stop, plan, .. } = self;
-        let settings = Settings { topology, parameters, time_limit, stop, plan, ..Settings::new(seed, peers) };
+        let settings = self.settings();
         guarded(|| {
             let mut run = subject.start(&settings, Purpose::Audit)?;
             advance(&mut run, Instant::MAX, &mut |_| {}, &|| false);
@@ -99,23 +153,46 @@ impl Case {
                 return Ok(run.report());
             }
             let (reason, lines) = (reason(&run), subject.explain(&settings, &|| false)?.unwrap_or_default().lines());
-            Err(format!("{reason}\n{}", lines.join("\n")))
+            Err(format!("{reason}\n{}{}", lines.join("\n"), self.save(None, subject)))
         })
+    }
+
+    /// Saves the case along with the running test, by default in Cargo's target folder. Returns a message for the user.
+    pub(super) fn save(self, folder: Option<&Path>, subject: &Subject) -> String {
+        let Some(place) = folder.map(PathBuf::from).or_else(CargoTest::scratch_folder) else { return String::new() };
+        let name = subject.type_name.split('<').next().and_then(|path| path.rsplit("::").next()).unwrap_or_default();
+        let stem = format!("{}-seed-{}", name.to_lowercase(), self.seed);
+        let absolute = fs::create_dir_all(&place).and_then(|()| place.canonicalize());
+        let test = CargoTest::running(absolute.as_ref().unwrap_or(&place));
+        let json = Self { protocol: Some(subject.type_name.into()), test, ..self }.to_json();
+        match absolute.and_then(|absolute| Ok((write_new(&absolute, &stem, &json)?, absolute))) {
+            Ok((name, absolute)) => {
+                let test = folder.map(|folder| subject.test_line(&folder.join(&name)));
+                let keep = test.map(|line| format!("\nSaved. To keep it as a test, add:\n    {line}"));
+                let file = shell_word(&absolute.join(name).to_string_lossy());
+                format!("{}\nTo open it in the lab:\n    rumormill run {file} --watch", keep.unwrap_or_default())
+            }
+            Err(error) => format!("\n{} cannot be written: {error}. {stem}.json would be:\n{json}", place.display()),
+        }
     }
 }
 
-/// Saves a counterexample without overwriting an existing file, and returns a message for the user.
-pub(super) fn save(folder: &Path, subject: &Subject, found: &Counterexample) -> String {
-    let name = subject.type_name.split('<').next().and_then(|path| path.rsplit("::").next()).unwrap_or_default();
-    let stem = format!("{}-seed-{}", name.to_lowercase(), found.settings.seed);
-    let names = std::iter::once(format!("{stem}.json")).chain((2..).map(|number| format!("{stem}-{number}.json")));
-    let is_usable =
-        |file: &std::path::PathBuf| !file.exists() || std::fs::read(file).is_ok_and(|old| old == found.json.as_bytes());
-    let file = names.map(|name| folder.join(name)).find(is_usable).unwrap_or_default();
-    match std::fs::create_dir_all(folder).and_then(|()| std::fs::write(&file, &found.json)) {
-        Ok(()) => format!("\nSaved. To keep it as a test, add:\n    {}", subject.test_line(&file)),
-        Err(error) => {
-            format!("\n{} cannot be written: {error}. Its contents would be:\n{}", file.display(), found.json)
+/// Writes a file unless an identical one exists, and returns its name. It overwrites none, even if tests run in parallel.
+fn write_new(folder: &Path, stem: &str, json: &str) -> io::Result<String> {
+    let mut name = format!("{stem}.json");
+    for number in 2_u64.. {
+        match File::create_new(folder.join(&name)).and_then(|mut file| file.write_all(json.as_bytes())) {
+            Err(error) if error.kind() != ErrorKind::AlreadyExists => return Err(error),
+            _ if fs::read(folder.join(&name))? == json.as_bytes() => break,
+            _ => name = format!("{stem}-{number}.json"),
         }
     }
+    Ok(name)
+}
+
+/// Quotes a word for a POSIX shell, if necessary.
+#[must_use]
+pub fn shell_word(text: &str) -> String {
+    let is_plain = text.chars().all(|letter| letter.is_alphanumeric() || "/._-+".contains(letter));
+    if is_plain { text.into() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }

@@ -1,5 +1,7 @@
 //! The type-erased protocol under test, and helpers for running it once.
 
+pub(super) mod cargo_test;
+
 use std::any::Any;
 use std::sync::Arc;
 

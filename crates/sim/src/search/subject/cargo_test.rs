@@ -1,0 +1,82 @@
+//! Lets a test act as a lock-step child, so that `rumormill` can run a protocol that has no binary.
+//!
+//! A saved counterexample names its test. `rumormill` runs that test with an additional filter, which matches nothing
+//! but tells the test's search to serve its protocol instead.
+
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use super::Subject;
+use crate::search::Case;
+
+/// The prefix of the filter. A Rust type, `/` and a property follow.
+const SERVE: &str = "rumormill-serve=";
+
+/// The test that saved a counterexample.
+#[derive(Serialize, Deserialize)]
+pub struct CargoTest {
+    /// The Cargo package.
+    pub package: String,
+    /// The test's path, such as `tests::agreement`.
+    pub name: String,
+    /// Whether the test was built without debug assertions.
+    #[serde(default)]
+    release: bool,
+    /// The package's folder, if the file was saved outside of it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub folder: Option<PathBuf>,
+}
+
+impl CargoTest {
+    /// Returns the test on this thread, which saves a file in the canonical folder `saved_in`.
+    pub(crate) fn running(saved_in: &Path) -> Option<Self> {
+        let name = std::thread::current().name().filter(|name| *name != "main")?.into();
+        let folder = Path::new(&std::env::var("CARGO_MANIFEST_DIR").ok()?).canonicalize().ok();
+        let folder = folder.filter(|folder| !saved_in.starts_with(folder) && folder.to_str().is_some());
+        Some(Self { package: std::env::var("CARGO_PKG_NAME").ok()?, name, release: !cfg!(debug_assertions), folder })
+    }
+
+    /// Returns `target/PROFILE/failures` if this is a test executable.
+    pub(crate) fn scratch_folder() -> Option<PathBuf> {
+        let executable = std::env::current_exe().ok()?;
+        executable.parent().filter(|folder| folder.ends_with("deps")).map(|deps| deps.with_file_name("failures"))
+    }
+
+    /// Returns the command that makes this test serve the protocol of `case`.
+    ///
+    /// # Errors
+    /// When the test's name would be taken for an option.
+    pub fn command(&self, case: &Case) -> Result<Vec<String>, String> {
+        if self.name.starts_with('-') {
+            return Err(format!("{:?} is not the name of a test", self.name));
+        }
+        let [protocol, property] = [case.protocol.as_deref(), case.property()].map(Option::unwrap_or_default);
+        let (package, filter) = (format!("--package={}", self.package), format!("{SERVE}{protocol}/{property}"));
+        let mut words = vec!["cargo", "test", "--quiet", "--tests", "--no-fail-fast", &package];
+        words.extend(self.release.then_some("--release"));
+        words.extend(["--", "--exact", "--include-ignored", "--nocapture", &self.name, &filter]);
+        Ok(words.into_iter().map(String::from).collect())
+    }
+}
+
+impl Subject {
+    /// If a [`CargoTest::command`] for this subject started the process, serves the protocol and exits.
+    pub(crate) fn serve_if_requested(&self) {
+        let prefix = format!("{SERVE}{}/", self.type_name);
+        let is_checked = |property: &str| property.is_empty() || self.names().contains(&property);
+        if std::env::args_os().any(|word| word.to_string_lossy().strip_prefix(&prefix).is_some_and(is_checked)) {
+            #[cfg(unix)]
+            {
+                let served = crate::lock_step::Served {
+                    type_name: self.type_name,
+                    properties: self.audit.properties.clone(),
+                    configure: &*self.configure,
+                    clone: self.clone,
+                    view: &|state| (self.view)(state.as_any()),
+                };
+                std::process::exit(served.serve().is_err().into());
+            }
+        }
+    }
+}
