@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::{Experiment, Problem, did_you_mean};
+use super::{Experiment, Problem, Setup, did_you_mean, generated};
 
 /// Maximum number of files read from a directory.
 const FILES_MAX: usize = 500;
@@ -27,6 +27,9 @@ pub type Embedded = (&'static str, &'static str);
 pub struct Gallery {
     embedded: BTreeMap<&'static str, &'static str>,
     folders: Vec<PathBuf>,
+    /// The paths of single files, by experiment name.
+    files: BTreeMap<String, String>,
+    saved: Vec<(Experiment, Setup)>,
 }
 
 /// An experiment in the gallery, or the error from loading its file.
@@ -65,6 +68,32 @@ impl Gallery {
         self
     }
 
+    /// Whether `name` is the path of an experiment file, a saved counterexample or a Python protocol.
+    #[must_use]
+    pub fn is_file_name(name: &str) -> bool {
+        name.ends_with(".star") || name.ends_with(".json") || generated::python_target(name).is_some()
+    }
+
+    /// Adds a `.star` or `.py` file, which replaces any experiment of the same name.
+    #[must_use]
+    pub fn with_file(mut self, path: &str) -> Self {
+        self.files.insert(stem(path.as_ref()), path.into());
+        self
+    }
+
+    /// Adds the result of [`Experiment::of_saved`], which is then found by its name or its path.
+    #[must_use]
+    pub fn with_saved(mut self, experiment: Experiment, setup: Setup) -> Self {
+        self.saved.push((experiment, setup));
+        self
+    }
+
+    /// Returns the saved run with this name or path.
+    #[must_use]
+    pub fn saved(&self, name: &str) -> Option<&(Experiment, Setup)> {
+        self.saved.iter().rfind(|(experiment, _)| experiment.name == name || experiment.file() == name)
+    }
+
     /// Returns the directory in which new experiments are saved: the one added last.
     #[must_use]
     pub fn home(&self) -> Option<&Path> {
@@ -83,14 +112,22 @@ impl Gallery {
             let entry = read_file(&path);
             entries.insert(entry.name.clone(), entry);
         }
+        for name in self.files.keys().chain(self.saved.iter().map(|(experiment, _)| &experiment.name)) {
+            entries.insert(name.clone(), Entry { name: name.clone(), experiment: self.find(name) });
+        }
         entries.into_values().collect()
     }
 
-    /// Loads an experiment by name, or by path if `name` ends in `.star`.
+    /// Loads an experiment by name, or by path if `name` ends in `.star`. `file.py` or `file.py:Class` gives the default
+    /// experiment of a Python protocol.
     ///
     /// # Errors
     /// Fails if the file is invalid or the name is unknown. For an unknown name, the error suggests a similar one.
     pub fn find(&self, name: &str) -> Result<Experiment, Problem> {
+        if let Some((experiment, _)) = self.saved(name) {
+            return Ok(experiment.clone());
+        }
+        let name = self.files.get(name).map_or(name, String::as_str);
         if name.ends_with(".star") {
             return read_file(Path::new(name)).experiment;
         }
@@ -103,9 +140,13 @@ impl Gallery {
         if let Some(source) = self.embedded.get(name) {
             return Experiment::read(name, *source, None);
         }
+        if let Some((path, class)) = generated::python_target(name) {
+            return generated::python(path, class);
+        }
         let names: Vec<String> = self.names();
         let known = names.iter().map(String::as_str);
         let next = match did_you_mean(name, known) {
+            _ if name.ends_with(".json") => "pass a saved counterexample to `run` or `replay`".into(),
             Some(meant) => format!("did you mean {meant}? `rumormill list` shows all"),
             None if names.is_empty() => "none were found; see --experiments".into(),
             None => format!("available: {}", names.join(", ")),
@@ -126,7 +167,7 @@ fn is_plain(name: &str) -> bool {
     !name.is_empty() && !name.contains(['/', '\\']) && name != ".."
 }
 
-fn stem(path: &Path) -> String {
+pub(crate) fn stem(path: &Path) -> String {
     path.file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default()
 }
 
@@ -142,15 +183,18 @@ fn files(folder: &Path) -> Vec<PathBuf> {
 
 fn read_file(path: &Path) -> Entry {
     let name = stem(path);
-    let file = path.display().to_string();
-    let unreadable = |why: String| Problem::new(format!("the file cannot be read: {why}")).in_file(file.clone());
-    let experiment = match path.metadata() {
-        Err(error) => Err(unreadable(error.to_string())),
-        Ok(about) if about.len() > 1 << 20 => Err(unreadable("it is larger than 1 MiB".into())),
-        Ok(_) => match std::fs::File::open(path).and_then(rumormill_table::read_text) {
-            Err(error) => Err(unreadable(error.to_string())),
-            Ok(source) => Experiment::read(&name, source, Some(path.into())),
-        },
-    };
+    let experiment = read_text(path, 1).and_then(|source| Experiment::read(&name, source, Some(path.into())));
     Entry { name, experiment }
+}
+
+/// Reads a text file of at most `mib_max` MiB, in any common encoding.
+///
+/// # Errors
+/// When it is missing, larger, or not text.
+pub fn read_text(path: &Path, mib_max: u64) -> Result<String, Problem> {
+    let text = match path.metadata() {
+        Ok(about) if about.len() > mib_max << 20 => Err(format!("it is larger than {mib_max} MiB")),
+        _ => std::fs::File::open(path).and_then(rumormill_table::read_text).map_err(|error| error.to_string()),
+    };
+    text.map_err(|why| Problem::new(format!("the file cannot be read: {why}")).in_file(path.display().to_string()))
 }

@@ -37,6 +37,12 @@ pub enum ProgramKind {
 }
 
 impl Program {
+    /// Creates a lock-step program with the default timeout.
+    #[must_use]
+    pub fn lock_step(name: &str, command: Vec<String>, folder: &Path) -> Self {
+        Self { kind: ProgramKind::LockStep, name: name.into(), command, folder: resolved(folder), timeout: None }
+    }
+
     /// Whether this experiment source declares an external program.
     #[must_use]
     pub fn is_named_by(source: &str) -> bool {
@@ -84,7 +90,15 @@ impl Written {
     }
 }
 
-/// Returns the absolute path, with symlinks resolved if it exists.
-fn resolved(path: &Path) -> PathBuf {
-    path.canonicalize().or_else(|_| std::path::absolute(path)).unwrap_or_else(|_| path.into())
+/// Returns the absolute path without symlinks and `..`, even if it does not exist yet.
+pub(crate) fn resolved(path: &Path) -> PathBuf {
+    let mut resolved = PathBuf::new();
+    for component in std::path::absolute(Path::new(".").join(path)).unwrap_or_else(|_| path.into()).components() {
+        match component {
+            Component::ParentDir => _ = resolved.pop(),
+            name => resolved.push(name),
+        }
+        resolved = resolved.canonicalize().unwrap_or(resolved);
+    }
+    resolved
 }

@@ -17,7 +17,7 @@ use rumormill_experiment::{Experiment, Gallery, Problem, Problems, ProgramKind, 
 #[doc(alias = "RunRequest")]
 #[derive(Clone, Debug)]
 pub struct Order {
-    /// Name of an experiment, or a path to a `.star` file.
+    /// Name of an experiment, or a path to a `.star` or `.py` file.
     pub experiment: String,
     /// Parameter values. Other parameters keep their defaults.
     pub values: Values,
@@ -112,14 +112,25 @@ impl Resolved {
     /// All problems with the request, each with its field.
     pub fn new(order: Order, gallery: &Gallery, registry: &Registry) -> Result<Self, Problems> {
         let experiment = gallery.find(&order.experiment)?;
-        Self::of(experiment, order, registry)
+        let saved = gallery.saved(&order.experiment).map(|(_, setup)| setup);
+        Self::validate(experiment, saved, order, registry)
     }
 
     /// Like `new`, for an experiment that is already loaded.
     ///
     /// # Errors
     /// All problems with the request, each with its field.
-    pub fn of(experiment: Experiment, mut order: Order, registry: &Registry) -> Result<Self, Problems> {
+    pub fn of(experiment: Experiment, order: Order, registry: &Registry) -> Result<Self, Problems> {
+        Self::validate(experiment, None, order, registry)
+    }
+
+    /// `saved` is the exact setup of the counterexample from which the experiment was generated.
+    fn validate(
+        experiment: Experiment,
+        saved: Option<&Setup>,
+        mut order: Order,
+        registry: &Registry,
+    ) -> Result<Self, Problems> {
         if !experiment.modes.contains(&order.mode) {
             let modes: Vec<_> = experiment.modes.iter().map(|mode| mode.name()).collect();
             let message = format!("{} does not run as {}", experiment.name, order.mode);
@@ -128,6 +139,15 @@ impl Resolved {
         let protocol = registry.protocol_of(&experiment)?;
         order.values = experiment.with_current_names(&order.values);
         let mut setup = experiment.resolve(&order.values)?;
+        if experiment.is_python_default() && protocol.lacks_workload(&setup.parameters) {
+            order.values.entry("clients".into()).or_insert(0.into());
+            setup = experiment.resolve(&order.values)?;
+        }
+        if let Some(saved) = saved {
+            let unchanged = saved.parameters.0.clone().into_iter().filter(|(name, _)| !order.values.contains_key(name));
+            setup.parameters.0.extend(unchanged);
+            (setup.plan, setup.topology) = (saved.plan.clone(), saved.topology);
+        }
         if let Some(time_limit) = order.time_limit {
             if time_limit.is_zero() {
                 return Err(Problem::field("time-limit", "must be longer than 0").into());

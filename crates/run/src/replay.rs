@@ -1,10 +1,13 @@
-//! Replays a recorded simulation and compares the digests.
+//! Replays a recorded simulation to compare the digests, explain its failure or list its events.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::Checked;
+use rumormill_core::explanation::Explanation;
+use rumormill_core::trace::Event;
 use rumormill_core::{Duration, Instant, Outcome};
 use rumormill_sim::StopRule;
+use rumormill_sim::search::Subject;
 use rumormill_trace::{Build, RunFile};
 use serde::Serialize;
 
@@ -72,6 +75,32 @@ impl Workbench {
             replayed_outcome: outcome,
             same_version: run.build.version == Build::this().version && run.build.commit == Build::this().commit,
         }))
+    }
+
+    /// Explains a simulation by running it again, or returns `None` if it passes.
+    ///
+    /// # Errors
+    /// When its protocol is unknown or cannot run.
+    pub fn explain(&self, run: &RunFile, is_cancelled: &dyn Fn() -> bool) -> Result<Option<Explanation>, Problem> {
+        self.subject_of(run)?.explain(&settings_of(run, 1), is_cancelled).map_err(Problem::new)
+    }
+
+    /// Runs a simulation again, and passes its events to `sink`: see [`Subject::events`].
+    ///
+    /// # Errors
+    /// When its protocol is unknown or cannot run.
+    pub fn events(
+        &self,
+        run: &RunFile,
+        sink: &mut dyn FnMut(&Event),
+        is_cancelled: &dyn Fn() -> bool,
+    ) -> Result<(), Problem> {
+        self.subject_of(run)?.events(&settings_of(run, 1), sink, is_cancelled).map_err(Problem::new)
+    }
+
+    fn subject_of(&self, run: &RunFile) -> Result<Subject, Problem> {
+        let subject = self.protocol_of_run(run)?.subject(&run.checks);
+        subject.ok_or_else(|| Problem::new(format!("{} cannot be replayed step by step", run.protocol)))
     }
 }
 

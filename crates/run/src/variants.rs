@@ -7,7 +7,7 @@ use rumormill_core::Value;
 use rumormill_core::plan::Fault;
 use rumormill_core::property::label;
 use rumormill_experiment::{Experiment, Kind, Parameter, Problem, Setup};
-use rumormill_sim::search::Counterexample;
+use rumormill_sim::search::{Case, Counterexample, shell_word};
 use rumormill_sim::{Report, Settings};
 use serde::Serialize;
 
@@ -21,6 +21,9 @@ const SIZES: [&str; 4] = ["peers", "clients", "calls", "operations"];
 
 /// The maximum number of saved files whose names differ only in a numeric suffix.
 const NAME_SUFFIX_MAX: u32 = 1_000;
+
+/// The maximum size of the comment in a saved experiment, which counts towards the size limit of its file.
+const COMMENT_BYTES_MAX: usize = 12 << 10;
 
 /// The size of a run, as reported during shrinking.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
@@ -140,12 +143,15 @@ pub(super) fn save(resolved: &Resolved, found: &Counterexample, folder: &Path) -
         check: resolved.order.check.clone().unwrap_or_else(|| resolved.experiment.check.clone()),
         ..resolved.experiment.clone()
     };
+    let mut case = Case::parse(&found.json).map_err(Problem::new)?;
+    case.protocol = Some(small.protocol.clone());
+    let json = case.to_json();
+    let mut comment = format!("{name} with seed {seed} {ends}\n{}", found.explanation.join("\n"));
+    if comment.len() > COMMENT_BYTES_MAX {
+        comment.replace_range(comment.floor_char_boundary(COMMENT_BYTES_MAX).., "…");
+    }
     let written = |stem: &str, file: &Path| {
-        let head = format!(
-            "{name} with seed {seed} {ends}\n{}\nrumormill run {}",
-            found.explanation.join("\n"),
-            file.display()
-        );
+        let head = format!("{comment}\nrumormill run {}", shell_word(&file.to_string_lossy()));
         let written = small.write_seeded(&head, stem, &resolved.order.values, &setup, Some(seed));
         resolved.experiment.program().iter().fold(written, |written, program| written.naming(program, folder))
     };
@@ -157,8 +163,8 @@ pub(super) fn save(resolved: &Resolved, found: &Counterexample, folder: &Path) -
         let written = written(&stem, &file);
         let is_free =
             |file: &Path, text: &str| !file.exists() || std::fs::read_to_string(file).is_ok_and(|old| old == text);
-        if is_free(&file, &written.text) && is_free(&file.with_extension("json"), &found.json) {
-            write(folder, &file, &written, &found.json)
+        if is_free(&file, &written.text) && is_free(&file.with_extension("json"), &json) {
+            write(folder, &file, &written, &json)
                 .map_err(|error| Problem::new(format!("{}: cannot be written: {error}", file.display())))?;
             return Ok(file);
         }

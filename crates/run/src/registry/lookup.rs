@@ -28,7 +28,7 @@ impl Registry {
         found.map_err(|problem| problem.in_file(experiment.file()))
     }
 
-    fn load(&self, program: Program) -> Found {
+    pub(super) fn load(&self, program: Program) -> Found {
         self.programs.lock().unwrap_or_else(PoisonError::into_inner).insert(program.name.clone(), program.clone());
         let protocol = program::load(program).map_err(Problem::new)?;
         let mut warned = self.warned.lock().unwrap_or_else(PoisonError::into_inner);
@@ -92,7 +92,7 @@ impl Workbench {
             Problem::new(format!(
                 "no known experiment file names the program {protocol}, and a recorded run cannot start one"
             ))
-            .next("pass --experiments DIR with the folder of its experiment")
+            .next("pass --experiments DIR with the folder of its experiment, or with the file that was run")
         })
     }
 }

@@ -3,6 +3,7 @@
 mod checks;
 mod lookup;
 mod program;
+mod saved;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -20,7 +21,7 @@ use rumormill_sim::search::Subject;
 use rumormill_sim::{Checks, Report, Settings, SettingsError, Simulate, Simulation, Status};
 use serde::Serialize;
 
-use crate::rewind::{Rewind, Rewinder};
+use crate::rewind::{Rewind, Rewinder, rerunning};
 pub use checks::{Checked, PropertyLine};
 pub(crate) use program::{INTERPRETER_PARAMETER, PROGRAM_PARAMETER};
 
@@ -63,8 +64,8 @@ impl Registry {
         self
     }
 
-    /// Like [`Registry::protocol`], for a state that is not `Clone` or not `Serialize`. Its runs cannot be rewound, and
-    /// a search branches by replay.
+    /// Like [`Registry::protocol`], for a state that is not `Clone` or not `Serialize`. It is shown through its
+    /// [view](rumormill_core::Launch::view). Rewinding and branching run the simulation again from its start.
     #[must_use]
     pub fn opaque_protocol<P: Simulate>(mut self, name: &'static str) -> Self {
         self.protocols.insert(name, Arc::new(Entry::<P>::opaque(name)));
@@ -134,6 +135,12 @@ pub trait Runnable: Send + Sync {
     /// Returns the warnings that an external program reported about its source code.
     fn warnings(&self) -> &[String] {
         &[]
+    }
+
+    /// Whether this is an external program that cannot generate client operations.
+    fn lacks_workload(&self, parameters: &Parameters) -> bool {
+        let _ = parameters;
+        false
     }
 
     /// The statechart that the protocol publishes.
@@ -251,12 +258,12 @@ pub enum SimulateError {
     /// The simulator rejects the settings.
     #[error(transparent)]
     Settings(#[from] SettingsError),
-    /// The protocol was registered as opaque.
-    #[error("this protocol cannot be rewound; make its state Clone and Serialize, and register it with `protocol`")]
+    /// A custom [`Runnable`] does not support rewinding.
+    #[error("this protocol cannot be rewound")]
     Opaque,
 }
 
-type NewRewinder<P> = fn(<P as rumormill_core::Protocol>::Config, Settings) -> Result<Box<dyn Rewind>, SimulateError>;
+type NewRewinder = fn(Settings) -> Result<Box<dyn Rewind>, SimulateError>;
 
 struct Entry<P: Simulate> {
     name: &'static str,
@@ -265,20 +272,19 @@ struct Entry<P: Simulate> {
     /// Like `unrecorded`, for a recorded simulation.
     recorded: RecordedConstructor<P>,
     state_bytes: usize,
-    rewinder: NewRewinder<P>,
+    rewinder: NewRewinder,
     with_snapshots: fn(Subject) -> Subject,
 }
 
 impl<P: Simulate> Entry<P> {
     fn opaque(name: &'static str) -> Self {
-        let (rewinder, with_snapshots) = (|_, _| Err(SimulateError::Opaque), |subject| subject);
         Self {
             name,
             unrecorded: Simulation::new,
             recorded: Simulation::recorded,
             state_bytes: boxed_bytes(size_of::<P>()),
-            rewinder,
-            with_snapshots,
+            rewinder: |settings| rerunning::<P>(P::config, settings),
+            with_snapshots: |subject| subject,
         }
     }
 
@@ -287,7 +293,7 @@ impl<P: Simulate> Entry<P> {
         P: Clone + Serialize,
     {
         Self {
-            rewinder: |config, settings| Ok(Box::new(Rewinder::<P>::new(config, settings)?)),
+            rewinder: |settings| Ok(Box::new(Rewinder::<P>::new(P::config(&settings.parameters)?, settings)?)),
             with_snapshots: |subject| subject.with_snapshots::<P>().with_serialized_states::<P>(),
             ..Self::opaque(name)
         }
@@ -391,9 +397,7 @@ impl<P: Simulate> Runnable for Entry<P> {
     }
 
     fn rewind(&self, parameters: &Parameters, settings: Settings) -> Result<Box<dyn Rewind>, SimulateError> {
-        let config = P::config(parameters)?;
-        let settings = Settings { community: self.name, parameters: parameters.clone(), ..settings };
-        (self.rewinder)(config, settings)
+        (self.rewinder)(Settings { community: self.name, parameters: parameters.clone(), ..settings })
     }
 
     fn decode(&self, bytes: &[u8]) -> Option<String> {

@@ -6,17 +6,17 @@ use std::sync::Arc;
 use rumormill_check::{RUNTIME_PROPERTIES, TraceChecker};
 use rumormill_core::chart::Chart;
 use rumormill_core::property::{Property, Rule};
-use rumormill_core::trace::Sink;
-use rumormill_core::{ParameterError, Parameters, Value, Wire};
+use rumormill_core::trace::{EventId, Sink};
+use rumormill_core::{Instant, Launch, ParameterError, Parameters, Rng, Value, Wire};
 use rumormill_experiment::{Program, ProgramKind};
 use rumormill_net::{Assignment, PeerError};
 use rumormill_programs::lock_step::{Config, Host, Message, Remote, TIMEOUT};
 use rumormill_programs::{Invocation, python};
 use rumormill_sim::search::Subject;
-use rumormill_sim::{Checks, Settings, SettingsError, Simulation};
+use rumormill_sim::{Checks, Retrace, Settings, SettingsError, Simulation, catch_panic};
 
 use super::{BoxedSink, Checked, PropertyLine, Runnable, SimulateError, Simulated, checks};
-use crate::rewind::{Rewind, Rewinder};
+use crate::rewind::{Rewind, Rewinder, rerunning};
 
 /// The parameter that passes the program to a peer process. No experiment can declare it.
 pub(crate) const PROGRAM_PARAMETER: &str = "the program";
@@ -79,6 +79,16 @@ impl External {
         error
     }
 
+    /// Whether the child can copy a peer that has started.
+    fn copies_states(&self, settings: &Settings) -> Result<bool, SimulateError> {
+        let mut run = Retrace::<Remote>::new(self.config(&settings.parameters, false)?, settings.clone())?;
+        let copies = || {
+            run.go_to(EventId::new(1, 1), Instant::MAX);
+            run.state(1).is_some_and(|state| state.clone().tree() == state.tree())
+        };
+        Ok(catch_panic(copies).unwrap_or(false))
+    }
+
     /// Forces one thread: all peers are in one child process, so more threads would only wait for each other.
     fn settings(&self, parameters: &Parameters, settings: Settings) -> Settings {
         let community = rumormill_programs::lock_step::intern(&self.program.name).unwrap_or("program");
@@ -97,6 +107,11 @@ impl Runnable for External {
         }
     }
 
+    fn lacks_workload(&self, parameters: &Parameters) -> bool {
+        let draw = |config| catch_panic(|| Remote::operation(&config, &mut Rng::new(1), 1));
+        self.config(parameters, false).map(draw) == Ok(Ok(None))
+    }
+
     fn chart(&self) -> Option<Chart> {
         None
     }
@@ -113,8 +128,13 @@ impl Runnable for External {
     }
 
     fn rewind(&self, parameters: &Parameters, settings: Settings) -> Result<Box<dyn Rewind>, SimulateError> {
-        let rewinder = Rewinder::<Remote>::new(self.config(parameters, false)?, self.settings(parameters, settings))?;
-        Ok(Box::new(rewinder.with_tree_converter(|state| state.downcast_ref().map(Remote::tree))))
+        let settings = self.settings(parameters, settings);
+        match self.host.clone() {
+            Some(host) if !self.copies_states(&settings)? => {
+                rerunning::<Remote>(move |parameters| host.config(parameters, false), settings)
+            }
+            _ => Ok(Box::new(Rewinder::<Remote>::new(self.config(parameters, false)?, settings)?)),
+        }
     }
 
     fn decode(&self, bytes: &[u8]) -> Option<String> {

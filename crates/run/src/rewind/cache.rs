@@ -5,6 +5,7 @@ use std::marker::PhantomData;
 
 use rumormill_core::trace::{Event, EventId};
 use rumormill_core::{Instant, Outcome};
+use rumormill_programs::lock_step::Remote;
 use rumormill_sim::tree::tree;
 use rumormill_sim::{Body, Found, Retrace, Settings, SettingsError, Simulate};
 use serde::Serialize;
@@ -34,7 +35,9 @@ pub struct Rewinder<P: Simulate> {
 type Run = Retrace<dyn Any>;
 
 /// The checkpoints of a run. Not generic, so that it is compiled once.
-struct Cache {
+pub(super) struct Cache {
+    /// Starts the run again. Set if its states cannot be cloned, in which case there are no checkpoints.
+    pub restart: Option<Box<dyn Fn() -> Option<Run> + Send>>,
     /// The size of a peer's state, excluding heap allocations.
     state_bytes: usize,
     /// Returns the encoded length of a state.
@@ -63,26 +66,14 @@ impl<P: Simulate + Clone + Serialize> Rewinder<P> {
     /// # Errors
     /// When the settings are invalid.
     pub fn new(config: P::Config, settings: Settings) -> Result<Self, SettingsError> {
-        let peers = settings.peers;
         let front = Retrace::<P>::new(config, Settings { threads: 1, ..settings })?.erase();
         let cache = Cache {
             state_bytes: crate::registry::boxed_bytes(size_of::<P>()),
             encoded_bytes: |state| Some(postcard::to_stdvec(state.downcast_ref::<P>()?).ok()?.len()),
-            tree: |state| state.downcast_ref::<P>().map(tree),
             checkpoints: vec![Checkpoint { run: front.clone(), bytes: 0 }],
-            interval: INITIAL_INTERVAL,
-            front,
-            ended: None,
-            peers,
-            cursor: None,
+            ..Cache::new(front, |state| view::<P>(state).or_else(|| state.downcast_ref::<P>().map(tree)))
         };
         Ok(Self { cache, protocol: PhantomData })
-    }
-
-    /// Replaces the function that converts a state to a tree.
-    pub(crate) fn with_tree_converter(mut self, tree: fn(&dyn Any) -> Option<Tree>) -> Self {
-        self.cache.tree = tree;
-        self
     }
 
     /// Returns the number of checkpoints.
@@ -115,15 +106,46 @@ impl<P: Simulate + Clone + Serialize> Rewind for Rewinder<P> {
 
     #[cfg(test)]
     fn report(&mut self) -> rumormill_sim::Report {
-        self.cache.reach(At::Time(Instant::MAX), Instant::MAX);
-        self.cache.front.report()
+        self.cache.report()
     }
 }
 
+/// Returns a state as its protocol or its program shows it.
+pub(super) fn view<P: Simulate>(state: &dyn Any) -> Option<Tree> {
+    let own = state.downcast_ref().and_then(P::view).as_deref().map(Tree::from_debug);
+    own.or_else(|| state.downcast_ref().map(Remote::tree))
+}
+
 impl Cache {
+    pub(super) fn new(front: Run, tree: fn(&dyn Any) -> Option<Tree>) -> Self {
+        Self {
+            restart: None,
+            state_bytes: 0,
+            encoded_bytes: |_| None,
+            tree,
+            checkpoints: Vec::new(),
+            interval: INITIAL_INTERVAL,
+            peers: front.status().peers,
+            front,
+            ended: None,
+            cursor: None,
+        }
+    }
+
+    /// Returns a replay that watches `peer` from the checkpoint at `place`, or from the start if there are none.
+    fn resume(&self, place: usize, peer: u32) -> Option<Run> {
+        let mut run = self.restart.as_ref().map_or_else(|| Some(self.checkpoints[place].run.clone()), |it| it())?;
+        run.watch(peer);
+        Some(run)
+    }
+
     /// Advances `front`, taking checkpoints, until it has passed `at` or the run ends.
     fn reach(&mut self, at: At, latest: Instant) {
-        while self.ended.is_none() && self.front.now() < latest && !has_passed(&self.front, at) {
+        while self.restart.is_none()
+            && self.ended.is_none()
+            && self.front.now() < latest
+            && !has_passed(&self.front, at)
+        {
             let until = match at {
                 At::Time(time) => time.min(latest),
                 At::Event(_) => latest,
@@ -170,16 +192,12 @@ impl Cache {
             At::Time(time) => run.now() <= time,
             At::Event(event) => EventId::new(event.peerid(), run.recorded(event.peerid())) < event,
         };
-        let nearest =
-            self.checkpoints.iter().rev().find(|clone| lies_before(&clone.run)).unwrap_or(&self.checkpoints[0]);
-        let is_nearer = |run: &Run| lies_before(run) && run.events() >= nearest.run.events();
+        let nearest = self.checkpoints.iter().rposition(|clone| lies_before(&clone.run)).unwrap_or(0);
+        let events = self.checkpoints.get(nearest).map_or(0, |clone| clone.run.events());
+        let is_nearer = |run: &Run| lies_before(run) && run.events() >= events;
         let mut run = match self.cursor.take() {
             Some((watched, run)) if watched == peer && is_nearer(&run) => run,
-            _ => {
-                let mut run = nearest.run.clone();
-                run.watch(peer);
-                run
-            }
+            _ => self.resume(nearest, peer).ok_or(RewindError::Restart)?,
         };
         let found = match at {
             At::Time(time) => {
@@ -196,11 +214,10 @@ impl Cache {
         if let Some(before) = run.erased_before() {
             return (self.tree)(before);
         }
-        let activations = run.activations(peer);
-        let place = self.checkpoints.iter().rposition(|clone| clone.run.activations(peer) < activations)?;
+        let activations = Some(run.activations(peer)).filter(|count| *count > 0)?;
+        let place = self.checkpoints.iter().rposition(|clone| clone.run.activations(peer) < activations).unwrap_or(0);
         let until = self.checkpoints.get(place + 1).map_or(run.now(), |next| next.run.now().min(run.now()));
-        let mut earlier = self.checkpoints[place].run.clone();
-        earlier.watch(peer);
+        let mut earlier = self.resume(place, peer)?;
         earlier.run_until(until);
         earlier.erased_before().and_then(self.tree)
     }
@@ -213,7 +230,7 @@ fn has_passed(run: &Run, at: At) -> bool {
     }
 }
 
-impl Cache {
+impl Rewind for Cache {
     fn state(&mut self, peer: u32, at: At, latest: Instant) -> Result<Seen, RewindError> {
         let missing = RewindError::Peer { peer, peers: self.peers };
         if peer == 0 || peer > self.peers {
@@ -248,5 +265,11 @@ impl Cache {
             run.run_until(found.event.time);
         }
         Ok(run.next_fault_at())
+    }
+
+    #[cfg(test)]
+    fn report(&mut self) -> rumormill_sim::Report {
+        self.reach(At::Time(Instant::MAX), Instant::MAX);
+        self.front.report()
     }
 }

@@ -1,9 +1,11 @@
 //! Time travel in a simulated run: its state at any time, and its encoded messages.
 //!
 //! States and message bodies are not recorded. Simulations are deterministic, so the run is replayed from `run.json`,
-//! with periodic checkpoints. A query then needs only a short replay from the nearest checkpoint.
+//! with periodic checkpoints. A query then needs only a short replay from the nearest checkpoint. States that
+//! cannot be cloned have no checkpoints, so going back replays the run from its start.
 
 mod cache;
+mod opaque;
 mod peer_view;
 
 use rumormill_core::Instant;
@@ -11,6 +13,7 @@ use rumormill_core::trace::{Event, EventId};
 use rumormill_sim::Body;
 
 pub use cache::Rewinder;
+pub(crate) use opaque::rerunning;
 pub use peer_view::Seen;
 pub use rumormill_sim::tree::Tree;
 
@@ -47,6 +50,9 @@ pub enum RewindError {
         /// The requested event.
         event: EventId,
     },
+    /// The protocol's program did not start again.
+    #[error("the run cannot be repeated; if its program has changed, start a new run")]
+    Restart,
 }
 
 /// A rewindable run of any protocol. `latest` is the time that the original run has reached, and bounds every query.

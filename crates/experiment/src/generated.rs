@@ -1,0 +1,122 @@
+//! Generates experiments for files that are not Starlark: a Python protocol, or the settings of one run.
+
+use std::path::Path;
+
+use rumormill_core::plan::Plan;
+use rumormill_core::{Topology, Value};
+
+use crate::gallery::{read_text, stem};
+use crate::program::resolved;
+use crate::write::quote;
+use crate::{Experiment, Kind, Mode, Parameter, Problem, Program, Setup, Values};
+
+/// Splits `file.py` or `file.py:Class` after the path.
+pub(crate) fn python_target(name: &str) -> Option<(&Path, &str)> {
+    let (path, class) = name.split_at(name.rfind(".py")? + 3);
+    (class.is_empty() || class.starts_with(':') && !class.contains(['/', '.'])).then_some((Path::new(path), class))
+}
+
+/// Returns the default experiment of a Python protocol.
+pub(crate) fn python(path: &Path, class: &str) -> Result<Experiment, Problem> {
+    let code = read_text(path, 16)?;
+    let target = quote(&format!("{}{class}", resolved(path).file_name().unwrap_or_default().display()));
+    // Waiting for peers that never call `done` would fail every run.
+    let stop = if code.contains(".done(") { r#"targets_met(within = "60s")"# } else { r#"time_limit("15s")"# };
+    let source = format!(
+        r#"experiment(
+    title = {target},
+    about = "The protocol under random faults.",
+    protocol = python({target}),
+    parameters = [
+        count("peers", 3, help = "Number of peers"),
+        count("clients", 4, max = 100, help = "Number of clients; 0 for a protocol without a workload"),
+        span("nemesis", "3s", max = "10s", help = "How long a nemesis causes random faults; 0s for none"),
+        number("loss", 0.0, min = 0.0, max = 0.9, help = "Probability that a message is lost"),
+    ],
+    explore = {{"peers": [3, 5]}},
+    topology = full(),
+    network = lambda p: latency(uniform = ("5ms", "50ms")) + loss(p.loss),
+    faults = lambda p: [at("0s", nemesis(p.nemesis))] + ([at("0s", clients(p.clients, "3s"))] if p.clients else []),
+    stop = {stop},
+)
+"#
+    );
+    let experiment = Experiment::read(&stem(path), source, Some(path.into()))?;
+    // A missing parameter would be reported as the protocol's bug.
+    let lines = code.lines().filter_map(|line| line.split('#').next());
+    let keys = lines.flat_map(|line| line.split("cx.config[").skip(1));
+    let mut names = keys.filter_map(|key| key.strip_prefix(['"', '\''])?.split(['"', '\'']).next());
+    match names.find(|name| experiment.parameter(name).is_none()) {
+        Some(name) => Err(Problem::new(format!("the protocol reads the parameter \"{name}\", which has no value"))
+            .next(format!("declare it in an experiment file, or write cx.config.get(\"{name}\", DEFAULT)"))
+            .in_file(experiment.file())),
+        None => Ok(experiment),
+    }
+}
+
+impl Experiment {
+    /// Whether this is the default experiment of a Python file.
+    #[must_use]
+    pub fn is_python_default(&self) -> bool {
+        self.path.as_ref().is_some_and(|path| path.extension().is_some_and(|it| it == "py"))
+    }
+
+    /// Generates the experiment of the run that is saved at `path`. The source omits whatever an experiment file cannot
+    /// express, so pass `setup` to [`Gallery::with_saved`](crate::Gallery::with_saved) as well.
+    ///
+    /// # Errors
+    /// When the number of peers or the time limit is out of range.
+    pub fn of_saved(
+        path: &Path,
+        protocol: &str,
+        program: Option<&Program>,
+        check: Vec<String>,
+        seed: u64,
+        setup: &Setup,
+    ) -> Result<Self, Problem> {
+        let read = |outline: &Self, setup: &Setup| {
+            let written = outline.write_seeded("", &outline.name, &Values::new(), setup, Some(seed));
+            let written = program.iter().fold(written, |it, program| it.naming(program, &path.join("..")));
+            Self::read(&outline.name, written.text, Some(path.into()))
+        };
+        let mut outline = Self {
+            name: stem(path),
+            title: format!("{protocol}: seed {seed}"),
+            about: "A saved counterexample.".into(),
+            protocol: protocol.into(),
+            modes: vec![Mode::Sim],
+            parameters: setup.parameters.0.iter().filter_map(|(name, value)| parameter(name, value)).collect(),
+            check,
+            network: String::new(),
+            faults: Vec::new(),
+            stop: String::new(),
+            source: "".into(),
+            path: None,
+        };
+        let bare = Setup { plan: Plan::default(), topology: Topology::Full, ..setup.clone() };
+        read(&outline, setup).or_else(|_| read(&outline, &bare)).or_else(|_| {
+            outline.parameters.retain(|parameter| parameter.name == "peers");
+            read(&outline, &bare).map_err(|problem| Problem { line: None, column: None, ..problem })
+        })
+    }
+}
+
+/// Declares a parameter with this default. The number of peers is fixed, because the faults name them.
+fn parameter(name: &str, value: &Value) -> Option<Parameter> {
+    let (kind, default) = match value {
+        Value::Count(count) => (Kind::Count, (*count).into()),
+        Value::Number(number) => (Kind::Number, (*number).into()),
+        Value::Flag(flag) => (Kind::Flag, (*flag).into()),
+        Value::Text(text) => (Kind::Text, text.as_str().into()),
+        Value::Span(span) => (Kind::Span, humantime::format_duration(*span).to_string().into()),
+        Value::PerPeer(each) => {
+            let changes = each.windows(2).zip(1..).filter(|(pair, _)| pair[0] != pair[1]);
+            let cases: String = changes.map(|(pair, peer)| format!("{} if peerid <= {peer} else ", pair[0])).collect();
+            (Kind::Expression, serde_json::Value::from(format!("{cases}{}", each.last()?)))
+        }
+        _ => return None,
+    };
+    let fixed = default.as_f64().filter(|_| name == "peers");
+    let (help, choices, variables) = Default::default();
+    Some(Parameter { name: name.into(), kind, default, help, min: fixed, max: fixed, choices, variables })
+}

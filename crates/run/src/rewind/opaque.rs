@@ -1,0 +1,52 @@
+//! Rewinds states that cannot be cloned, by running the simulation again.
+
+use std::any::Any;
+
+use rumormill_core::dynamic::Dynamic;
+use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat};
+use rumormill_sim::{Retrace, Settings, Simulate};
+
+use super::cache::{Cache, view};
+use super::{Rewind, Tree};
+use crate::SimulateError;
+
+/// Creates a rewindable run without checkpoints.
+pub(crate) fn rerunning<P: Simulate>(
+    configure: impl Fn(&Parameters) -> Result<P::Config, ParameterError> + Send + 'static,
+    settings: Settings,
+) -> Result<Box<dyn Rewind>, SimulateError> {
+    let start = move || -> Result<Retrace<dyn Any>, SimulateError> {
+        let (config, settings) = (configure(&settings.parameters)?, Settings { threads: 1, ..settings.clone() });
+        Ok(Retrace::copying_with::<P>(config, settings, |state| Dynamic::new(Viewed(view::<P>(state.as_any()))))?)
+    };
+    let tree = |state: &dyn Any| {
+        let tree = state.downcast_ref().map_or_else(|| view::<P>(state), |Viewed(tree)| tree.clone());
+        tree.or_else(|| Some(Tree::leaf("implement Launch::view to see it")))
+    };
+    let mut cache = Cache::new(start()?, tree);
+    cache.restart = Some(Box::new(move || start().ok()));
+    Ok(Box::new(cache))
+}
+
+/// Stands in for the copy of a watched peer's state, which must be a protocol. It is never activated.
+struct Viewed(Option<Tree>);
+
+impl Protocol for Viewed {
+    type Config = ();
+    type Message = Never;
+    type Timer = Never;
+    type Request = Never;
+    type Indication = Never;
+
+    fn on_message(&mut self, _: &mut Context<'_, Self>, _: PeerId, _: Never) {}
+}
+
+impl Launch for Viewed {
+    fn config(_: &Parameters) -> Result<(), ParameterError> {
+        Ok(())
+    }
+
+    fn peer((): &(), _: Seat) -> Self {
+        Self(None)
+    }
+}
