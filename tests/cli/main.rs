@@ -19,6 +19,7 @@ mod python;
 mod record;
 mod reproduce;
 mod run;
+mod saved;
 mod shards;
 mod snoop;
 #[path = "../support/mod.rs"]

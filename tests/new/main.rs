@@ -52,12 +52,34 @@ fn generated_crate_tests_catch_injected_bug() {
     let (passed, printed) = cargo_test(&new);
     assert!(!passed && printed.contains("property everyone_hears was violated"), "{printed}");
 
+    assert!(printed.contains("hops: "), "{printed}");
+    replay_printed_command(&printed, &["everyone_hears", "hops: "]);
+
     let printed = explore().expect(1).out;
     let test = printed.lines().find(|line| line.contains("#[test]")).unwrap();
     fs::write(new.join("src/lib.rs"), fs::read_to_string(new.join("src/lib.rs")).unwrap() + test).unwrap();
     assert!(cargo_test(&new).1.contains("test regression ... FAILED"), "{printed}");
 
     follow_the_guide(&new);
+
+    // This protocol exists only in a test, and its state is neither Clone nor Serialize.
+    fs::remove_dir_all(new.join("experiments")).unwrap();
+    fs::create_dir(new.join("tests")).unwrap();
+    let opaque = (source.replace("Clone, Debug, Serialize)", "Debug)").replace("hops.is_some()", "hops.is_none()"))
+        .replace("Search::new::", "rumormill::sim::testing::check_seeds::")
+        .replace(r#".save_to("failures").check()"#, "");
+    fs::write(new.join("tests/opaque.rs"), opaque).unwrap();
+    fs::write(new.join("src/lib.rs"), source).unwrap();
+    replay_printed_command(&cargo_test(&new).1, &["opaque::Gossip", "everyone_hears", "hops: "]);
+}
+
+/// Replays the file that a failed test names, from another folder.
+fn replay_printed_command(printed: &str, expected: &[&str]) {
+    let command = printed.lines().find_map(|line| line.strip_prefix("    rumormill run ")).expect(printed);
+    let (file, elsewhere) = (shlex::split(command).unwrap().remove(0), folder());
+    let mut replay = with_cargo(rumormill(elsewhere.path()));
+    replay.env("CARGO_NET_OFFLINE", "true").args(["replay", &file]);
+    finish(replay.spawn().unwrap()).expect(1).expect_stdout(expected);
 }
 
 /// Explores over a mock `ssh` that simulates a host without a working `cargo`.

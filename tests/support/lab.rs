@@ -65,5 +65,5 @@ impl Lab {
 pub fn address_and_token(line: &str) -> Option<(String, String)> {
     let (address, token) =
         line.split_whitespace().find_map(|word| word.strip_prefix("http://")?.split_once("/?token="))?;
-    Some((address.into(), token.into()))
+    Some((address.into(), token.split('#').next()?.into()))
 }

@@ -4,14 +4,19 @@ mod register;
 
 use register::Single;
 use rumormill::protocols::{flood::Flood, raft::ReplicatedLog};
-use rumormill::sim::lock_step::serve;
+use rumormill::sim::lock_step::{serve, serve_opaque};
 
 fn main() -> Result<std::process::ExitCode, String> {
     match std::env::args().nth(1).as_deref() {
         Some("serve-flood") => serve::<Flood>()?,
         Some("serve-raft") => serve::<ReplicatedLog>()?,
-        Some("serve-register") => serve::<Single>()?,
-        _ => return Ok(rumormill::lab().protocol::<gossip::Gossip>("gossip").protocol::<Single>("register").main()),
+        Some("serve-register") => serve_opaque::<Single>()?,
+        _ => {
+            return Ok(rumormill::lab()
+                .protocol::<gossip::Gossip>("gossip")
+                .opaque_protocol::<Single>("register")
+                .main());
+        }
     }
     Ok(std::process::ExitCode::SUCCESS)
 }

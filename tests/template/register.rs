@@ -4,7 +4,6 @@ use rumormill::check::workload::{Call, Register, RegisterOp, linearizable};
 use rumormill::core::Rng;
 use rumormill::prelude::*;
 
-#[derive(Clone, Serialize)]
 pub struct Single(Option<u64>);
 
 impl Protocol for Single {

@@ -22,13 +22,14 @@ pub struct Lab {
 }
 
 impl Lab {
-    /// Registers a protocol as `name`. The lab needs `Clone` to rewind a simulation and `Serialize` to display state.
+    /// Registers a protocol as `name`. The lab uses `Clone` to rewind quickly, and `Serialize` to display a state.
     #[must_use]
     pub fn protocol<P: Simulate + Clone + Serialize>(self, name: &'static str) -> Self {
         Self { registry: self.registry.protocol::<P>(name), ..self }
     }
 
-    /// Like [`Lab::protocol`], for a state that is not `Clone` or not `Serialize`. Such runs cannot be rewound.
+    /// Like [`Lab::protocol`], for a state that is not `Clone` or not `Serialize`. The lab shows its
+    /// [view](rumormill_core::Launch::view), and rewinds by running again.
     #[must_use]
     pub fn opaque_protocol<P: Simulate>(self, name: &'static str) -> Self {
         Self { registry: self.registry.opaque_protocol::<P>(name), ..self }

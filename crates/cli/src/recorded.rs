@@ -1,16 +1,20 @@
 //! `rumormill show`, `replay` and `export`: the commands that read a recorded run.
 
+mod events;
+
 use std::path::PathBuf;
 
 use comfy_table::Cell;
 use rumormill_core::Outcome;
+use rumormill_experiment::Gallery;
 use rumormill_fs::{Access, replace_with};
+use rumormill_run::Order;
 use rumormill_trace::Summary;
 use serde_json::json;
 
 use super::bar::Bar;
 use super::interrupt::Interrupt;
-use super::{CommandResult, Context, Exit, Failure, Folders, JsonArgs, Run, output, run};
+use super::{CommandResult, Context, Exit, Failure, Folders, JsonArgs, Run, check, output, run};
 
 /// Summarize a recorded run, or list all recorded runs
 #[derive(clap::Parser)]
@@ -42,6 +46,7 @@ impl Run for ShowArgs {
         messages(&summary);
         targets(&summary);
         print_highlights(&summary);
+        recorded.explanation().iter().for_each(run::print_explanation);
         recorded.damage().iter().for_each(|damage| output::note(&format!("{}: {}", damage.file, damage.why)));
         summary.notes.iter().for_each(|note| output::note(note));
         Ok(Exit::Success)
@@ -142,16 +147,21 @@ fn print_highlights(summary: &Summary) {
     }
 }
 
-/// Replay a recorded simulation and compare the digests
+/// Replay a saved failure or a recorded simulation, and explain it
 #[derive(clap::Parser)]
 #[command(after_help = "\
-The exit code is 0 when the replay is identical, and 1 when it differs.
+For a saved failure, the exit code is 1 while it still fails, and 0 once it passes.
+For a recorded run, it is 0 when the replay is identical, and 1 when it differs.
 
 Examples:
+  rumormill replay failures/gossip-seed-7.json --events
   rumormill replay 2026-11-20T03-31-07Z-flood-42")]
 pub(crate) struct ReplayArgs {
-    /// The run's name, or a path to its folder
+    /// A saved failure (.json or .star), a run's name, or a path to its folder
     run: String,
+    /// List every event, with whole messages
+    #[arg(long, conflicts_with = "json")]
+    events: bool,
     /// Simulator threads; the result is the same for any number
     #[arg(long, value_name = "N")]
     threads: Option<u32>,
@@ -159,18 +169,44 @@ pub(crate) struct ReplayArgs {
     json: JsonArgs,
 }
 
+impl ReplayArgs {
+    fn replay_file(&self, context: &Context) -> CommandResult {
+        let workbench = context.workbench()?.open(&self.run)?;
+        let mut resolved = workbench.resolve(Order { threads: self.threads.unwrap_or(1), ..Order::new(&self.run) })?;
+        resolved.order.seed = resolved.experiment.seed().unwrap_or(resolved.order.seed);
+        let interrupt = Interrupt::listen();
+        let (file, _) = run::execute(resolved, &workbench, &interrupt)?;
+        if self.events {
+            events::print(&file, &workbench, &interrupt)?;
+        }
+        let exit = run::print_result(&file, None, self.json, &interrupt);
+        if matches!(exit, Exit::Failed) && !self.json.json {
+            let explanation = workbench.explain(&file, &|| interrupt.is_asked()).map_err(Failure::run)?;
+            explanation.iter().for_each(run::print_explanation);
+        }
+        Ok(exit)
+    }
+}
+
 impl Run for ReplayArgs {
     fn run(self, context: &Context) -> CommandResult {
-        let recorded = context.folders.open(&self.run)?;
+        let recorded = match context.folders.open(&self.run) {
+            Err(_) if Gallery::is_file_name(&self.run) => return self.replay_file(context),
+            recorded => recorded?,
+        };
+        let workbench = context.workbench()?;
         let file = recorded.file();
         let (interrupt, bar) = (Interrupt::listen(), Bar::new());
         let (all, threads) = ((file.virtual_seconds * 1e3) as u64, self.threads.unwrap_or(file.threads).max(1));
         let mut progress = |now: std::time::Duration| {
             bar.set(now.as_millis() as u64, all, || format!("{} simulated", output::seconds(now.as_secs_f64())));
         };
-        let replayed = context.workbench()?.replay(file, threads, &mut progress, interrupt.flag());
+        let replayed = workbench.replay(file, threads, &mut progress, interrupt.flag());
         bar.clear();
         let Some(replayed) = replayed? else { return Ok(Exit::Interrupted) };
+        if self.events {
+            events::print(file, &workbench, &interrupt)?;
+        }
         if self.json.json {
             output::json(&replayed);
         } else if replayed.same {
@@ -180,6 +216,9 @@ impl Run for ReplayArgs {
                 output::outcome(replayed.replayed_outcome),
                 replayed.replayed
             ));
+            file.violations.iter().for_each(check::violation);
+            let explanation = recorded.explanation().or_else(|| run::explain_if_small(file, &workbench, &interrupt));
+            explanation.iter().for_each(run::print_explanation);
         } else {
             let then = replayed.recorded_outcome.map_or("unknown", Outcome::name);
             output::line(&output::strong("the replay differs"));

@@ -1,11 +1,12 @@
 //! `rumormill run`: runs an experiment and reports the outcome.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use clap::ValueEnum;
 use rumormill_core::Outcome;
+use rumormill_core::explanation::Explanation;
 use rumormill_experiment::{Experiment, Problem, Values};
 use rumormill_run::cluster::{Cluster, Engine, Work};
 use rumormill_run::{Mode, Order, Resolved, RunHandle, StartError, Sweep, Workbench};
@@ -23,6 +24,10 @@ const RECORDED_PEERS_MAX: u32 = 10_000;
 
 /// Runs with at least this many peers are multi-threaded by default.
 const THREADED_PEERS_MIN: u32 = 5_000;
+
+/// An unrecorded run is explained only up to this many activations, and its replays end after this wall time.
+const EXPLAINED_EVENTS_MAX: u64 = 100_000;
+const EXPLAIN_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The output of `--json`.
 #[derive(Serialize)]
@@ -60,7 +65,9 @@ Examples:
   rumormill run flood --as processes --json
   rumormill run flood --sweep peers=10,100,1000 --seeds 1..20
   rumormill run flood --peers 300 --as cluster --on slurm --hosts 3
-  rumormill run mine.star --loss 0.3")]
+  rumormill run mine.star --loss 0.3
+  rumormill run protocol.py
+  rumormill run failures/gossip-seed-7.json --watch")]
 pub(crate) struct RunArgs {
     #[command(flatten)]
     choice: Choice,
@@ -113,7 +120,7 @@ enum ModeArg {
 
 impl Run for RunArgs {
     fn run(self, context: &Context) -> CommandResult {
-        let workbench = context.workbench()?;
+        let workbench = context.workbench()?.open(&self.choice.experiment)?;
         let mut order = chosen(&self.choice)?;
         (order.speed, order.peers_per_process) = (self.speed.parse()?, self.peers_per_process);
         let experiment = workbench.gallery.find(&order.experiment).ok();
@@ -151,26 +158,58 @@ pub(crate) fn print_notes(experiment: &Experiment, values: &Values) {
 /// Starts the run, waits for it to end, and prints the result.
 pub(crate) fn run_and_report(resolved: Resolved, workbench: &Workbench, json: JsonArgs) -> CommandResult {
     let interrupt = Interrupt::listen();
+    let (file, folder) = execute(resolved, workbench, &interrupt)?;
+    let exit = print_result(&file, folder.clone(), json, &interrupt);
+    if !json.json {
+        let stored = folder.and_then(|folder| rumormill_trace::Run::at(&folder).ok()?.explanation());
+        stored.or_else(|| explain_if_small(&file, workbench, &interrupt)).iter().for_each(print_explanation);
+    }
+    Ok(exit)
+}
+
+/// Explains a checked simulation that failed, unless that would take long.
+pub(crate) fn explain_if_small(file: &RunFile, workbench: &Workbench, interrupt: &Interrupt) -> Option<Explanation> {
+    let has_failed = !matches!(file.outcome?, Outcome::Completed | Outcome::Stopped);
+    if !has_failed || file.digest.is_none() || file.checks.is_empty() || file.events > EXPLAINED_EVENTS_MAX {
+        return None;
+    }
+    let began = std::time::Instant::now();
+    workbench.explain(file, &|| interrupt.is_asked() || began.elapsed() > EXPLAIN_TIMEOUT).ok()?
+}
+
+pub(crate) fn print_explanation(explanation: &Explanation) {
+    output::line(&format!("\n{}", explanation.lines().join("\n")));
+}
+
+/// Runs to the end, and returns the result and the folder of its recording.
+pub(crate) fn execute(
+    resolved: Resolved,
+    workbench: &Workbench,
+    interrupt: &Interrupt,
+) -> Result<(RunFile, Option<PathBuf>), Failure> {
     let handle = workbench.start(resolved, Box::new(RunBar::new())).map_err(|error| match error {
         StartError::Record(error) => Failure::input(error),
         other => Failure::run(other),
     })?;
     interrupt.tell(handle.stopper());
     let folder = handle.folder().map(PathBuf::from);
-    let file = RunHandle::wait(handle);
+    Ok((RunHandle::wait(handle), folder))
+}
+
+pub(crate) fn print_result(file: &RunFile, folder: Option<PathBuf>, json: JsonArgs, interrupt: &Interrupt) -> Exit {
     let outcome = file.outcome.unwrap_or(Outcome::Failed);
     if json.json {
-        output::json(&report(&file, outcome, folder));
+        output::json(&report(file, outcome, folder));
         if let Some(error) = &file.error {
             output::note(error);
         }
     } else {
-        summary(&file, outcome, folder.as_deref());
+        summary(file, outcome, folder.as_deref());
     }
     match outcome {
-        Outcome::Completed if file.error.is_none() => Ok(Exit::Success),
-        Outcome::Stopped if interrupt.is_asked() => Ok(Exit::Interrupted),
-        _ => Ok(Exit::Failed),
+        Outcome::Completed if file.error.is_none() => Exit::Success,
+        Outcome::Stopped if interrupt.is_asked() => Exit::Interrupted,
+        _ => Exit::Failed,
     }
 }
 
@@ -295,7 +334,7 @@ fn properties(file: &RunFile) -> String {
 }
 
 /// Prints the human-readable summary of a run.
-pub(crate) fn summary(file: &RunFile, outcome: Outcome, folder: Option<&std::path::Path>) {
+pub(crate) fn summary(file: &RunFile, outcome: Outcome, folder: Option<&Path>) {
     let (virtual_time, wall) = (output::seconds(file.virtual_seconds), output::seconds(file.wall_seconds));
     let peers = output::plural(file.peers.into(), "peer");
     let how = format!("{} as {}, {peers}, seed {}", file.experiment, file.mode, file.seed);

@@ -5,6 +5,13 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use gossip::Gossip;
+use rumormill::core::trace::EventId;
+use rumormill::core::{Duration, Instant, Parameters};
+use rumormill::sim::Settings;
+use rumormill::sim::search::Search;
+use rumormill_run::Registry;
+use rumormill_run::rewind::At;
 use serde_json::{Value, json};
 
 const LAB: &str = env!("CARGO_BIN_EXE_gossip-lab");
@@ -77,4 +84,28 @@ fn a_vacuous_history_is_inconclusive_for_linked_and_lock_step_protocols() {
             assert_eq!(found["checked"] == json!(["linearizable"]), gap.is_null(), "{found:#}");
         }
     }
+}
+
+#[test]
+fn own_binary_runs_counterexample_of_test() {
+    let folder = tempfile::tempdir().unwrap();
+    let settings = |seed| Settings { time_limit: Duration::from_micros(1), ..Settings::new(seed, 2) };
+    Search::new::<Gossip>(1..=1, settings).save_to(folder.path()).check().unwrap_err();
+    // Without a PATH, the protocol cannot come from `cargo test`.
+    let output = Command::new(LAB).current_dir(&folder).env("PATH", "").args(["run", "gossip-seed-1.json"]).output();
+    let printed = String::from_utf8_lossy(&output.as_ref().unwrap().stdout);
+    assert!(printed.starts_with("gossip: seed 1") && printed.contains("hops: "), "{output:?}");
+}
+
+#[test]
+fn opaque_and_cloned_states_rewind_alike() {
+    let registry = Registry::empty().protocol::<Gossip>("cloned").opaque_protocol::<Gossip>("opaque");
+    let [cloned, opaque] = ["cloned", "opaque"].map(|name| {
+        let mut run = registry.get(name).unwrap().rewind(&Parameters::default(), Settings::new(1, 30)).unwrap();
+        let events = [6, 1, 4, 5].map(|count| At::Event(EventId::new(2, count)));
+        let moments = events.into_iter().chain([Instant::MAX, Instant::ZERO].map(At::Time));
+        moments.map(|at| run.state(2, at, Instant::MAX).unwrap()).collect::<Vec<_>>()
+    });
+    assert!(opaque.iter().any(|seen| seen.changed == ["hops"]), "{opaque:#?}");
+    assert_eq!(cloned, opaque);
 }

@@ -4,7 +4,7 @@ use rumormill::core::property::Peer;
 use rumormill::prelude::*;
 
 /// The state of one peer.
-#[derive(Clone, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 pub struct Gossip {
     is_source: bool,
     /// How many hops the rumor took to reach this peer; `None` until it has.
@@ -67,6 +67,11 @@ impl Launch for Gossip {
 
     fn peer(_config: &(), seat: Seat) -> Self {
         Self { is_source: seat.peerid == 1, hops: None }
+    }
+
+    /// Shows the state in the explanation of a failure.
+    fn view(&self) -> Option<String> {
+        Some(format!("{self:?}"))
     }
 
     fn properties() -> Vec<Property<Self>> {
