@@ -52,7 +52,7 @@ fn exit_code_reflects_verdict() {
     let renamed = r#"{"process":0,"type":"invoke","f":"write","val":1}"#;
     check("cas-register", renamed).expect(2).expect_stderr(&["no event has the field `value`", "`val`"]);
     let output = check("cas-register", &format!("{write}1 :invoke :read nil\n1 :ok :read nil\n")).expect(1);
-    assert!(output.out.contains("op 2 (line 3, process 1): ok read nil"), "{output:#?}");
+    assert!(output.out.contains("#2 (line 3, process 1): ok read nil"), "{output:#?}");
     let page = fs::read_to_string(folder.path().join("h-timeline.html")).unwrap();
     assert!(page.contains("write &quot;&lt;b&gt;&quot;") && !page.contains("http"), "{page}");
     check("cas-register", &format!("{write}3 :ok :read 1\n")).expect(2).expect_stderr(&[
@@ -73,7 +73,7 @@ fn write_skew_verdict_depends_on_consistency_model() {
     fs::write(folder.path().join("h.log"), write_skew).unwrap();
     let check = |models| run(folder.path(), ["check", "-m", "list-append", "--consistency-models", models, "h.log"]);
     check("snapshot-isolation").expect(0);
-    assert!(check("read-committed , serializable").expect(1).out.starts_with("G2-item: a cycle: op 0 read key \"x\""));
+    assert!(check("read-committed , serializable").expect(1).out.starts_with("G2-item: a cycle: #0 read key \"x\""));
     check("serialisable").expect(2).expect_stderr(&["serializable"]);
 }
 

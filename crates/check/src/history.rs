@@ -33,6 +33,7 @@ pub use exactly_once::{exactly_once, nothing_lost};
 pub use guarantee::{NoSuchPromise, Promise};
 pub use operation::{Key, Kind, Label, Operation, OperationId, Order, Value, Version};
 pub use total_order::one_order;
+pub(crate) use verdict::replace_numbers;
 pub use verdict::{Verdict, Witness};
 
 use std::collections::BTreeSet;

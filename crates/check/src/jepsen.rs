@@ -29,6 +29,7 @@ pub use checker::Checker;
 pub use datum::Datum;
 pub use events::EventCounts;
 pub use history::{BadInput, History, Operation, Outcome};
+pub use linear::Linearization;
 pub use order::Order;
 pub use read::{BYTES_MAX, fuzz};
 pub use syntax::DEPTH_MAX;

@@ -9,6 +9,7 @@
 //!
 //! Invocations and completions are trace events, so a history survives crashes and is unaffected by clock skew.
 
+use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 
 use rumormill_core::property::Property;
@@ -17,7 +18,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::history::linear::{Model, Timed, linearizability_of};
-use crate::history::{Kind, Operation, OperationId, SessionHistory, Verdict};
+use crate::history::{Kind, Operation, OperationId, SessionHistory, Verdict, replace_numbers};
 
 mod models;
 mod recorder;
@@ -119,7 +120,7 @@ pub fn checked_by<P: Protocol, W: Workload>(
 ) -> Property<P> {
     on_history(name, "the clients' history passes this checker", move |records: &[Record<W>]| {
         match to_history(records) {
-            Some(history) => checker(&history).naming(|id| Some(id.number)),
+            Some(history) => checker(&history).naming(|id| Some(id.number)).map_err(|text| letter_sessions(&text)),
             None => Verdict::Undecided {
                 why: "the checker does not know these operations; implement Workload::kind".into(),
             }
@@ -137,6 +138,15 @@ pub fn on_history<P: Protocol, W: Workload, V: rumormill_core::property::CheckRe
 ) -> Property<P> {
     let check = std::sync::Arc::new(move |records: &[Record<W>]| check(records).verdict());
     Property::on_trace(name, about, move || recorder::Recorder::new(check.clone()))
+}
+
+/// Names sessions A, B and so on, because a session's number is the id of its first call, which may be unrelated.
+fn letter_sessions(text: &str) -> String {
+    let mut letters = BTreeMap::<u64, Option<char>>::new();
+    replace_numbers(text, "session ", |number| {
+        let next = ('A'..='Z').nth(letters.len());
+        letters.entry(number.parse().ok()?).or_insert(next).map(|letter| format!("session {letter}"))
+    })
 }
 
 fn to_history<W: Workload>(records: &[Record<W>]) -> Option<SessionHistory> {

@@ -60,7 +60,7 @@ impl Verdict {
         }
     }
 
-    /// Converts the verdict to a property result. The error lists the witness's operations as `#ID`, using their trace
+    /// Converts the verdict to a property result. The error names the witness's operations as `#ID`, using their trace
     /// ids, so that the lab and the report can draw them.
     ///
     /// # Errors
@@ -69,8 +69,16 @@ impl Verdict {
         let Self::Violated(Witness { pattern, text, operations }) = self else {
             return property::CheckResult::verdict(self);
         };
-        let name = |&id: &OperationId| id_in_trace(id).map_or_else(|| id.to_string(), |id| format!("#{id}"));
-        Err(format!("{pattern}: {text} (operations {})", operations.iter().map(name).collect::<Vec<_>>().join(", ")))
+        let name = |id: OperationId| id_in_trace(id).map(|id| format!("#{id}"));
+        let rename = |id: &str| {
+            let (session, number) = id.split_once('.')?;
+            name(OperationId { session: session.parse().ok()?, number: number.parse().ok()? })
+        };
+        let text = replace_numbers(&text, "operation ", rename);
+        let text = replace_numbers(&text, "\" (", |id| Some(format!("\" ({}", rename(id)?)));
+        let names: Vec<String> = operations.into_iter().filter_map(name).collect();
+        let list = if names.is_empty() { String::new() } else { format!(" (operations {})", names.join(", ")) };
+        Err(format!("{pattern}: {text}{list}"))
     }
 
     /// Creates a violation whose witness is these operations.
@@ -78,6 +86,16 @@ impl Verdict {
         let operations = operations.iter().map(|operation| operation.id).collect();
         Self::Violated(Witness { pattern, text, operations })
     }
+}
+
+/// Replaces each `prefix` and the digits and dots after it, if `replace` returns a text for those.
+pub(crate) fn replace_numbers(text: &str, prefix: &str, mut replace: impl FnMut(&str) -> Option<String>) -> String {
+    let mut parts = text.split(prefix);
+    let first = parts.next().unwrap_or_default().to_string();
+    parts.fold(first, |text, part| {
+        let (number, rest) = part.split_at(part.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(part.len()));
+        text + &replace(number).unwrap_or_else(|| format!("{prefix}{number}")) + rest
+    })
 }
 
 impl From<Malformed> for Verdict {

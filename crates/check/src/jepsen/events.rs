@@ -244,7 +244,9 @@ impl Pairing {
         }
         if is_new {
             let value = if history.is_unordered { event.value.clone() } else { std::mem::take(&mut event.value) };
-            history.invoke(process, f.unwrap_or("txn"), value, time).line = event.line;
+            let operation = history.invoke(process, f.unwrap_or("txn"), value, time);
+            operation.line = event.line;
+            operation.id = event.index.int().and_then(|index| index.try_into().ok()).unwrap_or(operation.id);
             self.fields.push((false, if history.is_unordered { 0 } else { event.unknown }));
         }
         let index = history.pending[&process];

@@ -36,6 +36,9 @@ impl Outcome {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Operation {
+    /// The number in explanations, as `#ID`: the invocation's `index` in a file, the call's id in a simulation, or else
+    /// `invoked`.
+    pub id: u64,
     /// The client, which has one operation in flight at a time.
     pub process: i64,
     /// The function, such as `read`.
@@ -48,7 +51,7 @@ pub struct Operation {
     pub result: Datum,
     /// The completion's type, or `Info` if the operation never completed.
     pub outcome: Outcome,
-    /// The index of the invocation among all events. It identifies the operation in explanations.
+    /// The index of the invocation among all events.
     pub invoked: usize,
     /// The index of the completion, if there is one.
     pub completed: Option<usize>,
@@ -85,7 +88,7 @@ impl Operation {
 impl fmt::Display for Operation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let line = if self.line > 0 { format!("line {}, ", self.line) } else { String::new() };
-        write!(f, "op {} ({line}process {}): {} {}", self.invoked, self.process, self.outcome.name(), self.label())
+        write!(f, "#{} ({line}process {}): {} {}", self.id, self.process, self.outcome.name(), self.label())
     }
 }
 
@@ -134,6 +137,7 @@ impl History {
         let index = self.operations.len();
         self.pending.insert(process, index);
         self.operations.push(Operation {
+            id: self.events as u64,
             process,
             f: f.into(),
             key: None,

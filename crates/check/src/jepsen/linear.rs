@@ -2,6 +2,7 @@
 
 mod cell;
 mod multi;
+mod prefix;
 mod text;
 
 use rumormill_core::Instant;
@@ -10,6 +11,7 @@ use super::{Analysis, Anomaly, BadInput, Checker, Datum, Entry, Model, Outcome};
 use crate::history::OperationId;
 use crate::history::linear::{self, Found, REMEMBERED_MAX, Timed, search_within};
 use cell::Cell;
+pub use prefix::Linearization;
 
 /// Limits for shrinking a witness: memory per search in words, and the number of operations to try removing.
 const WITNESS_WORDS_MAX: usize = 1 << 18;
@@ -67,9 +69,7 @@ fn check_with<'a, S: Specification<'a>>(
     analysis: &mut Analysis,
 ) -> Result<(), BadInput> {
     let accesses = entries.iter().map(|entry| model.access(entry)).collect::<Result<Vec<_>, _>>()?;
-    let calls = entries.iter().zip(&accesses).filter(|(entry, _)| entry.operation.outcome != Outcome::Fail);
-    let calls: Vec<_> =
-        calls.map(|(entry, access)| Call { entry, access, completed: entry.operation.acknowledged() }).collect();
+    let calls = calls(entries, &accesses);
     // One witness is enough.
     if !analysis.anomalies.is_empty() {
         return Ok(());
@@ -114,6 +114,7 @@ fn check_with<'a, S: Specification<'a>>(
     Ok(())
 }
 
+/// Searches for an order, which consists of indexes into the history.
 fn search<'c, A: 'c, M: linear::Model<Operation: 'c>>(
     model: &M,
     calls: impl Iterator<Item = (&'c Call<'c, A>, &'c M::Operation)>,
@@ -126,7 +127,11 @@ fn search<'c, A: 'c, M: linear::Model<Operation: 'c>>(
         invoked: at(call.entry.operation.invoked),
         returned: call.completed.map(at),
     });
-    search_within(model, &timed.collect::<Vec<_>>(), limit)
+    let timed: Vec<_> = timed.collect();
+    match search_within(model, &timed, limit) {
+        Found::Order(order) => Found::Order(order.into_iter().map(|at| timed[at].id.session as usize).collect()),
+        other => other,
+    }
 }
 
 /// Shrinks a non-linearizable history to a witness, and returns whether the witness depends on the initial state. Each
@@ -139,10 +144,7 @@ fn witness<'a, 'c, S: Specification<'a>>(
     let fails = |calls: &[Call<'_, S::Access>], is_from_start, limit| {
         model.decide(calls, is_from_start, limit) == Found::NoOrder
     };
-    let mut ends: Vec<usize> = calls.iter().filter_map(|call| call.completed).collect();
-    ends.sort_unstable();
-    let last = ends.partition_point(|&to| !fails(&window(&calls, 0, to), true, limit));
-    calls = window(&calls, 0, ends.get(last).copied().unwrap_or(usize::MAX));
+    calls = window(&calls, 0, first_failure(model, &calls, limit).unwrap_or(usize::MAX));
 
     let starts: Vec<usize> = required(&calls).map(|index| calls[index].entry.operation.invoked).collect();
     let sizes =
@@ -163,6 +165,19 @@ fn witness<'a, 'c, S: Specification<'a>>(
         }
     }
     (calls, is_from_start)
+}
+
+/// Returns the operations that may have taken effect.
+fn calls<'a, A>(entries: &'a [Entry<'a>], accesses: &'a [A]) -> Vec<Call<'a, A>> {
+    let calls = entries.iter().zip(accesses).filter(|(entry, _)| entry.operation.outcome != Outcome::Fail);
+    calls.map(|(entry, access)| Call { entry, access, completed: entry.operation.acknowledged() }).collect()
+}
+
+/// Returns the completion that ends the shortest non-linearizable prefix.
+fn first_failure<'a, S: Specification<'a>>(model: &S, calls: &[Call<'_, S::Access>], limit: usize) -> Option<usize> {
+    let mut ends: Vec<usize> = calls.iter().filter_map(|call| call.completed).collect();
+    ends.sort_unstable();
+    ends.get(ends.partition_point(|&to| model.decide(&window(calls, 0, to), true, limit) != Found::NoOrder)).copied()
 }
 
 fn required<A>(calls: &[Call<'_, A>]) -> impl Iterator<Item = usize> {

@@ -79,8 +79,8 @@ pub(super) fn check(model: Model, entries: &[Entry<'_>], analysis: &mut Analysis
     }
     if let Some((value, witness)) = lost.first() {
         let (count, all) = (lost.len(), elements.len());
-        analysis
-            .report("lost", *witness, || format!("a final read lacks {}; {count} of {all} are lost", value.brief()));
+        analysis.report("lost", *witness, || format!("a final read lacks {}", value.brief()));
+        analysis.note(format!("{count} of {all} elements are lost"));
     } else if finals.is_empty() {
         let why = "no final read succeeded; end the history with a read that begins after the last addition";
         analysis.undecided = Some(why.into());

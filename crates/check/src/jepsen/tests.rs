@@ -86,7 +86,7 @@ fn input_errors_report_the_line_number() {
     }
     assert!(read("").unwrap_err().contains("no client operation"));
     let wrong_model = Checker::new(Model::Mutex).check(&sequential("read 1")).unwrap_err();
-    assert!(wrong_model.to_string().contains("op 0 (line 1, process 0): ok read 1: expected acquire"), "{wrong_model}");
+    assert!(wrong_model.to_string().contains("#0 (line 1, process 0): ok read 1: expected acquire"), "{wrong_model}");
 }
 
 #[test]
@@ -103,6 +103,22 @@ fn the_witness_of_a_stale_read_has_two_operations() {
     assert_eq!(analysis.anomalies[0].operations, [6, 7]);
     let page = timeline("<script>", &history, &analysis);
     assert_eq!((page.matches("op ok witness").count(), page.contains("<script>")), (2, false));
+}
+
+#[test]
+fn operations_are_numbered_by_their_index_field() {
+    let text = "{:index 40 :process 0 :type :invoke :f :read :value nil} {:index 47 :process 0 :type :ok :value 1}";
+    assert_eq!(read(text).unwrap().operations[0].to_string(), "#40 (line 1, process 0): ok read 1");
+}
+
+#[test]
+fn linearization_stops_at_first_impossible_result() {
+    let linearize = |model, text| checker(model).linearize(&sequential(text), 0);
+    let found = linearize("cas-register", "write 1 | read 1 | cas [1 4] | read 1 | read 9").unwrap();
+    assert_eq!(found.order, [(0, "1".into()), (1, "1".into()), (2, "4".into())]);
+    assert_eq!((&*found.initial, found.stuck), ("nil", 3));
+    assert_eq!(linearize("mutex", "acquire nil | acquire nil").unwrap().order, [(0, "held".into())]);
+    assert_eq!(linearize("cas-register", "write 1 | read 1"), None);
 }
 
 #[test]

@@ -53,9 +53,9 @@ fn draw(page: &mut String, history: &History, anomaly: &Anomaly) {
         for operation in shown.iter().filter(|operation| operation.process == process) {
             let (from, to) = (columns[&operation.invoked], columns[&end(operation)] + 1);
             let class = if witness.contains(operation) { "witness" } else { "" };
-            let (outcome, number, label) = (operation.outcome.name(), operation.invoked, operation.label());
+            let (outcome, number, label) = (operation.outcome.name(), operation.id, operation.label());
             let place = format!("grid-area:{row}/{from}/auto/{to}");
-            _ = write!(page, "<div class='op {outcome} {class}' style='{place}'>op {number}<br>{}</div>", xml(&label));
+            _ = write!(page, "<div class='op {outcome} {class}' style='{place}'>#{number}<br>{}</div>", xml(&label));
         }
     }
     *page += "</div><pre>";

@@ -8,7 +8,7 @@ use rumormill_core::trace::{COMPLETED, Event, Kind};
 use rumormill_core::{Protocol, Rng};
 use serde::Deserialize;
 
-use super::{Checker, Datum, History, Model, Outcome, RAISE_LIMIT};
+use super::{Checker, Datum, History, Model, Operation, Outcome, RAISE_LIMIT};
 
 impl Model {
     /// Draws the text of a call for [`Launch::operation`](rumormill_core::Launch::operation), such as
@@ -142,7 +142,7 @@ impl Monitor for Recorder {
             && let Some((id, call)) = call.strip_prefix('#').and_then(|call| call.split_once(' '))
             && let (Ok(id), Ok(Invocation { f, value })) = (id.parse(), serde_json::from_str(call))
         {
-            self.history.invoke(id, &f, value, time);
+            self.history.invoke(id, &f, value, time).id = id as u64;
         }
         Ok(())
     }
@@ -152,7 +152,10 @@ impl Monitor for Recorder {
         self.is_decided = analysis.undecided.is_none();
         if let Some(anomaly) = analysis.anomalies.first() {
             let operations = anomaly.operations.iter().map(|&index| &self.history.operations[index]);
-            let calls: Vec<String> = operations.map(|it| format!("#{} {}", it.process, it.label())).collect();
+            // The other elements that a set's read returns are unrelated to the anomaly.
+            let is_set = matches!(self.checker.model, Model::Set | Model::SetFull);
+            let label = |it: &Operation| if is_set && it.is_read() { it.f.clone() } else { it.label() };
+            let calls: Vec<String> = operations.map(|it| format!("#{} {}", it.id, label(it))).collect();
             return Err(format!("{}: {}: {}", anomaly.name, anomaly.text, calls.join(", ")));
         }
         // A short run without reads is not a failure, but a search that exceeded its limit is.

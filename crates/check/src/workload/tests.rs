@@ -81,3 +81,46 @@ fn session_checkers_run_on_recorded_workloads() {
     let unknown = violations::<Tickets>(checked_by::<_, Tickets>("ryw", read_your_writes), u64::MAX);
     assert!(unknown[0].ends_with("implement Workload::kind"), "{unknown:?}");
 }
+
+/// Returns the violation of sequential calls, each given as `ID OPERATION REPLY`.
+fn violation(property: Property<Nothing>, calls: &[&str]) -> String {
+    let mut checker = TraceChecker::new(&[property]);
+    for call in calls {
+        let (call, reply) = call.rsplit_once(' ').unwrap();
+        let value: u64 = call.split_once(' ').unwrap().0.parse().unwrap();
+        let event = |kind, time| Event::new(EventId(time), Instant::from_nanos(time), PeerId(1), kind);
+        let text = Fault::Request { peers: Peers::Numbers(vec![1]), text: format!("#{call}") }.to_string();
+        checker.read(&Event { text, ..event(trace::Kind::Fault, 2 * value) });
+        let completion = event(trace::Kind::Note, 2 * value + 1);
+        checker.read(&Event { name: COMPLETED.into(), value, text: reply.into(), ..completion });
+    }
+    checker.end();
+    checker.violations()[0].text.clone()
+}
+
+#[test]
+fn witness_uses_call_ids_and_ignores_unrelated_calls() {
+    fn jepsen(model: &str) -> Property<Nothing> {
+        model.parse::<crate::jepsen::Checker>().unwrap().property()
+    }
+    let check = |property: fn() -> Property<Nothing>, calls: [&str; 3], expected: &str| {
+        let text = violation(property(), &calls);
+        assert!(text.contains(expected), "{text}");
+        assert_eq!(text, violation(property(), &calls[1..]));
+    };
+    let register = [r#"3 "read" null"#, r#"7 {"write":1} null"#, r#"9 "read" null"#];
+    check(linearizable::<_, Register>, register, "#7 wrote x = 1 (returned 0.000 s) before #9 found x absent");
+    check(|| checked_by::<_, Register>("ryw", read_your_writes), register, "session A found x absent");
+    let transactions = [
+        r#"3 {"f":"txn","value":[["w",2,1]]} {"type":"ok"}"#,
+        r#"7 {"f":"txn","value":[["w",1,1]]} {"type":"ok"}"#,
+        r#"9 {"f":"txn","value":[["r",1,null]]} {"type":"ok","value":[["r",1,null]]}"#,
+    ];
+    check(|| jepsen("rw-register"), transactions, "#9 read key 1 without the write of #7");
+    let set = [
+        r#"3 {"f":"add","value":2} {"type":"ok"}"#,
+        r#"7 {"f":"add","value":1} {"type":"ok"}"#,
+        r#"9 {"f":"read"} {"type":"ok","value":[]}"#,
+    ];
+    check(|| jepsen("set"), set, "lacks 1: #7 add 1, #9 read");
+}

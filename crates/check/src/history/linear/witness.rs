@@ -35,7 +35,7 @@ pub(super) fn explain<M: Model>(model: &M, operations: &[Timed<&M::Operation>]) 
         let from = timed.invoked.as_secs_f64();
         let to = timed.returned.map_or_else(|| "never".into(), |at| format!("{:.3} s", at.as_secs_f64()));
         let deed = model.deed(timed.operation);
-        format!("session {} {deed} (invoked {from:.3} s, returned {to})", timed.id.session)
+        format!("operation {} {deed} (invoked {from:.3} s, returned {to})", timed.id)
     };
     let others = match last.len() {
         0 => "no operation precedes it".into(),

@@ -119,7 +119,7 @@ fn returned_at(operation: &Operation) -> Time {
 }
 
 fn never_written(read: &Operation) -> Verdict {
-    let text = format!("{read}, but no write of that value had been invoked by then");
+    let text = format!("{}, but no write of that value had been invoked by then", describe(read));
     Verdict::violated("NotLinearizable", text, &[read])
 }
 
@@ -145,9 +145,13 @@ impl Cluster<'_> {
             return format!("{mine} precedes {theirs}, because it is the initial state");
         };
         let (ended, began) = (seconds(self.first.0), seconds(after.last.0));
-        let last = after.last.1;
+        let (first, last) = (describe(first), describe(after.last.1));
         format!("{mine} precedes {theirs}, because {first} (returned {ended} s) before {last} (invoked {began} s)")
     }
+}
+
+fn describe(operation: &Operation) -> String {
+    format!("operation {} {}", operation.id, operation.deed())
 }
 
 fn seconds(time: Time) -> String {

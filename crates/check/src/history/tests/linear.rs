@@ -23,9 +23,9 @@ fn linearizable_read_must_reflect_completed_writes() {
         build.session(2).write("x", 2);
         build.session(3).read("x", 1);
     });
-    let expected = "NotLinearizable: the value 1 precedes the value 2, because session 1 wrote x = 1 (returned \
-         1.000 s) before session 2 wrote x = 2 (invoked 2.000 s); but the value 2 precedes the value 1, because \
-         session 2 wrote x = 2 (returned 3.000 s) before session 3 read x = 1 (invoked 4.000 s) (operations \
+    let expected = "NotLinearizable: the value 1 precedes the value 2, because operation 1.0 wrote x = 1 (returned \
+         1.000 s) before operation 2.0 wrote x = 2 (invoked 2.000 s); but the value 2 precedes the value 1, because \
+         operation 2.0 wrote x = 2 (returned 3.000 s) before operation 3.0 read x = 1 (invoked 4.000 s) (operations \
          1.0, 2.0, 3.0)";
     assert_eq!(stale.witness().unwrap().to_string(), expected);
     let thin = check(|build| _ = build.session(1).read("x", 1));
@@ -36,10 +36,10 @@ fn linearizable_read_must_reflect_completed_writes() {
         build.session(2).write("x", 2);
         build.session(3).read("x", 1);
     });
-    let expected = "session 3 read x = 1 (invoked 6.000 s, returned 7.000 s), but no linearization of the \
+    let expected = "operation 3.0 read x = 1 (invoked 6.000 s, returned 7.000 s), but no linearization of the \
          operations invoked by then explains it; the other operations have a linearization that ends with: \
-         session 1 wrote x = 1 (invoked 0.000 s, returned 1.000 s); session 1 wrote x = 1 (invoked 2.000 s, \
-         returned 3.000 s); session 2 wrote x = 2 (invoked 4.000 s, returned 5.000 s)";
+         operation 1.0 wrote x = 1 (invoked 0.000 s, returned 1.000 s); operation 1.1 wrote x = 1 (invoked 2.000 s, \
+         returned 3.000 s); operation 2.0 wrote x = 2 (invoked 4.000 s, returned 5.000 s)";
     assert_eq!(searched.witness().unwrap().text, expected);
 }
 
@@ -292,5 +292,5 @@ fn register_and_counter_models_reject_stale_or_wrong_reads() {
     assert!(holds(&Counter, vec![Total(0), Add(2), Add(-3), Total(-1)]));
     assert!(!holds(&Counter, vec![Add(2), Total(1)]));
     let counter_verdict = linearizability_of(&Counter, &timed(vec![Add(2), Total(1)]));
-    assert!(counter_verdict.witness().unwrap().text.contains("session 1 read 1 in total"), "{counter_verdict}");
+    assert!(counter_verdict.witness().unwrap().text.contains("operation 1.1 read 1 in total"), "{counter_verdict}");
 }

@@ -29,6 +29,21 @@ impl<'a> Register<'a> {
         let initial = if checker.model == Model::Mutex { &Datum::Nil } else { &checker.initial };
         Self { model: checker.model, initial: text(checker.model, initial) }
     }
+
+    /// Formats the initial state, and the state after each access.
+    pub(super) fn states<'c>(&self, accesses: impl Iterator<Item = &'c Written<'c>>) -> (String, Vec<String>) {
+        let format = |state: &str| match (self.model, state) {
+            (Model::Kv, _) => Datum::from(state).brief(),
+            (Model::Mutex, "") => "free".into(),
+            (_, "") => "nil".into(),
+            _ => state.into(),
+        };
+        let states = accesses.scan(self.initial.to_string(), |state, access| {
+            *state = [access.sets.as_deref().unwrap_or(state), access.appends.unwrap_or_default()].concat();
+            Some(format(state))
+        });
+        (format(&self.initial), states.collect())
+    }
 }
 
 fn text(model: Model, value: &Datum) -> Cow<'_, str> {

@@ -167,14 +167,14 @@ fn name(cycle: &[Edge]) -> String {
 }
 
 fn describe(edge: &Edge, entries: &[Entry<'_>], keys: &[&Datum]) -> String {
-    let [from, to] = [edge.from, edge.to].map(|txn| entries[txn as usize].operation.invoked);
+    let [from, to] = [edge.from, edge.to].map(|txn| entries[txn as usize].operation.id);
     let key = || keys[edge.key as usize].brief();
     match edge.kind {
-        WW => format!("op {from} wrote key {} before op {to} did (ww)", key()),
-        WR => format!("op {from} wrote what op {to} read at key {} (wr)", key()),
-        RW => format!("op {from} read key {} without the write of op {to} (rw)", key()),
-        PROCESS => format!("op {from} precedes op {to} in its process"),
-        _ => format!("op {from} completed before op {to} began"),
+        WW => format!("#{from} wrote key {} before #{to} did (ww)", key()),
+        WR => format!("#{from} wrote what #{to} read at key {} (wr)", key()),
+        RW => format!("#{from} read key {} without the write of #{to} (rw)", key()),
+        PROCESS => format!("#{from} precedes #{to} in its process"),
+        _ => format!("#{from} completed before #{to} began"),
     }
 }
 
