@@ -15,7 +15,7 @@ const WORKBENCH: [(&str, &[&str]); 13] = [
     ("sim", &["core"]),
     ("fs", &[]),
     ("table", &[]),
-    ("trace", &["core", "fs"]),
+    ("trace", &["core", "check", "fs"]),
     ("net", &["core", "fs"]),
     ("service", &["core", "fs", "net"]),
     ("experiment", &["core", "table", "trace"]),

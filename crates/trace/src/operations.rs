@@ -36,6 +36,23 @@ pub struct Operation {
     pub has_failed: bool,
 }
 
+impl Operation {
+    /// Splits a description such as `key 3: write 7` into `key 3` and the rest. The first part is empty without a key.
+    pub(crate) fn split_key(&self) -> (&str, &str) {
+        self.text.split_once(": ").filter(|(key, _)| key.starts_with("key ")).unwrap_or(("", &self.text))
+    }
+
+    /// Returns the completion, or else the invocation.
+    pub(crate) fn last_event(&self) -> (EventId, Instant) {
+        self.completed.unwrap_or(self.invoked)
+    }
+
+    /// Whether the operation may still take effect: it has no reply, or Jepsen's outcome `info`.
+    pub(crate) fn is_indeterminate(&self) -> bool {
+        self.completed.is_none() || self.result.split(' ').next() == Some("info")
+    }
+}
+
 /// The most recent operations of a trace.
 #[derive(Clone, Debug)]
 pub struct Operations {
@@ -133,6 +150,11 @@ fn call(text: &str) -> Option<(u64, u64, &str)> {
 fn format_json(json: &str) -> String {
     let plain = |value: &Value| value.as_str().map_or_else(|| value.to_string(), String::from);
     match serde_json::from_str(json) {
+        Ok(Value::Object(fields))
+            if fields.len() == 2 && fields.contains_key("key") && fields.contains_key("access") =>
+        {
+            format!("key {}: {}", fields["key"], format_json(&fields["access"].to_string()))
+        }
         Ok(Value::Object(fields)) => match (fields.get("f").or(fields.get("type")), fields.get("value")) {
             (Some(name), None | Some(Value::Null)) => plain(name),
             (Some(name), Some(value)) => format!("{} {value}", plain(name)),

@@ -1,6 +1,8 @@
 //! Draws a violation: its operations as bars, above its peers and messages. As in Porcupine's visualizer, the x-axis
 //! shows event order rather than elapsed time, so short and long operations are both readable.
 
+mod bars;
+
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 
@@ -8,83 +10,83 @@ use rumormill_core::Instant;
 use rumormill_core::trace::Kind;
 
 use super::select::{Evidence, Message};
-use super::{describe, format_operation, format_time};
+use super::{describe, format_time};
 use crate::export::xml;
+use bars::Bar;
 
 const WIDTH: f64 = 720.0;
-const LEFT: f64 = 56.0;
+const LEFT: f64 = 68.0;
 const RIGHT: f64 = WIDTH - 16.0;
-const BAR_ROW: f64 = 24.0;
+const BAR_ROW: f64 = 26.0;
+const BAR_HEIGHT: f64 = 19.0;
 const PEER_ROW: f64 = 30.0;
+const TICK_GAP: f64 = 80.0;
+const LABEL_MAX: f64 = 300.0;
 
 /// The approximate width of a character.
-const LETTER: f64 = 6.0;
+const LETTER: f64 = 6.3;
 
 /// The number of colours for operations in `failure.css`.
 const COLOURS: usize = 4;
 
 pub(super) struct Diagram<'a> {
     evidence: &'a Evidence,
-    /// The distinct times in order.
-    times: Vec<Instant>,
+    /// The distinct times in order, each with its x-coordinate.
+    times: Vec<(Instant, f64)>,
+    bars: Vec<Bar<'a>>,
+    /// The peers that have a lane. A client has only its bars.
+    lanes: Vec<u64>,
 }
 
 impl<'a> Diagram<'a> {
     /// Returns `None` if there is nothing to draw.
     pub fn new(evidence: &'a Evidence) -> Option<Self> {
         let messages = evidence.messages.values().flat_map(|it| [Some(&it.sent), it.end.as_ref()]).flatten();
-        let operations = evidence.operations.iter().flat_map(|it| [Some(it.invoked), it.completed]).flatten();
-        let mut times: BTreeSet<Instant> = messages.map(|event| event.time).chain(operations.map(|it| it.1)).collect();
+        let operations = evidence.drawn_operations().flat_map(|it| [it.invoked.1, it.last_event().1]);
+        let mut times: BTreeSet<Instant> = messages.map(|event| event.time).chain(operations).collect();
         let first = *times.first()?;
         let marks = evidence.steps.iter().chain(&evidence.lifecycle).chain(&evidence.focus);
         times.extend(marks.map(|event| event.time).filter(|&time| time > first));
-        Some(Self { evidence, times: times.into_iter().collect() })
+        let lanes = evidence.peers.iter().copied().filter(|peer| !evidence.servers.contains_key(peer)).collect();
+        let mut diagram = Self { evidence, times: bars::space(evidence, &times), bars: Vec::new(), lanes };
+        diagram.bars = diagram.place_bars();
+        Some(diagram)
     }
 
     fn x(&self, time: Instant) -> f64 {
-        let rank = self.times.partition_point(|&known| known < time).min(self.times.len() - 1);
-        LEFT + 8.0 + (RIGHT - LEFT - 16.0) * rank as f64 / (self.times.len() - 1).max(1) as f64
+        self.times[self.times.partition_point(|&(known, _)| known < time).min(self.times.len() - 1)].1
     }
 
     fn lanes_top(&self) -> f64 {
-        4.0 + BAR_ROW * self.evidence.operations.len() as f64
+        self.bars.iter().map(|bar| bar.y + BAR_ROW).fold(4.0, f64::max)
     }
 
     fn y(&self, peer: u64) -> Option<f64> {
-        let row = self.evidence.peers.iter().position(|&known| known == peer)?;
+        let row = self.lanes.iter().position(|&known| known == peer)?;
         Some(self.lanes_top() + PEER_ROW * (row as f64 + 0.6))
     }
 
+    fn name(&self, peer: u64) -> String {
+        self.evidence.with_names(&format!("peer {peer}"))
+    }
+
+    /// Returns the class for the operation with this index in the witness.
     fn colour(&self, operation: Option<usize>) -> String {
-        let focus = self.evidence.focus.as_ref().map(|focus| focus.id);
-        let is_culprit =
-            |index: &usize| self.evidence.operations[*index].completed.is_some_and(|it| Some(it.0) == focus);
-        operation.filter(|index| !is_culprit(index)).map_or("culprit".into(), |index| format!("c{}", index % COLOURS))
-    }
-
-    fn operations(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (row, operation) in self.evidence.operations.iter().enumerate() {
-            let (event, y) = (operation.completed.unwrap_or(operation.invoked).0.0, 4.0 + BAR_ROW * row as f64);
-            let left = self.x(operation.invoked.1);
-            let width = (operation.completed.map_or(RIGHT, |(_, time)| self.x(time)) - left).max(3.0);
-            let open = if operation.completed.is_none() { " open" } else { "" };
-            let words = format_operation(operation);
-            let short: String = words.chars().take(((RIGHT - LEFT) / LETTER) as usize).collect();
-            let text_left = (left + 4.0).min(RIGHT - LETTER * short.chars().count() as f64).max(LEFT);
-            write!(f, r#"<g class="operation {}{open}" data-event="{event}">"#, self.colour(Some(row)))?;
-            write!(
-                f,
-                r#"<title>{}</title><rect x="{left:.1}" y="{y}" width="{width:.1}" height="19" rx="3"/>"#,
-                xml(&words)
-            )?;
-            write!(f, r#"<text x="{text_left:.1}" y="{}">{}</text></g>"#, y + 13.5, xml(&short))?;
-            write!(f, r#"<text x="{}" y="{}" text-anchor="end">at {}</text>"#, LEFT - 6.0, y + 13.5, operation.peer)?;
+        let Evidence { operations, linearization, focus, .. } = self.evidence;
+        let culprit = linearization.as_ref().map(|it| it.stuck.last_event().0).or(focus.as_ref().map(|it| it.id));
+        match operation.and_then(|index| Some((index, operations.get(index)?))) {
+            Some((index, it)) if Some(it.last_event().0) != culprit => format!("c{}", index % COLOURS),
+            None if !operations.is_empty() => "context".into(),
+            _ => "culprit".into(),
         }
-        Ok(())
     }
 
-    fn message(&self, f: &mut fmt::Formatter<'_>, Message { sent, end, operation }: &Message) -> fmt::Result {
-        let (Some(y), Some(mut to_y)) = (self.y(sent.peer.0), sent.other.and_then(|to| self.y(to.0))) else {
+    /// Draws a message, and its kind unless that would overlap one of `labels`, which are (left, right, baseline).
+    fn message(&self, f: &mut fmt::Formatter<'_>, message: &Message, labels: &mut Vec<(f64, f64, f64)>) -> fmt::Result {
+        let Message { sent, end, operation } = message;
+        let bar = self.bars.iter().find(|bar| Some(bar.index) == *operation);
+        let y = |peer| self.y(peer).or(bar.filter(|it| it.operation.peer == peer).map(|it| it.y + BAR_HEIGHT));
+        let (Some(y), Some(mut to_y)) = (y(sent.peer.0), sent.other.and_then(|to| y(to.0))) else {
             return Ok(());
         };
         let (x, mut to_x) = (self.x(sent.time), end.as_ref().map_or(RIGHT, |end| self.x(end.time)));
@@ -98,21 +100,26 @@ impl<'a> Diagram<'a> {
         }
         let event = end.as_ref().unwrap_or(sent);
         write!(f, r#"<g class="message {}{fate}" data-event="{}">"#, self.colour(*operation), event.id.0)?;
-        write!(f, "<title>{}: {}</title>", xml(&describe(event)), xml(&sent.text))?;
+        write!(f, "<title>{}: {}</title>", xml(&self.evidence.with_names(&describe(event))), xml(&sent.text))?;
         write!(f, r#"<path d="M{x:.1} {y:.1}L{to_x:.1} {to_y:.1}"/>"#)?;
         match fate {
             "" => write!(f, r#"<circle cx="{to_x:.1}" cy="{to_y:.1}" r="2.5"/>"#)?,
             " lost" => write!(f, r#"<path class="cross" d="M{:.1} {:.1}l6 6m0 -6l-6 6"/>"#, to_x - 3.0, to_y - 3.0)?,
             _ => {}
         }
-        if self.evidence.messages.len() <= 12 {
-            write!(
-                f,
-                r#"<text x="{:.1}" y="{:.1}">{}</text>"#,
-                (x + 4.0).min(WIDTH - LETTER * (sent.name.len() + 2) as f64),
-                y + if to_y < y { 12.0 } else { -4.0 },
-                xml(&sent.name)
-            )?;
+        let name = fit(&sent.name, LABEL_MAX);
+        let (width, [tail, head]) = (width_of(&name), if to_y < y { [12.0, -5.0] } else { [-5.0, 12.0] });
+        let places = [(x, y + tail), (to_x, to_y + head)].map(|(x, y)| {
+            let left = (x - width / 2.0).clamp(LEFT, WIDTH - width);
+            (left, left + width, y)
+        });
+        let is_free = |&(left, right, y): &(f64, f64, f64)| {
+            y > self.lanes_top() + 10.0
+                && labels.iter().all(|it| right + 4.0 < it.0 || it.1 + 4.0 < left || (it.2 - y).abs() > 11.0)
+        };
+        if let Some(place) = places.into_iter().find(is_free) {
+            write!(f, r#"<text x="{:.1}" y="{:.1}">{}</text>"#, place.0, place.2, xml(&name))?;
+            labels.push(place);
         }
         f.write_str("</g>")
     }
@@ -121,8 +128,8 @@ impl<'a> Diagram<'a> {
         let evidence = self.evidence;
         let is_mark = |kind| kind != Kind::Delivered;
         let marks = evidence.steps.iter().filter(|step| is_mark(step.kind)).chain(&evidence.lifecycle);
-        for event in marks.filter(|event| event.time >= self.times[0]) {
-            let (x, title) = (self.x(event.time), describe(event));
+        for event in marks.filter(|event| event.time >= self.times[0].0) {
+            let (x, title) = (self.x(event.time), evidence.with_names(&describe(event)));
             let (class, path) = match (event.kind, self.y(event.peer.0)) {
                 (Kind::Fault, _) => ("fault", format!("M{x:.1} {}V{bottom}", self.lanes_top())),
                 (Kind::Crashed, Some(y)) => ("cross", format!("M{:.1} {:.1}l10 10m0 -10l-10 10", x - 5.0, y - 5.0)),
@@ -148,27 +155,47 @@ impl<'a> Diagram<'a> {
 
 impl Display for Diagram<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let bottom = self.lanes_top() + PEER_ROW * self.evidence.peers.len() as f64;
+        let bottom = self.lanes_top() + PEER_ROW * self.lanes.len() as f64;
         let label = "The operations and messages that led to the violation";
-        write!(f, r#"<svg viewBox="0 0 {WIDTH} {}" role="img" aria-label="{label}">"#, bottom + 20.0)?;
-        for (peer, y) in self.evidence.peers.iter().filter_map(|&peer| Some((peer, self.y(peer)?))) {
+        write!(f, r#"<svg viewBox="0 0 {WIDTH} {}" role="img" aria-label="{label}">"#, bottom + 22.0)?;
+        for (peer, y) in self.lanes.iter().filter_map(|&peer| Some((peer, self.y(peer)?))) {
             write!(f, r#"<path class="lane" data-peer="{peer}" d="M{LEFT} {y:.1}H{RIGHT}"/>"#)?;
-            write!(f, r#"<text x="{}" y="{:.1}" text-anchor="end">peer {peer}</text>"#, LEFT - 6.0, y + 4.0)?;
+            row_label(f, &self.name(peer), y + 4.0)?;
         }
-        let last = self.times.len() - 1;
-        for rank in (0..=5).map(|tick| tick * last / 5).collect::<BTreeSet<_>>() {
-            let (time, anchor) = (self.times[rank], if rank == last { "end" } else { "middle" });
-            write!(
-                f,
-                r#"<text x="{:.1}" y="{}" text-anchor="{anchor}">{}</text>"#,
-                self.x(time),
-                bottom + 14.0,
-                format_time(time)
-            )?;
+        let (mut free, mut later) = (f64::MAX, String::new());
+        for &(time, x) in self.times.iter().rev() {
+            if x < free && format_time(time) != later {
+                let (y, time) = (bottom + 18.0, format_time(time));
+                write!(f, r#"<path class="axis" d="M{x:.1} {}v4"/>"#, bottom + 3.0)?;
+                write!(f, r#"<text x="{x:.1}" y="{y}" text-anchor="middle">{time}</text>"#)?;
+                (free, later) = (x - TICK_GAP, time);
+            }
         }
+        // The last messages get their labels first.
+        let (mut messages, mut labels) = (Vec::from_iter(self.evidence.messages.values()), Vec::new());
+        messages.sort_by_key(|it| (it.operation.is_some(), it.sent.time));
+        messages.iter().rev().try_for_each(|message| self.message(f, message, &mut labels))?;
         self.operations(f)?;
-        self.evidence.messages.values().try_for_each(|message| self.message(f, message))?;
         self.marks(f, bottom)?;
-        f.write_str("</svg>")
+        f.write_str("</svg>")?;
+        self.legend(f)
+    }
+}
+
+fn row_label(f: &mut fmt::Formatter<'_>, text: &str, y: f64) -> fmt::Result {
+    write!(f, r#"<text x="{}" y="{y:.1}" text-anchor="end">{}</text>"#, LEFT - 4.0, xml(&fit(text, LEFT - 4.0)))
+}
+
+fn width_of(text: &str) -> f64 {
+    LETTER * text.chars().count() as f64
+}
+
+/// Shortens a text to a width.
+fn fit(text: &str, width: f64) -> String {
+    let letters = (width / LETTER) as usize;
+    if width_of(text) <= width {
+        text.into()
+    } else {
+        text.chars().take(letters.saturating_sub(1)).chain(['…']).take(letters).collect()
     }
 }

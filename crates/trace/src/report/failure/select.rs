@@ -1,13 +1,18 @@
 //! Selects the peers, operations, messages and faults that explain a violation.
 
+mod external;
+mod linearization;
+
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
 use rumormill_core::Instant;
+use rumormill_core::explanation::named_peers;
 use rumormill_core::plan::Fault;
-use rumormill_core::trace::{Event, EventId, Kind};
+use rumormill_core::trace::{Event, EventId, Kind, LABEL};
 use rumormill_core::view::ROLE;
 
-use crate::{Operation, Operations, Run, Violation};
+use crate::{Mode, Operation, Operations, Run, Violation};
+pub(super) use linearization::Linearization;
 
 const OPERATIONS_MAX: usize = 12;
 const MESSAGES_MAX: usize = 120;
@@ -37,6 +42,12 @@ pub(super) struct Evidence {
     /// The crashes and restarts of the peers involved.
     pub lifecycle: Vec<Event>,
     pub earlier_faults: usize,
+    /// If the witness is not linearizable: how far its key's history is.
+    pub linearization: Option<Linearization>,
+    /// The names of external programs and their clients, such as `n0` and `c3`.
+    pub names: BTreeMap<u64, String>,
+    /// For each client that is a peer of its own: the node that it calls.
+    pub servers: BTreeMap<u64, u64>,
 }
 
 pub(super) struct Message {
@@ -51,7 +62,8 @@ impl Evidence {
     pub fn of(run: &Run, violation: &Violation) -> Self {
         let mut evidence = Self::default();
         let ids = named_operations(&violation.text);
-        let mut named = named_peers(&violation.text);
+        let mut named: BTreeSet<u64> = named_peers(&violation.text).into_iter().map(u64::from).collect();
+        let is_external = run.file().mode == Mode::Reporter;
         named.extend(Some(u64::from(violation.peer)).filter(|&peer| peer > 0));
         let mut operations = Operations::new(OPERATIONS_MAX);
         let (mut faults, mut roles, mut lost) = (Recent::default(), Recent::default(), Recent::default());
@@ -65,6 +77,9 @@ impl Evidence {
                     break;
                 }
                 _ if operation.is_some_and(|id| ids.contains(&id)) => operations.add(&event),
+                Kind::Note if is_external && event.name == LABEL => _ = evidence.names.insert(event.peer.0, event.text),
+                // An external run continues after a violation.
+                _ if is_external && event.time.as_secs_f64() > violation.at_s => {}
                 Kind::Fault if operation.is_none() && event.name != Fault::Wait.name() => faults.push(event),
                 Kind::Note if event.name == ROLE && is_named => {
                     has_roles = true;
@@ -79,6 +94,7 @@ impl Evidence {
         }
         roles.last.retain(|event| !has_roles || event.kind == Kind::Note);
         evidence.operations = operations.iter().map(|(.., operation)| operation.clone()).collect();
+        evidence.linearization = Linearization::of(run, &evidence.operations);
         let completions = evidence.operations.iter().filter_map(|operation| operation.completed);
         let focus = violation.event.or(completions.max_by_key(|&(_, time)| time).map(|(event, _)| event));
         if let Some(focus) = focus.and_then(|focus| run.find(&[focus]).pop()) {
@@ -94,14 +110,37 @@ impl Evidence {
         } else if evidence.operations.is_empty() {
             let sent = run.find(&lost.last.iter().filter_map(|event| event.cause).collect::<Vec<_>>());
             evidence.add_messages(sent.iter().chain(&lost.last));
+        } else if is_external {
+            evidence.steps.extend(evidence.focus.clone().filter(|focus| Operations::id_of(focus).is_none()));
         }
         let end = evidence.focus.as_ref().map_or(Instant::MAX, |focus| focus.time);
         evidence.earlier_faults = faults.count - faults.last.len();
         evidence.steps.extend(faults.last.into_iter().chain(roles.last).filter(|event| event.time <= end));
         evidence.steps.sort_by_key(|event| (event.time, event.id));
         evidence.steps.dedup_by_key(|event| event.id);
+        if is_external {
+            evidence.follow_clients(run, end);
+        }
         evidence.follow_operations(run, end, named);
         evidence
+    }
+
+    /// Iterates over the witness, then the other operations that are drawn.
+    pub fn drawn_operations(&self) -> impl Iterator<Item = &Operation> {
+        self.operations.iter().chain(self.linearization.iter().flat_map(|it| &it.context))
+    }
+
+    /// Replaces phrases such as `peer 1` and `peers 1, 2` by the peers' names, if they have any.
+    pub fn with_names(&self, text: &str) -> String {
+        let (mut words, mut is_list) = (Vec::<String>::new(), false);
+        for word in text.split(' ') {
+            let number = word.trim_end_matches([',', ':']);
+            let name = number.parse().ok().and_then(|peer| self.names.get(&peer)).filter(|_| is_list);
+            words.pop_if(|last| name.is_some() && last.starts_with("peer"));
+            words.push(name.map_or_else(|| word.into(), |name| word.replace(number, name)));
+            is_list = matches!(word, "peer" | "peers") || name.is_some() && word.ends_with(',');
+        }
+        words.join(" ")
     }
 
     /// Adds the messages on an event's causal chain, and returns the chain without its send events.
@@ -143,9 +182,10 @@ impl Evidence {
             }
         }
         let ends = self.messages.values().flat_map(|it| [it.sent.peer.0, it.sent.other.unwrap_or_default().0]);
-        let operators = self.operations.iter().map(|operation| operation.peer);
+        let operators =
+            self.operations.iter().flat_map(|it| [self.servers.get(&it.peer), Some(&it.peer)]).flatten().copied();
         for peer in named.into_iter().chain(operators).chain(ends).filter(|&peer| peer > 0) {
-            if self.peers.len() < PEERS_MAX && peer <= run.file().peers.into() {
+            if self.peers.len() < PEERS_MAX && (peer <= run.file().peers.into() || self.names.contains_key(&peer)) {
                 self.peers.insert(peer);
             }
         }
@@ -175,35 +215,18 @@ fn named_operations(text: &str) -> BTreeSet<u64> {
     text.split('#').skip(1).filter_map(|rest| rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()).collect()
 }
 
-/// Returns the numbers in phrases such as "peer 3" and "peers 1, 2 and 4".
-fn named_peers(text: &str) -> BTreeSet<u64> {
-    let (mut peers, mut expected) = (BTreeSet::new(), 0);
-    for word in text.split_whitespace().map(|word| word.trim_matches(|c: char| !c.is_alphanumeric())) {
-        match (word, word.trim_end_matches("'s").parse()) {
-            ("peer", _) => expected = 1,
-            ("peers", _) => expected = PEERS_MAX,
-            (_, Ok(peer)) if expected > 0 => {
-                peers.insert(peer);
-                expected -= 1;
-            }
-            ("and", _) => {}
-            _ => expected = 0,
-        }
-    }
-    peers
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn peers_and_operations_are_parsed_from_the_violation_message() {
-        assert!(
-            named_peers("peers 1, 2 and 4 lead term 7; peer 9: 3 entries; peer 5's log")
-                .into_iter()
-                .eq([1, 2, 4, 5, 9])
-        );
+    fn operations_are_parsed_from_the_violation_message() {
         assert!(named_operations("#7 read 3 after (#12, #x) #").into_iter().eq([7, 12]));
+    }
+
+    #[test]
+    fn names_replace_only_peer_numbers() {
+        let evidence = Evidence { names: [(1, "n0".into()), (2, "n1".into())].into(), ..Evidence::default() };
+        assert_eq!(evidence.with_names("peers 1, 2 and peer 9: peer 2 reads 1"), "n0, n1 and peer 9: n1 reads 1");
     }
 }
