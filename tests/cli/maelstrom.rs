@@ -25,6 +25,17 @@ fn anomalies(results: &Value) -> Vec<&str> {
     results["anomalies"].as_array().unwrap().iter().map(|anomaly| anomaly["name"].as_str().unwrap()).collect()
 }
 
+/// Asserts that the report draws the first witness's last operation under its index in the history, with its node.
+fn assert_witness_is_drawn(folder: &Path, results: &Value) {
+    let read = |name| fs::read_to_string(folder.join(results["run"].as_str().unwrap()).join(name)).unwrap();
+    let last = results["anomalies"][0]["operations"].as_array().unwrap().last().unwrap();
+    let (id, process, page) = (&last["id"], last["process"].as_u64().unwrap(), read("report.html"));
+    assert!(read("history.edn").contains(&format!(":index {id}, :time {}, :process {process},", last["times"][0])));
+    for part in [&*format!("<title>#{id} "), &format!(" → n{}</text>", process % 2), "<g class=\"message c"] {
+        assert!(page.contains(part), "{part}: {page}");
+    }
+}
+
 #[test]
 fn workloads_distinguish_correct_from_broken_nodes() {
     let folder = folder();
@@ -47,6 +58,7 @@ fn workloads_distinguish_correct_from_broken_nodes() {
         assert!(correct["checked"].as_u64() > Some(0) && correct["msgs_per_op"].as_f64() >= Some(2.0), "{correct:#}");
         assert!(anomalies(&broken).contains(&anomaly), "{workload}: {broken:#}");
         assert!(folder.path().join(broken["run"].as_str().unwrap()).join("timeline.html").exists());
+        assert_witness_is_drawn(folder.path(), &broken);
     }
 }
 
@@ -127,6 +139,15 @@ fn a_misbehaving_node_is_reported_with_the_offending_output() {
     ] {
         let results = misbehaving(code).expect(1).json();
         assert!(words.iter().all(|word| text(&results).contains(word)), "{results:#}");
+    }
+}
+
+#[test]
+fn node_failure_shows_operation_in_flight() {
+    let folder = folder();
+    for code in ["reply(m)", "1 / 0", &format!("print('hello'); {ECHO}")] {
+        let node = start(folder.path(), &format!("{SHORT} -w echo"), &["-c", &script(code)]);
+        assert_witness_is_drawn(folder.path(), &finish(node).expect(1).json());
     }
 }
 

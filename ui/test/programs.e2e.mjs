@@ -1,13 +1,13 @@
 // Browser tests of external programs as peers: a launched program, a new Python project and a Maelstrom test.
 
 import { execFile } from "node:child_process";
-import { cpSync } from "node:fs";
+import { cpSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { press, seekTo, setDetails } from "./runs.mjs";
 import { addExperiment, bin, experiments, runs, sandbox } from "./sandbox.mjs";
-import { finish, holds } from "./steps.mjs";
+import { finish, holds, id } from "./steps.mjs";
 import { visit } from "./visit.mjs";
 
 const EXAMPLES = fileURLToPath(new URL("../../examples/", import.meta.url));
@@ -69,11 +69,49 @@ async function python(lab) {
   await holds("the inspector shows the initial state", () => lab.is("state-tree", /hops\W*null/));
 }
 
-async function maelstrom(lab) {
-  const flags = "-w lin-kv --node-count 2 --concurrency 2n --rate 100 --time-limit 2 --seed 1";
+/** Compares the first view of a failed `lin-kv` test with the checker's results. */
+async function witness(lab, results) {
+  const { page } = lab;
+  const { operations } = results.anomalies[0];
+  const last = operations.reduce((one, other) => (one.completed > other.completed ? one : other));
+  const part = (selector) => page.locator(`${id("failure")} ${selector}`);
+  await lab.load(`#/run/${basename(results.run)}`);
+  await holds("each operation of the witness is a bar in its client's row", async () => {
+    const texts = await part("svg text").allTextContents();
+    return operations.every(
+      (of) =>
+        texts.some((text) => text.startsWith(`#${of.id} ${of.f}`)) &&
+        texts.includes(`c${5 + (of.process % 10)} → n${of.process % 5}`),
+    );
+  });
+  await holds("the operation that cannot be placed contradicts the state", async () => {
+    const state = (await part(".model-state title").allTextContents()).at(-1);
+    const seen = [last.result[1]].flat()[0] ?? "nil";
+    const legend = await part(".linearization").innerText();
+    return legend.includes(`#${last.id} key ${last.argument[0]}:`) && state !== String(seen);
+  });
+  await holds("the violation has the time of that operation's reply", async () => {
+    const [{ at_s }] = JSON.parse(readFileSync(join(results.run, "run.json"), "utf8")).violations;
+    return Math.abs(at_s - last.times[1] / 1e9) < 1e-6;
+  });
+  await holds("the header counts only the nodes", async () => {
+    const header = await page.locator(".header").innerText();
+    return header.includes("5 nodes") && !/peers|reporter|done/.test(header);
+  });
+  await lab.picture("maelstrom-witness");
+  await lab.darkPicture("maelstrom-witness");
+  await part(".message.culprit text").first().click();
+  await holds("a click on the reply shows its body", () => lab.is("event", /in_reply_to/));
+  await lab.picture("maelstrom-reply");
+  await page.close();
+}
+
+async function maelstrom(lab, open) {
+  const flags = "-w lin-kv --node-count 5 --concurrency 2n --rate 100 --time-limit 2 --seed 1";
   const node = ["--bin", join(EXAMPLES, "maelstrom/node.py"), "lin-kv", "broken"];
   const args = ["maelstrom", "test", "--json", "--runs", runs, ...flags.split(" "), ...node];
   const results = JSON.parse((await command(...args).catch((error) => error)).stdout);
+  await witness(await open(), results);
   await lab.load(`#/run/${basename(results.run)}/graph`);
   await holds("the Maelstrom test is shown as violated", ends(lab, "violated"));
   await holds("the anomaly is listed", () => lab.is("violations", /nonlinearizable/));
@@ -92,7 +130,7 @@ async function maelstrom(lab) {
 }
 
 await finish(() =>
-  visit(async (lab) => {
-    for (const part of [launched, broken, python, maelstrom]) await part(lab);
+  visit(async (lab, { open }) => {
+    for (const part of [launched, broken, python, maelstrom]) await part(lab, open);
   }),
 );

@@ -71,7 +71,7 @@ fn test(options: &Options, runs: &Path, should_print: bool, interrupt: &Interrup
     let network = Network { latency: Latency::Constant(options.latency), ..Network::default() };
     let file = RunFile {
         experiment: format!("maelstrom-{workload}"),
-        title: format!("Maelstrom: {workload}"),
+        title: format!("Maelstrom: {workload} on {}", output::plural(nodes as u64, "node")),
         community: workload.into(),
         mode: Mode::Reporter,
         seed: options.seed,
@@ -100,8 +100,9 @@ fn test(options: &Options, runs: &Path, should_print: bool, interrupt: &Interrup
     for (name, text) in [("history.edn", report.history_edn()), ("results.json", format!("{document:#}\n"))] {
         rumormill_fs::replace(&folder.join(name), text).with_context(|| format!("cannot write {name}"))?;
     }
-    let timeline = history::write_timeline(folder.join("timeline.html"), &file.title, history, analysis);
-    describe(&mut file, &report.results);
+    history::write_timeline(folder.join("timeline.html"), &file.title, history, analysis);
+    let timeline = (*valid == Some(false)).then(|| folder.join("report.html"));
+    describe(&mut file, &report);
     if report.idle {
         (file.outcome, file.error) = (Some(Outcome::Completed), None);
     } else if interrupt.is_asked() && valid.is_none() {
@@ -119,16 +120,14 @@ fn test(options: &Options, runs: &Path, should_print: bool, interrupt: &Interrup
     Ok(document)
 }
 
-fn describe(file: &mut RunFile, results: &Results) {
+fn describe(file: &mut RunFile, Report { results, violations, .. }: &Report) {
     let Results { messages, seconds, analysis, .. } = results;
     let (sent, delivered) = (messages.clients + messages.servers, messages.delivered);
     file.messages = Messages { sent, delivered, dropped: messages.dropped, bytes: messages.bytes };
     (file.peers, file.events, file.virtual_seconds, file.wall_seconds) = (results.peers, delivered, *seconds, *seconds);
     file.plan.faults.clone_from(&results.faults);
-    for anomaly in &analysis.anomalies {
-        let witness = anomaly.operations.iter().map(|&index| format!("; {}", results.history.operations[index]));
-        let text = anomaly.text.clone() + &witness.collect::<String>();
-        file.violations.push(Violation { property: anomaly.name.clone(), at_s: *seconds, event: None, peer: 0, text });
+    for rumormill_core::property::Violation { property, time, event, peer, text } in violations.iter().cloned() {
+        file.violations.push(Violation { property, at_s: time.as_secs_f64(), event, peer, text });
     }
     file.outcome = Some(
         results.valid.map_or(Outcome::Failed, |is_valid| if is_valid { Outcome::Completed } else { Outcome::Violated }),

@@ -13,6 +13,7 @@ mod options;
 mod report;
 mod runner;
 mod services;
+mod witness;
 mod workloads;
 
 pub use network::{Traffic, fuzz};

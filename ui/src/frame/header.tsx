@@ -1,6 +1,7 @@
 // The header: title and progress of the open run, and the page-wide buttons.
 
 import { LabError, lab } from "../api/client";
+import { isMaelstrom } from "../model/maelstrom";
 import type { RunModel } from "../model/run";
 import { inPast } from "../state/cursor";
 import { labError, loadRuns } from "../state/gallery";
@@ -81,7 +82,9 @@ function Title({ of }: { of: RunModel }) {
   return (
     <div class="run-title">
       <strong>{of.run.title || of.run.experiment || of.run.name}</strong>
-      <span class="quiet number">{runTitle(of.run)}</span>
+      <span class="quiet number">
+        {isMaelstrom(of.run) ? `seed ${of.run.seed}` : runTitle(of.run)}
+      </span>
     </div>
   );
 }
@@ -101,6 +104,7 @@ function Progress({ of }: { of: RunModel }) {
         <i class={`dot ${word}`} />
         {word}
       </span>
+      {word === "violated" && <span class="quiet">ran for</span>}
       <span
         class="number"
         data-testid="run-time"
@@ -108,7 +112,7 @@ function Progress({ of }: { of: RunModel }) {
       >
         {run.state === "ended" ? span(run.virtual_seconds) : clock(runEnd.value)}
       </span>
-      {!isNetwork(run) && (
+      {!isNetwork(run) && !isMaelstrom(run) && (
         <span class="number" data-testid="run-done">
           {exact(of.done)}/{exact(of.size)} done{inPast.value ? " at cursor" : ""}
         </span>

@@ -91,7 +91,7 @@ pub(super) fn analyze(options: &Options, observed: Observed) -> Result<Report, S
         history,
         ..Results::default()
     };
-    Ok(Report { results, nemesis: steps, warnings, idle })
+    Ok(Report { results, nemesis: steps, warnings, idle, violations: Vec::new() })
 }
 
 /// Checks that every request was echoed, unless the nemesis killed or paused its node.
@@ -133,6 +133,7 @@ fn unique_ids(evidence: &Evidence<'_>) -> Analysis {
 /// `lost` result of `set-full`, which takes neither nodes nor the convergence period into account.
 fn set(evidence: &Evidence<'_>, mut analysis: Analysis) -> Analysis {
     analysis.anomalies.retain(|anomaly| anomaly.name != "lost");
+    analysis.notes.retain(|note| !note.ends_with("elements are lost"));
     let mut known = BTreeMap::<&Datum, usize>::new();
     for (index, operation) in evidence.succeeded(0).take_while(|(index, _)| Some(*index) < evidence.final_start) {
         let added = std::slice::from_ref(&operation.argument);

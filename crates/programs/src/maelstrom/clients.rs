@@ -1,10 +1,13 @@
 //! The clients of a test. Each worker is bound to one node and has at most one request in flight.
 
+use std::collections::BTreeSet;
+
 use rumormill_check::jepsen::{Datum, History, Outcome};
 use rumormill_core::{Duration, Instant, Rng};
 use serde_json::Value;
 
 use super::network::{Network, Owner};
+use super::witness::{self, Mark};
 use super::workloads::{self, Call, Generator};
 use super::{Options, Workload};
 
@@ -19,10 +22,15 @@ const KEY_DOES_NOT_EXIST: i64 = 20;
 /// The mean lifetime of a `kafka` client.
 const KAFKA_LIFETIME: Duration = Duration::from_secs(30);
 
+/// The maximum number of operations in the witness of a node's failure.
+const IN_FLIGHT_MAX: usize = 3;
+
 struct Worker {
     process: i64,
     address: usize,
     last_id: i64,
+    /// The index of the worker's latest operation.
+    operation: usize,
     pending: Option<Pending>,
     /// The time at which the worker's `kafka` client crashes and loses its offsets.
     crashes_at: Instant,
@@ -45,6 +53,8 @@ pub(super) struct Clients<'a> {
     workers: Vec<Worker>,
     idle: Vec<usize>,
     pub(super) history: History,
+    /// The latest trace event of each operation.
+    pub(super) marks: Vec<Mark>,
     /// When the next operation is due, or `None` while none are generated.
     pub(super) next: Option<Instant>,
     rng: Rng,
@@ -57,6 +67,7 @@ impl<'a> Clients<'a> {
             process: index as i64,
             address: network.add_client(Owner::Worker(index)),
             last_id: 0,
+            operation: 0,
             pending: None,
             crashes_at: Instant::ZERO + rng.between(Duration::ZERO, 2 * KAFKA_LIFETIME),
             is_final: false,
@@ -68,6 +79,7 @@ impl<'a> Clients<'a> {
             workers,
             idle,
             history: History::default(),
+            marks: Vec::new(),
             next: None,
             rng,
         }
@@ -75,6 +87,19 @@ impl<'a> Clients<'a> {
 
     pub(super) fn is_idle(&self) -> bool {
         self.workers.iter().all(|worker| worker.pending.is_none())
+    }
+
+    /// Returns the index of the operation that a worker has in flight.
+    pub(super) fn in_flight(&self, worker: usize) -> Option<usize> {
+        self.workers[worker].pending.as_ref().map(|_| self.workers[worker].operation)
+    }
+
+    /// Returns the indexes of the oldest operations that a node has not answered.
+    pub(super) fn in_flight_at(&self, node: usize) -> Vec<usize> {
+        let workers =
+            (0..self.workers.len()).filter(|&worker| self.options.node_of(self.workers[worker].process) == node);
+        let operations: BTreeSet<usize> = workers.filter_map(|worker| self.in_flight(worker)).collect();
+        operations.into_iter().take(IN_FLIGHT_MAX).collect()
     }
 
     /// Returns the time at which [`Clients::generate`] should next be called.
@@ -113,7 +138,10 @@ impl<'a> Clients<'a> {
 
     fn invoke(&mut self, index: usize, call: Call, network: &mut Network<'_>) {
         self.idle.retain(|&idle| idle != index);
-        self.history.invoke(self.workers[index].process, call.0, call.1.clone(), network.emitter.now.as_nanos());
+        let worker = &mut self.workers[index];
+        let operation = self.history.invoke(worker.process, call.0, call.1.clone(), network.emitter.now.as_nanos());
+        worker.operation = self.marks.len();
+        self.marks.push(witness::record(network, worker.address, self.options.workload, operation));
         let body = workloads::request(self.options.workload, &call);
         self.request(index, call, body, None, network);
     }
@@ -128,8 +156,9 @@ impl<'a> Clients<'a> {
         };
         let request = body["type"].as_str().unwrap_or_default().into();
         worker.pending = Some(Pending { call, request, deadline: network.emitter.now + timeout, result });
+        let invocation = Some(self.marks[worker.operation].1);
         // Ignore send errors: the request will time out.
-        _ = network.send(worker.address, self.options.node_of(worker.process), body.to_string());
+        _ = network.send_after(invocation, worker.address, self.options.node_of(worker.process), body.to_string());
     }
 
     /// Times out overdue operations.
@@ -191,6 +220,9 @@ impl<'a> Clients<'a> {
         }
         let result = if outcome == Outcome::Ok { result } else { call.1.clone() };
         self.history.complete(self.workers[index].process, outcome, result, network.emitter.now.as_nanos());
+        let Worker { address, operation, .. } = self.workers[index];
+        self.marks[operation] =
+            witness::record(network, address, self.options.workload, &self.history.operations[operation]);
         if outcome == Outcome::Info {
             self.replace(index, &call.1, network);
         }

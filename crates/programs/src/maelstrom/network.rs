@@ -166,6 +166,11 @@ impl<'a> Network<'a> {
         *self.addresses[address].peer.insert(peer)
     }
 
+    /// Returns the name of a peer in the trace, which is that of its first address.
+    pub(super) fn peer_name(&self, peer: u32) -> &str {
+        self.addresses.iter().position(|it| it.peer == Some(peer)).map_or("", |address| self.name(address))
+    }
+
     /// Sends the message in a node's output line. Returns an error if it is invalid.
     pub(super) fn send_line(&mut self, line: &[u8]) -> Result<(), String> {
         let Envelope { src, dest, body, .. } = serde_json::from_slice(line).map_err(|error| match error.is_data() {
@@ -181,6 +186,17 @@ impl<'a> Network<'a> {
     }
 
     pub(super) fn send(&mut self, from: usize, to: usize, body: String) -> Result<(), String> {
+        self.send_after(None, from, to, body)
+    }
+
+    /// Like [`Network::send`], with the event that caused the message.
+    pub(super) fn send_after(
+        &mut self,
+        cause: Option<EventId>,
+        from: usize,
+        to: usize,
+        body: String,
+    ) -> Result<(), String> {
         if self.in_flight_bytes + body.len() > IN_FLIGHT_BYTES_MAX {
             return Err(format!("was dropped, because {} MiB of messages are in flight", IN_FLIGHT_BYTES_MAX >> 20));
         }
@@ -198,7 +214,7 @@ impl<'a> Network<'a> {
         let (sender, receiver) = (self.peer(from), self.peer(to));
         let sent = self.emitter.emit(sender, Kind::Sent, |event| {
             (event.other, event.name) = (Some(PeerId(receiver.into())), kind.clone().into());
-            (event.bytes, event.text) = (body.len() as u64, excerpt(&body));
+            (event.bytes, event.text, event.cause) = (body.len() as u64, excerpt(&body), cause);
         });
         self.in_flight_bytes += body.len() + size_of::<Packet>();
         let arrival = self.emitter.now + self.latency.0.mul_f64(factor.abs());

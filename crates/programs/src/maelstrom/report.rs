@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rumormill_check::jepsen::{Analysis, Datum, History, Outcome};
 use rumormill_core::Instant;
 use rumormill_core::plan::Timed;
+use rumormill_core::property::Violation;
 use serde::Serialize;
 
 use super::nemesis::Action;
@@ -67,6 +68,9 @@ pub struct Report {
     pub warnings: Vec<String>,
     /// Whether the rate was 0 and the nodes ran to the end without an anomaly. The workload then has no verdict.
     pub idle: bool,
+    /// The anomalies, each with the trace event that exposes it.
+    #[serde(skip)]
+    pub violations: Vec<Violation>,
 }
 
 /// A step of the nemesis: the start or the end of a fault.

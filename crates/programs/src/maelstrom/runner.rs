@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::Path;
 
-use rumormill_check::jepsen::{Analysis, Datum};
+use rumormill_check::jepsen::Datum;
 use rumormill_core::plan::{Fault, Peers, Timed};
 use rumormill_core::trace::{Kind, Sink};
 use rumormill_core::{Duration, Instant, Rng};
@@ -18,6 +18,7 @@ use super::nemesis::{Action, Nemesis};
 use super::network::{Admission, Network, Owner, Packet};
 use super::node::Node;
 use super::services::Services;
+use super::witness::{self, Failures};
 use super::{Options, Report, Results, Step, Workload, kafka, workloads};
 use crate::Invocation;
 use crate::emitter::Emitter;
@@ -58,8 +59,7 @@ struct Test<'a> {
     clients: Clients<'a>,
     nemesis: Nemesis,
     steps: Vec<Step>,
-    /// Node failures that are not visible in the history.
-    found: Analysis,
+    found: Failures,
     warnings: BTreeSet<String>,
     /// The index of the first operation in the final phase, once that phase has begun.
     final_start: Option<usize>,
@@ -112,7 +112,7 @@ pub fn run_with_report(
         services: Services::default(),
         nemesis: Nemesis::default(),
         steps: Vec::new(),
-        found: Analysis::default(),
+        found: Failures::default(),
         warnings: BTreeSet::new(),
         final_start: None,
         rng: Rng::new(options.seed ^ 2),
@@ -121,13 +121,15 @@ pub fn run_with_report(
     };
     match test.phases(&setups) {
         Err(Abort::Error(error)) => return Err(error),
-        Err(Abort::Interrupted) => test.found.undecided = Some("the test was interrupted".into()),
+        Err(Abort::Interrupted) => test.found.analysis.undecided = Some("the test was interrupted".into()),
         Err(Abort::NodeFailed) | Ok(()) => {}
     }
     let Test { nodes, network, clients, steps, found, warnings, final_start, .. } = test;
     drop(nodes);
     let (history, warnings, messages) = (clients.history, warnings.into_iter().collect(), network.traffic);
+    let Failures { analysis: found, marks } = found;
     let mut report = analyze(options, Observed { history, final_start, steps, found, warnings, messages })?;
+    report.violations = witness::violations(options, &report.results, &network, &clients.marks, &marks);
     let Report { results, nemesis, .. } = &mut report;
     (results.peers, results.seconds) = (network.peers, network.emitter.now.as_secs_f64());
     for Step { time, action, .. } in nemesis.iter() {
@@ -212,10 +214,11 @@ impl Test<'_> {
         }
     }
 
-    fn fail(&mut self, index: usize, anomaly: &str, why: &str) -> Abort {
+    fn fail(&mut self, index: usize, anomaly: &'static str, why: &str) -> Abort {
         let tail = self.nodes[index].as_ref().map(Node::tail).unwrap_or_default();
-        self.found.report(anomaly, [], || format!("node {} {why}{tail}", self.options.nodes[index]));
-        self.network.emitter.note(index as u32 + 1, Kind::Crashed, why);
+        let mark = witness::note(&mut self.network.emitter, index as u32 + 1, Kind::Crashed, why);
+        let text = format!("node {} {why}{tail}", self.options.nodes[index]);
+        self.found.report(anomaly, mark, self.clients.in_flight_at(index), text);
         Abort::NodeFailed
     }
 
@@ -269,8 +272,8 @@ impl Test<'_> {
             {
                 let (name, line) = (&self.options.nodes[index], excerpt(&String::from_utf8_lossy(line)));
                 let text = format!("line {number} from node {name} {why}: {}", line.replace(char::is_control, "�"));
-                self.network.emitter.note(index as u32 + 1, Kind::Note, &text);
-                self.found.report("bad-output", [], || text);
+                let mark = witness::note(&mut self.network.emitter, index as u32 + 1, Kind::Note, &text);
+                self.found.report("bad-output", mark, self.clients.in_flight_at(index), text);
             }
         });
         read.map_err(|why| self.fail(index, "bad-output", &why))
@@ -298,6 +301,7 @@ impl Test<'_> {
             log(format_args!("recv {}", self.network.line(packet)));
         }
         let body = || serde_json::from_str::<Datum>(&packet.body).map_err(|error| format!("is unreadable: {error}"));
+        let mut operation = None;
         let handled = match self.network.owner(packet.to) {
             Owner::Node(index) => {
                 let pushed = self.nodes[index].as_mut().map_or(Ok(()), |node| node.push(self.network.line(packet)));
@@ -305,6 +309,7 @@ impl Test<'_> {
             }
             Owner::Worker(index) => body().and_then(|body| {
                 self.check_fields(&body);
+                operation = self.clients.in_flight(index);
                 self.clients.receive(index, packet.to, &body, &mut self.network)
             }),
             Owner::Service(name) => self.serve(name, packet, &body().unwrap_or_default()),
@@ -315,7 +320,10 @@ impl Test<'_> {
         };
         if let Err(why) = handled {
             let (name, body) = (self.network.name(packet.from), excerpt(&packet.body));
-            self.found.report("bad-reply", [], || format!("a reply from node {name} {why}: {body}"));
+            let text = format!("a reply from node {name} {why}: {body}");
+            let peer = self.network.peer(packet.from);
+            let mark = witness::note(&mut self.network.emitter, peer, Kind::Note, &text);
+            self.found.report("bad-reply", mark, Vec::from_iter(operation), text);
         }
         Ok(())
     }
