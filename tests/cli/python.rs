@@ -41,6 +41,8 @@ fn abd_write_back_bug_yields_replayable_counterexample() {
     assert!(failure["faults"].as_u64() < failure["was"]["faults"].as_u64(), "{failure:#}");
     let again = command(&format!("run {}", failure["file"].as_str().unwrap())).expect(1).json();
     assert_eq!(again["violations"][0]["text"], failure["violation"]["text"]);
+    let report = fs::read_to_string(folder.path().join(again["run"].as_str().unwrap()).join("report.html")).unwrap();
+    assert!(report.contains("cannot be linearized") && report.contains("class=\"point\""), "{report}");
     assert_eq!(command("replay latest").expect(0).json()["replayed"], again["digest"]);
 }
 

@@ -8,6 +8,7 @@ import { route, updateRoute } from "../state/route";
 import { propertyLabel } from "../text/property-label";
 import "../../../crates/trace/src/report/failure.css";
 import "./view.css";
+import "../../../crates/trace/src/report/witness.css";
 
 const POLL_INTERVAL_MS = 300;
 

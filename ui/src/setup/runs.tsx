@@ -5,6 +5,7 @@ import { useState } from "preact/hooks";
 import { LabError, lab } from "../api/client";
 import type { Run } from "../api/types";
 import { RUNS_MAX } from "../compare/run-styles";
+import { isMaelstrom } from "../model/maelstrom";
 import { labError, loadRuns, runs } from "../state/gallery";
 import { closeRun } from "../state/open-run";
 import { go, route, runRoute } from "../state/route";
@@ -132,7 +133,8 @@ function Row({ run, refused }: { run: Run; refused: (why: string | null) => void
         </span>
         <span class="quiet number">
           {run.mode === "sim" && run.seed != null ? `seed ${run.seed} · ` : ""}
-          {describeSize(run)} · {run.state === "ended" ? span(run.virtual_seconds) : run.state} ·{" "}
+          {isMaelstrom(run) ? "" : `${describeSize(run)} · `}
+          {run.state === "ended" ? span(run.virtual_seconds) : run.state} ·{" "}
           {formatDateTime(run.started)}
         </span>
       </button>

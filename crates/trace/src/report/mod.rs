@@ -88,7 +88,7 @@ impl Display for Page<'_> {
         // The policy blocks scripts, because the page includes untrusted message text.
         let policy = "default-src 'none'; style-src 'unsafe-inline'";
         writeln!(f, "<meta http-equiv=\"Content-Security-Policy\" content=\"{policy}\">")?;
-        let style = concat!(include_str!("style.css"), include_str!("failure.css"));
+        let style = concat!(include_str!("style.css"), include_str!("failure.css"), include_str!("witness.css"));
         writeln!(f, "<title>{}</title>\n<style>\n{style}</style>", xml(&self.file.name))?;
         writeln!(f, "<h1>{}</h1>\n<p class=\"quiet\">{}</p>", xml(title), xml(&self.file.name))?;
         self.verdict(f)?;
