@@ -96,7 +96,7 @@ impl<'a> Diagram<'a> {
             None => " in-flight",
         };
         if !fate.is_empty() {
-            (to_x, to_y) = (x + ((to_x - x) / 2.0).clamp(8.0, 24.0), (y + to_y) / 2.0);
+            (to_x, to_y) = (x + ((to_x - x) / 2.0).clamp(8.0, 24.0), y + (to_y - y).clamp(-PEER_ROW, PEER_ROW) / 2.0);
         }
         let event = end.as_ref().unwrap_or(sent);
         write!(f, r#"<g class="message {}{fate}" data-event="{}">"#, self.colour(*operation), event.id.0)?;
