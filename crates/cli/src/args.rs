@@ -37,7 +37,7 @@ pub struct JsonArgs {
 /// Which experiment, with which values.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Choice {
-    /// An experiment's name, or a path to a .star or .py file; add --help to list its parameters
+    /// An experiment's name, a .star file, a .py protocol, or for run a saved .json failure; add --help for its parameters
     pub(crate) experiment: String,
     /// Number of peers
     #[arg(long, value_name = "N")]

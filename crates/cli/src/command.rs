@@ -45,8 +45,12 @@ impl Context {
     /// Builds a workbench with this program's protocols and experiments.
     pub fn workbench(&self) -> Result<Workbench, Failure> {
         let peer = PeerCommand::this_program().map_err(Failure::run)?;
-        let gallery = self.gallery.clone().with_folder(&self.folders.experiments);
-        Ok(Workbench { gallery, registry: self.registry.clone().on_warning(crate::output::warning), peer })
+        let (gallery, registry) = (self.gallery.clone(), self.registry.clone().on_warning(crate::output::warning));
+        let experiments = &self.folders.experiments;
+        Ok(match experiments.to_str().filter(|name| Gallery::is_file_name(name) && !experiments.is_dir()) {
+            Some(file) => Workbench { gallery, registry, peer }.open(file)?,
+            None => Workbench { gallery: gallery.with_folder(experiments), registry, peer },
+        })
     }
 
     /// Builds the workbench on a remote host. Ignores that host's working directory, whose experiments are unrelated.

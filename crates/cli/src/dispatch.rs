@@ -156,7 +156,8 @@ pub(crate) fn main(registry: Registry, gallery: Gallery) -> ExitCode {
 
 /// Builds the command-line definition. It uses the executable's name, so that help is correct in a user's own binary.
 fn table(commands: Vec<clap::Command>) -> clap::Command {
-    let table = Cli::command().subcommands(commands);
+    // At the top level, a positional argument would swallow a misspelled command.
+    let table = Cli::command().mut_arg("file", |file| file.long("open").hide(true)).subcommands(commands);
     let path = std::env::args_os().next().map(PathBuf::from).unwrap_or_default();
     let name = path.file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
     if name.is_empty() || name == "rumormill" {

@@ -2,6 +2,7 @@
 
 use rumormill_core::property::{label, labels};
 use rumormill_run::{Cause, Failure, Found, Step, TRIES_MAX};
+pub(crate) use rumormill_sim::search::shell_word;
 
 use super::bar::Bar;
 use super::interrupt::Interrupt;
@@ -83,11 +84,6 @@ fn counterexample(failure: &Failure, found: &Found, has_several: bool) {
 /// Returns the shell-quoted `argv[0]`, because a user's own binary may not be named `rumormill`.
 pub(crate) fn program() -> String {
     shell_word(&std::env::args_os().next().unwrap_or_else(|| "rumormill".into()).to_string_lossy())
-}
-
-pub(crate) fn shell_word(text: &str) -> String {
-    let is_plain = text.chars().all(|letter| letter.is_alphanumeric() || "/._-+".contains(letter));
-    if is_plain { text.into() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }
 
 /// Formats the number of completed seeds and branches.

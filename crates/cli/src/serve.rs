@@ -23,9 +23,12 @@ use super::{CommandResult, Context, Exit, Failure, Folders, Run, output};
 #[command(after_help = "\
 Examples:
   rumormill lab
+  rumormill lab failures/gossip-seed-7.json
   rumormill lab --listen 127.0.0.1:0 --no-open
   rumormill lab --store http://127.0.0.1:40123")]
 pub(crate) struct LabArgs {
+    /// A saved failure, an experiment or a Python protocol to run and show
+    file: Option<String>,
     /// The address of the page; it must be a loopback address, and port 0 picks a free port
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:7117")]
     pub(crate) listen: SocketAddr,
@@ -54,16 +57,25 @@ impl Run for LabArgs {
         let named: Vec<NamedService> = stores.chain(trackers).collect();
         let first = named.first().copied();
         let services = ServiceOptions { named, ..ServiceOptions::default() };
+        let (mut workbench, mut order) = (context.workbench()?, None);
+        if let Some(file) = &self.file {
+            workbench = workbench.open(file)?;
+            let seed = workbench.gallery.find(file)?.seed().unwrap_or(1);
+            order = Some(Order { seed, record: Some(context.folders.runs.clone()), ..Order::new(file) });
+        }
         let options = LabOptions {
             listen: self.listen,
             reporter,
             runs_dir: context.folders.runs.clone(),
-            workbench: context.workbench()?,
+            workbench,
             services,
             networks: networks(),
         };
         until_stopped(options, async |serving| {
-            let address = serving.address();
+            let address = match order {
+                Some(order) => start(serving, order).await?,
+                None => serving.address(),
+            };
             if let Some(path) = &self.token_file {
                 let failed = |error| {
                     Failure::input(anyhow::Error::new(error).context(format!("cannot write {}", path.display())))
@@ -127,16 +139,22 @@ impl Networks for NoNetworks {
 pub(crate) fn watch(order: Order, workbench: Workbench, folders: &Folders) -> CommandResult {
     let runs_dir = order.record.clone().unwrap_or_else(|| folders.runs.clone());
     until_stopped(for_one_run(runs_dir, workbench), async |serving| {
-        let run = serving.start(order).await.map_err(|error| match error {
-            LabStartError::Order(problems) => problems.into(),
-            other => Failure::run(other),
-        })?;
-        let address = serving.address_of(&run);
+        let address = start(serving, order).await?;
         output::line(&format!("the run is at {}", output::strong(&address)));
         output::line(&output::quiet("Ctrl-C stops it"));
         open(&address);
         Ok(())
     })
+}
+
+/// Starts a run and returns its address. A saved failure opens in the Failure view.
+async fn start(serving: &Serving, order: Order) -> Result<String, Failure> {
+    let view = if order.experiment.ends_with(".json") { "/failure" } else { "" };
+    match serving.start(order).await {
+        Ok(run) => Ok(serving.address_of(&run) + view),
+        Err(LabStartError::Order(problems)) => Err(problems.into()),
+        Err(other) => Err(Failure::run(other)),
+    }
 }
 
 fn until_stopped(options: LabOptions, begin: impl AsyncFnOnce(&Serving) -> Result<(), Failure>) -> CommandResult {

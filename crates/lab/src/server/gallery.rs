@@ -120,7 +120,7 @@ fn warnings(resolved: &Resolved) -> Vec<Warning> {
 
 /// Rejects file paths: a page may name only experiments in the gallery.
 pub(super) fn require_name(experiment: String) -> Result<String, Problem> {
-    if experiment.ends_with(".star") || experiment.contains(['/', '\\']) {
+    if rumormill_experiment::Gallery::is_file_name(&experiment) || experiment.contains(['/', '\\']) {
         return Err(Problem::field("experiment", "expected the name of an experiment, not a file"));
     }
     Ok(experiment)
