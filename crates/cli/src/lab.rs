@@ -29,7 +29,7 @@ impl Lab {
     }
 
     /// Like [`Lab::protocol`], for a state that is not `Clone` or not `Serialize`. The lab shows its
-    /// [view](rumormill_core::Launch::view), and rewinds by running again.
+    /// [view](rumormill_core::Launch::debug_view), and rewinds by running again.
     #[must_use]
     pub fn opaque_protocol<P: Simulate>(self, name: &'static str) -> Self {
         Self { registry: self.registry.opaque_protocol::<P>(name), ..self }

@@ -64,7 +64,7 @@ pub trait Launch: Protocol {
 
     /// Describes the state for explanations and the lab, usually as `Some(format!("{self:?}"))`. Text in the style of a
     /// derived `Debug` is split into its fields. Without a view, a state is shown only if it is registered as `Serialize`.
-    fn view(&self) -> Option<String> {
+    fn debug_view(&self) -> Option<String> {
         None
     }
 

@@ -112,7 +112,7 @@ impl<P: Simulate + Clone + Serialize> Rewind for Rewinder<P> {
 
 /// Returns a state as its protocol or its program shows it.
 pub(super) fn view<P: Simulate>(state: &dyn Any) -> Option<Tree> {
-    let own = state.downcast_ref().and_then(P::view).as_deref().map(Tree::from_debug);
+    let own = state.downcast_ref().and_then(P::debug_view).as_deref().map(Tree::from_debug);
     own.or_else(|| state.downcast_ref().map(Remote::tree))
 }
 

@@ -21,7 +21,7 @@ pub(crate) fn rerunning<P: Simulate>(
     };
     let tree = |state: &dyn Any| {
         let tree = state.downcast_ref().map_or_else(|| view::<P>(state), |Viewed(tree)| tree.clone());
-        tree.or_else(|| Some(Tree::leaf("implement Launch::view to see it")))
+        tree.or_else(|| Some(Tree::leaf("implement Launch::debug_view to see it")))
     };
     let mut cache = Cache::new(start()?, tree);
     cache.restart = Some(Box::new(move || start().ok()));

@@ -27,18 +27,18 @@ use crate::tree::{Tree, tree};
 /// # Errors
 /// When `rumormill` did not start this program.
 pub fn serve<P: Launch + Clone + Serialize>() -> Result<(), String> {
-    let view = |state: &P| Some(state.view().as_deref().map_or_else(|| tree(state), Tree::from_debug));
+    let view = |state: &P| Some(state.debug_view().as_deref().map_or_else(|| tree(state), Tree::from_debug));
     let (type_name, properties) = (std::any::type_name::<P>(), P::properties());
     Served { type_name, properties, configure: &P::config, clone: Some(P::clone), view: &view }.serve()
 }
 
-/// Like [`serve`], for a state that is not `Clone` or not `Serialize`. The lab shows its [`Launch::view`], and rewinds
+/// Like [`serve`], for a state that is not `Clone` or not `Serialize`. The lab shows its [`Launch::debug_view`], and rewinds
 /// by running again.
 ///
 /// # Errors
 /// When `rumormill` did not start this program.
 pub fn serve_opaque<P: Launch>() -> Result<(), String> {
-    let view = |state: &P| state.view().as_deref().map(Tree::from_debug);
+    let view = |state: &P| state.debug_view().as_deref().map(Tree::from_debug);
     let (type_name, properties) = (std::any::type_name::<P>(), P::properties());
     Served { type_name, properties, configure: &P::config, clone: None, view: &view }.serve()
 }
@@ -203,7 +203,7 @@ impl<P: Hosted> Server<'_, P> {
             }
             Command::State(peer) => {
                 let state = &self.peers.get(&peer).ok_or(UNKNOWN)?.state;
-                return (self.protocol.view)(state).map(Reply::Tree).ok_or("implement Launch::view to see it".into());
+                return (self.protocol.view)(state).map(Reply::Tree).ok_or("implement Launch::debug_view to see it".into());
             }
             activation => return self.dispatch(activation, channel),
         }

@@ -40,7 +40,7 @@ pub(super) type StateView = fn(&dyn Any) -> Option<Tree>;
 const SHRINK_BUDGET: u64 = 6_000_000;
 
 fn view_of<P: Simulate>(state: &dyn Any) -> Option<Tree> {
-    state.downcast_ref().and_then(P::view).as_deref().map(Tree::from_debug)
+    state.downcast_ref().and_then(P::debug_view).as_deref().map(Tree::from_debug)
 }
 
 type Configure = dyn Fn(&Parameters) -> Result<Config, ParameterError> + Send + Sync;
@@ -101,7 +101,7 @@ impl Subject {
         Self { clone: Some(Dynamic::clone_as::<P>), ..self }
     }
 
-    /// Shows states through `Serialize` if they have no [view](rumormill_core::Launch::view). `P` must be the subject's
+    /// Shows states through `Serialize` if they have no [view](rumormill_core::Launch::debug_view). `P` must be the subject's
     /// protocol.
     #[must_use]
     pub fn with_serialized_states<P: Simulate + serde::Serialize>(self) -> Self {

@@ -153,7 +153,7 @@ pub(super) fn add_states(run: &Recorded, explanation: &mut Explanation) {
             .remarks
             .push(format!("The states have {} more fields, which the lab shows.", fields.len() - order.len()));
     } else if !trees.is_empty() && trees.iter().all(Option::is_none) {
-        explanation.remarks.push("To see the fields of the state here, implement Launch::view.".into());
+        explanation.remarks.push("To see the fields of the state here, implement Launch::debug_view.".into());
     }
     explanation.states = rows;
 }

@@ -70,7 +70,7 @@ impl Launch for Gossip {
     }
 
     /// Shows the state in the explanation of a failure.
-    fn view(&self) -> Option<String> {
+    fn debug_view(&self) -> Option<String> {
         Some(format!("{self:?}"))
     }
 
