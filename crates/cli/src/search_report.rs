@@ -19,10 +19,15 @@ pub(crate) fn show_shrinking(bar: &Bar, step: Step) {
 
 pub(crate) fn report(found: &Found, json: JsonArgs, interrupt: &Interrupt) -> CommandResult {
     let has_several = found.causes.iter().map(|cause| cause.count).sum::<u64>() > 1;
-    for Cause { cause, count, seeds, .. } in found.causes.iter().filter(|_| has_several && !json.json) {
+    for Cause { cause, location, count, seeds, .. } in found.causes.iter().filter(|_| has_several && !json.json) {
         let (more, seeds) = (if *count > seeds.len() as u64 { ", …" } else { "" }, seeds.iter().map(u64::to_string));
         let seeds = seeds.collect::<Vec<_>>().join(", ");
-        output::line(&format!("{}: {} ({seeds}{more})", output::strong(label(cause)), output::plural(*count, "seed")));
+        let location = location.as_ref().map(|location| format!(" at {location}")).unwrap_or_default();
+        output::line(&format!(
+            "{}{location}: {} ({seeds}{more})",
+            output::strong(label(cause)),
+            output::plural(*count, "seed")
+        ));
     }
     if json.json {
         output::json(found);
@@ -63,14 +68,15 @@ fn counterexample(failure: &Failure, found: &Found, has_several: bool) {
     });
     failure.violation.iter().for_each(check::violation);
     failure.error.iter().for_each(|error| output::line(error));
-    let size = |size: rumormill_run::Size| {
-        format!("{} and {}", output::plural(size.peers.into(), "peer"), output::plural(size.faults as u64, "fault"))
+    // Replacing a rate with single faults can raise their number, so only a size that fell shows its former value.
+    let size = |now: usize, was: usize, noun| {
+        output::plural(now as u64, noun) + &if was > now { format!(" (from {was})") } else { String::new() }
     };
     let end = if failure.minimal { "a local minimum" } else { "stopped early" };
     output::line(&format!(
-        "shrunk from {} to {} in {} runs ({end}):\n",
-        size(failure.was),
-        size(failure.now),
+        "shrunk to {} and {} in {} runs ({end})\n",
+        size(failure.now.peers as usize, failure.was.peers as usize, "peer"),
+        size(failure.now.faults, failure.was.faults, "fault"),
         failure.tries
     ));
     failure.explanation.iter().for_each(|line| output::line(line));

@@ -63,7 +63,8 @@ pub struct Step {
 /// A change to one field of a peer's state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
-    /// The dot-separated path of the field. Published [views](crate::view) are under `view`.
+    /// The dot-separated path of the field. Published [views](crate::view) are under `view`. For a part of a list,
+    /// it ends with the first index, as in `log[3..]`.
     pub path: String,
     /// The old value, or `None` if `after` was added.
     pub before: Option<String>,
@@ -76,7 +77,8 @@ impl fmt::Display for Change {
         match (&self.before, &self.after) {
             (Some(before), Some(after)) => write!(f, "{}: {before} → {after}", self.path),
             (Some(before), None) => write!(f, "{}: removed {before}", self.path),
-            (None, after) => write!(f, "{}: added {}", self.path, after.as_deref().unwrap_or_default()),
+            (None, Some(after)) if self.path.ends_with("..]") => write!(f, "{}: added {after}", self.path),
+            (None, after) => write!(f, "{} = {}", self.path, after.as_deref().unwrap_or_default()),
         }
     }
 }

@@ -63,7 +63,7 @@ pub trait Launch: Protocol {
     }
 
     /// Describes the state for explanations and the lab, usually as `Some(format!("{self:?}"))`. Text in the style of a
-    /// derived `Debug` is split into its fields. Without a view, a state is shown only if it is registered as `Serialize`.
+    /// derived `Debug` is split into its fields. Without it, only a state registered as `Serialize` is shown.
     fn debug_view(&self) -> Option<String> {
         None
     }

@@ -145,9 +145,8 @@ impl<P: Protocol> Property<P> {
         about: &'static str,
         check: impl Fn(&World<'_, P>) -> V + Send + Sync + 'static,
     ) -> Self {
-        let check = move |world: &World<'_, P>| {
-            check(world).verdict().map_err(|why| message_or_default(why, "does not hold", about))
-        };
+        let check =
+            move |world: &World<'_, P>| check(world).verdict().map_err(|why| message_or_expected(why, about, ""));
         Self { name, about, rule: Rule::Always(Arc::new(check)) }
     }
 
@@ -158,9 +157,7 @@ impl<P: Protocol> Property<P> {
         about: &'static str,
         check: impl Fn(&Peer<'_, P>) -> V + Send + Sync + 'static,
     ) -> Self {
-        let check = move |peer: &Peer<'_, P>| {
-            check(peer).verdict().map_err(|why| message_or_default(why, "does not hold", about))
-        };
+        let check = move |peer: &Peer<'_, P>| check(peer).verdict().map_err(|why| message_or_expected(why, about, ""));
         Self { name, about, rule: Rule::Each(Arc::new(check)) }
     }
 
@@ -173,7 +170,7 @@ impl<P: Protocol> Property<P> {
         check: impl Fn(&mut S, &Peer<'_, P>, &World<'_, P>) -> V + Send + Sync + 'static,
     ) -> Self {
         let check = move |memory: &mut S, peer: &Peer<'_, P>, world: &World<'_, P>| {
-            check(memory, peer, world).verdict().map_err(|why| message_or_default(why, "does not hold", about))
+            check(memory, peer, world).verdict().map_err(|why| message_or_expected(why, about, ""))
         };
         Self { name, about, rule: Rule::Incremental(Arc::new(Stateful(S::default(), Arc::new(check)))) }
     }
@@ -186,7 +183,7 @@ impl<P: Protocol> Property<P> {
         seen: impl Fn(&World<'_, P>) -> S + Send + Sync + 'static,
     ) -> Self {
         let check = move |world: &World<'_, P>| match seen(world).sighting() {
-            Some(what) => Err(message_or_default(what, "forbidden state reached", about)),
+            Some(what) => Err(message_or_forbidden(what, about)),
             None => Ok(()),
         };
         Self { name, about, rule: Rule::Always(Arc::new(check)) }
@@ -200,7 +197,7 @@ impl<P: Protocol> Property<P> {
         seen: impl Fn(&Peer<'_, P>) -> S + Send + Sync + 'static,
     ) -> Self {
         let check = move |peer: &Peer<'_, P>| match seen(peer).sighting() {
-            Some(what) => Err(message_or_default(what, "forbidden state reached", about)),
+            Some(what) => Err(message_or_forbidden(what, about)),
             None => Ok(()),
         };
         Self { name, about, rule: Rule::Each(Arc::new(check)) }
@@ -214,7 +211,7 @@ impl<P: Protocol> Property<P> {
         check: impl Fn(&World<'_, P>) -> V + Send + Sync + 'static,
     ) -> Self {
         let check = move |world: &World<'_, P>| {
-            check(world).verdict().map_err(|why| message_or_default(why, "does not hold at the end", about))
+            check(world).verdict().map_err(|why| message_or_expected(why, about, " at the end"))
         };
         Self { name, about, rule: Rule::Eventually(Arc::new(check)) }
     }
@@ -231,7 +228,7 @@ impl<P: Protocol> Property<P> {
                 let tell = |why: String| {
                     let peerid = peer.seat.peerid;
                     if why.is_empty() {
-                        format!("does not hold for peer {peerid}: {about}")
+                        message_or_expected(why, about, &format!(" for peer {peerid}"))
                     } else {
                         format!("peer {peerid}: {why}")
                     }
@@ -253,8 +250,12 @@ impl<P: Protocol> Property<P> {
 }
 
 /// Returns `why`, or a default message built from the property's description if `why` is empty.
-fn message_or_default(why: String, otherwise: &str, about: &str) -> String {
-    if why.is_empty() { format!("{otherwise}: {about}") } else { why }
+fn message_or_expected(why: String, about: &str, scope: &str) -> String {
+    if why.is_empty() { format!("expected \"{about}\", but the check failed{scope}") } else { why }
+}
+
+fn message_or_forbidden(what: String, about: &str) -> String {
+    if what.is_empty() { format!("forbidden state reached: {about}") } else { what }
 }
 
 impl<P: Protocol> Clone for Property<P> {
@@ -501,13 +502,13 @@ mod tests {
         let same = |world: &World<'_, Number>| world.peers().all(|peer| peer.state.0 == 1);
         assert_eq!(
             check_with(&Property::always("same", "all are one", same), &[2]),
-            Err("does not hold: all are one".into())
+            Err("expected \"all are one\", but the check failed".into())
         );
         let never = Property::never("none", "all are one", same);
         assert_eq!(check_with(&never, &[1]), Err("forbidden state reached: all are one".into()));
         assert_eq!(check_with(&never, &[2]), Ok(()));
         let end = Property::eventually_each("end", "it is one", |peer: &Peer<'_, Number>| peer.state.0 == 1);
-        assert_eq!(check_with(&end, &[1, 2]), Err("does not hold for peer 2: it is one".into()));
+        assert_eq!(check_with(&end, &[1, 2]), Err("expected \"it is one\", but the check failed for peer 2".into()));
         assert_eq!((end.rule.name(), bounded.rule.name()), ("the end", "each peer"));
     }
 }

@@ -33,17 +33,17 @@ pub fn trimmed(number: f64) -> String {
 }
 
 impl Fault {
-    /// Like `to_string`, but lists all sides of a partition if the run has only a few `peers`.
+    /// Like `to_string`, but lists all sides of a partition of numbered peers, in a run of up to 1,000 `peers`.
     #[must_use]
     pub fn describe(&self, peers: u32) -> String {
         let Self::Partition { groups } = self else { return self.to_string() };
-        if peers as usize > 2 * SHOWN || !groups.iter().all(|group| matches!(group, Peers::Numbers(_) | Peers::All)) {
+        if !groups.iter().all(|group| matches!(group, Peers::Numbers(_) | Peers::All)) || peers > 1_000 {
             return self.to_string();
         }
         let mut rest: Vec<u32> = (1..=peers).collect();
         let sides = groups.iter().chain([&Peers::All]).filter_map(|group| {
             let members = group.resolve(0, peers);
-            let side: Vec<u32> = rest.extract_if(.., |peer| members.contains(peer)).collect();
+            let side: Vec<u32> = rest.extract_if(.., |peer| members.binary_search(peer).is_ok()).collect();
             (!side.is_empty()).then(|| Peers::Numbers(side).to_string())
         });
         match sides.collect::<Vec<_>>().as_slice() {
@@ -295,6 +295,11 @@ mod tests {
     fn faults_are_formatted_as_sentences() {
         let groups = vec![Peers::Share { from: 0.0, to: 0.5 }];
         assert_eq!(Fault::Partition { groups }.to_string(), "partition: peers from 0 to 50 % | the rest");
+        let side = |peers: &[u32]| Fault::Partition { groups: vec![Peers::Numbers(peers.into())] }.describe(3);
+        assert_eq!(
+            [side(&[2]), side(&[1, 2, 3])],
+            ["partition: peer 2 | peers 1, 3", "the network is not partitioned"]
+        );
         let cut = Fault::Cut { from: Peers::Numbers(vec![1, 2]), to: Peers::All, both: false };
         assert_eq!((cut.name(), cut.to_string().as_str()), ("cut", "cut from peers 1, 2 to all peers"));
         let given = Conditions { loss: 0.3, delay: Duration::from_millis(5), ..Conditions::default() };

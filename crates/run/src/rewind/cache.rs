@@ -71,7 +71,9 @@ impl<P: Simulate + Clone + Serialize> Rewinder<P> {
             state_bytes: crate::registry::boxed_bytes(size_of::<P>()),
             encoded_bytes: |state| Some(postcard::to_stdvec(state.downcast_ref::<P>()?).ok()?.len()),
             checkpoints: vec![Checkpoint { run: front.clone(), bytes: 0 }],
-            ..Cache::new(front, |state| view::<P>(state).or_else(|| state.downcast_ref::<P>().map(tree)))
+            ..Cache::new(front, |state| {
+                state.downcast_ref().map(Remote::tree).or_else(|| state.downcast_ref::<P>().map(tree))
+            })
         };
         Ok(Self { cache, protocol: PhantomData })
     }

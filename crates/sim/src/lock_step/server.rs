@@ -203,7 +203,9 @@ impl<P: Hosted> Server<'_, P> {
             }
             Command::State(peer) => {
                 let state = &self.peers.get(&peer).ok_or(UNKNOWN)?.state;
-                return (self.protocol.view)(state).map(Reply::Tree).ok_or("implement Launch::debug_view to see it".into());
+                return (self.protocol.view)(state)
+                    .map(Reply::Tree)
+                    .ok_or("implement Launch::debug_view to see it".into());
             }
             activation => return self.dispatch(activation, channel),
         }

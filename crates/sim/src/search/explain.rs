@@ -116,7 +116,10 @@ impl Explainer<'_> {
         let first =
             if is_at_end { 0 } else { ((report.events + report.faults) as usize).saturating_sub(DESCRIBED_MAX) };
         let whole = self.record(self.settings, first..first + DESCRIBED_MAX, self.end(), true)?;
-        let needed = match violation.is_some() && report.events <= REDUCED_MAX && !(self.is_cancelled)() {
+        let needed = match violation.is_some()
+            && report.events.max(report.messages.sent) <= REDUCED_MAX
+            && !(self.is_cancelled)()
+        {
             true => reduce::reduce(self, &self.record(self.settings, 0..usize::MAX, self.end(), false)?.journal.steps),
             false => None,
         };
@@ -144,21 +147,36 @@ impl Explainer<'_> {
         if reduced.is_some() {
             self.add_context(&whole.journal, &mut shown);
         }
-        explanation.method = match (&reduced, shown.len()) {
-            (Some(_), shown) if explanation.is_sufficient => {
-                format!("A replay of only {shown} of the run's {total} steps ends in the same violation:")
-            }
-            (Some(_), shown) => format!(
-                "A replay of only {count} of the run's {total} steps ends in the same violation. The {shown} most notable:"
-            ),
-            (None, _) if count <= STEPS_MAX && total <= DESCRIBED_MAX => "The run's steps:".into(),
-            (None, shown) => format!("The {shown} most notable of the run's {total} steps:"),
+        let turning_step = turning_point.as_ref().and_then(|point| point.step).filter(|step| step.peer == 0);
+        shown.extend(turning_step.filter(|_| shown.len() < STEPS_MAX));
+        shown.sort_by_key(|step| step.id);
+        shown.dedup_by_key(|step| step.id);
+        let replayed = format!(
+            "A replay of only {} of the run's {total} steps ends in the same violation",
+            count.max(shown.len())
+        );
+        let is_complete =
+            self.candidates(&whole.journal, &peers).iter().all(|step| shown.iter().any(|it| it.id == step.id));
+        explanation.method = match reduced {
+            _ if is_complete && total <= DESCRIBED_MAX => "The run's steps:".into(),
+            Some(_) if explanation.is_sufficient => format!("{replayed}:"),
+            Some(_) => format!("{replayed}. The {} most notable:", shown.len()),
+            None => format!("The {} most notable of the run's {total} steps:", shown.len()),
         };
+        if reduced.is_some() && !is_complete {
+            explanation
+                .remarks
+                .push("Messages and states are those of the replay, and can differ from the whole run's.".into());
+        } else if reduced.is_none() && total > DESCRIBED_MAX {
+            let part = if is_at_end { "first" } else { "last" };
+            explanation.remarks.push(format!("Only the {part} {DESCRIBED_MAX} steps were considered."));
+        }
         explanation.steps = shown.iter().map(|step| narrate::narrate(told, &whole.journal, &shown, step)).collect();
         match &turning_point {
             Some(point) => {
                 explanation.turning_point = point.describe(&whole);
-                explanation.turning_step = shown.iter().position(|step| step.time >= point.time);
+                explanation.turning_step =
+                    shown.iter().position(|step| point.step.map_or(step.time >= point.time, |it| step.id >= it.id));
             }
             None => explanation
                 .turning_point
@@ -218,8 +236,6 @@ impl Explainer<'_> {
         });
         if context.len() <= (FAULTS_MAX / 2).min(STEPS_MAX - shown.len()) {
             shown.extend(context);
-            shown.sort_by_key(|step| step.id);
-            shown.dedup_by_key(|step| step.id);
         }
     }
 

@@ -34,6 +34,9 @@ const ITEMIZED_MAX: usize = 5_000;
 /// Random latencies are given up if their first reduction leaves more than this many delays.
 const DELAYS_MAX: usize = 100;
 
+/// A violation within this many events is early enough.
+const SHORT_RUN: u64 = 100;
+
 const MILLISECOND: Duration = Duration::from_millis(1);
 
 /// Checks that a failure replays from its concrete plan, then shrinks and explains it. `events` is the cost of the
@@ -68,7 +71,7 @@ pub(super) fn confirm(
             needs_liveness: false,
             tries: 0,
             events: 0,
-            budget: subject.shrink_budget / 3 * 2,
+            budget: subject.shrink_budget / 4 * 3,
         };
         shrinker.shrink(events);
         let is_minimal = !shrinker.is_exhausted();
@@ -151,6 +154,7 @@ impl Shrinker<'_> {
         }
         self.needs_liveness = self.is_live_without_faults(&original);
         self.retry_smaller(search_events.clamp(RETRY_EVENTS.0, RETRY_EVENTS.1));
+        self.retry_earlier();
         // Remove peers first: the failure is most likely to persist while all faults are still present.
         self.reduce_size();
         self.repeat_steps();
@@ -223,7 +227,8 @@ impl Shrinker<'_> {
         if !remove_redundant_recoveries(&mut candidate).is_subset(&self.active) || candidate == self.best {
             return false;
         }
-        let Some(report) = self.run(&candidate, self.horizon(), |_| {}).map(|run| run.report()) else { return false };
+        let until = if candidate.peers < self.best.peers { Instant::MAX } else { self.horizon() };
+        let Some(report) = self.run(&candidate, until, |_| {}).map(|run| run.report()) else { return false };
         let inputs = |settings: &Settings| settings.plan.faults.iter().filter(|timed| is_input(&timed.fault)).count();
         let has_other_input = inputs(&candidate) != inputs(&self.best) || candidate.parameters != self.best.parameters;
         let is_kept = self.fails(&report)
@@ -263,6 +268,22 @@ impl Shrinker<'_> {
                 }
             }
             return;
+        }
+    }
+
+    /// Searches for the same violation earlier in a run, with new random faults. Removing an early fault changes all that
+    /// follows, so a late violation tends to keep its whole history.
+    fn retry_earlier(&mut self) {
+        let (budget, tries) = (self.events + self.budget / 4, self.tries + SHRINK_TRIES_MAX / 10);
+        let settings = self.adaptive.clone();
+        let is_late = |it: &Self| it.horizon() < Instant::MAX && it.report.events > SHORT_RUN;
+        while settings.plan.is_adaptive() && is_late(self) && self.events < budget && self.tries < tries {
+            let reseeding = Reseeding { time: 0, seed: self.tries.into(), focus: None };
+            let until = Instant::ZERO + self.report.virtual_time / 4 * 3;
+            let Some(run) = self.run(&settings, until, |run| reseed(run, &reseeding)) else { break };
+            if self.fails(&run.report()) {
+                self.attempt(Settings { plan: run.concrete_plan(), ..settings.clone() });
+            }
         }
     }
 

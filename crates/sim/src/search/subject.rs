@@ -37,7 +37,7 @@ pub struct Subject {
 /// Converts a peer's state for display.
 pub(super) type StateView = fn(&dyn Any) -> Option<Tree>;
 
-const SHRINK_BUDGET: u64 = 6_000_000;
+const SHRINK_BUDGET: u64 = 4_000_000;
 
 fn view_of<P: Simulate>(state: &dyn Any) -> Option<Tree> {
     state.downcast_ref().and_then(P::debug_view).as_deref().map(Tree::from_debug)
@@ -113,7 +113,7 @@ impl Subject {
     #[doc(hidden)]
     #[must_use]
     pub fn in_child_process(self, view: fn(&dyn Any) -> Option<Tree>) -> Self {
-        Self { view, shrink_budget: SHRINK_BUDGET / 15, ..self }
+        Self { view, shrink_budget: SHRINK_BUDGET / 10, ..self }
     }
 
     /// Marks the named properties as sampled: they are checked only in the reruns that detect nondeterminism.

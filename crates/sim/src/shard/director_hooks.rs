@@ -86,11 +86,18 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 Fate::Lost(Loss::Link | Loss::Full) => list(plain, Intercept::DropNext),
                 Fate::Lost(_) => {}
                 Fate::Arrives(at) | Fate::Duplicated(at, _) => {
+                    let at = if let Fate::Duplicated(_, again) = fate
+                        && (plain..at).contains(&again)
+                    {
+                        again
+                    } else {
+                        at
+                    };
                     if at > plain {
                         list(plain, Intercept::DelayNext(Duration::from_nanos(at - plain)));
                     }
-                    if let Fate::Duplicated(_, again) = fate {
-                        list(at, Intercept::DuplicateNext(Duration::from_nanos(again.abs_diff(at))));
+                    if let Fate::Duplicated(first, again) = fate {
+                        list(at, Intercept::DuplicateNext(Duration::from_nanos(again.abs_diff(first))));
                     }
                 }
             }

@@ -52,6 +52,7 @@ impl Tree {
         match path {
             _ if self.is_tuple() && self.fields().len() == 1 => path.into(),
             "" => field.into(),
+            _ if field.contains(' ') => format!("{path}.({field})"),
             _ => format!("{path}.{field}"),
         }
     }
@@ -71,6 +72,10 @@ pub(crate) fn changes(path: &str, before: Option<&Tree>, after: Option<&Tree>, a
     let is_short = || before.iter().chain(&after).all(|tree| tree.to_string().len() <= SHORT);
     match before.zip(after) {
         _ if before == after => {}
+        // A state that did not exist before its start, as in Python.
+        Some((Tree::Leaf { .. }, new)) if path.is_empty() && !new.fields().is_empty() && !new.is_tuple() => {
+            new.fields().iter().for_each(|(name, field)| changes(name, None, Some(field), all));
+        }
         Some((old, new)) if old.has_shape_of(new) && !(new.is_tuple() && is_short()) => {
             let removed = old.fields().iter().filter(|(name, _)| new.field(name).is_none());
             for (name, _) in new.fields().iter().chain(removed) {
@@ -88,7 +93,7 @@ pub(crate) fn changes(path: &str, before: Option<&Tree>, after: Option<&Tree>, a
                 }
             } else {
                 let text = |items: &[Tree]| items.iter().map(Tree::to_string).reduce(|all, item| all + ", " + &item);
-                all.push(change(text(old), text(new)));
+                all.push(Change { path: format!("{path}[{start}..]"), before: text(old), after: text(new) });
             }
         }
         _ => all.push(change(before.map(Tree::to_string), after.map(Tree::to_string))),

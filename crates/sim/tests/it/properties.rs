@@ -105,8 +105,10 @@ fn final_checks_run_at_the_end_of_a_run() {
         let mut simulation = Simulation::checked((), settings, &checks, Vec::new()).unwrap();
         let report = simulation.run();
         let found: Vec<(&str, &str)> = report.violations.iter().map(|found| (&*found.property, &*found.text)).collect();
-        let texts =
-            [("never", "does not hold at the end: it never comes to that"), ("heard", "could have heard 74 more")];
+        let texts = [
+            ("never", "expected \"it never comes to that\", but the check failed at the end"),
+            ("heard", "could have heard 74 more"),
+        ];
         assert_eq!((report.outcome, &found[..]), (Outcome::Violated, &texts[..]));
         assert!(report.violations.iter().all(|found| found.event.is_none() && found.peer == 0));
         let trace = simulation.into_sink();

@@ -121,7 +121,7 @@ fn passing_search_summarizes_faults_and_activity() {
 fn a_safety_violation_names_the_seed_and_the_property() {
     let text = failure(|seed| settings(seed, "no deduplication"));
     assert!(text.starts_with("seed 5 failed: property once was violated at "), "{text}");
-    assert!(text.contains("\nShrunk to 3 peers in ") && text.ends_with("peer 1 receives from peer 3: Tell"), "{text}");
+    assert!(text.contains("\nShrunk to 3 peers in ") && text.contains(" ms earlier): Tell\n"), "{text}");
 }
 
 #[test]

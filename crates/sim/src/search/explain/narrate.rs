@@ -15,7 +15,7 @@ use crate::machine::{Control, Machine};
 use crate::tree::Tree;
 
 /// The maximum number of changes, and of effects, that a step lists.
-const ITEMS_MAX: usize = 16;
+const ITEMS_MAX: usize = 12;
 
 /// The maximum number of characters shown of a field's value, or of a message that no step receives.
 const VALUE_MAX: usize = 240;
@@ -31,7 +31,11 @@ pub(super) fn seconds(time: u64) -> String {
 }
 
 fn shorten(text: &str) -> String {
-    text.char_indices().nth(VALUE_MAX).map_or_else(|| text.into(), |(end, _)| format!("{}…", &text[..end]))
+    shorten_to(text, VALUE_MAX)
+}
+
+fn shorten_to(text: &str, limit: usize) -> String {
+    text.char_indices().nth(limit).map_or_else(|| text.into(), |(end, _)| format!("{}…", &text[..end]))
 }
 
 /// Describes a step without reference to others.
@@ -45,7 +49,9 @@ pub(super) fn narrate(run: &Recorded, whole: &Journal, shown: &[Step], step: &St
     let details = journal.details.get(&step.id).cloned().unwrap_or_default();
     let mut told = explanation::Step::default();
     (told.time, told.peer, told.event) = (Instant::from_nanos(step.time), peer, step.event);
-    told.input.clone_from(&details.text);
+    if !matches!((step.input, details.text.as_str()), (Input::Timer { .. }, "()" | "null")) {
+        told.input.clone_from(&details.text);
+    }
     told.summary = match step.input {
         Input::Fault(index) => timeline[index].fault.describe(run.engine.settings.peers),
         Input::Start if step.activation == 0 => format!("peer {peer} starts"),
@@ -109,7 +115,7 @@ fn effects(details: &Details, whole: &Journal, shown: &[Step], step: &Step) -> V
             fates.entry(lost.and_then(|sent| sent.loss.as_deref())).or_default().push(*to as u32);
         }
         let message = match *kind {
-            _ if !is_shown && (text.len() <= CELL_WIDTH || fates.keys().any(Option::is_some)) => shorten(text),
+            _ if !is_shown && (text.len() <= CELL_WIDTH || fates.keys().all(Option::is_some)) => shorten(text),
             "message" => "a message".into(),
             kind => kind.into(),
         };
@@ -162,9 +168,16 @@ pub(super) fn add_states(run: &Recorded, explanation: &mut Explanation) {
 fn add_rows(path: &str, trees: &[Option<&Tree>], rows: &mut Vec<(String, Vec<String>)>) {
     let present = || trees.iter().flatten();
     let Some(first) = present().next() else { return };
-    let cells: Vec<String> =
-        trees.iter().map(|tree| tree.map(|it| shorten(&it.to_string())).unwrap_or_default()).collect();
-    let is_long = path.is_empty() || cells.iter().any(|cell| cell.len() > CELL_WIDTH);
+    let cells: Vec<String> = trees
+        .iter()
+        .map(|tree| {
+            tree.map(|it| shorten_to(&it.to_string(), VALUE_MAX.min(3 * VALUE_MAX / 2 / trees.len())))
+                .unwrap_or_default()
+        })
+        .collect();
+    // The entries of a large map would crowd out the other fields.
+    let is_large = present().any(|tree| matches!(tree, Tree::Map { entries, .. } if entries.len() > ROWS_MAX / 4));
+    let is_long = path.is_empty() || !is_large && cells.iter().any(|cell| cell.len() > CELL_WIDTH);
     if is_long && present().all(|tree| tree.has_shape_of(first)) {
         let mut seen = BTreeSet::new();
         for (name, _) in present().flat_map(|tree| tree.fields()).filter(|(name, _)| seen.insert(name)) {

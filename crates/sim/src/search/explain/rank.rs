@@ -100,6 +100,10 @@ pub(super) fn scores(journal: &Journal, clues: &Clues<'_>) -> Vec<u32> {
         if step.activation > 0 && step.is_lifecycle() {
             score += 8;
         }
+        // An invariant usually breaks soon after its cause.
+        if clues.ends_with_violation && journal.steps.len() - scores.len() <= super::STEPS_MAX / 2 {
+            score += 3;
+        }
         scores.push(score);
     }
     if let Some(last) = scores.last_mut().filter(|_| clues.ends_with_violation) {

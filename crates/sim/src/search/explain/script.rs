@@ -48,6 +48,8 @@ pub(super) struct Script {
     pending: BTreeMap<u64, Vec<Pending>>,
     /// The starts and stops, which the simulator triggers, by time, peer and whether it is a start.
     lifecycle: BTreeMap<(u64, u32, bool), Step>,
+    /// The receivers and inputs of the duplicates. Only these messages stay pending after their delivery.
+    duplicated: Vec<(u32, Input)>,
     current: Option<Step>,
     /// Whether a peer started or stopped where the original run has no such step.
     pub has_diverged: bool,
@@ -86,7 +88,7 @@ impl Script {
                 && (is_timer || matching == Matching::Similar || likeness(it) == (true, true))
         });
         let (index, _) = candidates.max_by_key(|(_, it)| likeness(it))?;
-        if is_timer {
+        if !self.duplicated.contains(&(step.peer, step.input)) {
             return Some(pending.remove(index)).map(|it| (it.cause, it.payload));
         }
         pending[index].is_delivered = true;
@@ -109,7 +111,10 @@ fn lifecycle_key(step: &Step) -> (u64, u32, bool) {
 /// exist is skipped.
 pub(super) fn replay(run: &mut CheckedEngine, mut journal: Journal, steps: &[Step], matching: Matching) -> Option<()> {
     let lifecycle = steps.iter().filter(|step| step.is_lifecycle()).map(|step| (lifecycle_key(step), *step)).collect();
-    journal.script = Some(Script { pending: BTreeMap::new(), lifecycle, current: None, has_diverged: false });
+    let duplicates = steps.iter().filter(|step| step.is_duplicate);
+    let duplicated = duplicates.map(|step| (step.peer, step.input)).collect();
+    journal.script =
+        Some(Script { pending: BTreeMap::new(), lifecycle, duplicated, current: None, has_diverged: false });
     let (end, shard) = (journal.until, &mut run.shards[0]);
     // The event queue keeps only the initial starts, churn and disk flushes.
     shard.calendar = Calendar::new();

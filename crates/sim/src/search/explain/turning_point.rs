@@ -17,12 +17,14 @@ use crate::search::shrinker::cost;
 use crate::search::subject::{Purpose, advance, guarded};
 
 /// The maximum number of candidates of each kind: a fault removed, or a message delayed.
-const CANDIDATES_MAX: usize = 20;
+const CANDIDATES_MAX: usize = 10;
 
 pub(super) struct TurningPoint {
     pub passing: Recorded,
     /// How the passing run's settings differ.
     difference: String,
+    /// The fault that it lacks, or the delivery that it delays.
+    pub step: Option<Step>,
     /// The time of the first activation that only one run has.
     pub time: u64,
     /// That activation's peer, and the peer's next step in the failing and in the passing run.
@@ -40,32 +42,47 @@ pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]
             matches!(flight, Fault::Intercept { messages: same, .. } if same == *messages)
                 && sent_at(step).is_some_and(|sent| (sent..=step.time).contains(&fault.time))
         }
+        (Some(Fault::Partition { .. } | Fault::Cut { .. } | Fault::Intercept { .. }), _) => false,
         _ => fault.id == step.id,
     };
     let mut faults: Vec<(&Step, &Fault)> =
         whole.steps.iter().rev().filter_map(|step| Some((step, explainer.fault(step)?))).collect();
-    faults.retain(|(_, fault)| !is_input(fault) && !is_recovery(fault));
-    faults.sort_by_cached_key(|(fault, _)| !relevant.iter().any(|step| affects(fault, step)));
-    let removals = faults.into_iter().take(CANDIDATES_MAX).map(|(step, fault)| {
-        let (mut candidate, at) = (settings.clone(), Duration::from_nanos(step.time));
-        candidate.plan.faults.retain(|timed| (timed.at, &timed.fault) != (at, fault));
-        (
-            candidate,
-            format!("without the fault at {} ({})", narrate::seconds(step.time), fault.describe(settings.peers)),
-        )
+    // A rate is no answer: it stands for single messages.
+    faults.retain(|(_, it)| {
+        !is_input(it) && !is_recovery(it) && !matches!(it, Fault::Link { .. } | Fault::Conditions(_))
     });
-    // A race needs no fault. Reverse it by delaying a message until the receiver has handled its next relevant one.
-    let delays = relevant.iter().enumerate().rev().filter_map(|(index, step)| {
-        let Input::Message { from, kind, .. } = step.input else { return None };
-        let next = relevant[index + 1..].iter().find(|next| next.peer == step.peer && next.origin != Some(step.id))?;
-        let delay = Duration::from_millis((next.time - step.time) / 1_000_000 + 1);
-        let fault = InFlight { from, to: step.peer, kind, arrives: 0 }.intercept(Intercept::DelayNext(delay));
-        let plan = settings.plan.clone().with_fault(Duration::from_nanos(step.time), fault);
-        let (to, at, delay) = (step.peer, narrate::seconds(step.time), span(delay));
-        let text = format!("if the message from peer {from} that reaches peer {to} at {at} arrives {delay} later");
-        Some((Settings { plan, ..settings.clone() }, text))
+    let (needed, others) = faults.into_iter().partition(|(fault, _)| relevant.iter().any(|step| affects(fault, step)));
+    let [needed, others] = [needed, others].map(|faults: Vec<(&Step, &Fault)>| {
+        faults.into_iter().take(CANDIDATES_MAX).map(|(step, fault)| {
+            let (mut candidate, at) = (settings.clone(), Duration::from_nanos(step.time));
+            candidate.plan.faults.retain(|timed| (timed.at, &timed.fault) != (at, fault));
+            let (at, fault) = (narrate::seconds(step.time), fault.describe(settings.peers));
+            (candidate, format!("without the fault at {at} ({fault})"), Some(*step))
+        })
     });
-    let fault_free = Some((without_faults(settings), "without any faults".into())).filter(|it| it.0 != *settings);
+    // A race needs no fault. Reverse it by delaying a message until after the one that it overtook, or else until after the
+    // receiver's next relevant step. Origins come from the whole run, because a replay may have substituted messages.
+    let relevant: &Vec<Step> =
+        &relevant.iter().filter_map(|step| Some(whole.steps[whole.position(step.id)?])).collect();
+    let [overtakings, races] = [true, false].map(|must_overtake| {
+        let delays = relevant.iter().enumerate().rev().filter_map(move |(index, step)| {
+            let Input::Message { from, kind, .. } = step.input else { return None };
+            let is_overtaken = |next: &Step| {
+                matches!(next.input, Input::Message { from: same, .. } if same == from) && next.origin < step.origin
+            };
+            let mut later = relevant[index + 1..].iter().filter(|next| next.peer == step.peer);
+            let next = later.find(|next| !must_overtake || is_overtaken(next))?;
+            let delay = Duration::from_millis((next.time - step.time) / 1_000_000 + 1);
+            let fault = InFlight { from, to: step.peer, kind, arrives: 0 }.intercept(Intercept::DelayNext(delay));
+            let plan = settings.plan.clone().with_fault(Duration::from_nanos(step.time), fault);
+            let (to, at, delay) = (step.peer, narrate::seconds(step.time), span(delay));
+            let order = if must_overtake { ", after the one that it overtook" } else { "" };
+            let text = format!("if peer {from}'s message that reaches peer {to} at {at} arrives {delay} later{order}");
+            Some((Settings { plan, ..settings.clone() }, text, Some(*step)))
+        });
+        delays.take(CANDIDATES_MAX)
+    });
+    let fault_free = Some((without_faults(settings), "without any faults".into(), None)).filter(|it| it.0 != *settings);
     let mut spent = 0;
     let mut passes = |candidate: &Settings| {
         let mut run = explainer.subject.start(candidate, Purpose::Audit)?;
@@ -73,16 +90,20 @@ pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]
             advance(&mut run, Instant::MAX, &mut |_| {}, explainer.is_cancelled);
         }
         spent += cost(&run.report());
-        Ok(run.report().outcome == Outcome::Completed)
+        // A protocol that never calls `done` reaches its time limit when nothing is violated.
+        Ok(matches!(
+            (run.report().outcome, explainer.report.outcome),
+            (Outcome::Completed, _) | (Outcome::TimeLimit, Outcome::Violated)
+        ))
     };
-    let mut candidates = removals.chain(delays.take(CANDIDATES_MAX)).chain(fault_free);
-    let (nearest, difference) = candidates.find(|(candidate, _)| guarded(|| passes(candidate)) == Ok(true))?;
+    let mut candidates = needed.chain(overtakings).chain(others).chain(races).chain(fault_free);
+    let (nearest, difference, step) = candidates.find(|(candidate, ..)| guarded(|| passes(candidate)) == Ok(true))?;
     let passing = explainer.record(&nearest, 0..whole.window.len(), u64::MAX, true).ok()?;
     let (time, parting) = match first_difference([whole, &passing.journal]) {
         Some((step, next)) => (step.time, Some((step.peer, next))),
         None => (u64::MAX, None),
     };
-    Some(TurningPoint { passing, difference, time, parting })
+    Some(TurningPoint { passing, difference, step, time, parting })
 }
 
 /// Returns the first activation that only one run has, and the next step of its peer in each run.
@@ -99,8 +120,12 @@ fn first_difference(journals: [&Journal; 2]) -> Option<(Step, [Option<Step>; 2])
         window.start == 0 && (*count <= window.end || rests[index].clone().next().is_some())
     };
     (is_known(0) && is_known(1)).then_some(())?;
-    let first = *rests.clone().into_iter().filter_map(|mut rest| rest.next()).min_by_key(|step| step.time)?;
-    Some((first, rests.map(|mut rest| rest.find(|step| step.peer == first.peer).copied())))
+    // Simultaneous steps at different peers may merely be listed in another order.
+    let mut firsts: Vec<&Step> = rests.clone().into_iter().filter_map(|mut rest| rest.next()).collect();
+    let next = |peer: u32| rests.clone().map(|mut rest| rest.find(|step| step.peer == peer));
+    firsts
+        .sort_by_key(|step| (step.time, matches!(next(step.peer), [Some(one), Some(other)] if is_same(&(one, other)))));
+    firsts.first().map(|first| (**first, next(first.peer).map(Option::<&Step>::copied)))
 }
 
 impl TurningPoint {

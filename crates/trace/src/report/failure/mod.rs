@@ -142,7 +142,13 @@ fn traced_steps(f: &mut fmt::Formatter<'_>, evidence: &Evidence) -> fmt::Result 
     for (time, event, text) in steps {
         let class =
             if evidence.focus.as_ref().is_some_and(|focus| focus.id == event) { " class=\"violated\"" } else { "" };
-        writeln!(f, "<li{class} data-event=\"{}\"><time>{}</time> {}</li>", event.0, format_time(time), xml(&evidence.with_names(&text)))?;
+        writeln!(
+            f,
+            "<li{class} data-event=\"{}\"><time>{}</time> {}</li>",
+            event.0,
+            format_time(time),
+            xml(&evidence.with_names(&text))
+        )?;
     }
     f.write_str("</ol>")
 }

@@ -14,7 +14,7 @@ mod properties;
 mod state_machine;
 mod view;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use rumormill_core::chart::Chart;
 use rumormill_core::coverage::Coverage;
@@ -151,6 +151,24 @@ impl Stacks<Raft<ClientEntry>> for ReplicatedLog {
 impl Launch for ReplicatedLog {
     fn config(parameters: &Parameters) -> Result<Config, ParameterError> {
         Config::from_parameters(parameters)
+    }
+
+    /// The role, the term and the log are published views, and so appear in explanations anyway.
+    fn debug_view(&self) -> Option<String> {
+        let raft = &self.raft;
+        let (votes, matched) = match &raft.state {
+            crate::State::Candidate(ballot) => (Vec::from_iter(&ballot.votes), BTreeMap::new()),
+            crate::State::Leader(leader) => {
+                (Vec::new(), leader.followers.iter().map(|(id, it)| (id, it.matched)).collect())
+            }
+            _ => Default::default(),
+        };
+        let (incarnation, voted_for, members) = (raft.incarnation(), raft.voted_for(), raft.members());
+        Some(format!(
+            "{{incarnation: {incarnation}, members: {members:?}, voted_for: {voted_for:?}, votes: {votes:?}, \
+             match_index: {matched:?}, applied: {}, pending: {:?}}}",
+            self.state_machine.index, self.pending
+        ))
     }
 
     fn peer(_config: &Config, seat: Seat) -> Self {
