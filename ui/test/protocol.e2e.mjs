@@ -100,7 +100,9 @@ async function lookup(lab) {
   const operation = page.locator(id("operation")).filter({ hasText: "took" }).first();
   const event = await operation.getAttribute("data-event");
   await page.click(`${id("operation")}[data-event="${event}"]`);
-  await holds("the inspector shows the operation", () => lab.is("event-operation", /^(get|put) /));
+  await holds("the inspector shows the operation", () =>
+    lab.is("event-operation", /^#\d+ (get|put) /),
+  );
   await holds(
     "the operation's hops are drawn",
     async () => (await lab.number("graph-hops", "hops")) >= 2,

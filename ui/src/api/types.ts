@@ -213,6 +213,7 @@ export type OperationRow = [
   completed: [event: string, t: number] | null,
   result: string,
   failed: boolean,
+  id: string,
 ];
 /** The number of peers reached at one hop count, and the first and last arrival times. */
 export type HopRow = [peers: number, first: number, last: number];

@@ -19,6 +19,8 @@ import { hexRows } from "./hex";
 /** Maximum number of steps listed. The space-time diagram shows longer chains in full. */
 const PATH_SHOWN = 12;
 
+type Label = (peer: number) => string;
+
 interface EventDetails {
   line: LogLine | null;
   cone: Cone | null;
@@ -83,15 +85,17 @@ export function EventPanel({ model, id }: { model: RunModel; id: string }) {
         {error ?? "Loading the event…"}
       </p>
     );
+  const label = (peer: number) => model.peers.label(peer);
   const operation = model.published.operationOf(id);
   return (
     <div data-testid="event" data-event={line.id} data-kind={line.kind}>
       <p>
-        <b class={`log-kind ${kindLabel(line)}`}>{kindLabel(line)}</b> {describe(line)}
+        <b class={`log-kind ${kindLabel(line)}`}>{kindLabel(line)}</b> {describe(line, label)}
       </p>
       {operation && (
         <p data-testid="event-operation">
-          <strong>{formatDebugText(operation.text)}</strong> → {resultText(operation)}
+          #{operation.id} <strong>{formatDebugText(operation.text)}</strong> →{" "}
+          {resultText(operation)}
         </p>
       )}
       <Fields line={line} model={model} />
@@ -117,9 +121,9 @@ export function EventPanel({ model, id }: { model: RunModel; id: string }) {
         </button>
       </div>
       <Body known={known} />
-      <CausalChain known={known} />
+      <CausalChain label={label} known={known} />
       {known.effects ? (
-        <DirectEffects {...known.effects} />
+        <DirectEffects label={label} {...known.effects} />
       ) : (
         <p class="quiet">{known.effectsError ?? "Searching the recording for its effects…"}</p>
       )}
@@ -185,7 +189,7 @@ function Body({ known }: { known: EventDetails }) {
     );
   if (!body) return null;
   const rows = hexRows(body.bytes);
-  const short = body.bytes.length / 2 < body.length;
+  const short = rows.length > 0 && body.bytes.length / 2 < body.length;
   return (
     <section data-testid="message" data-source={body.source}>
       <h3>Message</h3>
@@ -212,7 +216,7 @@ function Body({ known }: { known: EventDetails }) {
   );
 }
 
-function CausalChain({ known }: { known: EventDetails }) {
+function CausalChain({ known, label }: { known: EventDetails; label: Label }) {
   const { cone } = known;
   if (!cone) return null;
   const path = cone.path.slice(0, -1);
@@ -233,7 +237,7 @@ function CausalChain({ known }: { known: EventDetails }) {
           {path.length > shown.length && (
             <p class="quiet">{plural(path.length - shown.length, "earlier step")}</p>
           )}
-          <EventList lines={shown} />
+          <EventList label={label} lines={shown} />
         </>
       )}
       {cone.past.events + cone.future.events > 0 && (
@@ -246,7 +250,7 @@ function CausalChain({ known }: { known: EventDetails }) {
   );
 }
 
-function DirectEffects({ lines, more }: Effects) {
+function DirectEffects({ lines, more, label }: Effects & { label: Label }) {
   const rest = lines.length - PATH_SHOWN;
   if (lines.length === 0 && !more) return null;
   return (
@@ -259,7 +263,7 @@ function DirectEffects({ lines, more }: Effects) {
         </span>
       </h3>
       {lines.length === 0 && <p class="quiet">None in the part of the trace that was searched.</p>}
-      <EventList lines={lines.slice(0, PATH_SHOWN)} />
+      <EventList label={label} lines={lines.slice(0, PATH_SHOWN)} />
       {rest > 0 && (
         <p class="quiet">
           and {more ? "at least " : ""}
@@ -271,7 +275,7 @@ function DirectEffects({ lines, more }: Effects) {
   );
 }
 
-function EventList({ lines }: { lines: LogLine[] }) {
+function EventList({ lines, label }: { lines: LogLine[]; label: Label }) {
   return (
     <ul class="latest">
       {lines.map((line) => (
@@ -279,15 +283,15 @@ function EventList({ lines }: { lines: LogLine[] }) {
           <button
             type="button"
             class="latest-line"
-            title={describe(line)}
+            title={describe(line, label)}
             data-event={line.id}
             onClick={() => updateRoute({ event: line.id })}
           >
             <span class="number quiet">{span(line.t)}</span>
             <span class={`log-kind ${kindLabel(line)}`}>{kindLabel(line)}</span>
             <span class="log-text">
-              {line.peer > 0 ? `${line.peer}: ` : ""}
-              {describe(line)}
+              {line.peer > 0 ? `${label(line.peer)}: ` : ""}
+              {describe(line, label)}
             </span>
           </button>
         </li>

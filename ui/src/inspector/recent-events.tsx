@@ -68,12 +68,12 @@ export function RecentEvents({ model, peer, other }: Props) {
             <button
               type="button"
               class="latest-line"
-              title={describe(event)}
+              title={describe(event, (id) => model.peers.label(id))}
               onClick={() => updateRoute({ event: event.id })}
             >
               <span class="number quiet">{span(event.t)}</span>
               <span class={`log-kind ${kindLabel(event)}`}>{kindLabel(event)}</span>
-              <span class="log-text">{describe(event)}</span>
+              <span class="log-text">{describe(event, (id) => model.peers.label(id))}</span>
             </button>
           </li>
         ))}

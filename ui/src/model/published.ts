@@ -28,6 +28,8 @@ export interface Operation {
   text: string;
   /** Ring position of the operation's key, from 0 to 1. */
   key: number | null;
+  /** The number that a violation quotes as `#id`. */
+  id: string;
   invoked: [event: string, t: number];
   completed: [event: string, t: number] | null;
   result: string;
@@ -85,12 +87,13 @@ export class Published {
   }
 
   private setOperation(row: OperationRow): void {
-    const [position, peer, text, key, invoked, completed, result, failed] = row;
+    const [position, peer, text, key, invoked, completed, result, failed, id] = row;
     this.byPosition.set(position, {
       position,
       peer,
       text,
       key,
+      id,
       invoked,
       completed,
       result,

@@ -37,7 +37,8 @@ export function Operations({ model }: { model: RunModel }) {
           onClick={() => updateRoute({ event: (operation.completed ?? operation.invoked)[0] })}
         >
           <span class="operation-text">
-            {formatDebugText(operation.text)} <span class="quiet">→</span> {resultText(operation)}
+            <span class="quiet number">#{operation.id}</span> {formatDebugText(operation.text)}{" "}
+            <span class="quiet">→</span> {resultText(operation)}
           </span>
           <span class="quiet number">
             peer {model.peers.label(operation.peer)} at {span(operation.invoked[1])}

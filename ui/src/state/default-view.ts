@@ -8,10 +8,9 @@ import { openModel, watchRun } from "./open-run";
 import { leftTab } from "./preferences";
 import { route, updateRoute, VIEWS, type View } from "./route";
 import { adopt, canAdopt, chosen } from "./run-form";
-import { isOffered } from "./views";
 
 function defaultView(of: RunModel): View | undefined {
-  if (isOffered("failure", of)) return "failure";
+  if (of.present.violations?.length) return "failure";
   return VIEWS.find((view) => view === of.published.view);
 }
 

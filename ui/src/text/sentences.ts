@@ -51,8 +51,11 @@ export function outcomeSentence(run: Run): string {
       return `Time limit: ${targets} ${after}. Raise the time limit, or filter the log for "dropped".`;
     case "stopped":
       return `Stopped ${after}: ${targets}.`;
-    case "violated":
-      return `Violated ${after}: ${propertyLabel(run.violations?.[0]?.property ?? "") || error || "a property did not hold"}.`;
+    case "violated": {
+      const first = run.violations?.[0];
+      if (first) return `Violated at ${span(first.at_s)}: ${propertyLabel(first.property)}.`;
+      return `Violated ${after}: ${error || "a property did not hold"}.`;
+    }
     case "failed":
       return `Failed ${after}: ${error || "no reason was reported"}.`;
     default:

@@ -70,6 +70,10 @@ describe("sentences", () => {
     expect(outcomeSentence({ ...some, outcome: "time-limit" })).toMatch(
       /^Time limit: 1 of 10 peers met target "b" after 0.420 s\. Raise the time limit/,
     );
+    const violations = [{ property: "agreement", at_s: 0.25, event: null, peer: 0, text: "" }];
+    expect(outcomeSentence({ ...run, outcome: "violated", violations })).toBe(
+      "Violated at 0.250 s: agreement.",
+    );
     expect(outcomeSentence({ ...run, outcome: "failed", error: "no room" })).toBe(
       "Failed after 0.420 s: no room.",
     );

@@ -235,7 +235,8 @@ fn operations(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     changed.sort_unstable_by_key(|&(_, change, _)| change);
     let event = |(id, time): (EventId, Instant)| (id.0.to_string(), time.as_secs_f64());
     let rows = changed.iter().map(|&(position, _, it)| {
-        (position, it.peer, &it.text, it.key, event(it.invoked), it.completed.map(event), &it.result, it.has_failed)
+        let (invoked, completed) = (event(it.invoked), it.completed.map(event));
+        (position, it.peer, &it.text, it.key, invoked, completed, &it.result, it.has_failed, it.id.to_string())
     });
     let written = frame.rows("operations", GAUGE_BYTES_MAX, rows);
     frame.field("operations_total", &view.operations.invoked());
