@@ -151,6 +151,13 @@ impl RunFile {
         }
         serde_json::from_slice(bytes).map_err(|error| format!("unreadable: {error}"))
     }
+
+    /// Returns whether deliveries and losses are unknown, as for a launched program that has its own sockets.
+    #[must_use]
+    pub fn reports_only_sends(&self) -> bool {
+        let Self { mode, messages, .. } = self;
+        *mode != Mode::Sim && messages.sent > 0 && messages.delivered == 0 && messages.dropped == 0
+    }
 }
 
 impl Default for RunFile {

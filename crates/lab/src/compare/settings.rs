@@ -5,7 +5,6 @@ use rumormill_trace::{Mode, Run, RunFile};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::totals::reports_only_sends;
 use crate::view::RunLine;
 
 /// Maximum number of faults listed individually.
@@ -42,8 +41,8 @@ pub(super) fn differing(runs: &[(RunLine, Run)]) -> Vec<SettingDiff> {
             add(name, &|file| if is_entered { json!(entered(file, name)) } else { resolved(file, name) });
         }
     }
-    add("topology", &|file| json!((!reports_only_sends(file)).then_some(&file.topology)));
-    let uses_plan = |file: &RunFile| file.mode != Mode::Reporter && !reports_only_sends(file);
+    add("topology", &|file| json!((!file.reports_only_sends()).then_some(&file.topology)));
+    let uses_plan = |file: &RunFile| file.mode != Mode::Reporter && !file.reports_only_sends();
     add("latency", &|file| json!(uses_plan(file).then(|| file.plan.network.latency.to_string())));
     add("network", &|file| json!(uses_plan(file).then(|| file.plan.network.conditions.to_string())));
     add("disk", &|file| json!(file.plan.disk));

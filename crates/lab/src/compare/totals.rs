@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rumormill_trace::{Meter, Metrics, Mode, Run, RunFile, Series};
+use rumormill_trace::{Meter, Metrics, Run, RunFile, Series};
 use serde::Serialize;
 
 use crate::view::RunLine;
@@ -39,13 +39,13 @@ pub(super) fn of(runs: &[(RunLine, Run)], meters: &mut [Meter]) -> Vec<Total> {
         total("events handled", "events", &|file, _| Some(file.events as f64)),
         total("messages sent", "messages", &|_, metrics| counter_total(metrics, "sent")),
         total("messages delivered", "messages", &|file, metrics| {
-            counter_total(metrics, "delivered").filter(|_| !reports_only_sends(file))
+            counter_total(metrics, "delivered").filter(|_| !file.reports_only_sends())
         }),
         total("messages lost", "messages", &|file, metrics| {
-            counter_total(metrics, "lost").filter(|_| !reports_only_sends(file))
+            counter_total(metrics, "lost").filter(|_| !file.reports_only_sends())
         }),
         total("bytes sent", "B", &|file, metrics| {
-            counter_total(metrics, "sent_bytes").filter(|&bytes| bytes > 0.0 || !reports_only_sends(file))
+            counter_total(metrics, "sent_bytes").filter(|&bytes| bytes > 0.0 || !file.reports_only_sends())
         }),
         total("messages sent per peer", "messages", &|file, metrics| {
             Some(counter_total(metrics, "sent")? / f64::from(file.peers.max(1)))
@@ -65,11 +65,6 @@ pub(super) fn of(runs: &[(RunLine, Run)], meters: &mut [Meter]) -> Vec<Total> {
         totals.push(total(&format!("{name}: sum"), "", &|_, metrics| last(metrics, &sum)));
     }
     totals
-}
-
-/// Returns whether the run's messages took a network that nothing observed, as those of a launched program do.
-pub(super) fn reports_only_sends(RunFile { mode, messages, .. }: &RunFile) -> bool {
-    *mode != Mode::Sim && messages.sent > 0 && messages.delivered == 0 && messages.dropped == 0
 }
 
 /// Returns the names that `part` extracts from the series IDs of all runs.

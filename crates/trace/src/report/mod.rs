@@ -141,6 +141,11 @@ impl Page<'_> {
         writeln!(f, "</pre>")
     }
 
+    /// Formats a message statistic that a launched program may not report.
+    fn measured(&self, value: u64, format: fn(u64) -> String) -> String {
+        if value == 0 && self.file.reports_only_sends() { "unknown".into() } else { format(value) }
+    }
+
     fn facts(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let file = self.file;
         let messages = file.messages;
@@ -152,9 +157,9 @@ impl Page<'_> {
             ("Wall time", seconds(file.wall_seconds)),
             ("Events handled", count(file.events)),
             ("Messages sent", count(messages.sent)),
-            ("Messages delivered", count(messages.delivered)),
-            ("Messages lost", count(messages.dropped)),
-            ("Bytes sent", bytes(messages.bytes)),
+            ("Messages delivered", self.measured(messages.delivered, count)),
+            ("Messages lost", self.measured(messages.dropped, count)),
+            ("Bytes sent", self.measured(messages.bytes, bytes)),
             ("Events recorded", count(self.summary.events)),
             ("Started", file.started.clone()),
             ("Version", format!("{} ({})", file.build.version, file.build.profile)),
@@ -198,9 +203,9 @@ impl Page<'_> {
             [
                 xml(name).to_string(),
                 count(message.sent),
-                count(message.delivered),
-                count(message.dropped),
-                bytes(message.bytes),
+                self.measured(message.delivered, count),
+                self.measured(message.dropped, count),
+                self.measured(message.bytes, bytes),
             ]
         });
         table(f, "Messages", "", ["Message", "Sent", "Delivered", "Lost", "Bytes"], rows)
@@ -213,9 +218,9 @@ impl Page<'_> {
             [
                 format!("{} to {}", who(link.from), who(link.to)),
                 count(link.sent),
-                count(link.delivered),
-                count(link.dropped),
-                bytes(link.bytes),
+                self.measured(link.delivered, count),
+                self.measured(link.dropped, count),
+                self.measured(link.bytes, bytes),
             ]
         });
         table(f, "Busiest links", "", ["Link", "Sent", "Delivered", "Lost", "Bytes"], rows)?;
@@ -317,4 +322,20 @@ fn table<const N: usize>(
         writeln!(f, "</tr>")?;
     }
     writeln!(f, "</tbody></table></div></section>")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Mode;
+
+    #[test]
+    fn losses_of_launched_programs_are_unknown() {
+        for (mode, lost) in [(Mode::Sim, "0"), (Mode::Processes, "unknown")] {
+            let mut file = RunFile { mode, ..RunFile::default() };
+            file.messages.sent = 3;
+            let html = page(&file, &mut Aggregates::default(), &[], None);
+            assert!(html.contains(&format!("<dt>Messages lost</dt><dd>{lost}</dd>")), "{html}");
+        }
+    }
 }

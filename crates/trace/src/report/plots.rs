@@ -14,12 +14,10 @@ pub(super) fn draw(file: &RunFile, summary: &Summary, metrics: &Metrics) -> Stri
     let plots = Plots { metrics, marks: &marks };
     let mut figures = Vec::new();
     let message_series = [("sent", "sent"), ("delivered", "delivered"), ("lost", "lost")];
-    figures.extend(plots.lines("Messages per second", &message_series, 0.0));
-    figures.extend(plots.lines(
-        "Bytes per second",
-        &[("sent_bytes", "sent"), ("delivered_bytes", "delivered"), ("lost_bytes", "lost")],
-        0.0,
-    ));
+    let byte_series = [("sent_bytes", "sent"), ("delivered_bytes", "delivered"), ("lost_bytes", "lost")];
+    let measured = if file.reports_only_sends() { 1 } else { message_series.len() };
+    figures.extend(plots.lines("Messages per second", &message_series[..measured], 0.0));
+    figures.extend(plots.lines("Bytes per second", &byte_series[..measured], 0.0));
     let all = f64::from(file.peers).max(summary.peers as f64);
     if summary.done > 0 {
         figures.extend(plots.lines("Peers up and done", &[("up", "sent"), ("done", "done")], all));
@@ -27,8 +25,10 @@ pub(super) fn draw(file: &RunFile, summary: &Summary, metrics: &Metrics) -> Stri
     for name in summary.targets.keys().take(TARGETS_MAX) {
         figures.extend(plots.band(name));
     }
-    figures.extend(metrics.histograms.first().map(|all| ("Message latency".into(), latencies(all))));
-    figures.extend(plots.lines("Messages in flight", &[("in_flight", "delivered")], 0.0));
+    if !file.reports_only_sends() {
+        figures.extend(metrics.histograms.first().map(|all| ("Message latency".into(), latencies(all))));
+        figures.extend(plots.lines("Messages in flight", &[("in_flight", "delivered")], 0.0));
+    }
     figures.extend(plots.lines(
         "CPU usage of the peers, in cores",
         &[("cpu:sum", "delivered"), ("cpu:max", "sent")],
