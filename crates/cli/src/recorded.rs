@@ -155,9 +155,10 @@ For a recorded run, it is 0 when the replay is identical, and 1 when it differs.
 
 Examples:
   rumormill replay failures/gossip-seed-7.json --events
+  rumormill replay report.html
   rumormill replay 2026-11-20T03-31-07Z-flood-42")]
 pub(crate) struct ReplayArgs {
-    /// A saved failure (.json or .star), a run's name, or a path to its folder
+    /// A saved failure (.json or .star), or a run's name, folder or report.html
     run: String,
     /// List every event, with whole messages
     #[arg(long, conflicts_with = "json")]
