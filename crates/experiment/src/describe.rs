@@ -14,10 +14,10 @@ pub(super) fn network(plan: &Plan) -> String {
 }
 
 /// Describes the faults in time order, followed by the churn.
-pub(super) fn faults(plan: &Plan) -> Vec<FaultDescription> {
+pub(super) fn faults(plan: &Plan, peers: u32) -> Vec<FaultDescription> {
     let timed = |at: Duration, text| FaultDescription { at_s: at.as_secs_f64(), text };
     let mut descriptions: Vec<_> =
-        plan.schedule().into_iter().map(|one| timed(one.at, one.fault.to_string())).collect();
+        plan.schedule().into_iter().map(|one| timed(one.at, one.fault.describe(peers))).collect();
     match &plan.churn {
         Some(Churn::Exponential { mean_up, mean_down, peers, until, .. }) => {
             let (up, down, until) = (say(*mean_up), say(*mean_down), say(*until));

@@ -116,7 +116,7 @@ impl Experiment {
             if first.file.is_some() { first } else { Problem { file: Some(file), ..first } }
         })?;
         experiment.network = describe::network(&setup.plan);
-        experiment.faults = describe::faults(&setup.plan);
+        experiment.faults = describe::faults(&setup.plan, setup.peers);
         experiment.stop = describe::stop(&setup.stop);
         Ok(experiment)
     }

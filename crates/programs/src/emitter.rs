@@ -49,7 +49,7 @@ impl<'a> Emitter<'a> {
         self.emit(peer, Kind::Note, |event| (event.name, event.text) = (LABEL.into(), label.into()));
     }
 
-    pub(crate) fn fault(&mut self, fault: &Fault) {
-        self.emit(0, Kind::Fault, |event| (event.name, event.text) = (fault.name().into(), fault.to_string()));
+    pub(crate) fn fault(&mut self, fault: &Fault, peers: u32) {
+        self.emit(0, Kind::Fault, |event| (event.name, event.text) = (fault.name().into(), fault.describe(peers)));
     }
 }

@@ -214,9 +214,8 @@ impl From<RewindError> for ApiError {
     fn from(error: RewindError) -> Self {
         match error {
             RewindError::NoMessage { .. } => {
-                Self::bad("the event has no message").next("choose an event that sends, delivers or drops a message")
+                Self::bad(error.to_string()).next("choose an event that sends, delivers or drops a message")
             }
-            RewindError::Event { .. } => Self::not_found("the run has no event with this id"),
             _ => Self::not_found(error.to_string()),
         }
     }

@@ -30,7 +30,7 @@ impl Coordinator {
         for action in std::iter::from_fn(|| self.timeline.due(Instant::ZERO)).collect::<Vec<_>>() {
             match action {
                 Action::Fault(fault) if is_link_fault(&fault) || fault == Fault::Heal => {
-                    self.fault(Instant::ZERO, fault.name(), fault.to_string());
+                    self.fault(Instant::ZERO, fault.name(), fault.describe(self.launch.peers));
                     self.remember(TimedFault { at: Instant::ZERO, fault });
                 }
                 _ => _ = self.timeline.push(Instant::ZERO, action),
@@ -40,7 +40,7 @@ impl Coordinator {
 
     /// Applies a planned or manually injected fault.
     pub(super) async fn apply_fault(&mut self, fault: Fault, now: Instant) {
-        self.fault(now, fault.name(), fault.to_string());
+        self.fault(now, fault.name(), fault.describe(self.launch.peers));
         match &fault {
             Fault::Crash { peers } => self.resolve(peers).into_iter().for_each(|peerid| self.crash(peerid)),
             Fault::Restart { peers, disk } => {

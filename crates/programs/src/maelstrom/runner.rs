@@ -398,8 +398,8 @@ impl Test<'_> {
     }
 
     fn apply(&mut self, fault: &Fault) -> Result<(), Abort> {
-        self.network.emitter.fault(fault);
         let count = self.nodes.len() as u32;
+        self.network.emitter.fault(fault, count);
         let indexes = |peers: &Peers| peers.resolve(0, count).into_iter().map(|number| number as usize - 1);
         match fault {
             Fault::Cut { from, to, .. } => {

@@ -146,8 +146,8 @@ impl<'a> Launcher<'a> {
     /// # Errors
     /// When a program cannot start.
     pub fn apply(&mut self, fault: &Fault, seed: u64) -> Result<(), String> {
-        self.emitter.fault(fault);
         let count = self.peers.len() as u32;
+        self.emitter.fault(fault, count);
         for number in fault.peers().into_iter().flat_map(|peers| peers.resolve(seed, count)) {
             let peer = &mut self.peers[number as usize - 1];
             match (fault, &mut peer.process) {

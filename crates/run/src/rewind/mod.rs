@@ -39,13 +39,13 @@ pub enum RewindError {
         peers: u32,
     },
     /// The event does not exist, or has not happened yet.
-    #[error("the run has no event {}", .event.0)]
+    #[error("the run has no event with this id")]
     Event {
         /// The requested event.
         event: EventId,
     },
     /// The event has no message.
-    #[error("event {} has no message", .event.0)]
+    #[error("the event has no message")]
     NoMessage {
         /// The requested event.
         event: EventId,

@@ -48,8 +48,8 @@ pub(super) fn failure<A: Workload>(world: &World<'_, Store<A>>) -> Option<String
         let Store::FrontEnd(front) = peer.state else { return None };
         front.history().iter().filter(|entry| entry.is_of_client()).find_map(|entry| {
             let failure = entry.end.as_ref()?.result.as_ref().err()?;
-            let (operation, peerid) = (entry.operation, peer.seat.peerid);
-            Some(format!("call {operation} at front end {peerid}, {:?}: {failure}", entry.op))
+            let (id, peerid) = (entry.id_in_trace(), peer.seat.peerid);
+            Some(format!("call #{id} at front end {peerid}, {:?}: {failure}", entry.op))
         })
     })
 }

@@ -174,6 +174,7 @@ fn describe(event: &Event) -> String {
         Kind::Note if name == rumormill_core::view::ROLE => {
             format!("peer {peer} is {}", text.trim().replace('\t', ", "))
         }
-        kind => format!("peer {peer} {} {text}", kind.name()).trim_end().into(),
+        kind if text.is_empty() => format!("peer {peer} {}", kind.name()),
+        kind => format!("peer {peer} {}: {text}", kind.name()),
     }
 }
