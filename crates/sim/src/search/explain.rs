@@ -23,7 +23,7 @@ use rumormill_core::{Instant, Outcome, Parameters, time::nanos};
 use super::liveness::is_liveness_failure;
 use super::subject::{Purpose, Subject, advance, guarded};
 use crate::machine::{CheckedEngine, Control};
-use crate::{Report, Settings};
+use crate::{Report, Settings, catch_panic};
 use details::Describer;
 use journal::{Input, Journal, Step};
 use script::Matching;
@@ -124,7 +124,7 @@ impl Explainer<'_> {
             false => None,
         };
         let reduced = (needed.as_ref())
-            .filter(|_| !is_liveness_failure(self.subject, self.settings, report, self.is_cancelled))
+            .filter(|steps| !is_at_end || self.is_permanent(steps))
             .and_then(|steps| self.replay(self.settings, steps, Matching::Exact, true))
             .filter(|replay| self.is_same_failure(replay));
         let told = reduced.as_ref().unwrap_or(&whole);
@@ -264,14 +264,39 @@ impl Explainer<'_> {
 
     /// Executes only `steps`, and checks only the violated property.
     fn replay(&self, settings: &Settings, steps: &[Step], matching: Matching, describe: bool) -> Option<Recorded> {
+        self.replay_then(settings, steps, matching, describe, &|run| script::finish(run, self.end()))
+    }
+
+    fn replay_then(
+        &self,
+        settings: &Settings,
+        steps: &[Step],
+        matching: Matching,
+        describe: bool,
+        finish: &dyn Fn(&mut CheckedEngine),
+    ) -> Option<Recorded> {
         let replay = || {
-            let mut engine = self.subject.start(settings, Purpose::Record)?;
+            let mut engine = self.subject.start(settings, Purpose::Record).ok()?;
             let property = self.report.violations.first().map_or("", |violation| &violation.property);
             self.subject.check_only(&mut engine, property, describe);
             let journal = Journal::new(0..usize::MAX, self.end(), describe.then(|| Describer::new(self.subject.view)));
-            Ok(script::replay(&mut engine, journal, steps, matching).map(|()| Recorded::new(engine)))
+            script::replay(&mut engine, journal, steps, matching)?;
+            finish(&mut engine);
+            Some(Recorded::new(engine))
         };
-        guarded(replay).ok()?
+        catch_panic(replay).ok()?
+    }
+
+    /// Returns whether a property that is checked at the end stays violated if the run continues after `steps`. Otherwise
+    /// those steps fail only because the others are missing.
+    fn is_permanent(&self, steps: &[Step]) -> bool {
+        let last = steps.last().map_or(0, |step| step.time);
+        let extended = self.replay_then(self.settings, steps, Matching::Exact, false, &|run| {
+            script::release(run, last);
+            script::finish(run, last.saturating_add(self.end()));
+        });
+        extended.is_some_and(|run| !run.report.violations.is_empty())
+            && !is_liveness_failure(self.subject, self.settings, &self.report, self.is_cancelled)
     }
 
     fn is_same_failure(&self, replay: &Recorded) -> bool {

@@ -89,7 +89,7 @@ pub(crate) fn changes(path: &str, before: Option<&Tree>, after: Option<&Tree>, a
             let (old, new) = (&old[..old.len() - end], &new[..new.len() - end]);
             if old.len() == new.len() && old.iter().zip(new).all(|(old, new)| old.has_shape_of(new)) {
                 for (index, (old, new)) in (start..).zip(old.iter().zip(new)) {
-                    changes(&format!("{path}.{index}"), Some(old), Some(new), all);
+                    changes(format!("{path}.{index}").trim_start_matches('.'), Some(old), Some(new), all);
                 }
             } else {
                 let text = |items: &[Tree]| items.iter().map(Tree::to_string).reduce(|all, item| all + ", " + &item);

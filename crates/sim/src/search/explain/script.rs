@@ -10,9 +10,9 @@ use rumormill_core::dynamic::{Message, Timer};
 use rumormill_core::trace::EventId;
 
 use super::journal::{Input, Journal, Step};
-use crate::calendar::Calendar;
+use crate::calendar::{BUCKET_BITS, Calendar};
 use crate::engine::emit_recorded;
-use crate::event::Hold;
+use crate::event::{self, Event, Hold};
 use crate::machine::{CheckedEngine, Control};
 use crate::recording::Caused;
 use crate::shard::activate::Trigger;
@@ -107,15 +107,14 @@ fn lifecycle_key(step: &Step) -> (u64, u32, bool) {
     (step.time, step.peer, step.input == Input::Start)
 }
 
-/// Executes `steps` in a new run, up to the end of `journal`, and checks its properties. A step whose input does not
-/// exist is skipped.
+/// Executes `steps` in a new run, skipping those whose input does not exist.
 pub(super) fn replay(run: &mut CheckedEngine, mut journal: Journal, steps: &[Step], matching: Matching) -> Option<()> {
     let lifecycle = steps.iter().filter(|step| step.is_lifecycle()).map(|step| (lifecycle_key(step), *step)).collect();
     let duplicates = steps.iter().filter(|step| step.is_duplicate);
     let duplicated = duplicates.map(|step| (step.peer, step.input)).collect();
     journal.script =
         Some(Script { pending: BTreeMap::new(), lifecycle, duplicated, current: None, has_diverged: false });
-    let (end, shard) = (journal.until, &mut run.shards[0]);
+    let shard = &mut run.shards[0];
     // The event queue keeps only the initial starts, churn and disk flushes.
     shard.calendar = Calendar::new();
     shard.observer = Some(Box::new(journal));
@@ -145,9 +144,37 @@ pub(super) fn replay(run: &mut CheckedEngine, mut journal: Journal, steps: &[Ste
             break;
         }
     }
-    run.shards[0].run(u64::MAX, end);
-    emit_recorded(&mut run.shards[0], &mut |_| {});
+    Some(())
+}
+
+/// Returns control to the simulator: the pending messages arrive, and the timers fire, from `now` on.
+pub(super) fn release(run: &mut CheckedEngine, now: u64) {
+    run.shards[0].run(u64::MAX, now);
+    let (script, shard) = (Journal::of(run).and_then(|journal| journal.script.take()), &mut run.shards[0]);
+    shard.observer = None;
+    for (to, pending) in script.into_iter().flat_map(|script| script.pending) {
+        let Some(cell) = shard.cells.get(to.wrapping_sub(1) as usize) else { continue };
+        for Pending { due, cause, payload, .. } in pending.into_iter().filter(|it| !it.is_delivered) {
+            let (from, input) = match payload {
+                Payload::Message(from, message) => (from, event::Input::Message(Hold::hold(message))),
+                Payload::Timer(timer) => (cell.meta.incarnation.into(), event::Input::Timer(Hold::hold(timer))),
+            };
+            shard.calendar.push(due.max(now + 1), Event { to: to as u32, from, cause: Caused(cause), input });
+        }
+    }
+}
+
+/// Ends a replay at this time, and checks its properties.
+pub(super) fn finish(run: &mut CheckedEngine, end: u64) {
+    let shard = &mut run.shards[0];
+    // One bucket at a time, so that a message storm ends with its violation.
+    shard.run(0, end);
+    while let Some(bucket) = shard.calendar.next_bucket().filter(|bucket| bucket << BUCKET_BITS <= end)
+        && !shard.monitor.as_ref().is_some_and(|monitor| monitor.has_found())
+    {
+        shard.run(bucket + 1, end);
+    }
+    emit_recorded(shard, &mut |_| {});
     (run.scheduler.ended, run.scheduler.ended_at) = (Some(Outcome::Completed), Some(end));
     run.check_end(&mut |_| {});
-    Some(())
 }
