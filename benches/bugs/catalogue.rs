@@ -7,6 +7,7 @@ use std::time::Duration;
 use rumormill_check::{RUNTIME_PROPERTIES, general};
 use rumormill_community_protocol::{self as community, workload::Communities};
 use rumormill_core::coverage::Probe;
+use rumormill_core::explanation::Explanation;
 use rumormill_core::plan::{Clients, Fault, FaultKind, Nemesis, Peers, Plan};
 use rumormill_core::{Launch, Parameters, Topology, Value};
 use rumormill_dht_protocol::dht::Dht;
@@ -129,6 +130,16 @@ pub fn counterexample_file(system: &str, bug: &str) -> PathBuf {
 }
 
 impl System {
+    /// Returns whether an explanation has at most 40 steps, among them the first activation of the explained execution that
+    /// the correct protocol handles differently. The search and the explanation never run the correct protocol.
+    #[must_use]
+    pub fn shows_cause(&self, settings: &Settings, story: &Explanation) -> bool {
+        let mut corrected = settings.parameters.clone();
+        corrected.0.insert("bug".into(), Value::Text("none".into()));
+        let cause = (self.subject)().first_difference(settings, corrected);
+        story.steps.len() <= 40 && story.steps.iter().any(|step| Some((step.peer, step.event)) == cause)
+    }
+
     /// Configures a search for this bug.
     ///
     /// # Panics

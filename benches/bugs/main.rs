@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 use catalogue::{Strategy, System, counterexample_file, systems};
 use rumormill_core::plan::Fault;
-use rumormill_sim::search::{Finding, Progress};
+use rumormill_sim::search::{Counterexample, Finding, Progress};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -30,8 +30,8 @@ fn option(name: &str) -> Option<f64> {
 struct Hit {
     seconds: f64,
     events: u64,
-    /// The counterexample's peer count, fault count and virtual seconds, if it was shrunk.
-    size: Option<(u32, usize, f64)>,
+    /// The table cells about the counterexample and its explanation, if it was shrunk.
+    shrunk: Option<String>,
 }
 
 /// Runs one search. On a miss, returns the number of events simulated. Only the first guided search for a bug shrinks
@@ -46,6 +46,7 @@ fn search(system: &System, bug: &str, strategy: Strategy, start: u64, budget: f6
         }
     };
     let findings = search.time_budget(Some(Duration::from_secs_f64(budget))).watch(progress, &cancel).run();
+    let shrinking = found.get().map_or(0.0, |found| (began.elapsed() - *found).as_secs_f64());
     let counterexample = match findings.finding {
         Some(Finding::Counterexample(counterexample)) => counterexample,
         Some(other) => panic!("{}/{bug}: {other:?}", system.name),
@@ -59,9 +60,13 @@ fn search(system: &System, bug: &str, strategy: Strategy, start: u64, budget: f6
         std::fs::write(&file, &counterexample.json).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
     }
     let faults = counterexample.settings.plan.faults.iter().filter(|timed| timed.fault != Fault::Wait).count();
-    let size = (counterexample.settings.peers, faults, counterexample.report.virtual_time.as_secs_f64());
-    let size = Some(size).filter(|_| !findings.is_cancelled);
-    Ok(Hit { seconds: found.get().map_or(0.0, Duration::as_secs_f64), events: findings.summary.events, size })
+    let Counterexample { settings, story, .. } = &*counterexample;
+    let shrunk = (!findings.is_cancelled).then(|| {
+        let all = if story.is_sufficient { ", sufficient" } else { "" };
+        let missed = if system.shows_cause(settings, story) { "" } else { ", cause missed" };
+        format!(" {}, {faults} | {}{all}{missed} | {shrinking:.1} s |", settings.peers, story.steps.len())
+    });
+    Ok(Hit { seconds: found.get().map_or(0.0, Duration::as_secs_f64), events: findings.summary.events, shrunk })
 }
 
 /// Returns the upper median over `starts` searches. A search without a value counts as infinite.
@@ -91,7 +96,7 @@ fn measure(system: &System, bug: &str, strategy: Strategy, budget: f64, starts: 
     print!(" {seconds:.2} s, {:.0}k{missed} |", events / 1e3);
     if strategy == Strategy::Guided {
         print!(" {:.1} s |", hits.iter().map(|hit| hit.seconds).fold(0.0, f64::max));
-        hits[0].size.iter().for_each(|(peers, faults, time)| print!(" {peers}, {faults}, {time:.1} s |"));
+        hits[0].shrunk.iter().for_each(|cells| print!("{cells}"));
     }
     events
 }
@@ -108,7 +113,7 @@ fn main() {
     let starts = option("starts").map_or(10, |starts| starts as u64).max(1);
     println!("Median time and events to find a bug, over {starts} starting seeds\n");
     println!(
-        "| bug | listed faults | unguided nemesis | default | slowest | shrunk: peers, faults, time |\n|-|-|-|-|-|-|"
+        "| bug | listed faults | unguided nemesis | default | slowest | shrunk: peers, faults | steps | shrinking |\n|-|-|-|-|-|-|-|-|"
     );
     let (mut events, mut has_alarm) = (Vec::new(), false);
     for system in systems() {

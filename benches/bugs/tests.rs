@@ -1,4 +1,4 @@
-//! Tests that the search finds every bug in the catalogue, and reports no false positives.
+//! Tests that the search finds and explains every bug in the catalogue, and reports no false positives.
 #![allow(clippy::unwrap_used)]
 
 mod catalogue;
@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use rumormill_examples::{abd, paxos};
 use rumormill_raft_protocol::ReplicatedLog;
 use rumormill_sim::Simulate;
-use rumormill_sim::search::{Finding, Progress};
+use rumormill_sim::search::{Case, Finding, Progress};
 use rumormill_sim::testing::replay;
 use rumormill_test_kit::{is_full, scaled, skip};
 
@@ -81,16 +81,29 @@ slow_bugs! {
     abd_counts_duplicates: abd::Abd, "abd", "counts-duplicates";
 }
 
+/// Also asserts that the search finds each bug that is not slow to find.
 #[test]
-fn search_finds_every_bug_not_marked_slow() {
-    let mut found = 0;
+fn explanations_show_the_cause_of_90_percent_of_bugs() {
+    let (mut bugs, mut missed) = (0, Vec::new());
     for system in systems() {
-        for bug in system.bugs.iter().filter(|bug| !SLOW.contains(&(system.name, **bug))) {
-            assert_found(&system, bug);
-            found += 1;
+        for &bug in &system.bugs {
+            let (settings, story) = if SLOW.contains(&(system.name, bug)) {
+                let saved = fs::read_to_string(counterexample_file(system.name, bug)).unwrap();
+                let settings = Case::parse(&saved).unwrap().settings();
+                let story = (system.subject)().explain(&settings, &|| false).unwrap().unwrap();
+                (settings, story)
+            } else {
+                match system.search(bug, Strategy::Guided, 1..=20_000).run().finding {
+                    Some(Finding::Counterexample(found)) => (found.settings, found.story),
+                    other => panic!("{}/{bug}: {other:?}", system.name),
+                }
+            };
+            bugs += 1;
+            missed.extend((!system.shows_cause(&settings, &story)).then_some((system.name, bug)));
         }
     }
-    assert_eq!(found + SLOW.len(), 35, "the number of bugs in README.md and docs/figures.md");
+    assert_eq!(bugs, 35, "the number of bugs in README.md and docs/figures.md");
+    assert!(10 * missed.len() <= bugs, "{missed:?}");
 }
 
 #[test]

@@ -6,6 +6,7 @@ mod churn;
 mod determinism;
 mod disk;
 mod engines;
+mod explanations;
 mod faults;
 mod gossip;
 mod injected;
