@@ -9,14 +9,14 @@ mod narrate;
 mod rank;
 mod reduce;
 mod script;
+mod select;
 mod turning_point;
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use rumormill_core::explanation::{Explanation, named_peers};
-use rumormill_core::plan::{Fault, Intercept};
+use rumormill_core::plan::Fault;
 use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, Outcome, Parameters, time::nanos};
 
@@ -27,12 +27,10 @@ use crate::{Report, Settings, catch_panic};
 use details::Describer;
 use journal::{Input, Journal, Step};
 use script::Matching;
+use select::best;
 
 /// The maximum number of steps in an explanation.
 const STEPS_MAX: usize = 40;
-
-/// The maximum number of faults that are shown although no replay proved them necessary.
-const FAULTS_MAX: usize = 10;
 
 /// The maximum number of peers whose final states are shown.
 const PEERS_MAX: usize = 7;
@@ -124,7 +122,7 @@ impl Explainer<'_> {
             false => None,
         };
         let reduced = (needed.as_ref())
-            .filter(|steps| !is_at_end || self.is_permanent(steps))
+            .filter(|steps| !is_at_end || self.is_permanent(steps, &whole.journal))
             .and_then(|steps| self.replay(self.settings, steps, Matching::Exact, true))
             .filter(|replay| self.is_same_failure(replay));
         let told = reduced.as_ref().unwrap_or(&whole);
@@ -147,16 +145,18 @@ impl Explainer<'_> {
         if reduced.is_some() {
             self.add_context(&whole.journal, &mut shown);
         }
-        let turning_step = turning_point.as_ref().and_then(|point| point.step).filter(|step| step.peer == 0);
-        shown.extend(turning_step.filter(|_| shown.len() < STEPS_MAX));
+        // The fault of a single message is no step, because it may be planned long before that message.
+        let all = self.candidates(&whole.journal, &peers);
+        let turning_step =
+            turning_point.as_ref().and_then(|point| point.step).filter(|step| all.iter().any(|it| it.id == step.id));
+        shown.extend(turning_step.filter(|step| step.peer == 0 && shown.len() < STEPS_MAX));
         shown.sort_by_key(|step| step.id);
         shown.dedup_by_key(|step| step.id);
         let replayed = format!(
             "A replay of only {} of the run's {total} steps ends in the same violation",
             count.max(shown.len())
         );
-        let is_complete =
-            self.candidates(&whole.journal, &peers).iter().all(|step| shown.iter().any(|it| it.id == step.id));
+        let is_complete = all.iter().all(|step| shown.iter().any(|it| it.id == step.id));
         explanation.method = match reduced {
             _ if is_complete && total <= DESCRIBED_MAX => "The run's steps:".into(),
             Some(_) if explanation.is_sufficient => format!("{replayed}:"),
@@ -176,7 +176,7 @@ impl Explainer<'_> {
             Some(point) => {
                 explanation.turning_point = point.describe(&whole);
                 explanation.turning_step =
-                    shown.iter().position(|step| point.step.map_or(step.time >= point.time, |it| step.id >= it.id));
+                    shown.iter().position(|step| turning_step.map_or(step.time >= point.time, |it| step.id >= it.id));
             }
             None => explanation
                 .turning_point
@@ -199,44 +199,6 @@ impl Explainer<'_> {
     fn fault(&self, step: &Step) -> Option<&Fault> {
         let Input::Fault(index) = step.input else { return None };
         Some(&self.settings.plan.faults.get(index)?.fault)
-    }
-
-    /// Returns the steps that are worth a line. These exclude the starts of uninvolved peers, and the faults that another
-    /// step shows, such as a restart or the loss of a message.
-    fn candidates(&self, journal: &Journal, named: &BTreeSet<u32>) -> Vec<Step> {
-        let origins: BTreeSet<usize> = journal.steps.iter().filter_map(|step| step.origin).collect();
-        let active: BTreeSet<u32> = journal.steps.iter().filter(|step| step.activation > 0).map(|it| it.peer).collect();
-        let is_candidate = |step: &&Step| match self.fault(step) {
-            None => {
-                active.is_empty()
-                    || active.contains(&step.peer)
-                    || named.contains(&step.peer)
-                    || origins.contains(&step.id)
-            }
-            Some(Fault::Request { .. }) => !origins.contains(&step.id),
-            Some(Fault::Restart { .. } | Fault::Join { .. } | Fault::Shutdown { .. }) => false,
-            Some(Fault::Wait | Fault::DropInFlight | Fault::Link { .. } | Fault::Conditions(_)) => false,
-            Some(Fault::Intercept { action, .. }) => {
-                !matches!(action, Intercept::DropNext | Intercept::DelayNext(_) | Intercept::DuplicateNext(_))
-            }
-            Some(_) => true,
-        };
-        journal.steps.iter().filter(is_candidate).copied().collect()
-    }
-
-    /// Adds the partitions and pauses if there are few. A replay needs none, but they show why steps are missing or late.
-    fn add_context(&self, whole: &Journal, shown: &mut Vec<Step>) {
-        use Fault::{Cut, Heal, Intercept, Nat, Partition, Pause, Resume, Slow};
-        let mut context = self.candidates(whole, &BTreeSet::new());
-        context.retain(|step| {
-            let fault = self.fault(step);
-            shown.last().is_some_and(|last| step.id < last.id)
-                && (matches!(fault, Some(Partition { .. } | Cut { .. } | Heal | Intercept { .. } | Nat { .. }))
-                    || matches!(fault, Some(Pause { .. } | Resume { .. } | Slow { .. })))
-        });
-        if context.len() <= (FAULTS_MAX / 2).min(STEPS_MAX - shown.len()) {
-            shown.extend(context);
-        }
     }
 
     /// Runs `settings` as usual, and records the steps in `window` up to the time `until`.
@@ -289,10 +251,10 @@ impl Explainer<'_> {
 
     /// Returns whether a property that is checked at the end stays violated if the run continues after `steps`. Otherwise
     /// those steps fail only because the others are missing.
-    fn is_permanent(&self, steps: &[Step]) -> bool {
+    fn is_permanent(&self, steps: &[Step], whole: &Journal) -> bool {
         let last = steps.last().map_or(0, |step| step.time);
         let extended = self.replay_then(self.settings, steps, Matching::Exact, false, &|run| {
-            script::release(run, last);
+            script::release(run, last, whole);
             script::finish(run, last.saturating_add(self.end()));
         });
         extended.is_some_and(|run| !run.report.violations.is_empty())
@@ -304,16 +266,4 @@ impl Explainer<'_> {
             .map(|report| report.violations.first().map(|it| (&it.property, it.time, it.peer, &it.text)));
         original == replayed && replay.journal.script.as_ref().is_some_and(|script| !script.has_diverged)
     }
-}
-
-/// Returns the highest-ranking candidates in order, with the latest faults among them.
-fn best(journal: &Journal, candidates: &[Step], clues: &rank::Clues<'_>) -> Vec<Step> {
-    let scores = rank::scores(journal, clues);
-    let score = |step: &Step| journal.position(step.id).map_or(0, |index| scores[index]);
-    let mut activations: Vec<&Step> = candidates.iter().filter(|step| score(step) > 0).collect();
-    activations.sort_by_key(|step| Reverse(score(step)));
-    let faults = candidates.iter().rev().filter(|step| step.peer == 0).take(FAULTS_MAX);
-    let mut best: Vec<Step> = faults.chain(activations).take(STEPS_MAX).copied().collect();
-    best.sort_by_key(|step| step.id);
-    best
 }

@@ -5,6 +5,7 @@ use std::fmt;
 use rumormill_core::explanation::Change;
 
 use super::Tree;
+use crate::recording::text_within;
 
 /// A list of up to this many characters is shown whole when it changes.
 const SHORT: usize = 30;
@@ -19,14 +20,15 @@ impl fmt::Display for Tree {
             Self::Map { more, .. } => ("", ["{", "}"], *more),
             Self::List { more, .. } => ("", ["[", "]"], *more),
         };
-        let named =
-            self.fields().iter().map(|(key, it)| if is_tuple { it.to_string() } else { format!("{key}: {it}") });
-        let mut parts: Vec<String> = named.collect();
-        if let Self::List { items, .. } = self {
-            parts.extend(items.iter().map(Self::to_string));
+        let items = if let Self::List { items, .. } = self { items.as_slice() } else { &[] };
+        let fields = self.fields().iter().map(|(key, tree)| (Some(key).filter(|_| !is_tuple), tree));
+        write!(f, "{name}{open}")?;
+        for (index, (key, tree)) in fields.chain(items.iter().map(|tree| (None, tree))).enumerate() {
+            f.write_str(if index > 0 { ", " } else { "" })?;
+            key.iter().try_for_each(|key| write!(f, "{key}: "))?;
+            tree.fmt(f)?;
         }
-        parts.extend((more > 0).then(|| format!("… {more} more")));
-        write!(f, "{name}{open}{}{close}", parts.join(", "))
+        if more > 0 { write!(f, " … {more} more{close}") } else { f.write_str(close) }
     }
 }
 
@@ -69,7 +71,8 @@ impl Tree {
 /// Appends the differences between two versions of the field at `path`.
 pub(crate) fn changes(path: &str, before: Option<&Tree>, after: Option<&Tree>, all: &mut Vec<Change>) {
     let change = |before, after| Change { path: if path.is_empty() { "state" } else { path }.into(), before, after };
-    let is_short = || before.iter().chain(&after).all(|tree| tree.to_string().len() <= SHORT);
+    let is_short =
+        || before.iter().chain(&after).all(|tree| text_within(&format_args!("{tree}"), SHORT).len() <= SHORT);
     match before.zip(after) {
         _ if before == after => {}
         // A state that did not exist before its start, as in Python.

@@ -160,6 +160,51 @@ fn safety_violation_is_reduced_to_necessary_steps() {
     }
 }
 
+/// A peer holds a lease for 50 ms after each request.
+struct Lease(bool);
+
+impl Protocol for Lease {
+    type Config = ();
+    type Message = Never;
+    type Timer = ();
+    type Request = ();
+    type Indication = Never;
+
+    fn on_message(&mut self, _: &mut Context<'_, Self>, _: PeerId, _: Never) {}
+
+    fn on_request(&mut self, cx: &mut Context<'_, Self>, (): ()) {
+        self.0 = true;
+        cx.set_timer(ms(50), ());
+    }
+
+    fn on_timer(&mut self, _: &mut Context<'_, Self>, (): ()) {
+        self.0 = false;
+    }
+}
+
+impl Launch for Lease {
+    fn config(_: &Parameters) -> Result<(), ParameterError> {
+        Ok(())
+    }
+
+    fn peer((): &(), _: Seat) -> Self {
+        Self(false)
+    }
+
+    fn request(_: &str) -> Option<()> {
+        Some(())
+    }
+}
+
+#[test]
+fn reduction_does_not_blame_an_expired_lease() {
+    let exclusive = |world: &World<'_, Lease>| world.peers().filter(|peer| peer.state.0).count() <= 1;
+    let subject = Subject::new(vec![Property::always("exclusive", "one peer holds the lease", exclusive)]);
+    let plan = Plan::default().with_fault(ms(320), Fault::Request { peers: Peers::Numbers(vec![2]), text: "4".into() });
+    let story = subject.explain(&settings(plan, &[1, 2, 3]), &|| false).unwrap().unwrap();
+    assert_eq!(Vec::from_iter(story.steps.iter().map(|step| &step.input)), ["", "", "3", "4"]);
+}
+
 #[test]
 fn passing_run_has_no_explanation() {
     assert_eq!(subject("monotonic").explain(&settings(Plan::default(), &[1, 2]), &|| false), Ok(None));

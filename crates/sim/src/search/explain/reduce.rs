@@ -10,17 +10,22 @@ use super::{Explainer, STEPS_MAX};
 /// Returns a subsequence of `steps` that ends in the same violation, with the same text and at the same time, or `None`
 /// if not even all of them do.
 pub(super) fn reduce(explainer: &Explainer<'_>, steps: &[Step]) -> Option<Vec<Step>> {
-    let mut reducer = Reducer { explainer, best: steps.to_vec(), matching: Matching::Exact, spent: 0 };
+    let mut reducer =
+        Reducer { explainer, best: steps.to_vec(), matching: Matching::Exact, keeps_timers: true, spent: 0 };
     reducer.attempt(|_| false).then_some(())?;
-    // Exact matching keeps every message as it was in the run, but a counter in a message then ties it to all earlier ones.
-    for (matching, share) in [(Matching::Exact, 8), (Matching::Similar, 4)] {
-        (reducer.matching, reducer.spent) = (matching, 0);
+    // The most faithful stage comes first, and removes the steps from which a later one could build another failure: without
+    // its timer, any earlier lease would never expire. Exact matching keeps every message as it was in the run, but a counter
+    // in a message then ties it to all earlier ones.
+    for (keeps_timers, matching, share) in
+        [(true, Matching::Exact, 24), (false, Matching::Exact, 12), (false, Matching::Similar, 6)]
+    {
+        if matching == Matching::Similar && reducer.best.len() <= STEPS_MAX * 3 / 4 {
+            break;
+        }
+        (reducer.keeps_timers, reducer.matching, reducer.spent) = (keeps_timers, matching, 0);
         let budget = explainer.subject.shrink_budget / share;
         reducer.remove_classes(budget);
         while reducer.remove_chunks(budget) {}
-        if reducer.best.len() <= STEPS_MAX / 2 {
-            break;
-        }
     }
     Some(reducer.best)
 }
@@ -29,12 +34,17 @@ struct Reducer<'a> {
     explainer: &'a Explainer<'a>,
     best: Vec<Step>,
     matching: Matching,
+    /// Whether a timer is removed only with the step that set it.
+    keeps_timers: bool,
     spent: u64,
 }
 
 impl Reducer<'_> {
     fn is_removable(&self, step: &Step) -> bool {
-        !step.is_lifecycle() && !matches!(self.explainer.fault(step), Some(Fault::Set { .. }))
+        match step.input {
+            Input::Timer { .. } => !self.keeps_timers,
+            _ => !step.is_lifecycle() && !matches!(self.explainer.fault(step), Some(Fault::Set { .. })),
+        }
     }
 
     fn is_within(&self, budget: u64) -> bool {

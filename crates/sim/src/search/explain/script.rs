@@ -3,7 +3,7 @@
 //!
 //! A replay is a possible execution: it delivers only messages that were sent in it, and never fires a timer early.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill_core::Outcome;
 use rumormill_core::dynamic::{Message, Timer};
@@ -147,15 +147,18 @@ pub(super) fn replay(run: &mut CheckedEngine, mut journal: Journal, steps: &[Ste
     Some(())
 }
 
-/// Returns control to the simulator: the pending messages arrive, and the timers fire, from `now` on.
-pub(super) fn release(run: &mut CheckedEngine, now: u64) {
+/// Returns control to the simulator: the pending messages arrive, and the timers fire, from `now` on. Messages that
+/// the `whole` run lost stay lost.
+pub(super) fn release(run: &mut CheckedEngine, now: u64, whole: &Journal) {
+    let lost: BTreeSet<_> = whole.sends.values().filter(|it| it.loss.is_some()).map(|it| (it.origin, it.to)).collect();
     run.shards[0].run(u64::MAX, now);
     let (script, shard) = (Journal::of(run).and_then(|journal| journal.script.take()), &mut run.shards[0]);
     shard.observer = None;
     for (to, pending) in script.into_iter().flat_map(|script| script.pending) {
         let Some(cell) = shard.cells.get(to.wrapping_sub(1) as usize) else { continue };
-        for Pending { due, cause, payload, .. } in pending.into_iter().filter(|it| !it.is_delivered) {
+        for Pending { due, origin, cause, payload, .. } in pending.into_iter().filter(|it| !it.is_delivered) {
             let (from, input) = match payload {
+                Payload::Message(..) if lost.contains(&(origin, to)) => continue,
                 Payload::Message(from, message) => (from, event::Input::Message(Hold::hold(message))),
                 Payload::Timer(timer) => (cell.meta.incarnation.into(), event::Input::Timer(Hold::hold(timer))),
             };

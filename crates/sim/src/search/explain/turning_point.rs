@@ -71,7 +71,7 @@ pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]
                 matches!(next.input, Input::Message { from: same, .. } if same == from) && next.origin < step.origin
             };
             let mut later = relevant[index + 1..].iter().filter(|next| next.peer == step.peer);
-            let next = later.find(|next| !must_overtake || is_overtaken(next))?;
+            let next = if must_overtake { later.rfind(|next| is_overtaken(next)) } else { later.next() }?;
             let delay = Duration::from_millis((next.time - step.time) / 1_000_000 + 1);
             let fault = InFlight { from, to: step.peer, kind, arrives: 0 }.intercept(Intercept::DelayNext(delay));
             let plan = settings.plan.clone().with_fault(Duration::from_nanos(step.time), fault);

@@ -1,0 +1,64 @@
+//! Chooses the steps that an explanation shows.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use rumormill_core::plan::{Fault, Intercept};
+
+use super::journal::{Journal, Step};
+use super::{Explainer, STEPS_MAX, rank};
+
+/// The maximum number of faults that are shown although no replay proved them necessary.
+const FAULTS_MAX: usize = 10;
+
+impl Explainer<'_> {
+    /// Returns the steps that are worth a line. These exclude the starts of uninvolved peers, and the faults that another
+    /// step shows, such as a restart or the loss of a message.
+    pub(super) fn candidates(&self, journal: &Journal, named: &BTreeSet<u32>) -> Vec<Step> {
+        let origins: BTreeSet<usize> = journal.steps.iter().filter_map(|step| step.origin).collect();
+        let active: BTreeSet<u32> = journal.steps.iter().filter(|step| step.activation > 0).map(|it| it.peer).collect();
+        let is_candidate = |step: &&Step| match self.fault(step) {
+            None => {
+                active.is_empty()
+                    || active.contains(&step.peer)
+                    || named.contains(&step.peer)
+                    || origins.contains(&step.id)
+            }
+            Some(Fault::Request { .. }) => !origins.contains(&step.id),
+            Some(Fault::Restart { .. } | Fault::Join { .. } | Fault::Shutdown { .. }) => false,
+            Some(Fault::Wait | Fault::DropInFlight | Fault::Link { .. } | Fault::Conditions(_)) => false,
+            Some(Fault::Intercept { action, .. }) => {
+                !matches!(action, Intercept::DropNext | Intercept::DelayNext(_) | Intercept::DuplicateNext(_))
+            }
+            Some(_) => true,
+        };
+        journal.steps.iter().filter(is_candidate).copied().collect()
+    }
+
+    /// Adds the partitions and pauses if there are few. A replay needs none, but they show why steps are missing or late.
+    pub(super) fn add_context(&self, whole: &Journal, shown: &mut Vec<Step>) {
+        use Fault::{Cut, Heal, Intercept, Nat, Partition, Pause, Resume, Slow};
+        let mut context = self.candidates(whole, &BTreeSet::new());
+        context.retain(|step| {
+            let fault = self.fault(step);
+            shown.last().is_some_and(|last| step.id < last.id)
+                && (matches!(fault, Some(Partition { .. } | Cut { .. } | Heal | Intercept { .. } | Nat { .. }))
+                    || matches!(fault, Some(Pause { .. } | Resume { .. } | Slow { .. })))
+        });
+        if context.len() <= (FAULTS_MAX / 2).min(STEPS_MAX - shown.len()) {
+            shown.extend(context);
+        }
+    }
+}
+
+/// Returns the highest-ranking candidates in order, with the latest faults among them.
+pub(super) fn best(journal: &Journal, candidates: &[Step], clues: &rank::Clues<'_>) -> Vec<Step> {
+    let scores = rank::scores(journal, clues);
+    let score = |step: &Step| journal.position(step.id).map_or(0, |index| scores[index]);
+    let mut activations: Vec<&Step> = candidates.iter().filter(|step| score(step) > 0).collect();
+    activations.sort_by_key(|step| Reverse(score(step)));
+    let faults = candidates.iter().rev().filter(|step| step.peer == 0).take(FAULTS_MAX);
+    let mut best: Vec<Step> = faults.chain(activations).take(STEPS_MAX).copied().collect();
+    best.sort_by_key(|step| step.id);
+    best
+}
