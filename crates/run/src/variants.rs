@@ -16,9 +16,6 @@ use super::Resolved;
 /// The maximum number of runs that shrinking tries.
 pub const TRIES_MAX: u32 = rumormill_sim::search::SHRINK_TRIES_MAX;
 
-/// The count parameters that shrinking may reduce. Reducing others, such as a quorum size, could introduce a new bug.
-const SIZES: [&str; 4] = ["peers", "clients", "calls", "operations"];
-
 /// The maximum number of saved files whose names differ only in a numeric suffix.
 const NAME_SUFFIX_MAX: u32 = 1_000;
 
@@ -116,7 +113,12 @@ fn simpler(parameter: &Parameter, value: &serde_json::Value) -> Vec<serde_json::
     };
     let counts = text.replace(['_', ' '], "").parse().into_iter().flat_map(fewer);
     match parameter.kind {
-        Kind::Count if SIZES.contains(&parameter.name.as_str()) => counts.map(Into::into).collect(),
+        Kind::Count
+            if parameter.name == "peers"
+                || rumormill_sim::search::WORKLOAD_SIZES.contains(&parameter.name.as_str()) =>
+        {
+            counts.map(Into::into).collect()
+        }
         Kind::Expression => {
             let simplest = ["1 if peerid == 1 else 0", "1"].into_iter().take_while(|simple| *simple != text);
             simplest

@@ -47,7 +47,7 @@ pub use activity::{Activity, Handlers, Operations};
 pub use case::{Case, shell_word};
 pub use evidence::Inconclusive;
 pub use part::{Cause, Part};
-pub use shrinker::SHRINK_TRIES_MAX;
+pub use shrinker::{SHRINK_TRIES_MAX, WORKLOAD_SIZES};
 pub use subject::Subject;
 #[doc(hidden)]
 pub use subject::cargo_test::CargoTest;
@@ -236,7 +236,7 @@ impl<'a> Search<'a> {
     }
 
     /// Sets the function that proposes settings with fewer peers or operations during shrinking, smallest first. The
-    /// default removes the highest-numbered peers and halves per-peer parameters.
+    /// default removes the highest-numbered peers, halves per-peer parameters and reduces the [`WORKLOAD_SIZES`].
     #[must_use]
     pub fn smaller(self, smaller: impl Fn(&Settings) -> Vec<Settings> + Sync + 'a) -> Self {
         Self { smaller: Box::new(smaller), ..self }

@@ -132,8 +132,15 @@ impl Explainer<'_> {
         peers.extend(violation.map(|violation| violation.peer));
         peers.retain(|peer| (1..=self.settings.peers).contains(peer));
         let needed = needed.iter().flatten().filter(|step| !step.is_lifecycle()).map(|step| step.id).collect();
-        let mut clues =
-            rank::Clues { text, peers: &peers, needed: &needed, passing: None, ends_with_violation: !is_at_end };
+        let targeted = self.targeted(&whole.journal);
+        let mut clues = rank::Clues {
+            text,
+            peers: &peers,
+            needed: &needed,
+            targeted: &targeted,
+            passing: None,
+            ends_with_violation: !is_at_end,
+        };
         let candidates = self.candidates(&told.journal, &peers);
         let turning_point = turning_point::find(self, &whole.journal, &best(&told.journal, &candidates, &clues));
         clues.passing = turning_point.as_ref().map(|point| &point.passing.journal);

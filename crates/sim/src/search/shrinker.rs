@@ -37,6 +37,9 @@ const DELAYS_MAX: usize = 100;
 /// A violation within this many events is early enough.
 const SHORT_RUN: u64 = 100;
 
+/// The counts besides `peers` that shrinking may reduce. Reducing others, such as a quorum size, could introduce a new bug.
+pub const WORKLOAD_SIZES: [&str; 3] = ["clients", "calls", "operations"];
+
 const MILLISECOND: Duration = Duration::from_millis(1);
 
 /// Checks that a failure replays from its concrete plan, then shrinks and explains it. `events` is the cost of the
@@ -121,7 +124,16 @@ pub(super) fn smaller(settings: &Settings) -> Vec<Settings> {
     let least = (2 * may_lose_disk.collect::<BTreeSet<u32>>().len() as u32 + 1).max(2);
     let fewer = BTreeSet::from([least, 3, settings.peers / 2, settings.peers - 1]);
     let fewer = fewer.into_iter().filter(|peers| (least..settings.peers).contains(peers)).map(|peers| with(peers, 1));
-    fewer.chain(Some(with(settings.peers, 2)).filter(|halved| halved != settings)).collect()
+    let workloads = WORKLOAD_SIZES.into_iter().flat_map(|name| {
+        let count = settings.parameters.count(name).unwrap_or(0);
+        let counts = BTreeSet::from([1, count / 4, count / 2, count / 4 * 3, count.saturating_sub(1)]);
+        counts.into_iter().filter(move |fewer| (1..count).contains(fewer)).map(move |fewer| {
+            let mut smaller = settings.clone();
+            smaller.parameters.0.insert(name.into(), Value::Count(fewer));
+            smaller
+        })
+    });
+    fewer.chain(Some(with(settings.peers, 2)).filter(|halved| halved != settings)).chain(workloads).collect()
 }
 
 struct Shrinker<'a> {

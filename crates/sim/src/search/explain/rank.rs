@@ -18,6 +18,8 @@ pub(super) struct Clues<'a> {
     pub peers: &'a BTreeSet<u32>,
     /// The ids of the steps without which the violation's text changes.
     pub needed: &'a BTreeSet<usize>,
+    /// The ids of the steps whose message a fault singled out.
+    pub targeted: &'a BTreeSet<usize>,
     pub passing: Option<&'a Journal>,
     /// Whether the last step revealed the violation.
     pub ends_with_violation: bool,
@@ -42,7 +44,9 @@ fn behaviour(step: &Step, details: &Details) -> u64 {
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|c: char| !c.is_alphanumeric() && c != '#').filter(|word| !word.is_empty())
+    text.split(|c: char| !c.is_alphanumeric() && !matches!(c, '#' | '.'))
+        .map(|word| word.trim_matches('.'))
+        .filter(|word| !word.is_empty())
 }
 
 /// Whether a word may identify a key, a value or an operation. Single digits are too common for that.
@@ -56,7 +60,7 @@ pub(super) fn scores(journal: &Journal, clues: &Clues<'_>) -> Vec<u32> {
         journal.steps.iter().map(|step| journal.details.get(&step.id).map_or(0, |it| behaviour(step, it))).collect()
     };
     let (own, passing) = (behaviours(journal), clues.passing.map(|it| BTreeSet::from_iter(behaviours(it))));
-    let quoted = clues.text.split('"').skip(1).step_by(2).flat_map(words);
+    let quoted = clues.text.split('"').skip(1).step_by(2);
     let values: BTreeSet<&str> = words(clues.text).filter(|word| is_value(word)).chain(quoted).collect();
     let lost: BTreeSet<usize> =
         journal.sends.values().filter(|it| it.loss.is_some()).filter_map(|it| it.origin).collect();
@@ -89,7 +93,11 @@ pub(super) fn scores(journal: &Journal, clues: &Clues<'_>) -> Vec<u32> {
             texts.chain([("input", Some(&details.text))]).chain(details.notes.iter().map(|it| ("note", Some(it))));
         let mut mentions = 0;
         for (role, text) in texts {
-            for value in text.into_iter().flat_map(|text| words(text)).filter(|word| values.contains(word)) {
+            for value in text
+                .into_iter()
+                .flat_map(|text| words(text).chain(text.split('.')))
+                .filter(|word| values.contains(word))
+            {
                 mentions = mentions.max(first(if is_named { 8 } else { 5 }, hash(&(role, value, step.peer))));
             }
         }
@@ -97,7 +105,7 @@ pub(super) fn scores(journal: &Journal, clues: &Clues<'_>) -> Vec<u32> {
         if score > 0 && !(details.notes.is_empty() && details.writes.is_empty()) {
             score += 2;
         }
-        if step.activation > 0 && step.is_lifecycle() {
+        if step.activation > 0 && step.is_lifecycle() || clues.targeted.contains(&step.id) {
             score += 8;
         }
         // An invariant usually breaks soon after its cause.

@@ -4,8 +4,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use rumormill_core::plan::{Fault, Intercept};
+use rumormill_core::time::nanos;
 
-use super::journal::{Journal, Step};
+use super::journal::{Input, Journal, Step};
 use super::{Explainer, STEPS_MAX, rank};
 
 /// The maximum number of faults that are shown although no replay proved them necessary.
@@ -33,6 +34,26 @@ impl Explainer<'_> {
             Some(_) => true,
         };
         journal.steps.iter().filter(is_candidate).copied().collect()
+    }
+
+    /// Returns the first matching delivery after each of the last intercepts: the late message, the duplicate, or the
+    /// retransmission of a lost message.
+    pub(super) fn targeted(&self, whole: &Journal) -> BTreeSet<usize> {
+        let target = |(index, fault): (usize, &Step)| {
+            let Some(Fault::Intercept { messages, action }) = self.fault(fault) else { return None };
+            let [senders, receivers] =
+                [&messages.from, &messages.to].map(|it| it.resolve(self.settings.seed, self.settings.peers));
+            let delay = if let Intercept::DelayNext(delay) = action { nanos(*delay) } else { 0 };
+            let is_selected = |step: &&Step| {
+                matches!(step.input, Input::Message { from, kind, .. }
+                    if senders.contains(&from) && messages.kind.as_deref().is_none_or(|wanted| wanted == kind))
+                    && receivers.contains(&step.peer)
+                    && step.time >= fault.time + delay
+                    && step.is_duplicate == matches!(action, Intercept::DuplicateNext(_))
+            };
+            whole.steps[index..].iter().find(is_selected).map(|step| step.id)
+        };
+        whole.steps.iter().enumerate().rev().filter_map(target).take(FAULTS_MAX / 2).collect()
     }
 
     /// Adds the partitions and pauses if there are few. A replay needs none, but they show why steps are missing or late.
