@@ -139,7 +139,7 @@ impl Explainer<'_> {
             needed: &needed,
             targeted: &targeted,
             passing: None,
-            ends_with_violation: !is_at_end,
+            ends_with_violation: !is_at_end || reduced.is_some(),
         };
         let candidates = self.candidates(&told.journal, &peers);
         let turning_point = turning_point::find(self, &whole.journal, &best(&told.journal, &candidates, &clues));

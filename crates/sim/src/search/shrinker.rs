@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Latency, Nemesis, Peers, Plan};
+use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Latency, Nemesis, Peers, Plan, Timed};
 use rumormill_core::{Instant, Outcome, Value};
 
 use super::corpus::Reseeding;
@@ -408,11 +408,12 @@ impl Shrinker<'_> {
         let (best, report) = (self.best.clone(), self.report.clone());
         let run = self.run(&best, Instant::MAX, |run| run.shards[0].itemized = Some((Vec::new(), latency)));
         let (items, _) = run.and_then(|mut run| run.shards[0].itemized.take()).unwrap_or_default();
+        let is_rate = |timed: &Timed| matches!(timed.fault, Fault::Link { .. } | Fault::Conditions(_));
         let is_itemized = (1..=ITEMIZED_MAX).contains(&items.len())
             && self.attempt_plan(|plan| {
                 plan.network.conditions = Conditions::default();
                 latency.into_iter().for_each(|latency| plan.network.latency = Latency::Constant(latency));
-                plan.faults.retain(|timed| !matches!(timed.fault, Fault::Link { .. } | Fault::Conditions(_)));
+                plan.faults.retain(|timed| !is_rate(timed));
                 plan.faults.extend(items);
             });
         if is_itemized {
@@ -421,7 +422,10 @@ impl Shrinker<'_> {
             if latency.is_some() && added(self) <= DELAYS_MAX {
                 self.repeat_steps();
             }
-            if latency.is_some() && added(self) > 0 {
+            // A rate is still there if, for example, a duplicate arrived before its original. Only fixed latencies express that.
+            let had_rates =
+                best.plan.network.conditions != Conditions::default() || best.plan.faults.iter().any(is_rate);
+            if latency.is_some() && added(self) > if had_rates { DELAYS_MAX / 5 } else { 0 } {
                 (self.best, self.report) = (best, report);
             }
         }
