@@ -108,7 +108,8 @@ fn follow_the_guide(new: &Path) {
         cargo_test(new)
     };
     let (passed, printed) = test(&blocks("rust"));
-    assert!(!passed && printed.contains(blocks("text").trim()) && !printed.contains("warning"), "{printed}");
+    let is_as_documented = blocks("text").split('…').all(|part| printed.contains(part.trim()));
+    assert!(!passed && is_as_documented && !printed.contains("warning"), "{printed}");
 
     let source = blocks("rust") + printed.lines().find(|line| line.contains("#[test]")).unwrap();
     let (_, printed) = test(&source);
