@@ -20,8 +20,13 @@ pub(crate) fn python_target(name: &str) -> Option<(&Path, &str)> {
 pub(crate) fn python(path: &Path, class: &str) -> Result<Experiment, Problem> {
     let code = read_text(path, 16)?;
     let target = quote(&format!("{}{class}", resolved(path).file_name().unwrap_or_default().display()));
+    let lines = code.lines().filter_map(|line| line.split('#').next());
     // Waiting for peers that never call `done` would fail every run.
-    let stop = if code.contains(".done(") { r#"targets_met(within = "60s")"# } else { r#"time_limit("15s")"# };
+    let stop = if lines.clone().any(|line| line.contains(".done(")) {
+        r#"targets_met(within = "60s")"#
+    } else {
+        r#"time_limit("15s")"#
+    };
     let source = format!(
         r#"experiment(
     title = {target},
@@ -43,7 +48,6 @@ pub(crate) fn python(path: &Path, class: &str) -> Result<Experiment, Problem> {
     );
     let experiment = Experiment::read(&stem(path), source, Some(path.into()))?;
     // A missing parameter would be reported as the protocol's bug.
-    let lines = code.lines().filter_map(|line| line.split('#').next());
     let keys = lines.flat_map(|line| line.split("cx.config[").skip(1));
     let mut names = keys.filter_map(|key| key.strip_prefix(['"', '\''])?.split(['"', '\'']).next());
     match names.find(|name| experiment.parameter(name).is_none()) {

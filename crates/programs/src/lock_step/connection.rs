@@ -263,7 +263,7 @@ impl Connection {
         let place =
             replies.find_map(|reply| if let Reply::Error(text) = reply { Some(format!("\n{text}")) } else { None });
         let advice = "if it needs longer, raise `timeout` in the experiment";
-        format!("the program did not reply in time; {advice}{}", place.unwrap_or_default())
+        format!("{}; {advice}{}", rumormill_sim::lock_step::wire::HUNG, place.unwrap_or_default())
     }
 
     /// Kills the child and returns the error. All later calls fail with the same error.

@@ -19,6 +19,9 @@ pub const LINE_BYTES_MAX: u64 = 16 << 20;
 /// The prefix that marks an error in the program's source. Such an error ends a search without a counterexample.
 pub const REFUSED: &str = "invalid program: ";
 
+/// The start of the error of a program that hangs.
+pub const HUNG: &str = "the program did not reply in time";
+
 /// A host-assigned id of an object in the child: a configuration, a peer, or a property's state.
 pub type Handle = u64;
 

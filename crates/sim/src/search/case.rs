@@ -152,7 +152,7 @@ impl Case {
             if run.report().outcome == Outcome::Completed {
                 return Ok(run.report());
             }
-            let (reason, lines) = (reason(&run), subject.explain(&settings, &|| false)?.unwrap_or_default().lines());
+            let (reason, lines) = (reason(&run), subject.story(&settings, &|| false).lines());
             Err(format!("{reason}\n{}{}", lines.join("\n"), self.save(None, subject)))
         })
     }

@@ -21,7 +21,9 @@ use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, Outcome, Parameters, time::nanos};
 
 use super::liveness::is_liveness_failure;
-use super::subject::{Purpose, Subject, advance, guarded};
+use super::part::failure_text;
+use super::subject::{Purpose, Subject, advance, advance_within, guarded};
+use crate::lock_step::wire::HUNG;
 use crate::machine::{CheckedEngine, Control};
 use crate::{Report, Settings, catch_panic};
 use details::Describer;
@@ -49,6 +51,17 @@ impl Subject {
     /// When the settings are invalid, or the protocol panics outside of its handlers.
     pub fn explain(&self, settings: &Settings, is_cancelled: &dyn Fn() -> bool) -> Result<Option<Explanation>, String> {
         with_explainer(self, settings, is_cancelled, |explainer| Ok(explainer.explain()?.0))
+    }
+
+    /// Like [`Subject::explain`] for a run that is known to fail. An error becomes a remark, so that it hides no failure.
+    pub(super) fn story(&self, settings: &Settings, is_cancelled: &dyn Fn() -> bool) -> Explanation {
+        self.explain(settings, is_cancelled)
+            .and_then(|it| it.ok_or("it passed when it ran again".into()))
+            .unwrap_or_else(|why| {
+                let mut explanation = Explanation::default();
+                explanation.remarks.push(format!("The run could not be explained: {why}"));
+                explanation
+            })
     }
 
     /// For tests of explanations. Replays the explained execution with `corrected` parameters, and returns the peer and
@@ -114,7 +127,10 @@ impl Explainer<'_> {
         let first =
             if is_at_end { 0 } else { ((report.events + report.faults) as usize).saturating_sub(DESCRIBED_MAX) };
         let whole = self.record(self.settings, first..first + DESCRIBED_MAX, self.end(), true)?;
+        let text = failure_text(report);
+        // Each replay of a hang would wait for a timeout.
         let needed = match violation.is_some()
+            && !text.contains(HUNG)
             && report.events.max(report.messages.sent) <= REDUCED_MAX
             && !(self.is_cancelled)()
         {
@@ -127,7 +143,6 @@ impl Explainer<'_> {
             .filter(|replay| self.is_same_failure(replay));
         let told = reduced.as_ref().unwrap_or(&whole);
 
-        let text = violation.map(|violation| &violation.text).or(report.failure.as_ref()).map_or("", String::as_str);
         let mut peers = named_peers(text);
         peers.extend(violation.map(|violation| violation.peer));
         peers.retain(|peer| (1..=self.settings.peers).contains(peer));
@@ -189,6 +204,9 @@ impl Explainer<'_> {
                 .turning_point
                 .push("No turning point: none of the similar runs that were tried passes.".into()),
         }
+        if whole.report.digest != report.digest {
+            explanation.remarks.push("Two runs with these settings differ, so the steps may not be those of the failure. Is the protocol deterministic?".into());
+        }
         let mut involved = BTreeSet::new();
         for peer in peers.into_iter().chain(shown.iter().rev().map(|step| step.peer).filter(|&peer| peer > 0)) {
             involved.extend((involved.len() < PEERS_MAX).then_some(peer));
@@ -218,6 +236,8 @@ impl Explainer<'_> {
     ) -> Result<Recorded, String> {
         let mut engine = self.subject.start(settings, if describe { Purpose::Record } else { Purpose::Audit })?;
         let describer = describe.then(|| Describer::new(self.subject.view));
+        // Only the failing run must reach its end, for the final states.
+        let events_max = self.report.events.max(window.end as u64);
         engine.shards[0].observer = Some(Box::new(Journal::new(window, until, describer)));
         let mut losses = BTreeMap::new();
         let mut sink = |event: &Event| {
@@ -225,7 +245,7 @@ impl Explainer<'_> {
                 losses.extend(event.cause.map(|sent| (sent, event.text.clone())));
             }
         };
-        advance(&mut engine, Instant::MAX, &mut sink, &|| false);
+        advance_within(&mut engine, Instant::MAX, events_max, &mut sink, &|| false);
         let mut recorded = Recorded::new(engine);
         recorded.journal.sends.iter_mut().for_each(|(id, sent)| sent.loss = losses.remove(id));
         Ok(recorded)

@@ -7,7 +7,7 @@ use rumormill_core::plan::Conditions;
 use rumormill_core::{Instant, Outcome};
 
 use super::recoveries::is_input;
-use super::subject::{Purpose, Subject, advance, guarded};
+use super::subject::{Purpose, Subject, advance_within, guarded};
 use crate::machine::Control;
 use crate::{Report, Settings};
 
@@ -40,7 +40,7 @@ pub(super) fn is_liveness_failure(
         let violations = guarded(|| {
             let mut run = subject.start(&Settings { time_limit, ..settings.clone() }, Purpose::Audit)?;
             subject.check_only(&mut run, &violation.property, false);
-            advance(&mut run, Instant::MAX, &mut |_| {}, is_cancelled);
+            advance_within(&mut run, Instant::MAX, 4 * report.events + 10_000, &mut |_| {}, is_cancelled);
             Ok(run.report().violations)
         });
         violations.is_ok_and(|all| all.iter().any(|other| other.property == violation.property))

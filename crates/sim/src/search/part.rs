@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::corpus::{Corpus, Covered};
 use super::evidence::{self, Witnessed};
 use super::{Activity, Finding, Findings, Search, shrinker};
-use crate::lock_step::wire::REFUSED;
+use crate::lock_step::wire::{HUNG, REFUSED};
 use crate::machine::{CheckedEngine, Control};
 use crate::testing::Summary;
 use crate::{Digest, Report, Settings};
@@ -112,9 +112,13 @@ impl Failed {
     }
 }
 
-/// Returns the location of the panic that ended a run.
+/// Returns the location of the panic that ended a run. A hang has none, because it is interrupted at any line.
 pub(super) fn panic_location(report: &Report) -> Option<String> {
-    crate::panics::location(report.violations.first().map(|violation| &violation.text).or(report.failure.as_ref())?)
+    Some(failure_text(report)).filter(|text| !text.contains(HUNG)).and_then(crate::panics::location)
+}
+
+pub(super) fn failure_text(report: &Report) -> &str {
+    report.violations.first().map(|violation| &violation.text).or(report.failure.as_ref()).map_or("", String::as_str)
 }
 
 pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>) -> Findings {

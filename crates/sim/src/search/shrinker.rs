@@ -79,7 +79,7 @@ pub(super) fn confirm(
         shrinker.shrink(events);
         let is_minimal = !shrinker.is_exhausted();
         let Shrinker { best: settings, report, tries, .. } = shrinker;
-        let story = subject.explain(&settings, is_cancelled)?.unwrap_or_default();
+        let story = subject.story(&settings, is_cancelled);
         let explanation = story.lines();
         let mut run = subject.start(&settings, Purpose::Audit)?;
         advance(&mut run, Instant::MAX, &mut |_| {}, &|| false);

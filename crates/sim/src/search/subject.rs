@@ -200,13 +200,24 @@ pub(crate) fn advance(
     sink: &mut dyn FnMut(&Event),
     is_interrupted: &dyn Fn() -> bool,
 ) -> Option<()> {
+    advance_within(run, until, u64::MAX, sink, is_interrupted)
+}
+
+/// Like [`advance`], but is also interrupted some time after `events_max` events.
+pub(super) fn advance_within(
+    run: &mut CheckedEngine,
+    until: Instant,
+    events_max: u64,
+    sink: &mut dyn FnMut(&Event),
+    is_interrupted: &dyn Fn() -> bool,
+) -> Option<()> {
     let mut slice = Duration::from_millis(10);
     loop {
         let (next, events) = (until.min(run.now() + slice), run.events());
         if run.advance(next, sink).is_some() || next == until {
             return Some(());
         }
-        if is_interrupted() {
+        if run.events() > events_max || is_interrupted() {
             return None;
         }
         slice = if run.events() - events < 10_000 { slice.saturating_mul(2) } else { Duration::from_millis(10) };

@@ -17,6 +17,9 @@ use crate::machine::{CheckedEngine, Control};
 use crate::recording::Caused;
 use crate::shard::activate::Trigger;
 
+/// Each step scans the pending messages of its peer, so a replay loses those beyond this number.
+const PENDING_MAX: usize = 2_000;
+
 /// Which pending message a step may deliver.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Matching {
@@ -57,7 +60,10 @@ pub(super) struct Script {
 
 impl Script {
     pub fn hold(&mut self, to: u64, due: u64, origin: Option<usize>, cause: EventId, input: Input, payload: Payload) {
-        self.pending.entry(to).or_default().push(Pending { due, origin, cause, input, payload, is_delivered: false });
+        let pending = self.pending.entry(to).or_default();
+        if pending.len() < PENDING_MAX || matches!(payload, Payload::Timer(_)) {
+            pending.push(Pending { due, origin, cause, input, payload, is_delivered: false });
+        }
     }
 
     /// Gives a step that is beginning the identity and the random numbers of its original.

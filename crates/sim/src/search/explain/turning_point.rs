@@ -8,20 +8,20 @@ use rumormill_core::{Instant, Outcome};
 
 use super::journal::{Input, Journal, Step};
 use super::{Explainer, Recorded, narrate};
-use crate::Settings;
 use crate::director::InFlight;
 use crate::machine::Control;
 use crate::search::liveness::without_faults;
 use crate::search::recoveries::{is_input, is_recovery};
 use crate::search::shrinker::cost;
-use crate::search::subject::{Purpose, advance, guarded};
+use crate::search::subject::{Purpose, advance_within};
+use crate::{Settings, catch_panic};
 
 /// The maximum number of candidates of each kind: a fault removed, or a message delayed.
 const CANDIDATES_MAX: usize = 10;
 
 pub(super) struct TurningPoint {
     pub passing: Recorded,
-    /// How the passing run's settings differ.
+    /// How the passing run ends, and how its settings differ.
     difference: String,
     /// The fault that it lacks, or the delivery that it delays.
     pub step: Option<Step>,
@@ -84,20 +84,21 @@ pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]
     });
     let fault_free = Some((without_faults(settings), "without any faults".into(), None)).filter(|it| it.0 != *settings);
     let mut spent = 0;
-    let mut passes = |candidate: &Settings| {
-        let mut run = explainer.subject.start(candidate, Purpose::Audit)?;
-        if spent < explainer.subject.shrink_budget / 8 && !(explainer.is_cancelled)() {
-            advance(&mut run, Instant::MAX, &mut |_| {}, explainer.is_cancelled);
-        }
+    let mut verdict = |candidate: &Settings| {
+        let left = (explainer.subject.shrink_budget / 8).checked_sub(spent).filter(|_| !(explainer.is_cancelled)())?;
+        let mut run = explainer.subject.start(candidate, Purpose::Audit).ok()?;
+        advance_within(&mut run, Instant::MAX, left, &mut |_| {}, explainer.is_cancelled);
         spent += cost(&run.report());
-        // A protocol that never calls `done` reaches its time limit when nothing is violated.
-        Ok(matches!(
-            (run.report().outcome, explainer.report.outcome),
-            (Outcome::Completed, _) | (Outcome::TimeLimit, Outcome::Violated)
-        ))
+        match (run.report().outcome, explainer.report.outcome) {
+            (Outcome::Completed, _) => Some("passes"),
+            (Outcome::TimeLimit, Outcome::Violated) => Some("reaches its time limit with no violation"),
+            _ => None,
+        }
     };
     let mut candidates = needed.chain(overtakings).chain(others).chain(races).chain(fault_free);
-    let (nearest, difference, step) = candidates.find(|(candidate, ..)| guarded(|| passes(candidate)) == Ok(true))?;
+    let (difference, nearest, step) = candidates.find_map(|(candidate, difference, step)| {
+        Some((format!("{} {difference}", catch_panic(|| verdict(&candidate)).ok()??), candidate, step))
+    })?;
     let passing = explainer.record(&nearest, 0..whole.window.len(), u64::MAX, true).ok()?;
     let (time, parting) = match first_difference([whole, &passing.journal]) {
         Some((step, next)) => (step.time, Some((step.peer, next))),
@@ -130,7 +131,7 @@ fn first_difference(journals: [&Journal; 2]) -> Option<(Step, [Option<Step>; 2])
 
 impl TurningPoint {
     pub fn describe(&self, failing: &Recorded) -> Vec<String> {
-        let mut lines = vec![format!("Turning point: the run passes {}.", self.difference)];
+        let mut lines = vec![format!("Turning point: the run {}.", self.difference)];
         let Some((peer, next)) = self.parting else { return lines };
         lines.push(format!("The two runs part at {}, with the next step of peer {peer}:", narrate::seconds(self.time)));
         let steps = [(failing, next[0]), (&self.passing, next[1])].map(|(run, step)| Some(narrate::alone(run, &step?)));

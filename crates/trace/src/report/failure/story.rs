@@ -91,7 +91,7 @@ pub(super) fn steps(f: &mut fmt::Formatter<'_>, story: &Explanation, focus: Opti
         write!(f, r#"<li id="step-{}" data-event="{}">{}"#, index + 1, step.event.0, link(index))?;
         write!(f, "<time>{}</time><div>", format_time(step.time))?;
         if story.turning_step == Some(index) {
-            f.write_str(r#"<b class="turning">Turning point</b> "#)?;
+            f.write_str(r#"<b class="turning">From the turning point</b> "#)?;
         }
         if focus.is_some_and(|focus| focus.id == step.event) {
             f.write_str(r#"<b class="violated">◆ Violation</b> "#)?;
