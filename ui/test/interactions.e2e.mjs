@@ -12,7 +12,8 @@ const completed = (lab) => async () =>
   (await lab.attribute("run-outcome", "outcome")) === "completed";
 const runJson = (run) =>
   JSON.parse(readFileSync(join(runs, basename(run.folder), "run.json"), "utf8"));
-const seconds = ({ secs, nanos }) => secs + nanos / 1e9;
+/** Converts a duration with one rounding, like an event's `t`, so that equal times compare equal. */
+const seconds = ({ secs, nanos }) => (secs * 1e9 + nanos) / 1e9;
 
 async function start(lab, { messages, speed, record = true }) {
   const { page } = lab;

@@ -66,7 +66,7 @@ async function python(lab) {
   );
   await lab.picture("python-state");
   await seekTo(lab.page, 0);
-  await holds("the inspector shows the initial state", () => lab.is("state-tree", /hops\W*null/));
+  await holds("the inspector shows the initial state", () => lab.is("state-tree", /hops\W*None/));
 }
 
 /** Compares the first view of a failed `lin-kv` test with the checker's results. */
