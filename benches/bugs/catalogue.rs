@@ -38,7 +38,7 @@ pub struct System {
     /// Whether the protocol declares abstract states, which guided search requires.
     #[allow(dead_code, reason = "only the benchmark reads it")]
     pub has_abstract_states: bool,
-    /// Creates the protocol with all its properties.
+    /// Creates the protocol under test, with all its properties.
     pub subject: fn() -> Subject,
     source: Source,
 }
@@ -130,8 +130,8 @@ pub fn counterexample_file(system: &str, bug: &str) -> PathBuf {
 }
 
 impl System {
-    /// Returns whether an explanation has at most 40 steps, among them the first activation of the explained execution that
-    /// the correct protocol handles differently. The search and the explanation never run the correct protocol.
+    /// Returns whether an explanation has at most 40 steps and includes the cause: the first activation that the
+    /// correct protocol would handle differently. The search and the explanation never run the correct protocol.
     #[must_use]
     pub fn shows_cause(&self, settings: &Settings, story: &Explanation) -> bool {
         let mut corrected = settings.parameters.clone();

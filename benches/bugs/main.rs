@@ -30,12 +30,12 @@ fn option(name: &str) -> Option<f64> {
 struct Hit {
     seconds: f64,
     events: u64,
-    /// The table cells about the counterexample and its explanation, if it was shrunk.
+    /// The formatted table cells that describe the shrunk counterexample; `None` if it was not shrunk.
     shrunk: Option<String>,
 }
 
-/// Runs one search. On a miss, returns the number of events simulated. Only the first guided search for a bug shrinks
-/// its counterexample.
+/// Runs one search. If it finds no bug, the error holds the number of events simulated. Only the first guided search
+/// for a bug shrinks its counterexample.
 fn search(system: &System, bug: &str, strategy: Strategy, start: u64, budget: f64) -> Result<Hit, u64> {
     let search = system.search(bug, strategy, start * SEED_STRIDE + 1..=(start + 1) * SEED_STRIDE);
     let (began, found, cancel) = (Instant::now(), OnceLock::new(), AtomicBool::new(false));

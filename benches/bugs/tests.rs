@@ -47,7 +47,7 @@ fn system_named(name: &str) -> System {
     systems().into_iter().find(|system| system.name == name).unwrap()
 }
 
-/// Declares the bugs that take more than 200,000 events to find from seed 1.
+/// Generates tests for the bugs that take more than 200,000 events to find from seed 1.
 macro_rules! slow_bugs {
     ($($test:ident: $protocol:ty, $system:literal, $bug:literal;)*) => {
         const SLOW: &[(&str, &str)] = &[$(($system, $bug)),*];
@@ -81,7 +81,7 @@ slow_bugs! {
     abd_counts_duplicates: abd::Abd, "abd", "counts-duplicates";
 }
 
-/// Also asserts that the search finds each bug that is not slow to find.
+/// Also asserts that the search finds every bug that is not listed in `SLOW`.
 #[test]
 fn explanations_show_the_cause_of_90_percent_of_bugs() {
     let (mut bugs, mut missed) = (0, Vec::new());

@@ -14,7 +14,7 @@ use super::{Pair, Publish, Receive, Row, number};
 const EXCHANGE: &str = "plain";
 const KEY: &str = "clock";
 
-/// A channel that keeps its connection open.
+/// An AMQP channel, together with the connection that must stay open for it.
 #[derive(Clone)]
 struct End {
     channel: Channel,

@@ -1,4 +1,4 @@
-//! The workloads on our simulator, with its fault plan and digest enabled.
+//! Runs the workloads on our simulator, with fault injection and the run digest enabled.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

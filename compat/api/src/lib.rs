@@ -31,7 +31,7 @@ mod tests {
     const EXPERIMENTS: &str = "dht election flood flood-faults overlay raft ring ring-partition store store-faults \
                                store-members store-ratings swarm swim swim-partition";
 
-    /// Later releases may add names, but not remove any.
+    /// Asserts that `found` has every space-separated name in `expected`. Later releases may add names.
     #[track_caller]
     fn assert_includes<'a>(found: impl Iterator<Item = &'a str>, expected: &str) {
         let found: BTreeSet<&str> = found.collect();

@@ -100,7 +100,7 @@ pub enum Malformed {
     /// An operation was invoked before the previous operation of its session returned.
     #[error("operation {0} was invoked before {1} of the same session returned: give each its own session")]
     Overlapping(OperationId, OperationId),
-    /// A session token covers an operation that never returned or is not in the history.
+    /// The first operation depends, through a session token, on the second, which is missing or never returned.
     #[error("{0} depends on {1} of another session, which never completed")]
     After(OperationId, OperationId),
     /// A read's recorded source did not write the returned value.
@@ -109,7 +109,7 @@ pub enum Malformed {
 }
 
 impl SessionHistory {
-    /// Starts building a history by hand, mainly for tests.
+    /// Returns a builder for writing a history manually, mainly in tests.
     #[must_use]
     pub fn build() -> Builder {
         Builder::default()

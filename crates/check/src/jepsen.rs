@@ -141,7 +141,7 @@ pub struct Anomaly {
     /// The witness, as indexes into [`History::operations`].
     #[serde(skip)]
     pub operations: Vec<usize>,
-    /// Other operations that were considered but do not explain the anomaly.
+    /// Operations that are shown for context: the checker considered them, but they do not explain the anomaly.
     #[serde(skip)]
     context: Vec<usize>,
 }

@@ -140,7 +140,7 @@ pub fn on_history<P: Protocol, W: Workload, V: rumormill_core::property::CheckRe
     Property::on_trace(name, about, move || recorder::Recorder::new(check.clone()))
 }
 
-/// Names sessions A, B and so on, because a session's number is the id of its first call, which may be unrelated.
+/// Renames sessions to A, B and so on. A session's number is the id of its first call, which would mislead readers.
 fn letter_sessions(text: &str) -> String {
     let mut letters = BTreeMap::<u64, Option<char>>::new();
     replace_numbers(text, "session ", |number| {

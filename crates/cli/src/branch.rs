@@ -82,7 +82,7 @@ fn request(spec: &str) -> Result<Fault, Problem> {
 
 fn span(field: &str, text: &str) -> Result<Duration, Problem> {
     let wrong = || Problem::field(field, format!("\"{text}\" is not a duration")).next("for example: 1.5s");
-    // Accept fractional seconds, which is how the page displays times.
+    // Accept fractional seconds, so that times can be copied from the web UI.
     let seconds = text.trim().strip_suffix('s').and_then(|seconds| seconds.parse::<f64>().ok());
     match seconds {
         Some(seconds) => Duration::try_from_secs_f64(seconds).map_err(|_| wrong()),

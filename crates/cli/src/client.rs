@@ -88,8 +88,8 @@ impl Server {
         Ok(Self { url, agent: config(within).build().into() })
     }
 
-    /// Creates a client for the `named` server. Without a name, scans the loopback `ports` for the first server that
-    /// satisfies `predicate`. If none does, the error suggests running the command `start`.
+    /// Creates a client for the address `named`. If that is `None`, scans the loopback `ports` for the first server
+    /// that satisfies `predicate`. If none does, the error suggests running the command `start`.
     pub fn find(
         named: Option<&str>,
         ports: Range<u16>,

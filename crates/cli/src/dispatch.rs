@@ -111,7 +111,7 @@ fn all() -> Vec<clap::Command> {
 pub(crate) fn main(registry: Registry, gallery: Gallery) -> ExitCode {
     let arguments: Vec<OsString> = std::env::args_os().collect();
     let first = arguments.get(1).and_then(|argument| argument.to_str()).unwrap_or_default();
-    // Build only the definitions needed: building all of them would dominate a short command's running time.
+    // Build only the requested subcommand's parser: building all would dominate a short command's running time.
     let table = table(match first {
         // A peer process also skips argument parsing and logging setup.
         "peer" if arguments.len() == 2 => return exit(registry.peer().map(|()| Exit::Success).map_err(Failure::run)),
@@ -156,7 +156,7 @@ pub(crate) fn main(registry: Registry, gallery: Gallery) -> ExitCode {
 
 /// Builds the command-line definition. It uses the executable's name, so that help is correct in a user's own binary.
 fn table(commands: Vec<clap::Command>) -> clap::Command {
-    // At the top level, a positional argument would swallow a misspelled command.
+    // Make `file` a hidden option: as a top-level positional argument, it would match a misspelled command.
     let table = Cli::command().mut_arg("file", |file| file.long("open").hide(true)).subcommands(commands);
     let path = std::env::args_os().next().map(PathBuf::from).unwrap_or_default();
     let name = path.file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();

@@ -97,7 +97,7 @@ fn heading(text: &str) -> String {
     console::style(format!("{text}:")).bold().underlined().to_string()
 }
 
-/// Formats names and their descriptions. They pose as subcommands, so that clap aligns and wraps them.
+/// Formats a help section of names and descriptions. They are given to clap as subcommands, which it aligns and wraps.
 fn section(title: &str, rows: impl Iterator<Item = (String, String)>) -> String {
     let list = Command::new("").subcommands(rows.map(|(name, about)| Command::new(name).about(about)));
     let list = list.disable_help_subcommand(true).max_term_width(WIDTH).help_template("{subcommands}").render_help();

@@ -129,7 +129,7 @@ fn check_all(args: &HistoryArgs, paths: &[String], is_json: bool, checker: &Chec
     ensure!(count == 1 || args.html.is_none(), "--html names the timeline of one history, but there are {count}");
     let (mut counts, mut documents, mut names) = ([0; 4], Vec::new(), BTreeSet::new());
     for file in &files {
-        // All tests in a Jepsen store use the same file names, so prefix the folder's name.
+        // All tests in a Jepsen store use the same file names, so start the timeline's name with the folder's name.
         let folder = file.parent().and_then(Path::file_name).map(|name| format!("{}-", name.display()));
         let mut name = folder.unwrap_or_default() + &timeline_name(file);
         if !names.insert(name.clone()) {

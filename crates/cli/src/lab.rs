@@ -28,8 +28,8 @@ impl Lab {
         Self { registry: self.registry.protocol::<P>(name), ..self }
     }
 
-    /// Like [`Lab::protocol`], for a state that is not `Clone` or not `Serialize`. The lab shows its
-    /// [view](rumormill_core::Launch::debug_view), and rewinds by running again.
+    /// Like [`Lab::protocol`], for a state that is not `Clone` or not `Serialize`. The lab displays the state's
+    /// [debug view](rumormill_core::Launch::debug_view), and rewinds by re-executing the run.
     #[must_use]
     pub fn opaque_protocol<P: Simulate>(self, name: &'static str) -> Self {
         Self { registry: self.registry.opaque_protocol::<P>(name), ..self }

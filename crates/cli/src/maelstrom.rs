@@ -60,7 +60,7 @@ fn test_all(args: &TestArgs, mut options: Options, runs: &Path) -> anyhow::Resul
     })
 }
 
-/// As in Maelstrom, `--rate 0` succeeds if the nodes keep running.
+/// Returns whether a test passed. As in Maelstrom, a test with `--rate 0` passes if the nodes keep running.
 fn has_passed(document: &Value) -> bool {
     document["valid"] == true || document["idle"] == true
 }

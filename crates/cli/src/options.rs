@@ -26,12 +26,12 @@ const NEWER: [&str; 12] = [
     "slurm-option",
 ];
 
-/// Returns the newer options in `words` that are shadowed by a parameter of the experiment.
+/// Returns the options in `words` that were added after the first release and are shadowed by an experiment parameter.
 fn shadowed(command: &str, words: &[&str], gallery: &Gallery) -> Vec<&'static str> {
     let is_given = |name: &&str| {
         words.iter().any(|word| word.strip_prefix("--").and_then(|it| it.split('=').next()) == Some(name))
     };
-    // `run` has always had `--seed`, but `explore` has not.
+    // `--seed` was in the first release for `run`, but was added later for `explore`.
     let mut given: Vec<&str> =
         NEWER.into_iter().chain((command == "explore").then_some("seed")).filter(is_given).collect();
     if given.is_empty() {
@@ -99,12 +99,12 @@ pub(crate) fn with_suggestions(mut failure: Failure, command: &str) -> Failure {
     failure
 }
 
-/// Returns the long options of a command, except those that set the parameter of the same name.
+/// Returns a command's long options, except `--peers` and `--messages`, which set experiment parameters.
 pub(crate) fn own(command: &Command) -> impl Iterator<Item = &str> {
     command.get_arguments().filter_map(clap::Arg::get_long).filter(|name| !["peers", "messages"].contains(name))
 }
 
-/// Returns advice on an unknown parameter, if it resembles an option more than it resembles a parameter.
+/// Suggests a command-line option for an unknown parameter name, if an option is the closest match.
 fn suggest_option(problem: &Problem, command: &str) -> Option<String> {
     let typed = problem.field.as_ref()?.replace('_', "-");
     let (run, explore) = (RunArgs::command().name("run"), ExploreArgs::command().name("explore"));

@@ -25,7 +25,7 @@ const RECORDED_PEERS_MAX: u32 = 10_000;
 /// Runs with at least this many peers are multi-threaded by default.
 const THREADED_PEERS_MIN: u32 = 5_000;
 
-/// An unrecorded run is explained only up to this many activations, and its replays end after this wall time.
+/// Limits on explaining an unrecorded run: its maximum number of activations, and the timeout for its replays.
 const EXPLAINED_EVENTS_MAX: u64 = 100_000;
 const EXPLAIN_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -167,7 +167,7 @@ pub(crate) fn run_and_report(resolved: Resolved, workbench: &Workbench, json: Js
     Ok(exit)
 }
 
-/// Explains a checked simulation that failed, unless that would take long.
+/// Explains the failure of a simulation that checked properties. Returns `None` if that would take too long.
 pub(crate) fn explain_if_small(file: &RunFile, workbench: &Workbench, interrupt: &Interrupt) -> Option<Explanation> {
     let has_failed = !matches!(file.outcome?, Outcome::Completed | Outcome::Stopped);
     if !has_failed || file.digest.is_none() || file.checks.is_empty() || file.events > EXPLAINED_EVENTS_MAX {
@@ -181,7 +181,7 @@ pub(crate) fn print_explanation(explanation: &Explanation) {
     output::line(&format!("\n{}", explanation.lines().join("\n")));
 }
 
-/// Runs to the end, and returns the result and the folder of its recording.
+/// Executes a run until it ends, and returns the result and the folder of its recording.
 pub(crate) fn execute(
     resolved: Resolved,
     workbench: &Workbench,

@@ -68,7 +68,7 @@ fn counterexample(failure: &Failure, found: &Found, has_several: bool) {
     });
     failure.violation.iter().for_each(check::violation);
     failure.error.iter().for_each(|error| output::line(error));
-    // Replacing a rate with single faults can raise their number, so only a size that fell shows its former value.
+    // Show the original size only if it was larger: replacing a fault rate with individual faults can add faults.
     let size = |now: usize, was: usize, noun| {
         output::plural(now as u64, noun) + &if was > now { format!(" (from {was})") } else { String::new() }
     };

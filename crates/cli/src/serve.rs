@@ -96,7 +96,7 @@ impl Run for LabArgs {
 }
 
 impl Context {
-    /// Opens the lab on a live external network, until the user interrupts it.
+    /// Shows a live external network in the lab, until the user interrupts the command.
     pub fn join(&self, network: Box<dyn Network>) -> CommandResult {
         until_stopped(for_one_run(self.folders.runs.clone(), self.workbench()?), async |serving| {
             let run = serving.join(network).await.map_err(Failure::run)?;
@@ -147,7 +147,7 @@ pub(crate) fn watch(order: Order, workbench: Workbench, folders: &Folders) -> Co
     })
 }
 
-/// Starts a run and returns its address. A saved failure opens in the Failure view.
+/// Starts a run and returns its URL. For a saved failure, the URL opens the Failure view.
 async fn start(serving: &Serving, order: Order) -> Result<String, Failure> {
     let view = if order.experiment.ends_with(".json") { "/failure" } else { "" };
     match serving.start(order).await {

@@ -1,6 +1,6 @@
 //! Parses human-readable byte sizes.
 
-/// Parses a recording's size limit, such as `500MB`. Rejects less than 1 MB, where segment preambles would dominate.
+/// Parses a recording's size limit, such as `500MB`. The minimum is 1 MB; below that, segment headers would dominate.
 pub fn recording(text: &str) -> Result<u64, String> {
     let (number, factor) = [("GB", 1e9), ("MB", 1e6), ("", 1.0)]
         .into_iter()

@@ -26,7 +26,7 @@ enum Repr {
     Long(Box<[u8]>),
 }
 
-// Keep `Bytes` small: every call, record and cell contains such values.
+// Keep `Bytes` small, because every request and stored record contains some.
 const _: () = assert!(size_of::<Option<Bytes>>() == 24);
 
 impl Default for Bytes {
@@ -39,7 +39,7 @@ impl Ord for Bytes {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
         let (Repr::Short(left, _), Repr::Short(right, _)) = (&self.0, &other.0) else { return self[..].cmp(other) };
-        // The words overlap harmlessly: the second word is compared only if the first words are equal.
+        // The two integers may share bytes, because the second is compared only if the first ones are equal.
         let words = |bytes: &[u8; SHORT]| {
             (bytes.first_chunk().copied().map(u128::from_be_bytes), bytes.last_chunk().copied().map(u64::from_be_bytes))
         };

@@ -124,7 +124,7 @@ impl<M: Wire> Channels<M> {
         ready
     }
 
-    /// Resends unacknowledged messages that predate the previous call. Call this at most once per round trip.
+    /// Resends unacknowledged messages that predate the previous `retransmit`. Call this at most once per round trip.
     pub fn retransmit<P: Protocol<Message = Packet<M>>>(&mut self, cx: &mut Context<'_, P>) {
         for (&to, channel) in &mut self.peers {
             let overdue = (channel.acknowledged..channel.overdue).zip(&channel.unacknowledged);

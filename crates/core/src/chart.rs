@@ -27,8 +27,8 @@ pub struct State {
     /// The orthogonal region of the parent that contains this state, if any. All regions of a state are active at once.
     #[serde(default)]
     pub region: Option<Cow<'static, str>>,
-    /// The initial substates: at most one direct substate, plus one per region. Without a direct substate, entry stops
-    /// at this state.
+    /// The initial substates: at most one direct substate, plus one per region. If no direct substate is listed,
+    /// entering this state does not enter one.
     #[serde(default)]
     pub initial: Vec<Cow<'static, str>>,
     /// Whether this is a final state of its parent.

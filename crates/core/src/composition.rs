@@ -32,7 +32,7 @@ impl<P: Protocol> Context<'_, P> {
         self.embed_instance(P::config(self.config), P::DISK_PREFIX, P::message, P::timer, activate)
     }
 
-    /// Like [`Context::embed`], for one of several instances of `Inner`. The arguments replace the items of [`Stacks`].
+    /// Like [`Context::embed`], for one of several instances of `Inner`. Takes arguments instead of a [`Stacks`] impl.
     pub fn embed_instance<Inner: Protocol>(
         &mut self,
         config: &Inner::Config,

@@ -155,8 +155,8 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.host.scan(self.me, prefix, &mut visit);
     }
 
-    /// In [`Protocol::on_start`]: returns whether the disk was restored from a copy or has lost durable writes. The
-    /// runtime reports this once. Some rollbacks, such as restoring a VM snapshot, are undetectable.
+    /// Returns whether the disk was restored from a copy or has lost durable writes. A rollback is reported once, so
+    /// call this from [`Protocol::on_start`]. Some rollbacks, such as restoring a VM snapshot, are undetectable.
     #[must_use]
     pub fn is_rolled_back(&self) -> bool {
         self.host.is_rolled_back(self.me)
@@ -181,8 +181,8 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.effects.halt(format_args!("{why}"));
     }
 
-    /// In [`Protocol::on_start`]: [halts](Context::halt) a real server if its configuration selects an injected `bug`.
-    /// Tests and experiments are unaffected, even when they use real processes.
+    /// [Halts](Context::halt) a real server if its configuration selects an injected `bug`. Call this from
+    /// [`Protocol::on_start`]. Tests and experiments are unaffected, even when they use real processes.
     pub fn refuse_bug_on_server(&mut self, bug: Option<impl fmt::Debug>) {
         if let Some(bug) = bug.filter(|_| self.host.is_server()) {
             self.halt(format_args!(
@@ -209,7 +209,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.host.public_key(self.me)
     }
 
-    /// Returns another peer's public key. All peers in a run know each other's keys, except lock-step child processes.
+    /// Returns another peer's public key. Every peer of a run knows all keys, unless it is a lock-step child process.
     #[must_use]
     pub fn public_key_of(&self, peer: PeerId) -> Option<[u8; 32]> {
         self.host.public_key_of(peer)
@@ -258,8 +258,8 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
-    /// Records that a client's [operation](crate::Launch::operation) completed. Like a message, this waits for the
-    /// activation's writes.
+    /// Records that a client's [operation](crate::Launch::operation) completed. Like a message, the completion is held
+    /// until the activation's writes are durable.
     pub fn complete(&mut self, id: u64, result: &str) {
         if self.effects.recording() {
             self.effects.observe(Observation::Completed { id, result });
@@ -281,8 +281,8 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.place(0.5 + libm::sin(angle) / 2.0, 0.5 - libm::cos(angle) / 2.0);
     }
 
-    /// Records the ranges of a key ring that this peer now owns, as (start, end) pairs from 0 to 1 clockwise from the
-    /// top. Use [`Context::place_on_ring`] to put the peer on it. Pass no ranges when it owns none.
+    /// Records the ranges of a key ring that this peer now owns, which may be none. Each is a (start, end) pair from 0
+    /// to 1, clockwise from the top. Use [`Context::place_on_ring`] to position the peer itself on the ring.
     #[inline]
     pub fn cover(&mut self, ranges: impl IntoIterator<Item = (f64, f64)>) {
         if self.effects.recording() {
@@ -299,8 +299,8 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
-    /// Replaces this peer's outgoing links in the relation `name` with `peers`, most important first. The set starts
-    /// empty and may be cleared. The lab draws relations as overlay links at any point in the run.
+    /// Replaces this peer's outgoing links in the overlay relation `name` with `peers`, most important first. A
+    /// relation starts empty, and `peers` may be empty. The lab can draw the links as of any time in the run.
     ///
     /// Call this when the set changes. Use a few short singular names, such as `successor` or `finger`.
     #[inline]

@@ -1,4 +1,4 @@
-//! Coverage: the situations that a search should reach, and the abstract states by which it measures its progress.
+//! Coverage: the situations that a search should reach, and the abstract states that measure its progress.
 //!
 //! A protocol declares them in [`Launch::coverage`](crate::Launch::coverage). Unlike a property, none can fail a run. A
 //! search reports the assertions that no run satisfied, and branches from runs that reached something rare.
@@ -71,7 +71,7 @@ impl<P: Protocol> Coverage<P> {
         Self { probe, ..Self::reachable(name) }
     }
 
-    /// Evaluates this item only after activations that wrote to the disk or entered a state, which is faster.
+    /// Speeds up this item by evaluating it only after activations that wrote to disk or entered a statechart state.
     #[must_use]
     pub fn after_changes(self) -> Self {
         Self { is_after_changes: true, ..self }

@@ -103,7 +103,7 @@ pub enum Observation<'a> {
         /// Its result.
         result: &'a str,
     },
-    /// A named note for the lab's page: see [`view`](crate::view).
+    /// A named note that the web UI displays: see [`view`](crate::view).
     Published {
         /// One of the [`NOTES`](crate::view::NOTES).
         name: &'static str,

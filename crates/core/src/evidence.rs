@@ -11,8 +11,8 @@ pub enum Evidence {
     Seen,
     /// The run had no such events, so the property holds vacuously.
     Absent,
-    /// The client history lacks these operations, such as "a successful read". If every run lacks them, the search is
-    /// inconclusive.
+    /// The client history lacks the operations that the string describes, such as "a successful read". If every run
+    /// lacks them, the search is inconclusive.
     NeedsOperations(&'static str),
 }
 
@@ -33,7 +33,7 @@ impl Evidence {
     }
 }
 
-/// Evidence missing from every run of a search. Unless explicitly allowed, a gap makes the search inconclusive.
+/// A kind of evidence that every run of a search lacked. It makes the search inconclusive unless explicitly allowed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]

@@ -1,4 +1,4 @@
-//! The explanation of a failed run, as data. The simulator computes it, and the terminal and the page show it.
+//! The explanation of a failed run. The simulator computes it, and the terminal and the web UI display it.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -14,26 +14,26 @@ const WIDTH: usize = 120;
 /// The indentation of a step's details.
 const INDENT: usize = 18;
 
-/// The steps that led to a failure, where it parts from a passing run, and the final states.
+/// Describes a failure: the steps that led to it, where it diverges from a passing run, and the peers' final states.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct Explanation {
-    /// A sentence on how the steps were chosen.
+    /// A sentence that describes how the steps were selected.
     pub method: String,
     /// Whether replaying only these steps reproduces the violation.
     pub is_sufficient: bool,
-    /// The steps in order. Texts refer to them by position, counting from 1.
+    /// The steps in order. Descriptions refer to a step by its 1-based position.
     pub steps: Vec<Step>,
-    /// The comparison with the nearest passing run, one sentence per item.
+    /// Describes where the run diverges from the most similar passing run, one sentence per item.
     pub turning_point: Vec<String>,
-    /// The index of the first step at or after the turning point.
+    /// The index of the first step at or after the point of divergence.
     pub turning_step: Option<usize>,
     /// The peers involved, in ascending order.
     pub peers: Vec<u32>,
     /// The final states: a field's path, and its value at each of `peers`.
     pub states: Vec<(String, Vec<String>)>,
-    /// What the explanation leaves out.
+    /// Notes on what the explanation omits.
     pub remarks: Vec<String>,
 }
 
@@ -46,7 +46,7 @@ pub struct Step {
     pub time: Instant,
     /// The activated peer, or 0 for a fault.
     pub peer: u32,
-    /// The step's event in a recording of the whole run.
+    /// The ID of this step's event in a recording of the whole run.
     pub event: EventId,
     /// What happened, such as `peer 2 receives from peer 1 (step 4)`.
     pub summary: String,
@@ -56,15 +56,15 @@ pub struct Step {
     pub sent: Option<(u32, Instant, String)>,
     /// The fields of the state that changed.
     pub changes: Vec<Change>,
-    /// The protocol's notes, its writes and its messages, including their loss.
+    /// Descriptions of the step's notes, disk writes and sent messages, including which messages were lost.
     pub effects: Vec<String>,
 }
 
 /// A change to one field of a peer's state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
-    /// The dot-separated path of the field. Published [views](crate::view) are under `view`. For a part of a list,
-    /// it ends with the first index, as in `log[3..]`.
+    /// The dot-separated path of the field. Published [views](crate::view) are under `view`. If only part of a list
+    /// changed, the path ends with that part's first index, as in `log[3..]`.
     pub path: String,
     /// The old value, or `None` if `after` was added.
     pub before: Option<String>,

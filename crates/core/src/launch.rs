@@ -62,13 +62,13 @@ pub trait Launch: Protocol {
         Vec::new()
     }
 
-    /// Describes the state for explanations and the lab, usually as `Some(format!("{self:?}"))`. Text in the style of a
-    /// derived `Debug` is split into its fields. Without it, only a state registered as `Serialize` is shown.
+    /// Describes the state for explanations and the lab, usually as `Some(format!("{self:?}"))`. Derived `Debug` output
+    /// is split into fields. If this returns `None`, the state is shown only if it was registered as `Serialize`.
     fn debug_view(&self) -> Option<String> {
         None
     }
 
-    // The remaining methods support out-of-process protocols, which are reachable only through their configuration.
+    // The remaining methods support out-of-process protocols, whose configuration holds the handle to the process.
 
     /// Like [`Launch::config`], but called when parameters change during a run.
     #[doc(hidden)]
@@ -119,7 +119,7 @@ pub enum Announced<'a, P: Protocol> {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Init {
-    /// The peer's number and the size of its run.
+    /// The peer's number and the total number of peers.
     pub seat: Seat,
     /// The peer's id.
     pub me: PeerId,
@@ -128,7 +128,7 @@ pub struct Init {
 }
 
 impl Init {
-    /// Creates the arguments for a peer. `incarnation` is the number of its earlier starts in the run.
+    /// Creates the arguments for a peer. `incarnation` is the number of times that it has already started in this run.
     #[inline]
     #[must_use]
     pub const fn new(seat: Seat, me: PeerId, seed: u64, incarnation: u64) -> Self {
@@ -139,7 +139,7 @@ impl Init {
 /// The maximum number of peers in a run: an event id has 24 bits for the peer.
 pub const MAX_PEERS: u32 = (1 << 24) - 1;
 
-/// A peer's number and the size of its run.
+/// A peer's number and the total number of peers in the run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Seat {
     /// The peer's number, 1 to `peers`. This is `peerid` in an expression.

@@ -21,7 +21,7 @@ const REPORTERS_MAX: usize = 64;
 pub struct Rules {
     /// The silence timeout, after which a member is suspected. It is declared dead if it then fails a probe.
     pub silence: Duration,
-    /// The silence timeout after two members report a failure. With fewer than four members, one report suffices.
+    /// The silence timeout that applies once two members have reported a failure (one, if there are fewer than four).
     pub reported_silence: Duration,
     /// How long a departed member is remembered.
     pub remember: Duration,

@@ -34,8 +34,8 @@ impl Outcome {
         }
     }
 
-    /// Explains an [`Outcome::TimeLimit`] caused only by peers that never called `done`. `running` yields (peer number,
-    /// called `done`, meets its targets) for each live peer. Only runtimes call this.
+    /// Explains an [`Outcome::TimeLimit`] whose only cause is that some peers never called `done`. `running` yields
+    /// (peer number, is done, meets its targets) for each live peer. Only runtimes call this.
     #[doc(hidden)]
     pub fn waiting_for_done(running: &mut dyn Iterator<Item = (u32, bool, bool)>) -> Option<String> {
         let (mut all, mut waiting) = (0, Vec::new());

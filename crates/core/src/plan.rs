@@ -377,7 +377,7 @@ pub enum Peers {
     All,
     /// The peers with these numbers, 1 to N. Other numbers are ignored.
     Numbers(Vec<u32>),
-    /// A contiguous fraction of the peers, in order. The two halves are 0 to 0.5 and 0.5 to 1.
+    /// A contiguous range of peers, given as fractions of all peers. For example, 0 to 0.5 selects the first half.
     Share {
         /// The start, 0 to 1.
         from: f64,
@@ -426,8 +426,8 @@ pub enum Churn {
 }
 
 impl Peers {
-    /// Returns the selected peer numbers in a run of `peers` peers, ascending and without duplicates. Selections
-    /// that depend on the run's state resolve to none.
+    /// Returns the selected peer numbers in a run of `peers` peers, ascending and without duplicates. The result is
+    /// empty for selections that depend on the run's state.
     #[must_use]
     pub fn resolve(&self, seed: u64, peers: u32) -> Vec<u32> {
         let mut numbers: Vec<u32> = match self {

@@ -63,7 +63,7 @@ pub enum Rule<P: Protocol> {
     Eventually(Arc<WorldCheck<P>>),
     /// Checks the trace, event by event.
     Trace(Arc<NewMonitor>),
-    /// Checks the global state after each activation, keeping state between checks. Each run gets a fork of this value.
+    /// Checks the global state after each activation, keeping state between checks. Each run gets its own copy.
     Incremental(Arc<dyn Invariant<P>>),
 }
 

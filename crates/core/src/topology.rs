@@ -12,8 +12,8 @@ use crate::rng::mix;
 pub enum Topology {
     /// The complete graph. Suitable for up to a few tens of thousands of peers.
     Full,
-    /// A nearly regular random graph: the union of random Hamiltonian cycles, plus a random matching if the degree is odd. A
-    /// peer has fewer neighbors where two edges coincide.
+    /// A nearly regular random graph: the union of random Hamiltonian cycles, plus a random matching if the degree is
+    /// odd. A peer has fewer neighbors where two edges coincide.
     Random {
         /// The number of neighbors of each peer, at least 2.
         degree: u32,

@@ -15,7 +15,7 @@ pub struct Event {
     pub time: Instant,
     /// The number of the peer at which the event occurred, 1 to N, or 0 for the network as a whole.
     pub peer: PeerId,
-    /// The event's community.
+    /// The name of the community (sub-protocol or overlay) that the event belongs to.
     pub community: Cow<'static, str>,
     /// The kind of event.
     pub kind: Kind,

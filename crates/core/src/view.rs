@@ -1,4 +1,4 @@
-//! Lets a protocol publish roles, logs, tables, operations, example requests and a default view to the lab's page.
+//! Lets a protocol publish roles, logs, tables, operations, example requests and a default view to the lab's web UI.
 //!
 //! Each call adds a named note of tab-separated fields to the trace. Formatting is skipped in unrecorded runs, and
 //! publishing never affects the run or its digest. Publish a value when it changes; a restart clears the peer's values.
@@ -32,7 +32,7 @@ pub const VIEW: &str = "view";
 /// The names of all notes that a protocol can publish.
 pub const NOTES: [&str; 10] = [LABEL, ROLE, LOG, CELL, MATRIX, INVOKED, RETURNED, FAILED, REQUESTS, VIEW];
 
-/// Only the peers up to this number publish logs, tables, matrices and requests.
+/// The highest peer number that publishes logs, tables, matrices and requests.
 pub const PEERS_MAX: u32 = 100;
 
 /// The maximum number of log entries in one note. Older entries are omitted.
@@ -42,7 +42,7 @@ pub const ENTRIES_MAX: u64 = 128;
 const SHORT: usize = 40;
 const LONG: usize = 200;
 
-/// A view of the lab's page.
+/// A view in the lab's web UI.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum View {
@@ -59,7 +59,7 @@ pub enum View {
 }
 
 impl<P: Protocol> Context<'_, P> {
-    /// Sets this peer's display name, such as its site. The page shows the name in place of the peer's number.
+    /// Sets this peer's display name, such as its site. The web UI shows the name in place of the peer's number.
     pub fn show_name(&mut self, name: impl Display) {
         self.publish(LABEL, 0, format_args!("{}", Field(name, SHORT)));
     }
@@ -70,10 +70,10 @@ impl<P: Protocol> Context<'_, P> {
         self.publish(ROLE, 0, format_args!("{}\t{}", Field(role, SHORT), Field(detail, SHORT)));
     }
 
-    /// Shows this peer's log beside the other peers' logs. Equal entries share a colour, so Raft passes each entry's
-    /// term. Entries up to `committed` are drawn solid.
+    /// Shows this peer's log beside the other peers' logs. Entries for which `entry` returns equal values share a
+    /// colour; Raft returns the term. Entries up to index `committed` are drawn solid.
     ///
-    /// The page keeps committed entries before `indices`, so compaction does not hide where logs diverged.
+    /// The web UI retains committed entries that precede `indices`, so compaction does not hide where logs diverged.
     pub fn show_log<T: Display + PartialEq>(
         &mut self,
         title: &str,
@@ -113,7 +113,7 @@ impl<P: Protocol> Context<'_, P> {
         }
     }
 
-    /// Begins an operation, which the page shows as a span with its messages. `id` must be unique among this peer's
+    /// Begins an operation, which the web UI shows as a span with its messages. `id` must be unique among this peer's
     /// in-flight operations. [Client](crate::plan::Clients) calls are shown automatically.
     pub fn begin_operation(&mut self, id: u64, description: impl Display) {
         self.publish(INVOKED, id, format_args!("{}", Field(description, LONG)));
@@ -161,7 +161,7 @@ impl<P: Protocol> Context<'_, P> {
         }
     }
 
-    /// Adds one of the [`NOTES`] to the trace, for a protocol in another process.
+    /// Adds one of the [`NOTES`] to the trace, on behalf of a protocol that runs in another process.
     #[doc(hidden)]
     #[inline]
     pub fn publish(&mut self, name: &'static str, value: u64, text: fmt::Arguments<'_>) {

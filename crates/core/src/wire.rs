@@ -19,7 +19,7 @@ pub trait Wire: Serialize + DeserializeOwned + Clone + std::fmt::Debug {
         "message"
     }
 
-    /// Returns the message's kind in earlier releases, if that kind was split. Faults can select it by either name.
+    /// Returns the kind that earlier releases used for this message. Faults can select messages by either kind.
     #[doc(hidden)]
     fn former_kind(&self) -> &'static str {
         self.kind()

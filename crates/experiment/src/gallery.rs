@@ -27,7 +27,7 @@ pub type Embedded = (&'static str, &'static str);
 pub struct Gallery {
     embedded: BTreeMap<&'static str, &'static str>,
     folders: Vec<PathBuf>,
-    /// The paths of single files, by experiment name.
+    /// The paths of individually added files, by experiment name.
     files: BTreeMap<String, String>,
     saved: Vec<(Experiment, Setup)>,
 }

@@ -10,7 +10,7 @@ use crate::program::resolved;
 use crate::write::quote;
 use crate::{Experiment, Kind, Mode, Parameter, Problem, Program, Setup, Values};
 
-/// Splits `file.py` or `file.py:Class` after the path.
+/// Splits `file.py` or `file.py:Class` into the path and the possibly empty `:Class` suffix.
 pub(crate) fn python_target(name: &str) -> Option<(&Path, &str)> {
     let (path, class) = name.split_at(name.rfind(".py")? + 3);
     (class.is_empty() || class.starts_with(':') && !class.contains(['/', '.'])).then_some((Path::new(path), class))
@@ -21,7 +21,7 @@ pub(crate) fn python(path: &Path, class: &str) -> Result<Experiment, Problem> {
     let code = read_text(path, 16)?;
     let target = quote(&format!("{}{class}", resolved(path).file_name().unwrap_or_default().display()));
     let lines = code.lines().filter_map(|line| line.split('#').next());
-    // Waiting for peers that never call `done` would fail every run.
+    // Use a fixed duration if the protocol never calls `done`, because waiting for it would fail every run.
     let stop = if lines.clone().any(|line| line.contains(".done(")) {
         r#"targets_met(within = "60s")"#
     } else {
@@ -47,7 +47,7 @@ pub(crate) fn python(path: &Path, class: &str) -> Result<Experiment, Problem> {
 "#
     );
     let experiment = Experiment::read(&stem(path), source, Some(path.into()))?;
-    // A missing parameter would be reported as the protocol's bug.
+    // Reject undeclared parameters now, because at run time the error would look like a bug in the protocol.
     let keys = lines.flat_map(|line| line.split("cx.config[").skip(1));
     let mut names = keys.filter_map(|key| key.strip_prefix(['"', '\''])?.split(['"', '\'']).next());
     match names.find(|name| experiment.parameter(name).is_none()) {
@@ -65,8 +65,8 @@ impl Experiment {
         self.path.as_ref().is_some_and(|path| path.extension().is_some_and(|it| it == "py"))
     }
 
-    /// Generates the experiment of the run that is saved at `path`. The source omits whatever an experiment file cannot
-    /// express, so pass `setup` to [`Gallery::with_saved`](crate::Gallery::with_saved) as well.
+    /// Generates an experiment from the run saved at `path`. An experiment file cannot express every setting, so also
+    /// pass `setup` to [`Gallery::with_saved`](crate::Gallery::with_saved).
     ///
     /// # Errors
     /// When the number of peers or the time limit is out of range.
@@ -105,7 +105,7 @@ impl Experiment {
     }
 }
 
-/// Declares a parameter with this default. The number of peers is fixed, because the faults name them.
+/// Declares a parameter with `value` as its default. `peers` cannot be changed, because faults refer to peer numbers.
 fn parameter(name: &str, value: &Value) -> Option<Parameter> {
     let (kind, default) = match value {
         Value::Count(count) => (Kind::Count, (*count).into()),

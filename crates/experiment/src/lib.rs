@@ -121,7 +121,7 @@ impl Experiment {
         Ok(experiment)
     }
 
-    /// The file's `topic`: its heading in the lab's gallery. Empty if it has none.
+    /// The file's `topic`: the heading under which the lab lists the experiment. Empty if it has none.
     #[must_use]
     pub fn topic(&self) -> String {
         language::define(&self.file(), &self.source).map(|definition| definition.topic).unwrap_or_default()
@@ -139,7 +139,7 @@ impl Experiment {
         language::define(&self.file(), &self.source).map(|definition| definition.allow).unwrap_or_default()
     }
 
-    /// Returns the parameter sets that a search cycles through from seed to seed. Each extends `chosen` with one
+    /// Returns the parameter sets that a search cycles through, one per seed. Each extends `chosen` with one
     /// combination of the file's `explore` values for the remaining parameters.
     #[must_use]
     pub fn variants(&self, chosen: &Values) -> Vec<Values> {

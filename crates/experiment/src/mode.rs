@@ -23,7 +23,7 @@ impl Mode {
     /// Every mode.
     pub const ALL: [Self; 2] = [Self::Sim, Self::Processes];
 
-    /// The name in files, on the page and on the command line.
+    /// The name in files, in the web UI and on the command line.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {

@@ -32,7 +32,7 @@ pub enum ProgramKind {
     Python,
     /// Any program that speaks the lock-step protocol.
     LockStep,
-    /// One process for each peer, with its own sockets and a reporter.
+    /// One process per peer, which uses its own sockets and sends its events over the reporter protocol.
     Reporter,
 }
 
@@ -57,8 +57,8 @@ impl Program {
 }
 
 impl Experiment {
-    /// Returns the experiment's external program. Only a file on disk may declare one: the same source in a recorded
-    /// run or a request yields `None`.
+    /// Returns the experiment's external program. Only a file on disk may declare one, so this returns `None` if the
+    /// source came from a recorded run or a request.
     #[must_use]
     pub fn program(&self) -> Option<Program> {
         let file = self.path.as_ref()?;

@@ -21,8 +21,8 @@ pub struct Written {
 }
 
 impl Experiment {
-    /// Writes this experiment with `values` as its defaults, and with the literal topology, plan and stop condition of
-    /// `setup`. `head` becomes a leading comment, and `stem` names the matrix file.
+    /// Formats this experiment as a file, with `values` as its defaults and with the topology, plan and stop condition
+    /// of `setup` as literals. `head` becomes a leading comment, and `stem` is the matrix file's base name.
     #[must_use]
     pub fn write(&self, head: &str, stem: &str, values: &Values, setup: &Setup) -> Written {
         self.write_seeded(head, stem, values, setup, None)
@@ -168,7 +168,7 @@ fn latency(latency: &Latency) -> String {
     }
 }
 
-/// Writes link conditions as a sum of parts; empty if there are none.
+/// Formats link conditions as terms joined by `+`. The result is empty if there are none.
 fn parts(conditions: &Conditions) -> String {
     let mut parts = Vec::new();
     if conditions.loss > 0.0 {
@@ -188,7 +188,7 @@ fn parts(conditions: &Conditions) -> String {
     parts.join(" + ")
 }
 
-/// Like `parts`, but writes `loss(0)` instead of an empty string.
+/// Like `parts`, but returns `loss(0)` instead of an empty string.
 fn parts_or_no_loss(conditions: &Conditions) -> String {
     let parts = parts(conditions);
     if parts.is_empty() { "loss(0)".into() } else { parts }
@@ -290,7 +290,7 @@ fn fault(fault: &Fault) -> String {
     }
 }
 
-/// Writes a parameter's new value in a `set()` fault.
+/// Formats a parameter's new value for a `set()` fault.
 fn change(value: &Value) -> String {
     match value {
         Value::Count(count) => count.to_string(),

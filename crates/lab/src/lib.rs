@@ -1,7 +1,7 @@
-//! The lab: the HTTP and WebSocket server behind the browser page, which starts, shows and plays back runs.
+//! The lab: the HTTP and WebSocket server behind the web UI, which starts, shows and plays back runs.
 //!
-//! Start with [`server::serve`], which takes [`server::LabOptions`] and serves the page and its API on loopback. A
-//! [`view::View`] aggregates a run's trace into the state that pages display, and [`compare`] compares runs.
+//! Start with [`server::serve`], which takes [`server::LabOptions`] and serves the web UI and its API on loopback. A
+//! [`view::View`] aggregates a run's trace into the state that the web UI displays, and [`compare`] compares runs.
 //!
 //! Systems extend the lab with routes for their running servers ([`server::status`]) and with external networks to join
 //! ([`networks`]). Programs in other languages send their events through the [`reporter`] protocol.

@@ -117,7 +117,7 @@ impl AdmissionPolicy {
     pub fn revoke(&self, by: PeerKey, keys: impl IntoIterator<Item = PeerKey>) -> Vec<PeerKey> {
         let mut state = self.state();
         let capacity = REVOKED_MAX.saturating_sub(state.revoked_by(by).count());
-        // Issuers repeat their whole list, so only new keys count against the limit.
+        // Issuers resend their whole revocation list, so only new keys count against the limit.
         keys.into_iter().filter(|&key| state.revoked.insert((by, key))).take(capacity).for_each(drop);
         let out =
             |(key, chain): (&PeerKey, &CapabilityChain)| state.check(chain, key, Right::Write).is_err().then_some(*key);

@@ -43,7 +43,7 @@ struct Grant {
     right: Right,
     /// The expiry time in seconds since the Unix epoch, exclusive.
     until: u64,
-    /// Whether this is a bearer grant, which the holder of the key's secret may delegate once.
+    /// Whether this is a bearer grant, which anyone who has the grantee's private key may delegate one level further.
     is_open: bool,
     /// Signed by the previous grantee, or by the founder if this is the first grant.
     signature: Signature,

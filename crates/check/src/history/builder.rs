@@ -39,7 +39,7 @@ impl Builder {
         self
     }
 
-    /// Records that the last replica added obtained `received` by state transfer and then executed `executed`.
+    /// Extends the most recently added replica: it obtains `received` by state transfer, then executes `executed`.
     pub fn received(&mut self, received: &[(u64, u64)], executed: &[(u64, u64)]) -> &mut Self {
         if let Some(replica) = self.history.replicas.last_mut() {
             replica.steps.push(Step::Received(ids(received).collect()));

@@ -42,7 +42,7 @@ pub(super) struct Index<'a> {
     pub key: Vec<u32>,
     /// Each key's writes, grouped by chain and in chain order.
     pub writes: Vec<Vec<(u32, Vec<Node>)>>,
-    /// The candidates of each ambiguous read: [`Source::Initial`] or writes.
+    /// The possible sources of each ambiguous read. Each is a write or [`Source::Initial`].
     pub ambiguous: BTreeMap<Node, Vec<Source>>,
     /// Maps each pending, unobserved update to its session predecessor. These updates are omitted from `operations`.
     pub unseen: BTreeMap<OperationId, Option<Node>>,
@@ -121,7 +121,7 @@ impl<'a> Index<'a> {
         }
     }
 
-    /// Appends an operation to the chain of `behind`, or starts a new chain with it.
+    /// Appends an operation to the chain that contains `behind`, or starts a new chain if `behind` is `None`.
     fn push(&mut self, operation: &'a Operation, behind: Option<Node>, before: Option<Node>) -> Node {
         let node = self.operations.len() as Node;
         let chain = behind.map_or_else(

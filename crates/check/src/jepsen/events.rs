@@ -264,7 +264,7 @@ impl Pairing {
         if let Type::Completion(outcome) = kind {
             let is_nil_read = outcome == Outcome::Ok && !has_value && operation.is_read();
             history.complete(process, outcome, event.value, time);
-            // JSON writers often omit nulls, but an unknown field new in the completion may be a misnamed `value`.
+            // JSON writers often omit nulls, but an unknown field that the invocation lacks may be a misnamed `value`.
             let added = event.unknown & !self.fields[index].1;
             self.fields[index].1 |= event.unknown;
             if is_nil_read && added != 0 {

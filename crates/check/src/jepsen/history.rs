@@ -43,7 +43,7 @@ pub struct Operation {
     pub process: i64,
     /// The function, such as `read`.
     pub f: String,
-    /// The field `key`, if there is one.
+    /// The event's `key` field, if it has one.
     pub key: Option<Datum>,
     /// The invocation's value.
     pub argument: Datum,

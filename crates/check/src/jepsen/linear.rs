@@ -154,7 +154,7 @@ fn witness<'a, 'c, S: Specification<'a>>(
     let is_from_start = suffix.is_none();
     calls = suffix.unwrap_or(calls);
 
-    // Relax reads first: most updates are then unobserved, which makes the remaining searches cheap.
+    // Make reads optional first: most updates are then unobserved, which makes the remaining searches cheap.
     let mut candidates: Vec<usize> = required(&calls).collect();
     candidates.drain(..candidates.len().saturating_sub(WITNESS_OPERATIONS_MAX));
     candidates.sort_by_key(|&index| !S::reads(calls[index].access));

@@ -30,7 +30,7 @@ pub(super) fn read(text: &str, events: &mut Events) -> Result<(), BadInput> {
             for name in ["process", "type", "f", "value"] {
                 reader.value(0).and_then(|value| events.set(&mut event, name, value)).map_err(|text| wrong(&text))?;
             }
-            // Jepsen appends the field `error`.
+            // Jepsen may log an `error` field after the value.
             let rest = reader.rest().trim();
             if find(rest).is_some() {
                 return Err(wrong("this line has a second event; put each on a line of its own"));

@@ -49,7 +49,7 @@ struct Txns<'a> {
     graph: Graph,
     /// All anomalies, whether or not the consistency models allow them.
     found: Analysis,
-    /// The anomalies, if any, that the inferred dependencies cannot rule out.
+    /// Describes the anomalies, if any, that the inferred dependencies cannot rule out.
     unknown: Option<String>,
 }
 

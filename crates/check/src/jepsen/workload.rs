@@ -152,13 +152,13 @@ impl Monitor for Recorder {
         self.is_decided = analysis.undecided.is_none();
         if let Some(anomaly) = analysis.anomalies.first() {
             let operations = anomaly.operations.iter().map(|&index| &self.history.operations[index]);
-            // The other elements that a set's read returns are unrelated to the anomaly.
+            // Omit the result of a set read, because most of its elements are unrelated to the anomaly.
             let is_set = matches!(self.checker.model, Model::Set | Model::SetFull);
             let label = |it: &Operation| if is_set && it.is_read() { it.f.clone() } else { it.label() };
             let calls: Vec<String> = operations.map(|it| format!("#{} {}", it.id, label(it))).collect();
             return Err(format!("{}: {}: {}", anomaly.name, anomaly.text, calls.join(", ")));
         }
-        // A short run without reads is not a failure, but a search that exceeded its limit is.
+        // An undecided verdict fails the run only if the search exceeded its limit, not if the history lacks reads.
         let why = analysis.undecided.filter(|_| analysis.is_over_limit);
         why.map_or(Ok(()), |why| Err(format!("undecided: {}", why.trim_end_matches(RAISE_LIMIT))))
     }

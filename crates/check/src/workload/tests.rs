@@ -82,7 +82,7 @@ fn session_checkers_run_on_recorded_workloads() {
     assert!(unknown[0].ends_with("implement Workload::kind"), "{unknown:?}");
 }
 
-/// Returns the violation of sequential calls, each given as `ID OPERATION REPLY`.
+/// Makes these calls sequentially and returns the first violation's text. Each call is `ID OPERATION REPLY`.
 fn violation(property: Property<Nothing>, calls: &[&str]) -> String {
     let mut checker = TraceChecker::new(&[property]);
     for call in calls {

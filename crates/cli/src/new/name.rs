@@ -1,6 +1,6 @@
 //! Validates the name of a new crate.
 
-/// Longer names make paths and pages hard to read.
+/// The maximum length of a name. Longer names make paths and the web UI hard to read.
 const LENGTH_MAX: usize = 40;
 
 /// Names that Cargo rejects, or that would shadow a dependency of the new crate.

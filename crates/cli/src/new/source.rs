@@ -95,9 +95,9 @@ fn from_install_list(list: &str) -> Option<Source> {
         return Some(Source::Registry { version: version.into(), name: Some(name.trim_end_matches('`').into()) });
     }
     let (url, rev) = source.rsplit_once('#')?;
-    // The query names a branch or tag, which the revision replaces.
+    // Drop the URL's query string: it names a branch or tag, and `rev` already pins the commit.
     let (scheme, rest) = url.split('?').next()?.split_once("://")?;
-    // A password or access token must not end up in a manifest. An SSH user name is part of the address.
+    // Strip HTTP credentials, which must not end up in a manifest. Keep an SSH user name, which the address needs.
     let login = rest.split('/').next()?.rfind('@').filter(|_| scheme.starts_with("http"));
     let rest = login.map_or(rest, |at| &rest[at + 1..]);
     Some(Source::Git { url: format!("{scheme}://{rest}"), rev: Some(rev.into()) })

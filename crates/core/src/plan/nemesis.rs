@@ -89,8 +89,8 @@ impl FaultKind {
     }
 }
 
-/// Clients that call the protocol's [operations](crate::Launch::operation). Each waits for one call to complete, pauses
-/// briefly, and makes the next at a random peer.
+/// Clients that call the protocol's [operations](crate::Launch::operation). Each client waits for its call to complete,
+/// pauses briefly, and sends its next call to a random peer.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Clients {
     /// The number of clients.

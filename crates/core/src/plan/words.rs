@@ -33,7 +33,7 @@ pub fn trimmed(number: f64) -> String {
 }
 
 impl Fault {
-    /// Like `to_string`, but lists all sides of a partition of numbered peers, in a run of up to 1,000 `peers`.
+    /// Like `to_string`, but lists every side of a partition if it names peers by number and `peers` is at most 1,000.
     #[must_use]
     pub fn describe(&self, peers: u32) -> String {
         let Self::Partition { groups } = self else { return self.to_string() };

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};
 
-/// Large enough for a whole gallery, which the lab evaluates on every page load.
+/// The cache's capacity. It fits all experiments, which the lab evaluates whenever the web UI loads.
 const ENTRIES_MAX: usize = 128;
 /// Larger texts and results are not cached.
 const BYTES_MAX: usize = 256 << 10;

@@ -39,7 +39,7 @@ pub(crate) enum Stop {
     TimeLimit(Duration),
 }
 
-/// The parts of a network, combined with `+`. Missing parts default to a fault-free network.
+/// Network settings that an experiment combines with `+`. Omitted settings default to a fault-free network.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Parts {
     pub(crate) latency: Option<LatencyPart>,
@@ -55,12 +55,12 @@ pub(crate) struct Parts {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum LatencyPart {
     Given(Latency),
-    /// The name of a matrix file beside the experiment, and the unit of its numbers.
+    /// The name of a matrix file in the experiment's directory, and the unit of its numbers.
     File(String, Option<Unit>),
 }
 
 impl Parts {
-    /// Merges two sets of parts.
+    /// Merges two sets of network settings.
     ///
     /// # Errors
     /// Returns the name of a part that both sets specify.
@@ -79,7 +79,7 @@ impl Parts {
         })
     }
 
-    /// Returns the link conditions: all parts except the latency.
+    /// Returns the link conditions: all settings except the latency.
     pub(crate) fn conditions(&self) -> Conditions {
         let (reordering, reordering_by) = self.reordering.unwrap_or_default();
         Conditions {

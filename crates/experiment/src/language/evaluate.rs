@@ -165,7 +165,7 @@ fn run<R: Send>(
         bounded::replace_operators(&mut ast);
         Module::with_temp_heap(|module| {
             let mut eval = Evaluator::new(&module);
-            // The garbage collector cannot see the references to the arguments of `experiment()`.
+            // Disable the garbage collector, which cannot see our references to the arguments of `experiment()`.
             eval.disable_gc();
             eval.set_max_tick_count(STEPS_MAX).map_err(starlark::Error::new_other)?;
             eval.set_max_heap_size(HEAP_MAX).map_err(starlark::Error::new_other)?;
@@ -258,12 +258,12 @@ fn problem(file: &str, error: &starlark::Error) -> Problem {
     problem
 }
 
-/// Rewords a syntax error at an operator of another language. The parser may have accepted the start of the operator.
+/// Improves a syntax error caused by another language's operator. `column` may point into the middle of the operator.
 fn blame_foreign_operator(problem: &mut Problem, line: &str, column: usize) {
     let is_condition =
         problem.message.ends_with("'else'") || matches!(line.split_whitespace().next(), Some("if" | "elif"));
     for (start, (offset, _)) in line.char_indices().enumerate().take(column + 1).skip(column.saturating_sub(2)) {
-        // Outside of a condition, an unexpected "=" more likely follows a missing bracket.
+        // Outside a condition, an unexpected "=" is more likely caused by a missing bracket.
         if let Some((operator, advice)) = foreign::operator(&line[offset..])
             && start + operator.len() > column
             && (operator != "=" || is_condition)

@@ -73,7 +73,7 @@ fn track_nesting(token: &Token, counts: &mut Vec<usize>, elifs: &mut usize) -> O
     if *elifs > ELIF_MAX {
         return Some(format!("there are more than {ELIF_MAX} elif branches"));
     }
-    // An open bracket costs more, because the parser recurses through every precedence level.
+    // An open bracket weighs more than a token, because the parser recurses through every precedence level.
     let weight = counts.iter().sum::<usize>() + 5 * counts.len();
     (weight > NESTING_MAX).then(|| "the code is nested too deeply".into())
 }

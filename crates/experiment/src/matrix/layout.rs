@@ -15,7 +15,7 @@ pub(super) struct Grid {
 
 pub(super) fn grid(mut rows: Vec<Row>) -> Result<Grid, String> {
     let has_number = |row: &Row| row.cells.iter().any(|cell| matches!(cell, Cell::Number(_)));
-    // A title may have a number in it, such as a year.
+    // Detect title rows. They are mostly words, but may contain a number such as a year.
     let is_prose = |row: &Row| {
         let count = |is: fn(&Cell) -> bool| row.cells.iter().filter(|cell| is(cell)).count();
         let (words, numbers) = (count(|cell| cell.text().is_some()), count(|cell| matches!(cell, Cell::Number(_))));
@@ -83,7 +83,7 @@ fn list(rows: &[Row]) -> Result<Grid, String> {
 }
 
 fn matrix(mut rows: Vec<Row>, header: &[&str]) -> Result<Grid, String> {
-    // The first text column holds the names, in any position. Further text columns are remarks.
+    // The first all-text column, wherever it is, holds the site names. Later text columns are ignored.
     let mut text_columns = (0..rows[0].cells.len())
         .filter(|&column| rows.iter().all(|row| row.cells.get(column).and_then(Cell::text).is_some()));
     if let (Some(names), remarks) = (text_columns.next(), text_columns.rev().collect::<Vec<_>>()) {
@@ -119,7 +119,7 @@ fn matrix(mut rows: Vec<Row>, header: &[&str]) -> Result<Grid, String> {
     if names.is_empty() && header.len() == sites {
         names = header.iter().map(ToString::to_string).collect();
     }
-    // A spreadsheet's rows may have been sorted without its columns.
+    // Reorder the columns to match the rows, because a spreadsheet may have been sorted by row only.
     let columns: Vec<&str> = header.iter().copied().filter(|column| names.iter().any(|name| name == column)).collect();
     let order: Vec<usize> = names.iter().filter_map(|name| columns.iter().position(|column| column == name)).collect();
     if columns.len() == sites && order.iter().collect::<BTreeSet<_>>().len() == sites {
@@ -152,7 +152,7 @@ fn has_numbered_header(rows: &[Row]) -> bool {
             is_sequence(columns)
         }
         [Cell::Empty] if inner(0, 0).is_some() => is_repeated,
-        // `0,1,2,3` could be a site's latencies. Treat it as a header if that grossly violates the triangle inequality.
+        // `0,1,2,3` is ambiguous. It is a header if, read as latencies, it grossly violates the triangle inequality.
         _ => {
             let is_detour = |from, to| inner(from, to).is_some_and(|time| time > 2.0 * (from + to + 2) as f64);
             is_repeated && is_sequence(columns) && (0..rows.len()).any(|from| (0..from).any(|to| is_detour(from, to)))

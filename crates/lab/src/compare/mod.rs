@@ -43,7 +43,7 @@ pub struct Compared {
 pub struct Difference {
     /// The ID of the run that diverges from the baseline.
     pub with: String,
-    /// Number of matching events before the difference, in the whole run or at the affected peer.
+    /// Number of matching events before the difference: in the whole run, or at the affected peer if aligned per peer.
     pub n: u64,
     /// The time of the baseline's event in seconds, or of the other run's event if the baseline has none.
     pub t: f64,
@@ -59,7 +59,7 @@ pub struct Difference {
     pub aligned: Aligned,
 }
 
-/// Compares recorded runs, given one meter per run. Slow, because it reads all events.
+/// Compares recorded runs. `meters` holds each run's metrics. This is slow, because it reads all events.
 #[must_use]
 pub fn compare(runs: &[(RunLine, Run)], meters: &mut [Meter]) -> Compared {
     let mut compared = Compared {

@@ -76,7 +76,7 @@ fn series<'a>(metrics: &'a Metrics, id: &str) -> Option<&'a Series> {
     metrics.series.iter().find(|series| series.id == id)
 }
 
-/// Returns a counter's total: its rate times the width of the single column.
+/// Returns a counter's total: its rate times the width of the one time bucket, which spans the whole run.
 fn counter_total(metrics: &Metrics, id: &str) -> Option<f64> {
     let rates = series(metrics, id)?.values.iter().flatten();
     // The count is an integer, so round away the floating-point error.

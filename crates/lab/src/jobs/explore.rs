@@ -1,4 +1,4 @@
-//! The exploration job: reports one status letter per seed, then shrinks, records and saves the first failure.
+//! The exploration job: reports each seed's status as a letter, then shrinks, records and saves the first failure.
 
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
@@ -101,7 +101,7 @@ impl ExploreJob {
         }
     }
 
-    /// Records the shrunk run, so that the page can open it at the violating event.
+    /// Records the shrunk run, so that the web UI can open it at the violating event.
     fn record_failure(&self, job: &Job, workbench: &Workbench, failure: &Failure, dirs: &OutputDirs) {
         let order = Order {
             seed: failure.seed,
@@ -134,7 +134,7 @@ impl ExploreJob {
         }));
     }
 
-    /// Returns the job's status for the page.
+    /// Returns the job's status for the web UI.
     pub(crate) fn json(&self, job: &Job) -> Value {
         let status = self.lock();
         let failing = |(&letter, seed): (&u8, u64)| (letter != NOT_YET && letter != b'c').then_some(seed);

@@ -1,4 +1,4 @@
-//! Background jobs that the page polls: seed exploration and parameter sweeps.
+//! Background jobs that the web UI polls: seed exploration and parameter sweeps.
 //!
 //! Each job runs on its own thread and does the same work as the command line. A flag cancels it, and its state is
 //! behind a lock that is held only briefly.
@@ -117,7 +117,7 @@ impl Jobs {
         Ok(job)
     }
 
-    /// Returns the job with this ID or link name.
+    /// Returns the job with this ID or permalink name.
     pub(crate) fn find(&self, id: &str) -> Option<Arc<Job>> {
         self.lock().jobs.values().find(|job| job.id == id || job.link() == id).cloned()
     }
@@ -222,7 +222,7 @@ impl Job {
     }
 }
 
-/// Returns the number of worker threads for a job, leaving one core for the lab and its pages.
+/// Returns the number of worker threads for a job, leaving one core for the lab and the browser.
 pub(crate) fn threads() -> u32 {
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     u32::try_from(cores).unwrap_or(u32::MAX).saturating_sub(1).max(1)

@@ -39,7 +39,7 @@ impl SweepJob {
         Ok(())
     }
 
-    /// Returns the job's status for the page.
+    /// Returns the job's status for the web UI.
     pub(crate) fn json(&self, job: &Job) -> Value {
         let runs = self.lock().clone();
         let swept = self.sweep.summary(&runs, job.state() == super::State::Stopped);

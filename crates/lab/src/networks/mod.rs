@@ -61,8 +61,8 @@ pub type ListenFuture = Pin<Box<dyn Future<Output = Result<(), String>>>>;
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct JoinRequest {
-    /// The network's address: a broker URL, which may contain a password, or the contact that a program prints for
-    /// others to join.
+    /// The network's address: a broker URL, which may contain a password, or the contact string that a running program
+    /// prints.
     #[doc(alias = "address")]
     pub place: Secret,
     /// The snoop mode: which networks to listen to.

@@ -39,7 +39,7 @@ struct Shared {
 }
 
 impl Playback {
-    /// Opens a recording and reads it on a background thread. Pages can watch while it loads.
+    /// Opens a recording and reads it on a background thread. Browser clients can watch while it loads.
     pub fn open(run: Run) -> Arc<Self> {
         let playback = Self::new(run);
         let reader = std::thread::Builder::new().name("reads a recording".into());
@@ -110,7 +110,7 @@ impl Playback {
     }
 }
 
-/// Returns a run's parameters, plan and input values for the page.
+/// Returns a run's parameters, plan and input values for the web UI.
 pub(crate) fn settings(file: &RunFile) -> Value {
     json!({ "parameters": file.parameters, "plan": random_draws::plan(file), "values": file.values })
 }

@@ -1,4 +1,4 @@
-//! One page's playback position in a run: seek, step and play.
+//! One browser client's playback position in a run: seek, step and play.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant as Wall};
@@ -40,10 +40,10 @@ pub(crate) enum TickResult {
     CaughtUp,
 }
 
-/// One page's playback position in a recording.
+/// One browser client's playback position in a recording.
 pub(crate) struct Player {
     playback: Arc<Playback>,
-    /// The run's summary, under the ID that the page uses.
+    /// The run's summary, under the ID that the browser client uses.
     line: RunLine,
     view: View,
     page: usize,
@@ -58,7 +58,7 @@ pub(crate) struct Player {
     holds_time: bool,
     /// Whether a `hello` message is due.
     needs_hello: bool,
-    /// The position last sent to the page.
+    /// The position last sent to the browser client.
     last_sent: Option<Playhead>,
 }
 
@@ -145,7 +145,7 @@ impl Player {
         self.begin();
     }
 
-    /// Subscribes the page to a newly restored view.
+    /// Subscribes the browser client to a newly restored view.
     fn begin(&mut self) {
         self.view.set_playback(self.line.clone());
         self.page = self.view.open();
@@ -185,13 +185,13 @@ impl Player {
         TickResult::Continue
     }
 
-    /// Sets the peer groups that the page has expanded.
+    /// Sets the peer groups that the browser client has expanded.
     pub fn focus(&mut self, groups: &[u32]) {
         self.focus = groups.iter().copied().take(crate::view::FOCUS_MAX).collect();
         self.view.focus(self.page, &self.focus);
     }
 
-    /// Returns the `hello` message as JSON if the page must reset. The following frames then carry the full state.
+    /// Returns the `hello` message as JSON if the browser client must reset. The next frames then carry the full state.
     pub fn hello(&mut self) -> Option<String> {
         std::mem::take(&mut self.needs_hello).then(|| self.view.hello())
     }

@@ -1,11 +1,11 @@
-//! Resolves a fault plan's random peer selections for the page, which has no access to the seeded RNG.
+//! Resolves a fault plan's random peer selections for the web UI, which has no access to the seeded RNG.
 
 use rumormill_core::plan::Peers;
 use rumormill_trace::RunFile;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-/// Maximum number of peers listed across all draws of a plan; draws that exceed it are left unresolved.
+/// Maximum total number of peers listed for a plan's random selections. Selections beyond it stay unresolved.
 const PEERS_MAX: usize = 100_000;
 
 /// Returns the plan as JSON, adding to each `random` selection the `peers` that it resolves to in the run.

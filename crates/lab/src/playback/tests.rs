@@ -103,7 +103,7 @@ fn late_events_are_merged_in_time_order() {
     assert_eq!(again.lock().checkpoints.counts(), playback.lock().checkpoints.counts());
 }
 
-/// Returns all frames that a newly connected page receives.
+/// Returns all frames that a newly connected browser client receives.
 fn all_frames(view: &mut View) -> Vec<String> {
     let page = view.open();
     view.focus(page, &[0, 7, 999]);

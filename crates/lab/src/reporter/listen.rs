@@ -128,7 +128,7 @@ impl Connection {
     async fn serve(mut self, mut socket: TcpStream) -> io::Result<()> {
         let mut parser = Parser::default();
         let mut chunk = vec![0; CHUNK_BYTES];
-        // A placeholder until the client joins a session. Its sender stays alive so that `end` keeps waiting.
+        // Until the client joins a session, wait on a placeholder channel. Keep its sender alive so that `end` blocks.
         let (_placeholder, mut ended) = watch::channel(None);
         loop {
             tokio::select! {

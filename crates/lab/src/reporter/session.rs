@@ -26,7 +26,7 @@ pub struct Session {
     peers: Vec<Peer>,
     numbers: BTreeMap<i64, u32>,
     clients: BTreeMap<Client, Ids>,
-    /// Number of claimed peers that have neither ended nor crashed.
+    /// Number of claimed peers (those that a client reports for) that have neither ended nor crashed.
     open: u32,
     /// Number of peers that sent END.
     ended: u32,
@@ -34,7 +34,7 @@ pub struct Session {
     skipped: u64,
 }
 
-/// The numbers of the peers that a client has claimed.
+/// The numbers of the peers that a client reports for.
 type Ids = BTreeSet<u32>;
 
 #[derive(Debug, Default)]

@@ -23,7 +23,7 @@ pub(crate) struct Meters {
 
 struct Entry {
     name: String,
-    /// Locked during the read, so that concurrent requests read the recording only once.
+    /// Held while the recording is read, so that concurrent requests read it only once.
     read: Mutex<Option<Read>>,
 }
 

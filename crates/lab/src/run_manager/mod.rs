@@ -93,7 +93,7 @@ impl RunManager {
         Ok(run)
     }
 
-    /// Looks up a run by ID, link name or recording name.
+    /// Looks up a run by ID, permalink name or recording name.
     ///
     /// # Errors
     /// Fails if there is no such run, or if its recording cannot be read.

@@ -54,7 +54,7 @@ impl Recordings {
         lines
     }
 
-    /// Opens the named recording. Events load on a background thread; pages can subscribe before loading ends.
+    /// Opens the named recording. Events load on a background thread; browser clients can subscribe meanwhile.
     ///
     /// # Errors
     /// Fails if there is no such recording, or if its description cannot be read.
@@ -82,7 +82,6 @@ impl Recordings {
         });
     }
 
-    /// Closes all open recordings.
     pub fn close(&self) {
         self.lock().drain(..).for_each(|(_, playback)| playback.close());
     }

@@ -1,4 +1,4 @@
-//! Authentication and origin checks, which restrict access to the lab's own pages and to holders of its token.
+//! Authentication and origin checks, which restrict access to the lab's own web UI and to holders of its token.
 //!
 //! The lab listens on loopback, but any page in the user's browser can send requests there. A request must therefore
 //! name the lab's own host (against DNS rebinding), must not come from another origin (against cross-site requests)

@@ -1,4 +1,4 @@
-//! Serves the page's static files, which are embedded in the binary.
+//! Serves the web UI's static files, which are embedded in the binary.
 
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_NONE_MATCH};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri};

@@ -1,4 +1,4 @@
-//! The messages that a page sends on a run's WebSocket.
+//! The messages that a browser client sends on a run's WebSocket.
 
 use rumormill_core::Instant;
 use rumormill_core::trace::EventId;
@@ -11,7 +11,7 @@ use crate::view::FOCUS_MAX;
 /// The range of playback speeds, in run seconds per wall-clock second.
 const SPEED: std::ops::RangeInclusive<f64> = 0.01..=1000.0;
 
-/// A request from a page that watches a run.
+/// A request from a browser client that watches a run.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum ClientMessage {
     /// Seeks or steps to a position.

@@ -62,7 +62,7 @@ impl ApiError {
 
 impl From<Problem> for ProblemJson {
     fn from(problem: Problem) -> Self {
-        // The page's error format has no file field, so the file name goes into the message.
+        // The API's error format has no file field, so the file name goes into the message.
         let message = match &problem.file {
             Some(file) => format!("{file}: {}", problem.message),
             None => problem.message,

@@ -14,8 +14,8 @@ use super::error::ApiError;
 /// Maximum number of violations that are explained.
 const EXPLAINED_MAX: usize = 5;
 
-/// `GET /api/runs/{id}/failure`: for each violation, its event, the peers involved and an HTML explanation.
-/// `outcome` has the same for a run that failed without a violation.
+/// `GET /api/runs/{id}/failure`: for each violation, its event, the peers involved and an HTML explanation. If the run
+/// failed without a violation, the response has these details under `outcome`.
 pub(super) async fn failure(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> Result<Response, ApiError> {
     lab.work(move |lab| {
         let run = lab.history.run(lab, &id)?;
@@ -32,7 +32,7 @@ fn to_json(property: Option<&str>, Explanation { event, peers, html, .. }: &Expl
     json!({ "property": property, "event": event.map(|event| event.0.to_string()), "peers": peers, "html": html })
 }
 
-/// `GET /api/runs/{id}/report.html`: the report as a download. It is rendered again, so that old runs get a replayable one.
+/// `GET /api/runs/{id}/report.html`: downloads the report, regenerated so that even an old run's can be replayed.
 pub(super) async fn report(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> Result<Response, ApiError> {
     let html = lab.work(move |lab| lab.history.run(lab, &id).map(|run| rumormill_trace::report(&run))).await??;
     Ok(([(CONTENT_DISPOSITION, "attachment; filename=\"report.html\"")], Html(html)).into_response())

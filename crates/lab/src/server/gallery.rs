@@ -118,7 +118,7 @@ fn warnings(resolved: &Resolved) -> Vec<Warning> {
     grouped.into_iter().chain(notes).collect()
 }
 
-/// Rejects file paths: a page may name only experiments in the gallery.
+/// Rejects file paths: a browser client may name only experiments in the gallery.
 pub(super) fn require_name(experiment: String) -> Result<String, Problem> {
     if rumormill_experiment::Gallery::is_file_name(&experiment) || experiment.contains(['/', '\\']) {
         return Err(Problem::field("experiment", "expected the name of an experiment, not a file"));

@@ -1,4 +1,4 @@
-//! Security headers for every response. They allow only the browser features that the page needs.
+//! Security headers for every response. They allow only the browser features that the web UI needs.
 
 use axum::extract::Request;
 use axum::http::HeaderValue;

@@ -63,7 +63,7 @@ impl History {
         Ok(run)
     }
 
-    /// Returns the charts at the end of the recording. Active runs are read incrementally, because pages poll them.
+    /// Returns the charts at the end of the recording. Active runs are read incrementally, because clients poll them.
     pub(super) fn charts(&self, run: &Run) -> Charts {
         let (name, mut followed) = (&run.file().name, lock(&self.followed));
         let known = followed.iter().position(|(known, _)| known == name).and_then(|index| followed.remove(index));

@@ -1,4 +1,4 @@
-//! The WebSocket on which a page receives a run's live updates or its playback.
+//! The WebSocket that streams a run's live updates or its playback to a browser client.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::playback::{Player, Target, TickResult};
 use crate::run_manager::Found;
 use crate::view::{View, Watcher};
 
-/// Maximum number of concurrently connected pages.
+/// Maximum number of concurrently connected browser clients.
 pub(crate) const PAGES_MAX: usize = 64;
 
 /// Maximum size of a client message.
@@ -23,21 +23,21 @@ pub(crate) const MESSAGE_BYTES_MAX: usize = 4096;
 /// Maximum number of client messages handled in one batch.
 const CLIENT_MESSAGES_MAX: usize = 256;
 
-/// Minimum interval between frames, which limits a page to 20 frames per second.
+/// Minimum interval between frames, which limits a browser client to 20 frames per second.
 const FRAME_GAP: Duration = Duration::from_millis(50);
 
-/// The bandwidth limit per page.
+/// The bandwidth limit per browser client.
 const BYTES_PER_SECOND: f64 = 1_000_000.0;
 
-/// A page is disconnected if a send to it blocks for longer than this.
+/// A browser client is disconnected if a send to it blocks for longer than this.
 const SEND_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// One connected page and its position in the run.
+/// One connected browser client and its position in the run.
 pub(super) struct Page {
     lab: Arc<Lab>,
     found: Arc<Found>,
     source: Source,
-    /// The peer groups that the page has expanded.
+    /// The peer groups that the browser client has expanded.
     focus: Vec<u32>,
     /// Whether the live view's `hello` message is due.
     needs_hello: bool,
@@ -55,7 +55,7 @@ enum Source {
 }
 
 impl Page {
-    /// Creates a page that watches the run's latest state.
+    /// Creates the state of a browser client that follows the live run.
     pub fn new(lab: Arc<Lab>, found: Found) -> Self {
         let watcher = found.view().watch();
         Self {
@@ -68,7 +68,7 @@ impl Page {
         }
     }
 
-    /// Streams frames to the page and handles its messages, until it disconnects or the lab shuts down.
+    /// Streams frames to the browser client and handles its messages, until it disconnects or the lab shuts down.
     pub async fn serve(mut self, mut socket: WebSocket, mut is_closing: watch::Receiver<bool>) {
         let mut next = Instant::now();
         loop {
@@ -108,7 +108,7 @@ impl Page {
         Some(self.pending_messages())
     }
 
-    /// Returns the pending messages for the page: `hello` if it is due, then a frame of changes.
+    /// Returns the pending messages for the browser client: `hello` if it is due, then a frame of changes.
     fn pending_messages(&mut self) -> Vec<String> {
         let (hello, frame) = match &mut self.source {
             Source::Live(watcher) => {
@@ -121,7 +121,7 @@ impl Page {
         hello.into_iter().chain(frame).collect()
     }
 
-    /// Handles the page's messages and returns an error frame for each failure.
+    /// Handles the browser client's messages and returns an error frame for each failure.
     async fn handle_messages(&mut self, client_messages: Vec<Result<ClientMessage, String>>) -> Vec<String> {
         let mut messages = Vec::new();
         for client_message in drop_superseded(client_messages) {
@@ -203,7 +203,7 @@ impl Page {
         Some(done)
     }
 
-    /// Returns a frame that reports a failed request and the page's current time.
+    /// Returns a frame that reports a failed request and the browser client's current time.
     fn problem(&self, problem: &str) -> String {
         let t = match &self.source {
             Source::Live(watcher) => View::clock(&watcher.view().lock()).as_secs_f64(),
@@ -213,7 +213,7 @@ impl Page {
         json!({ "type": "frame", "t": t, "problem": problem }).to_string()
     }
 
-    /// Sends a live page one last frame, then closes the socket.
+    /// Sends a final frame if the client follows the live run, then closes the socket.
     async fn close_gracefully(mut self, mut socket: WebSocket) {
         if matches!(self.source, Source::Live(_)) {
             for message in self.pending_messages() {
@@ -243,7 +243,7 @@ fn drop_superseded(client_messages: Vec<Result<ClientMessage, String>>) -> Vec<R
         .collect()
 }
 
-/// Receives the page's next message and any others already queued; `None` when the page has disconnected.
+/// Receives the browser client's next message and any others already queued; `None` when the client has disconnected.
 async fn client_messages(
     first: Option<Result<Message, axum::Error>>,
     socket: &mut WebSocket,

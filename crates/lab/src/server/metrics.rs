@@ -98,7 +98,7 @@ impl Choice {
 fn chosen(lab: &Lab, id: &str, choice: &Choice) -> Result<Metrics, ApiError> {
     let mut metrics = match lab.manager.find(id)? {
         Found::Live(run) => {
-            // An active run's clock may be past its last event.
+            // Extend the series to the run's current time, which may be later than its last event.
             let until = run.view.lock().run().virtual_seconds;
             run.meter().metrics(choice.width, instant(until))
         }

@@ -1,4 +1,4 @@
-//! The lab's server: the page, its HTTP API, and the WebSockets that stream runs. It listens on loopback only.
+//! The lab's server: the web UI, its HTTP API, and the WebSockets that stream runs. It listens on loopback only.
 
 mod access;
 mod assets;
@@ -65,7 +65,7 @@ const WORKERS: usize = 4;
 /// The configuration of a lab.
 #[derive(Clone)]
 pub struct LabOptions {
-    /// The loopback address that pages connect to. Port 0 picks a free port.
+    /// The loopback address that browser clients connect to. Port 0 picks a free port.
     pub listen: SocketAddr,
     /// The loopback address for the reporter's line protocol; `None` disables it.
     pub reporter: Option<SocketAddr>,
@@ -129,7 +129,7 @@ pub(crate) struct Lab {
     jobs: Jobs,
     workbench: Workbench,
     is_closing: watch::Sender<bool>,
-    /// Limits the number of connected pages.
+    /// Limits the number of connected browser clients.
     pages: Arc<Semaphore>,
     /// Limits the number of concurrent blocking tasks.
     workers: Semaphore,
@@ -210,7 +210,7 @@ impl Serving {
         self.lab.access.token()
     }
 
-    /// Returns the page's URL, including the token.
+    /// Returns the web UI's URL, including the token.
     #[must_use]
     pub fn address(&self) -> String {
         format!("http://{}/?token={}", self.listen, self.lab.access.token())
@@ -245,7 +245,7 @@ impl Serving {
         self.reporter.as_ref().map(Reporter::address)
     }
 
-    /// Starts a run, as the page does, and returns its ID.
+    /// Starts a run, as the web UI does, and returns its ID.
     ///
     /// # Errors
     /// Fails if the run request is invalid or too many runs are active.
@@ -255,7 +255,7 @@ impl Serving {
         started.unwrap_or_else(|panic| Err(LabStartError::Panicked(panic.to_string())))
     }
 
-    /// Joins an external network, as the page does, and returns the ID of its run.
+    /// Joins an external network, as the web UI does, and returns the ID of its run.
     ///
     /// # Errors
     /// Fails if too many runs are active or the run cannot be recorded.
@@ -265,7 +265,7 @@ impl Serving {
         joined.unwrap_or_else(|panic| Err(JoinError::Run(panic.to_string())))
     }
 
-    /// Stops all runs and jobs, then disconnects all pages. Returns `false` if a run or job did not end in time.
+    /// Stops all runs and jobs, then disconnects all clients. Returns `false` if a run or job did not end in time.
     pub async fn stop(mut self) -> bool {
         self.lab.manager.stop_all();
         self.lab.jobs.stop_all();
@@ -275,7 +275,7 @@ impl Serving {
         while !is_idle(&self.lab) && tokio::time::Instant::now() < deadline {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
-        // Disconnect the pages last, so that they see how their runs ended.
+        // Disconnect the browser clients last, so that they see how their runs ended.
         self.lab.is_closing.send_replace(true);
         let _ = tokio::time::timeout(Duration::from_secs(2), &mut self.task).await;
         is_idle(&self.lab)

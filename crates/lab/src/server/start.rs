@@ -1,4 +1,4 @@
-//! Starts a run from a run request and registers it with the run manager, so that pages can watch it.
+//! Starts a run from a run request and registers it with the run manager, so that browser clients can watch it.
 
 use std::sync::Arc;
 use std::time::SystemTime;
@@ -42,7 +42,7 @@ pub(super) fn start(lab: &Lab, order: Order) -> Result<String, LabStartError> {
 
 /// Starts a run whose request is already resolved.
 pub(super) fn start_resolved(lab: &Lab, resolved: Resolved) -> Result<String, LabStartError> {
-    // Expand the plan first, because the page can display only concrete faults.
+    // Expand the plan first, because the web UI can display only concrete faults, not a nemesis.
     let resolved = lab.workbench.with_concrete_plan(resolved);
     let run = lab.manager.begin(line(&resolved.run_file())).map_err(RunsFull)?;
     let id = run.view.lock().run().id.clone();
@@ -70,7 +70,7 @@ fn begin(lab: &Lab, run: &Arc<LiveRun>, resolved: Resolved) -> Result<(), LabSta
     let waiting = Arc::clone(run);
     let waiter = std::thread::Builder::new().name("waits for a run".into()).spawn(move || {
         let file = handle.wait();
-        // The observer has already marked the run as ended, unless the run's thread panicked.
+        // This matters only if the run's thread panicked; otherwise the observer has already ended the run.
         waiting.view.lock().set_run(|line| line.end(&file));
     });
     if waiter.is_err() {

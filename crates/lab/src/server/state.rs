@@ -70,7 +70,7 @@ impl InspectedRun {
         inspect: impl FnOnce(&mut dyn Rewind, Instant) -> Result<T, RewindError>,
     ) -> Result<T, ApiError> {
         let rewind = lab.rewinds.open(id, &self.file, &lab.workbench)?;
-        // Only a protocol handler running on a clone can panic here, so the shared state is intact.
+        // Ignore poisoning: only protocol handlers can panic under this lock, and they run on a clone of the state.
         let mut rewind = rewind.lock().unwrap_or_else(PoisonError::into_inner);
         Ok(inspect(&mut **rewind, self.latest)?)
     }
@@ -168,7 +168,7 @@ pub(super) async fn message(
         })?;
         let Some((new, body)) = repeated else { return recorded(lab, &id, &inspected.file, event) };
         let event = old.unwrap_or(new);
-        // A lock-step program's message is its JSON text. Its size excludes the envelope that the encoding adds.
+        // For a lock-step program, show the JSON text without its envelope, to match the size in the trace.
         let is_wrapped = body.text.len() as u64 == event.bytes && body.bytes.len() > body.text.len();
         let bytes = if is_wrapped { body.text.as_bytes() } else { &body.bytes };
         Ok(message_json(&event, &body.text, bytes, bytes.len() as u64, "re-executed"))

@@ -164,7 +164,7 @@ impl View {
             return;
         }
         let community = self.names.communities.number(&event.community);
-        // A drop caused by another peer's event was traced at the receiver; all others at the sender.
+        // A drop was recorded at the receiver if its cause is another peer's event, and otherwise at the sender.
         let at_receiver = event.cause.is_some_and(|cause| u64::from(cause.peerid()) != event.peer.0);
         let at_receiver = event.kind == Kind::Dropped && at_receiver;
         let (from, to) = if at_receiver { (other, peerid) } else { (peerid, other) };

@@ -1,7 +1,7 @@
 //! A chunked copy-on-write vector of small values.
 //!
-//! A view of a million peers is cloned for each checkpoint and for each page in playback. Clones share their chunks,
-//! and a chunk is copied on its first write.
+//! A view of a million peers is cloned for each checkpoint and for each browser client in playback. Clones share their
+//! chunks, and a chunk is copied on its first write.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Per-page tracking of unsent changes.
+//! Tracks the changes that have not yet been sent to each browser client.
 
 use super::View;
 use super::dirty::Dirty;
@@ -11,7 +11,7 @@ pub(super) const EDGES_MAX: usize = 2_000;
 /// Maximum number of links queued for later frames. Beyond the limit, the least busy links are dropped.
 pub(super) const EDGES_WAIT_MAX: usize = 100_000;
 
-/// Accumulated changes. The view collects one set for all pages, and each cursor holds its page's unsent changes.
+/// Accumulated changes. The view collects one set for all browser clients, and each cursor holds those not yet sent.
 #[derive(Debug)]
 pub(super) struct Changes {
     /// The peers, or groups of peers, that have changed.
@@ -66,12 +66,12 @@ pub(super) struct Cursor {
     pub relations: (u64, Vec<Total>),
     /// The view version last sent; 0 if none.
     pub version: u64,
-    /// The groups that the page has expanded.
+    /// The groups that the browser client has expanded.
     pub focus: Vec<u32>,
 }
 
 impl Cursor {
-    /// Creates the cursor of a new page, with every peer and the busiest links queued.
+    /// Creates the cursor of a new browser client, with every peer and the busiest links queued.
     pub fn new(view: &View) -> Self {
         let mut waiting = Changes::new();
         (view.first_unit()..view.first_unit() + view.units()).for_each(|unit| waiting.units.insert(unit));
@@ -107,7 +107,7 @@ impl Cursor {
         busiest.iter().for_each(|&(link, traffic)| self.waiting.links.add(link, traffic));
     }
 
-    /// Whether the page is up to date.
+    /// Whether the browser client is up to date.
     pub fn is_current(&self, view: &View) -> bool {
         self.labels == view.peers.labels().len()
             && self.moves == view.peers.places().moves()

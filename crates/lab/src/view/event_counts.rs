@@ -6,7 +6,7 @@ use rumormill_core::trace::EventId;
 
 use super::chunks::Chunks;
 
-/// The number of events received from each peer, by peer index; the network's own count comes first.
+/// The number of events received from each peer, by peer number. Index 0 counts network-wide events.
 #[derive(Clone, Debug)]
 pub(super) struct EventCounts {
     /// [`OVERFLOW`] marks a count that is stored in the overflow map.

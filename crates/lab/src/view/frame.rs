@@ -1,4 +1,4 @@
-//! The messages sent to a page: a hello, then JSON frames of at most [`FRAME_BYTES_MAX`] bytes.
+//! The messages sent to a browser client: a hello, then JSON frames of at most [`FRAME_BYTES_MAX`] bytes.
 //!
 //! The hello has `run`, `peers` and the ordered name tables: `communities`, `kinds`, `targets`, `measures` (gauge
 //! names) and `relations` (kinds of overlay link). A frame holds the changes and refers to names by index; when there
@@ -55,13 +55,13 @@ const GAUGE_BYTES_MAX: usize = 60_000;
 /// The frame size at which to stop adding relations.
 const RELATED_BYTES_MAX: usize = 66_000;
 
-/// The frame size at which to stop adding links, if pending peer updates need the remaining space.
+/// The frame size at which to stop adding links when peer updates are also pending.
 const EDGE_BYTES_MAX: usize = 70_000;
 
 /// Bytes reserved for the field names and brackets that close a frame.
 const TAIL_BYTES: usize = 100;
 
-/// The first message to a page.
+/// The first message that is sent to a browser client.
 #[derive(Serialize)]
 struct Hello<'a> {
     r#type: &'static str,
@@ -305,7 +305,7 @@ fn peers(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     peer_rows(view, "peers", &mut cursor.waiting.units, frame);
 }
 
-/// Writes updates for the peers in the page's expanded groups.
+/// Writes updates for the peers in the browser client's expanded groups.
 fn members(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     peer_rows(view, "members", &mut cursor.waiting.members, frame);
 }
@@ -349,7 +349,7 @@ impl PeerRow {
     }
 }
 
-/// Group number; numbers of peers (total, up, done, with all targets met); sums of target values and of goals.
+/// A group's index, its peer counts (total, up, done, all targets met), and the sums of its target values and goals.
 #[derive(Serialize)]
 struct GroupRow(u32, u32, u32, u32, u32, u64, u64);
 

@@ -1,4 +1,4 @@
-//! Aggregates the peers of a very large run into groups, so that a page can display all of them.
+//! Aggregates the peers of a very large run into groups, so that the web UI can display all of them.
 
 use super::peers::{Peers, Progress, Status};
 

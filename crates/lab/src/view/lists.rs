@@ -12,7 +12,7 @@ pub(super) type List = SmallVec<[u8; 8]>;
 /// A duplicate-free list per peer, stored in a shared trie. Each addition creates at most one node.
 #[derive(Clone, Debug)]
 pub(super) struct Lists {
-    /// Each peer's list: 0 if it is empty, otherwise the 1-based index of its last node in the tree.
+    /// For each peer, the 1-based index of its list's last node in the trie, or 0 if the list is empty.
     of: Chunks<u32>,
     tree: Arc<Tree>,
 }

@@ -16,7 +16,7 @@ const TAIL: usize = 40;
 /// Maximum number of lines that a query returns.
 pub const ANSWER_MAX: usize = 1_000;
 
-/// Text sent to a page is truncated to this many characters.
+/// Text sent to a browser client is truncated to this many characters.
 const TEXT_CHARS_MAX: usize = 300;
 
 /// The newest events, oldest first.
@@ -58,7 +58,7 @@ pub struct Answer {
     pub more: bool,
 }
 
-/// One event as the page shows it.
+/// One event as the web UI shows it.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct LogLine {
     /// The event's ID as a decimal string, because it can exceed JavaScript's safe integers.

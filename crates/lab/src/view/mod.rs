@@ -1,9 +1,9 @@
-//! The current state of a run, aggregated from its trace and streamed to pages incrementally.
+//! The current state of a run, aggregated from its trace and streamed to browser clients incrementally.
 //!
 //! A [`View`] consumes a run's events and maintains its peers, links, counters and most recent events. Each watching
-//! page has a cursor and receives the changes since its last frame, in frames of at most [`FRAME_BYTES_MAX`] bytes.
-//! Changes that do not fit wait for the next frame, oldest first. A page therefore receives updates at its own pace,
-//! whatever the event rate, and converges to the view's state.
+//! browser client has a cursor and receives the changes since its last frame, in frames of at most [`FRAME_BYTES_MAX`]
+//! bytes. Changes that do not fit wait for the next frame, oldest first. A client therefore receives updates at its own
+//! pace, whatever the event rate, and converges to the view's state.
 //!
 //! Bounds: [`links::LINKS_MAX`] links, [`log::LINES_MAX`] events, [`names::NAMES_MAX`] names per table,
 //! [`gauges::GAUGES_MAX`] gauge values and [`relations::RELATED_LINKS_MAX`] overlay links. Runs with more than
@@ -87,7 +87,7 @@ pub struct View {
     links: Totals,
     /// Deliveries per link across all message kinds, stored in `Traffic::sent`. Empty if peers are grouped.
     deliveries: Links,
-    /// Whether link traffic is streamed to pages as it occurs.
+    /// Whether link traffic is streamed to browser clients as it occurs.
     streams_links: bool,
     /// Messages and bytes sent, by kind.
     kinds: Vec<Traffic>,
@@ -105,18 +105,17 @@ pub struct View {
     /// Message totals counted from the trace. Shown as the run's totals while the run is active.
     totals: Messages,
     event_counts: EventCounts,
-    /// Incremented when a rollback replaces the view, which forces pages to reset.
+    /// Incremented when a rollback replaces the view, which forces browser clients to reset.
     epoch: u64,
     /// A change counter that starts at 1.
     version: u64,
-    /// The groups that any page has expanded.
+    /// The groups that any browser client has expanded.
     focused: Vec<u32>,
-    /// The changes not yet distributed to the cursors; collected only while pages are watching.
+    /// The changes not yet distributed to the cursors; collected only while browser clients are watching.
     pending: Changes,
     cursors: Vec<Option<Cursor>>,
 }
 
-/// The names seen in a run.
 #[derive(Clone, Debug, Default)]
 struct NameTables {
     communities: Names,
@@ -228,7 +227,7 @@ impl View {
         }
     }
 
-    /// Whether the run's totals are counted from the trace. An ended run uses the totals that its runtime reported.
+    /// Whether to count the run's totals from the trace. An ended run uses those that its runtime reported instead.
     fn counts_totals(&self) -> bool {
         self.is_playback || self.run.state != State::Ended
     }
@@ -252,7 +251,7 @@ impl View {
         self.spread.iter_mut().for_each(Spread::share);
     }
 
-    /// Returns a copy for a checkpoint, with no pages and only the tail of the log.
+    /// Returns a copy for a checkpoint, with no subscribers and only the tail of the log.
     #[must_use]
     pub(crate) fn snapshot(&self) -> Self {
         Self {
@@ -419,7 +418,7 @@ impl View {
         !self.cursors.is_empty()
     }
 
-    /// Returns the unit that the page shows for a peer: the peer itself, or its group.
+    /// Returns the index under which a peer is displayed: its own, or its group's.
     fn unit(&self, peerid: u32) -> u32 {
         self.groups.as_ref().map_or(peerid, |groups| groups.of(peerid))
     }

@@ -8,7 +8,7 @@ pub const NAMES_MAX: usize = 255;
 /// The placeholder for all names beyond [`NAMES_MAX`].
 pub const OTHER: &str = "other";
 
-/// Names are truncated to this number of characters, so that a page can display them.
+/// Names are truncated to this number of characters, so that the web UI can display them.
 const NAME_CHARS_MAX: usize = 64;
 
 /// A table of names (such as communities, message kinds or targets), in order of first appearance.

@@ -14,7 +14,7 @@ pub(super) struct Pauses {
 }
 
 impl Pauses {
-    /// Replaces the faults with those of `plan`, keeping the current position.
+    /// Replaces the faults with those of `plan`, without resetting `seen`.
     pub fn set(&mut self, plan: &Plan) {
         self.all.clear();
         plan.faults.iter().for_each(|timed| self.add(timed));
@@ -58,7 +58,7 @@ mod tests {
         assert_eq!(pauses.take(true), Some(Peers::Numbers(vec![5])));
         assert_eq!(pauses.take(false), None);
         assert_eq!(pauses.take(true), Some(Peers::Numbers(vec![9])));
-        // A restored checkpoint receives the current plan and resumes from its own position.
+        // A restored checkpoint gets the current plan, but continues after the faults that it had already seen.
         let mut again = earlier;
         again.set(&Plan { faults: vec![pause(9, 9), pause(1, 1), pause(5, 5)], ..Plan::default() });
         assert_eq!(again.take(true), Some(Peers::Numbers(vec![5])));

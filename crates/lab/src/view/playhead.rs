@@ -1,11 +1,11 @@
-//! A page's playback position in a run.
+//! A browser client's playback position in a run.
 
 use serde::Serialize;
 
 use super::View;
 use super::log::LogLine;
 
-/// A page's playback position, as sent in frames.
+/// A browser client's playback position, as sent in frames.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Playhead {
     /// Seconds since the start of the run.
@@ -18,12 +18,12 @@ pub struct Playhead {
     pub event: Option<LogLine>,
     /// The speed, in run seconds per wall-clock second; 0 when paused.
     pub speed: f64,
-    /// Whether the page follows the live run, rather than a playback.
+    /// Whether the browser client follows the live run, rather than a playback.
     pub live: bool,
 }
 
 impl View {
-    /// Returns the position of a page that follows the live run.
+    /// Returns the playback position for a browser client that follows the live run.
     pub(super) fn present(&self) -> Playhead {
         let n = self.log.seen();
         let event = self.log.last().map(LogLine::from);

@@ -97,7 +97,8 @@ impl<'a> Log<'a> {
     }
 }
 
-/// Restores the compacted prefix of `new` from `old`. Returns `None` if that prefix is uncommitted or has a gap.
+/// Prepends to the log `new` the entries of `old` that compaction removed. Returns `None` if those entries are
+/// uncommitted or incomplete.
 fn extend_log(old: &str, new: &str) -> Option<String> {
     let (old, new) = (Log::parse(old)?, Log::parse(new)?);
     let mut missing = new.first.checked_sub(old.first).filter(|_| old.committed.saturating_add(1) >= new.first)?;

@@ -1,4 +1,4 @@
-//! The summary of a run shown in the run list and the page's header.
+//! The summary of a run shown in the run list and the web UI's header.
 
 use std::collections::BTreeMap;
 

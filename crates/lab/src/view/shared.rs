@@ -1,10 +1,10 @@
-//! A view shared between the run that writes it and the pages that read it.
+//! A view shared between the run that writes it and the browser clients that read it.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::View;
 
-/// A view that a run writes and pages read, from any thread.
+/// A view that a run writes and browser clients read, from any thread.
 #[derive(Clone, Debug)]
 pub struct SharedView(Arc<Mutex<View>>);
 
@@ -20,7 +20,7 @@ impl SharedView {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Subscribes a page to the view.
+    /// Subscribes a browser client to the view.
     #[must_use]
     pub fn watch(&self) -> Watcher {
         let mut view = self.lock();
@@ -29,13 +29,13 @@ impl SharedView {
     }
 }
 
-/// One page's subscription to a view. Dropping it unsubscribes the page.
+/// One browser client's subscription to a view. Dropping it unsubscribes the client.
 #[derive(Debug)]
 pub struct Watcher {
     view: SharedView,
     cursor: usize,
     epoch: u64,
-    /// Whether the page still needs the frame that marks it as live.
+    /// Whether the client has yet to receive the frame that tells it that it follows the live run.
     is_new: bool,
 }
 
@@ -46,8 +46,8 @@ impl Watcher {
         self.view.lock().hello()
     }
 
-    /// Returns the next frame of changes as JSON, or `None` if nothing has changed. If the page must reset, returns a
-    /// `hello` message instead.
+    /// Returns the next frame of changes as JSON, or `None` if nothing has changed. If the browser client must reset,
+    /// returns a `hello` message instead.
     #[must_use]
     pub fn frame(&mut self) -> Option<String> {
         let mut view = self.view.lock();
@@ -59,7 +59,7 @@ impl Watcher {
         view.frame(self.cursor, place.as_ref(), place.is_some())
     }
 
-    /// Sets the peer groups that the page has expanded.
+    /// Sets the peer groups that the browser client has expanded.
     pub fn focus(&self, groups: &[u32]) {
         self.view.lock().focus(self.cursor, groups);
     }

@@ -1,14 +1,14 @@
-//! Streams the view's state and changes to each [subscribed](super::SharedView::watch) page at its own pace.
+//! Streams the view's state and changes to each [subscribed](super::SharedView::watch) browser client at its own pace.
 
 use super::cursor::{Cursor, EDGES_WAIT_MAX};
 use super::playhead::Playhead;
 use super::{View, frame};
 
-/// Maximum number of groups that a page can expand at once.
+/// Maximum number of groups that a browser client can expand at once.
 pub const FOCUS_MAX: usize = 16;
 
 impl View {
-    /// Subscribes a page and returns the index of its cursor.
+    /// Subscribes a browser client and returns the index of its cursor.
     pub(crate) fn open(&mut self) -> usize {
         self.broadcast_changes();
         let cursor = Some(Cursor::new(self));
@@ -24,7 +24,7 @@ impl View {
         }
     }
 
-    /// Unsubscribes a page.
+    /// Unsubscribes a browser client.
     pub(super) fn close(&mut self, cursor: usize) {
         self.broadcast_changes();
         self.cursors[cursor] = None;
@@ -34,8 +34,8 @@ impl View {
         self.note_focus();
     }
 
-    /// Expands these groups, so that the page receives their individual peers. Unknown groups and those beyond
-    /// [`FOCUS_MAX`] are ignored.
+    /// Expands these groups, so that the browser client receives their individual peers. Unknown groups and those
+    /// beyond [`FOCUS_MAX`] are ignored.
     pub(crate) fn focus(&mut self, cursor: usize, groups: &[u32]) {
         self.broadcast_changes();
         let known = |group: &&u32| self.groups.as_ref().is_some_and(|all| **group < all.count());
@@ -50,7 +50,7 @@ impl View {
         self.note_focus();
     }
 
-    /// Moves the subscribed pages of `other` to this view, and resets each of them.
+    /// Moves the browser clients that subscribe to `other` to this view, and resets each of them.
     pub(crate) fn take_pages(&mut self, other: &mut Self) {
         let mut cursors = std::mem::take(&mut other.cursors);
         for page in cursors.iter_mut().flatten() {
@@ -63,12 +63,12 @@ impl View {
         self.note_focus();
     }
 
-    /// Returns the counter that increases whenever pages must reset.
+    /// Returns the counter that increases whenever browser clients must reset.
     pub(crate) const fn epoch(&self) -> u64 {
         self.epoch
     }
 
-    /// Queues the busiest links for every page, after links were withheld during loading.
+    /// Queues the busiest links for every browser client, after links were withheld during loading.
     pub(super) fn queue_links(&mut self) {
         if self.cursors.is_empty() {
             return;
@@ -83,13 +83,13 @@ impl View {
         self.focused = self.cursors.iter().flatten().flat_map(|page| page.focus.iter().copied()).collect();
     }
 
-    /// Returns the `hello` message, which precedes a page's first frame.
+    /// Returns the `hello` message, which precedes a browser client's first frame.
     pub(crate) fn hello(&self) -> String {
         frame::hello(self)
     }
 
-    /// Returns a page's next frame, including the playback position if one is given. Returns `None` if the page is up
-    /// to date and has not moved.
+    /// Returns a browser client's next frame, including the playback position if one is given. Returns `None` if the
+    /// client is up to date and has not moved.
     pub(crate) fn frame(&mut self, cursor: usize, playhead: Option<&Playhead>, has_moved: bool) -> Option<String> {
         self.broadcast_changes();
         let mut page = self.cursors[cursor].take()?;
@@ -99,7 +99,7 @@ impl View {
         json
     }
 
-    /// Adds the pending changes to every page's cursor.
+    /// Adds the pending changes to every browser client's cursor.
     fn broadcast_changes(&mut self) {
         let mut pages = self.cursors.iter_mut().flatten();
         let first = pages.next();

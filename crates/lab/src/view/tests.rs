@@ -1,4 +1,4 @@
-//! Tests that applying every frame makes a page converge to the view's state.
+//! Tests that applying every frame makes a browser client converge to the view's state.
 
 use std::collections::BTreeMap;
 
@@ -64,7 +64,7 @@ fn related(time_ns: u64, peer: u32, name: &str, others: &[u64]) -> Event {
     Event { name: name.to_owned().into(), value, text, ..event(time_ns, peer, Kind::Related) }
 }
 
-/// A model page, whose state is built only from frames.
+/// A mock browser client, whose state is built only from frames.
 #[derive(Debug, Default, PartialEq)]
 struct Page {
     peers: BTreeMap<u64, Value>,
@@ -134,7 +134,7 @@ impl Page {
     }
 }
 
-/// Returns the expected state of a page that is up to date.
+/// Returns the expected state of a browser client that is up to date.
 fn expected_page(view: &View) -> Page {
     let mut page = Page::default();
     for peerid in 1..=view.peers.count() {

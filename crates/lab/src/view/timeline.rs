@@ -40,7 +40,7 @@ pub enum MarkKind {
 }
 
 impl MarkKind {
-    /// Per-kind limits for repeatable marks. Together with the target and done marks, they add up to 500.
+    /// The limit for each kind of mark that can repeat. With the target and done marks, the total limit is 500.
     const MANY: [(Self, usize); 5] =
         [(Self::Violated, 60), (Self::Fault, 160), (Self::Crash, 80), (Self::Restart, 60), (Self::Note, 100)];
 
@@ -249,7 +249,7 @@ impl Timeline {
     }
 }
 
-/// The timeline of a run, as the page draws it.
+/// The timeline of a run, as the web UI draws it.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct TimelineSnapshot {
     /// The column width, in seconds of run time.

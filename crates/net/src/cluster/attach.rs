@@ -28,7 +28,7 @@ pub async fn attach() -> io::Result<Channel> {
     let variable = |name| std::env::var(name).unwrap_or_default();
     let (channel, own, coordinator) = match line.split(' ').collect::<Vec<_>>()[..] {
         ["stdio"] => {
-            // The variable holds the client's address and port, then the server's.
+            // `SSH_CONNECTION` holds the client's address and port, then the server's.
             let connection = variable("SSH_CONNECTION");
             let address = |word| connection.split(' ').nth(word).and_then(|it| it.parse().ok());
             let [coordinator, own] = [0, 2].map(|word| address(word).unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST)));

@@ -22,7 +22,7 @@ use crate::link::{Transport, open_endpoint};
 use crate::members::Trust;
 use crate::tls::{Handshakes, server_name};
 
-/// The message that srun prints when a request exceeds the partition's limits. It then waits forever.
+/// The message that `srun` prints, before it waits forever, when a request exceeds the partition's limits.
 const BEYOND_LIMITS: &str = "Requested partition configuration not available";
 
 /// The initial and maximum interval for polling a queued job. The interval doubles after each poll.

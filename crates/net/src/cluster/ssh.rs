@@ -33,7 +33,7 @@ async fn login(
     host: &str,
     program: &Program<'_>,
 ) -> Result<(usize, (Hello, Channel), Process), ClusterError> {
-    // `ssh` needs the terminal's process group to prompt. It ignores SIGINT, so only the coordinator handles Ctrl-C.
+    // Keep `ssh` in the terminal's process group so that it can prompt, but ignore SIGINT: the coordinator handles it.
     let mut command = Command::new("/bin/sh");
     command.args(["-c", "trap '' INT; exec ssh -T -- \"$@\"", "ssh"]);
     command.arg(if host.contains(':') { format!("ssh://{host}") } else { host.into() });

@@ -54,7 +54,7 @@ impl Garbage {
 }
 
 /// Compacts twice: the first pass finds the garbage in the value files, and the second rewrites them. Replaced files
-/// are deleted at the next flush, which needs something to write: hence the empty commits.
+/// are deleted at the next flush, and an empty commit ensures that the flush has something to write.
 fn compact(storage: &StorageEngine, keys: &Keyspace) -> Result<(), DiskError> {
     let flush = || {
         storage.commit(Vec::new())?;

@@ -18,8 +18,8 @@ impl<T> Default for Held<T> {
 }
 
 impl<T> Held<T> {
-    /// Holds `item` until `ticket` is durable or, without a ticket, until all earlier items are released. Returns the
-    /// item if there is nothing to wait for.
+    /// Holds `item` until the write with `ticket` is durable or, without a ticket, until all earlier items are
+    /// released. Returns the item if there is nothing to wait for.
     pub fn hold(&mut self, ticket: Option<u64>, item: T) -> Option<T> {
         match ticket.or(self.waiting.back().map(|&(ticket, _)| ticket)) {
             Some(ticket) => {

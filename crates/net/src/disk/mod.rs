@@ -91,7 +91,7 @@ pub(crate) struct Disk {
     storage: StorageEngine,
     waiting: Vec<Write>,
     waiting_bytes: usize,
-    /// The ticket of the newest awaited write.
+    /// The ticket of the newest write that an effect must wait for.
     newest: u64,
     /// Whether any held effect depends on a write in `waiting`.
     is_awaited: bool,
@@ -172,7 +172,7 @@ impl Disk {
         self.running.is_some() || !self.waiting.is_empty()
     }
 
-    /// Whether to commit the waiting writes inline. Write-behind data alone never blocks the peer.
+    /// Whether to commit the waiting writes inline. Write-behind writes alone never are, so they cannot block the peer.
     fn is_fast(&self) -> bool {
         self.is_awaited && self.latency.as_ref().is_some_and(|latency| latency.is_fast(self.waiting_bytes))
     }
@@ -227,7 +227,7 @@ mod tests {
         (key.to_vec(), Some(value.to_vec()))
     }
 
-    /// Finishes a commit whose first poll returned `begun`, and returns its last ticket.
+    /// Returns a commit's last ticket. `begun` is the result of its first poll; if that is `None`, waits for it.
     async fn first(disk: &mut Disk, begun: Option<Result<u64, DiskError>>) -> u64 {
         match begun {
             Some(ended) => ended.unwrap(),

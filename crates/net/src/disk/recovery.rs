@@ -131,8 +131,8 @@ fn put_back(saved: &Path, database: &Path) -> io::Result<()> {
     remove(saved)
 }
 
-/// Finds the file that keeps the database from opening, and bisects for its longest usable prefix. The engine cannot
-/// stop at a bad checksum, and bisection needs no knowledge of its format. Returns whether a file was truncated.
+/// Truncates the file that prevents the database from opening to its longest usable prefix, and returns whether it did.
+/// The engine cannot stop at a bad checksum, so this uses bisection, which needs no knowledge of the format.
 fn salvage(saved: &Path, database: &Path, opens: impl Fn() -> bool) -> io::Result<bool> {
     for file in files(saved)? {
         let whole = fs::read(&file)?;

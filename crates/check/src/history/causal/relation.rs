@@ -149,7 +149,7 @@ impl<'i, 'a> Relation<'i, 'a> {
         session.into_iter().chain(token).chain(reads).chain(self.further[at].iter().copied())
     }
 
-    /// Sorts the operations topologically (Kahn, CACM 5(11), 1962). On failure, flags those reachable from a cycle.
+    /// Sorts the operations topologically (Kahn, CACM 5(11), 1962). The error marks the nodes reachable from a cycle.
     fn topological(&self) -> Result<Vec<Node>, Vec<bool>> {
         let mut next = vec![Vec::new(); self.index.len()];
         let mut waits_for = vec![0_u32; self.index.len()];
@@ -174,7 +174,7 @@ impl<'i, 'a> Relation<'i, 'a> {
         if order.len() == self.index.len() { Ok(order) } else { Err(stuck()) }
     }
 
-    /// Finds a cycle with few cross-session edges, by searching from the edges that enter an arbitrary cycle's nodes.
+    /// Finds a cycle with few cross-session edges. The candidates are the edges into the nodes of an arbitrary cycle.
     fn short_cycle(&self, stuck: &[bool]) -> Vec<Edge> {
         const TRIED_MAX: usize = 64;
         let mut best = Vec::new();

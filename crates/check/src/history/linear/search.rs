@@ -147,7 +147,7 @@ impl<'s, M: Model> Search<'s, M> {
         self.mark(operation, true);
         let configuration = self.configuration(next.clone());
         let explain = CONFIGURATION_WORDS + configuration.further.len() + self.pending.len();
-        // Prune if an earlier visit used only a subset of these pending operations: that visit subsumes this one.
+        // Prune if this configuration was already reached with a subset of these pending operations.
         let earlier = self.tried.entry(configuration).or_default();
         if earlier.iter().any(|pending| pending.iter().all(|&other| self.taken[other])) {
             self.mark(operation, false);
@@ -207,7 +207,7 @@ impl<'s, M: Model> Search<'s, M> {
     }
 
     fn configuration(&self, state: M::State) -> Configuration<M::State> {
-        // Every linearized operation was invoked before the first unlinearized one returned.
+        // Only operations that were invoked before the first unlinearized one returned can have been linearized.
         let end = self.overlap.get(self.upto).copied().unwrap_or(self.upto);
         let mut further = vec![0_u64; (end - self.upto).div_ceil(64)];
         for place in self.upto..end {

@@ -147,7 +147,8 @@ impl<'a> Search<'_, '_, 'a> {
         Verdict::violated(self.guarantee.name(), text, &operations)
     }
 
-    /// Finds the write that made `read` depend on `origin`: the last one observed that follows `origin` in its session.
+    /// Finds the last write that `read`'s session observed and that follows `origin` in `origin`'s own session. That
+    /// write is what makes `read` depend on `origin`.
     fn seen_of(&self, origin: Node, read: Node) -> Node {
         let index = self.index();
         let (chain, place) = index.place[read as usize];

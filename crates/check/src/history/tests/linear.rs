@@ -188,7 +188,7 @@ fn kind(request: &Request, response: &Response) -> Kind {
     }
 }
 
-/// A session's next invocation or response. The operation may take effect at either point, and reads may be stale.
+/// A session's next invocation or response, as (session, request, takes effect at invocation, choice of stale state).
 type Move = (u64, Request, bool, Index);
 
 fn moves() -> impl Strategy<Value = Vec<Move>> {

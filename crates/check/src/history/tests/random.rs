@@ -11,7 +11,7 @@ const KEYS: [&str; 3] = ["x", "y", "z"];
 enum Act {
     /// Writes a unique value.
     Write,
-    /// Reads a written value or finds the key absent. The flag restricts the choice to earlier writes.
+    /// Reads a written value or finds the key absent. If the flag is set, only earlier writes can be read.
     Read(bool, Index),
     /// Reads the value written by this operation of the litmus history.
     Of(usize),

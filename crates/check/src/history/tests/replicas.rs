@@ -1,4 +1,4 @@
-//! Total order, exactly-once, no lost updates and convergence, each violated in isolation.
+//! Tests that violate one guarantee at a time: total order, exactly-once, durability and convergence.
 
 use crate::history::{Builder, Order, Promise, SessionHistory, Verdict};
 

@@ -1,4 +1,4 @@
-//! The four session guarantees, each violated in isolation.
+//! Tests that violate each of the four session guarantees in isolation.
 
 use crate::history::{Builder, Promise, SessionHistory, Verdict};
 

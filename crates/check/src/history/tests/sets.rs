@@ -153,7 +153,7 @@ proptest! {
     }
 }
 
-/// The checker misses only violations that would need a search over the updates that each read observed.
+/// The checker may miss a violation if detecting it requires searching over which updates each read observed.
 #[test]
 fn nearly_all_invalid_set_histories_are_detected() {
     let (mut wrong, mut found) = (0, 0);

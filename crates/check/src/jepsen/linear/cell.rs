@@ -41,7 +41,7 @@ impl<'a> Cell<'a> {
             }
             ends.extend(end.zip(written.or(seen)).map(|(end, value)| (end, entry, value)));
         }
-        // Keep only running maxima, so that a binary search by time finds the completed operation that began last.
+        // Keep increasing invocation times only, so that a binary search finds the completed operation that began last.
         ends.sort_by_key(|(end, ..)| *end);
         ends.dedup_by(|later, kept| later.1.operation.invoked < kept.1.operation.invoked);
         self.reads().find_map(|(read, seen, read_end)| {
@@ -53,7 +53,7 @@ impl<'a> Cell<'a> {
         })
     }
 
-    /// Guesses the real initial value: returns the first value read if neither `initial` nor a write explains it.
+    /// Returns the first value read, if neither `initial` nor a write explains it. It may be the real initial value.
     pub(super) fn other_initial(&self) -> Option<&'a str> {
         let (read, value, end) = self.reads().min_by_key(|(.., end)| *end)?;
         let explains = |(entry, _, written): &(&Entry<'_>, _, Option<&str>)| {

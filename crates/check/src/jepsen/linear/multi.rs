@@ -87,7 +87,7 @@ impl<'a> Specification<'a> for Registers<'a> {
     }
 }
 
-/// The initial state, and whether it is known.
+/// The initial value of each register, and whether those values are known.
 struct Start(Vec<u32>, bool);
 
 impl linear::Model for Start {

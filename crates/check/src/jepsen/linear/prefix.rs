@@ -32,7 +32,7 @@ impl Checker {
         let (mut model, limit) = (Register::new(self), REMEMBERED_MAX.saturating_mul(self.limit_scale));
         let accesses = entries.iter().map(|entry| model.access(entry).ok()).collect::<Option<Vec<_>>>()?;
         let calls = calls(entries, &accesses);
-        // If the whole history exceeds the limit, so may each step of the binary search.
+        // Stop early if the search exceeds its limit, because every step of the binary search might exceed it too.
         if model.decide(&calls, true, limit) != Found::NoOrder {
             return None;
         }

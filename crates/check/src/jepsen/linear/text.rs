@@ -191,8 +191,8 @@ impl Text<'_> {
 
 impl<'a> linear::Model for Text<'a> {
     type Operation = Access<'a, State>;
-    /// The string, and whether the last operation was optional. The search never overwrites an optional operation
-    /// immediately, because that is equivalent to omitting it.
+    /// The current string, and whether the last operation was optional. The search never follows an optional operation
+    /// with an overwrite, because that is equivalent to omitting the optional operation.
     type State = (State, bool);
 
     fn start(&self) -> Self::State {

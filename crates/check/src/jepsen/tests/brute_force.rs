@@ -96,12 +96,12 @@ fn the_checkers_agree_with_brute_force() {
             let history = random_history(name, seed);
             let analysis = checker.check(&history).unwrap();
             let (is_reported, exists) = (!analysis.anomalies.is_empty(), !is_valid(&history));
-            // Registers do not reveal their whole version order, so that checker is sound but not complete.
+            // The rw-register checker is sound but incomplete, because reads reveal only part of the version order.
             let agrees = is_reported == exists || exists && checker.model == Model::RwRegister;
             assert!(agrees, "{name} {level}, seed {seed}: {analysis:?}\n{}", history.to_edn());
             invalid += u64::from(is_reported);
             if linear.contains(&(name, level)) && !exists {
-                // Without any search, only the necessary conditions report anomalies.
+                // With the search disabled, the necessary conditions alone must not report a false anomaly.
                 let unsearched = Checker { limit_scale: 0, ..checker.clone() }.check(&history).unwrap();
                 assert!(unsearched.anomalies.is_empty(), "{name}, seed {seed}: {unsearched:?}\n{}", history.to_edn());
             }

@@ -8,7 +8,7 @@ use super::{Datum, Txns, Writer};
 struct Read<'a> {
     txn: u32,
     list: &'a [Datum],
-    /// The list's length, excluding the transaction's own appends.
+    /// The length of the list that was read, excluding the transaction's own appends.
     external: usize,
     /// Whether the transaction's first append to the key follows this read.
     precedes_write: bool,

@@ -11,7 +11,7 @@ pub(super) const RW: u8 = 4;
 pub(super) const PROCESS: u8 = 8;
 pub(super) const REALTIME: u8 = 16;
 
-/// The edge count at which `Graph::add_all` stops adding edges. If no cycle is found then, the verdict is undecided.
+/// The edge limit of `Graph::add_all`. If it is reached and no cycle is found, the verdict is undecided.
 pub(super) const EDGES_MAX: usize = 1 << 24;
 
 /// The cycle search tries at most `max(CANDIDATES_MIN, VISITS_MAX / states)` starting edges.

@@ -10,7 +10,7 @@ use super::{Checker, Datum, Txns};
 #[derive(Clone, Copy)]
 struct Access {
     txn: u32,
-    /// The version read before the transaction's first write, and the last version written.
+    /// The version read before the transaction's first write. `written` is the last version that it wrote.
     read: Option<u32>,
     written: Option<u32>,
 }

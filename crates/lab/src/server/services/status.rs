@@ -1,4 +1,4 @@
-//! Status views: routes that let the page inspect and control a system's running servers, and the HTTP client they use.
+//! Status views: routes through which the web UI inspects and controls a system's servers, and their HTTP client.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -15,7 +15,7 @@ fn run(program: &'static str, arguments: &[String], input: &str) -> Result<Strin
     let mut command = Command::new(program);
     // Use a separate process group, so that Ctrl-C cannot kill `sbatch` before it prints the job ID.
     command.args(arguments).process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    // These variables would change the output, hide jobs, or select the wrong cluster.
+    // Unset the environment variables that would change the output, hide jobs, or select the wrong cluster.
     for (name, _) in std::env::vars_os() {
         let is_filter = ["SQUEUE_", "SINFO_", "SCANCEL_"].iter().any(|it| name.to_string_lossy().starts_with(it));
         if is_filter || name == "SLURM_CLUSTERS" && program != "sbatch" {
@@ -230,7 +230,7 @@ fn parse_state(tasks: &str) -> ArrayState {
     for line in tasks.lines().filter(|line| !line.starts_with("CLUSTER:")) {
         let mut words = line.split_whitespace().peekable();
         let Some(state) = words.next() else { continue };
-        // The column can be empty.
+        // The exit code column can be empty.
         let code = words.next_if(|word| exit_code(word).is_some()).and_then(exit_code);
         let reason = words.collect::<Vec<_>>().join(" ");
         array.is_active |= !ENDED.contains(&state);
