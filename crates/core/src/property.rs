@@ -473,7 +473,7 @@ mod tests {
     }
 
     #[test]
-    fn a_world_distinguishes_live_peers_from_all_peers() {
+    fn global_state_distinguishes_live_peers_from_crashed_ones() {
         let numbers = Numbers(vec![Number(1), Number(2), Number(3)]);
         let world = World::new(Instant::ZERO, 7, &10, &numbers);
         let up: Vec<u32> = world.peers().map(|peer| peer.seat.peerid).collect();

@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn the_stream_is_pinned() {
+    fn rng_output_matches_known_values() {
         let mut rng = Rng::for_activation(7, PeerId(3), 11);
         let drawn: Vec<u64> = (0..3).map(|_| rng.next_u64()).collect();
         assert_eq!(drawn, [2_081_890_366_534_469_611, 10_750_866_204_431_125_497, 11_086_838_797_456_600_904]);

@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn table_views_omit_peers_above_id_limit() {
+    fn published_matrices_omit_peers_above_the_number_limit() {
         let publish = |cx: &mut Context<'_, Publisher>| {
             cx.show_matrix("m", PeerId(101), "x");
             cx.show_matrix("m", PeerId(2), "y");

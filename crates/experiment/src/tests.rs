@@ -92,7 +92,7 @@ fn network_topology_disk_faults_and_churn_are_parsed() {
 }
 
 #[test]
-fn a_written_experiment_round_trips() {
+fn experiment_round_trips_through_its_text_form() {
     let arguments = [
         "network = latency(lognormal = (\"5ms\", \"20ms\", 0.5)) + loss(0.1) + duplicate(0.2) + reorder(0.3, by = \"4ms\") \
          + bandwidth(\"1500kbit\") + upload(\"3Mbit\") + delay(\"1ms\"), topology = ring(2), disk = disk(\"2ms\", keeps_unsynced = 1), \

@@ -106,7 +106,7 @@ fn malformed_matrices_produce_specific_errors() {
 
 proptest! {
     #[test]
-    fn a_written_matrix_round_trips(times in prop::collection::vec(10_000_u32..4_000_000, 16), is_named: bool) {
+    fn matrix_round_trips_through_csv(times in prop::collection::vec(10_000_u32..4_000_000, 16), is_named: bool) {
         let names: Vec<String> = ["a, \"b\"", "#c", "d;e", "f g"].map(String::from).into_iter().filter(|_| is_named).collect();
         let text = write(&Matrix { sites: 4, round_trip_us: times.clone() }, &names);
         prop_assert_eq!(parsed(&text, None), (times, names, vec![]));

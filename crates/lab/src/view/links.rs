@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn traffic_beyond_the_limit_is_counted_as_hidden() {
+    fn traffic_on_links_beyond_the_limit_is_only_aggregated() {
         let mut links = Links::new(2);
         let one = Traffic { sent: 1, bytes: 10, ..Traffic::default() };
         for to in 1..=5 {

@@ -399,7 +399,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reach_counts_peers_currently_meeting_the_target() {
+    fn only_peers_currently_at_their_goal_count_as_meeting_a_target() {
         let mut peers = Peers::new(2);
         let at = |current| Progress { target: 3, current, goal: 10 };
         assert!(peers.set_progress(1, at(4)));

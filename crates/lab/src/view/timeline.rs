@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn mark_limit_keeps_violation_target_and_done_marks() {
+    fn important_markers_survive_a_flood_of_other_events() {
         let mut timeline = Timeline::default();
         for time in 0..100_000 {
             timeline.add(
