@@ -8,7 +8,6 @@ mod checker;
 mod counter_and_bank;
 mod datum;
 mod events;
-mod evidence;
 mod history;
 mod keys;
 mod linear;
@@ -21,6 +20,7 @@ mod syntax;
 mod tests;
 mod timeline;
 mod txn;
+mod vacuity;
 mod workload;
 
 use serde::Serialize;

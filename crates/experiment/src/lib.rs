@@ -10,7 +10,7 @@ mod deprecated;
 mod describe;
 mod expression;
 mod fault;
-mod foreign;
+mod foreign_operators;
 mod gallery;
 mod generated;
 mod language;

@@ -2,8 +2,8 @@
 
 use super::order::ByTime;
 use super::{
-    Analysis, BadInput, Consistency, Datum, Entry, History, Model, Operation, counter_and_bank, evidence, keys, linear,
-    sets, txn,
+    Analysis, BadInput, Consistency, Datum, Entry, History, Model, Operation, counter_and_bank, keys, linear, sets,
+    txn, vacuity,
 };
 
 /// A model and its options.
@@ -80,7 +80,7 @@ impl Checker {
             let note = |first| format!("updates have the values of their completions, which differ, as in {first}");
             analysis.notes.extend(changed.map(note));
         }
-        evidence::check_vacuity(self.model, history, &mut analysis);
+        vacuity::check_vacuity(self.model, history, &mut analysis);
         if let Some(by_time) = history.source.by_time.as_ref().filter(|_| self.orders().is_real_time) {
             self.recheck_by_time(by_time, &parts, &mut analysis)?;
         }

@@ -31,7 +31,7 @@ pub(super) fn tokens(source: &str) -> Result<Vec<Token<'_>>, ExpressionError> {
     let mut start = 0;
     while let Some(first) = source[start..].chars().next() {
         let rest = &source[start..];
-        if let Some((operator, advice)) = crate::foreign::operator(rest) {
+        if let Some((operator, advice)) = crate::foreign_operators::operator(rest) {
             return Err(ExpressionError::new(start, format!("unexpected \"{operator}\"")).next(advice));
         }
         let (kind, len) = match first {

@@ -16,7 +16,7 @@ use starlark_syntax::syntax::ast::{AstStmt, StmtP};
 use super::cache::Cache;
 use super::data::{Parts, Stop};
 use super::{adaptive, bounded, call, durations, functions, precheck, programs, read, text};
-use crate::{Parameter, Problem, foreign};
+use crate::{Parameter, Problem, foreign_operators};
 
 /// Maximum number of steps per file: operators, function calls and loop iterations. Checked every thousand steps.
 const STEPS_MAX: u64 = 300_000;
@@ -264,7 +264,7 @@ fn blame_foreign_operator(problem: &mut Problem, line: &str, column: usize) {
         problem.message.ends_with("'else'") || matches!(line.split_whitespace().next(), Some("if" | "elif"));
     for (start, (offset, _)) in line.char_indices().enumerate().take(column + 1).skip(column.saturating_sub(2)) {
         // Outside a condition, an unexpected "=" is more likely caused by a missing bracket.
-        if let Some((operator, advice)) = foreign::operator(&line[offset..])
+        if let Some((operator, advice)) = foreign_operators::operator(&line[offset..])
             && start + operator.len() > column
             && (operator != "=" || is_condition)
         {

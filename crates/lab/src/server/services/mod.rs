@@ -1,7 +1,7 @@
 //! Lists the services running on this machine, such as store servers and overlay trackers, and reports their status.
 
 mod address;
-mod announced;
+mod discovery;
 pub mod status;
 
 use std::path::PathBuf;
@@ -19,7 +19,7 @@ use super::error::ApiError;
 use status::parse_address;
 
 pub use address::{ServiceAddress, ServiceAddressError};
-pub use announced::{
+pub use discovery::{
     AnnounceError, Announcement, RunningService, ServiceKind, announcements, fuzz as fuzz_announcement, running,
 };
 
