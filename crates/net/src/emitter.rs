@@ -29,8 +29,8 @@ const INCARNATION_BITS: u32 = 30;
 /// Maximum size of the `Debug` form of a message or an indication in the trace, in bytes.
 const MAX_TEXT: usize = 160;
 
-/// Returns the id for an event that the supervisor records on behalf of an incarnation. It is the last id of that
-/// incarnation's range, which the peer itself never reaches.
+/// Returns the id for an event that the supervisor records on behalf of an incarnation. This is the last event id
+/// reserved for that incarnation, so the peer itself never uses it.
 pub(crate) fn closing_event(peerid: u32, incarnation: u32) -> EventId {
     EventId::new(peerid, (u64::from(incarnation + 1) << INCARNATION_BITS) - 1)
 }
@@ -39,7 +39,7 @@ pub(crate) fn closing_event(peerid: u32, incarnation: u32) -> EventId {
 #[derive(Debug, Default)]
 pub(crate) struct Outbox {
     recording: bool,
-    /// The default community of events: the protocol's name.
+    /// The protocol's name, which is the default value of each event's `community` field.
     community: &'static str,
     events: Vec<Event>,
     dropped: u64,

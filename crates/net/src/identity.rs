@@ -112,7 +112,7 @@ impl Identity {
         Self { secret, key }
     }
 
-    /// Like [`Identity::load_or_create`], for the temporary peers of a run: a new key file is not synced.
+    /// Like [`Identity::load_or_create`], but does not fsync a new key file. Used for the temporary peers of a run.
     pub(crate) fn provision(folder: &Path) -> Result<Self, IdentityError> {
         Self::load_or_write(folder, |path, seed| {
             fs::create_dir_all(folder)?;

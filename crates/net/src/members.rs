@@ -7,8 +7,8 @@ use rumormill_core::PeerId;
 
 use crate::{AdmissionPolicy, PeerKey};
 
-/// The peers of a run or a system, indexed by number and by id. In a run all keys are generated in advance, so every
-/// peer also knows the ids of those that join later. A node's members may change.
+/// The membership table, indexed by peer number and by id. In a supervised run all keys are generated in advance, so
+/// the table includes peers that join later. On a standalone node, members can be added and removed.
 #[derive(Debug, Default)]
 pub struct Members(RwLock<Table>);
 

@@ -85,7 +85,7 @@ pub fn peer_main<P: Launch + 'static>(assignment: Assignment) -> Result<(), Peer
     run_process(assignment, &|parameters| P::config(parameters).map(Config::new::<P>))
 }
 
-/// Like [`peer_main`], with a replacement for [`Launch::config`].
+/// Like [`peer_main`], but builds the configuration with `configure` instead of [`Launch::config`].
 ///
 /// # Errors
 /// As [`peer_main`].
@@ -96,10 +96,10 @@ pub fn peer_main_with<P: Launch + 'static>(
     run_process(assignment, &|parameters| configure(parameters).map(Config::new::<P>))
 }
 
-/// Builds the type-erased configuration, which identifies the protocol.
+/// Builds the type-erased configuration. Its underlying type determines which protocol runs.
 type Configure<'a> = &'a dyn Fn(&Parameters) -> Result<Config<Local>, ParameterError>;
 
-/// Non-generic and never inlined, so that the runtime is compiled once for all protocols.
+/// Runs a peer process. Not generic and never inlined, so that the runtime is compiled once for all protocols.
 #[inline(never)]
 fn run_process(assignment: Assignment, configure: Configure<'_>) -> Result<(), PeerError> {
     tie_to_parent(assignment.parent)
@@ -366,7 +366,7 @@ async fn report(mut control: OwnedWriteHalf, outbox: Rc<RefCell<Outbox>>, mut re
                 None => Ok(()),
             }
         };
-        // The read half sees the failure too, and ends the process.
+        // The task that reads this connection sees the error too, and exits the process.
         if written.await.is_err() {
             return;
         }

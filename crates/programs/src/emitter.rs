@@ -31,7 +31,7 @@ impl<'a> Emitter<'a> {
     pub(crate) fn emit(&mut self, peer: u32, kind: Kind, fill: impl FnOnce(&mut Event)) -> EventId {
         self.counts.resize(self.counts.len().max(peer as usize + 1), 0);
         self.counts[peer as usize] += 1;
-        // Events are sorted by time and id, so distinct timestamps keep a delivery after its send.
+        // Events are sorted by time and id. Give each a distinct timestamp, so that a delivery sorts after its send.
         self.now = Instant::from_nanos(self.now.as_nanos() + 1);
         let id = EventId::new(peer, self.counts[peer as usize]);
         let mut event = Event::new(id, self.now, PeerId(peer.into()), kind);

@@ -60,7 +60,7 @@ impl Host {
         &self.warnings
     }
 
-    /// Returns the source line that replays a counterexample as a test. `file` is its path without the extension.
+    /// Returns a line of code that replays a counterexample as a test. `file` is the saved path without its extension.
     #[must_use]
     pub fn test_line(&self, file: &str) -> String {
         self.hello.test.replace("{file}", &file.replace('\\', "\\\\").replace('"', "\\\""))

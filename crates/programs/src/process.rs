@@ -43,7 +43,7 @@ impl Invocation {
             return Ok(self.folder.join(Self::PREBUILT));
         }
         let mut printing = self.clone();
-        // This runner prints the executable's path, then its arguments.
+        // Override Cargo's runner, so that it prints the executable's path and arguments instead of running it.
         let runner = r"--config=target.'cfg(all())'.runner=['printf', '%s\n']";
         printing.command.insert(self.command.len().min(2), runner.into());
         let failed = |why: String| io::Error::other(format!("cannot build {}: {why}", self.folder.display()));

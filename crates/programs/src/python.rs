@@ -50,8 +50,8 @@ fn configured() -> Option<String> {
     std::env::var("RUMORMILL_PYTHON").ok().filter(|name| !name.is_empty())
 }
 
-/// Returns the interpreter from this binary's own virtual environment, if any. An activated environment takes
-/// precedence, because tools such as pipx install the binary in a private one that lacks the user's libraries.
+/// Returns the interpreter of the virtual environment in which this binary is installed, unless an environment is
+/// activated. Tools such as pipx install the binary in a private environment that lacks the user's libraries.
 fn of_own_environment() -> Option<String> {
     let python = std::env::current_exe().ok()?.with_file_name("python3");
     let is_installed = python.is_file() && python.parent()?.with_file_name("pyvenv.cfg").is_file();

@@ -115,7 +115,7 @@ pub(crate) fn renamed(mut fault: Fault, of_run: &Parameters) -> Fault {
 
 /// Rebuilds the experiment from the parent's run file, because the experiment file may have changed.
 fn experiment_of(parent: &RunFile) -> Experiment {
-    // The experiment's data files are not recorded, but the plan already reflects their contents.
+    // The experiment's data files are not recorded. They are not needed, because the recorded plan was built from them.
     let read = Experiment::read(&parent.experiment, parent.source.as_str(), None).ok();
     let experiment = read.filter(|read| read.protocol == parent.protocol);
     experiment.unwrap_or_else(|| Experiment {

@@ -14,16 +14,16 @@ const WAIT: Duration = Duration::from_secs(3);
 
 const WAITING_MAX: usize = 500_000;
 
-/// The number of send timestamps per generation of `sends`. Two generations are kept.
+/// The capacity of each of the two maps in `sends`. When the current map is full, the older one is discarded.
 const SENDS_KEPT: usize = 1 << 19;
 
 #[derive(Default)]
 pub(crate) struct CausalOrder {
     peers: BTreeMap<u32, PeerQueue>,
-    /// Pairs of an awaited cause and the peer that is blocked on it.
+    /// The blocked peers, as (event that the peer is waiting for, peer).
     blocked: BTreeSet<(EventId, u32)>,
     waiting: usize,
-    /// Send times: the current generation, then the previous one.
+    /// The timestamps of recent sends, in two maps: the current one and the previous one.
     sends: [HashMap<EventId, Instant>; 2],
     now: Instant,
 }

@@ -37,7 +37,7 @@ pub struct Search<'a> {
 pub struct Effort {
     /// The wall time after which no further run starts.
     pub time_budget: Option<Duration>,
-    /// Whether the search also branches from rarely covered states. Applies only to experiments with a nemesis.
+    /// Whether the search is coverage-guided, branching from rarely reached states. Requires a nemesis.
     pub is_guided: bool,
 }
 
@@ -95,7 +95,7 @@ pub struct Failure {
     pub violation: Option<Violation>,
     /// The error of the shrunk run if its outcome is `failed`, or what it was waiting for at its time limit.
     pub error: Option<String>,
-    /// The branch time in seconds, if the failure was found in a branch of a passing seed.
+    /// If the failure was found by branching from a passing run, the time of the branch point in seconds.
     pub branched_at_s: Option<f64>,
     /// The experiment file of the shrunk run.
     pub file: PathBuf,

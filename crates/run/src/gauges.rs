@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use rumormill_core::PeerId;
 use rumormill_core::trace::{Event, Kind, Sink};
 
-/// The latest gauge values, by name and peer. Clones share them.
+/// The latest gauge values, by name and peer. Clones refer to the same map.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Gauges(Arc<Mutex<BTreeMap<String, BTreeMap<PeerId, u64>>>>);
 

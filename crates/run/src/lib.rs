@@ -81,7 +81,7 @@ pub struct PeerCommand {
 }
 
 impl PeerCommand {
-    /// Returns the current executable with the argument `peer`.
+    /// Returns a command that runs the current executable with the argument `peer`.
     ///
     /// # Errors
     /// When the path of the current executable is unavailable.

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-/// A simulation stops when less than `1 / RESERVE_PART` of a pool is available.
+/// A simulation stops when less than `1 / RESERVE_PART` of the machine's or a cgroup's memory is available.
 const RESERVE_PART: u64 = 16;
 
 /// A pool of memory, in bytes: the machine, or a control group.
@@ -65,7 +65,7 @@ fn pools_below(root: &Path) -> Vec<Memory> {
     for line in read("proc/self/cgroup").lines() {
         let &[_, names, path] = &line.splitn(3, ':').collect::<Vec<_>>()[..] else { continue };
         for controller in CONTROLLERS.iter().filter(|controller| names.split(',').any(|name| name == controller.name)) {
-            // Every ancestor's limit applies too. In a container, the root is its own cgroup, regardless of the path.
+            // The limits of ancestor cgroups apply too. A container sees its own cgroup as the root, whatever the path.
             let top = root.join("sys/fs/cgroup").join(controller.name);
             let groups = Path::new(path.trim_start_matches('/')).ancestors();
             pools.extend(groups.filter_map(|group| controller.read(&top.join(group))));

@@ -35,7 +35,8 @@ pub struct Order {
     pub check: Option<Vec<String>>,
     /// Overrides the experiment's time limit.
     pub time_limit: Option<Duration>,
-    /// The number of real peers per process. 0 means a process each for up to 50 peers, otherwise at most 20 processes.
+    /// The number of real peers per process. If 0, each peer gets its own process in runs of up to 50 peers, and larger
+    /// runs use at most 20 processes.
     pub peers_per_process: u32,
     /// The branch point, if this run branches from another.
     pub branch: Option<Branched>,
@@ -124,7 +125,7 @@ impl Resolved {
         Self::validate(experiment, None, order, registry)
     }
 
-    /// `saved` is the exact setup of the counterexample from which the experiment was generated.
+    /// Validates a run request. If the experiment was generated from a counterexample, `saved` is that run's setup.
     fn validate(
         experiment: Experiment,
         saved: Option<&Setup>,
@@ -227,7 +228,7 @@ pub(super) fn parameter_problem(error: &rumormill_core::ParameterError) -> Probl
     }
 }
 
-/// Attributes plan errors to the experiment, because the form has no fields like `plan.network.conditions.loss`.
+/// Maps a settings path to the input field to blame. Plan errors map to `experiment`, as no field edits the plan.
 fn settings_field(path: &str) -> &str {
     if path.starts_with("plan") { "experiment" } else { path }
 }

@@ -58,7 +58,7 @@ impl Workbench {
             checker.read(&event);
         }
         let has_ended = matches!(file.outcome, Some(Outcome::Completed | Outcome::TimeLimit | Outcome::Violated));
-        // A violation at an event cut the run short, so end-of-run conditions do not apply.
+        // Skip the end-of-run checks if a violation aborted the run.
         if has_ended && file.violations.iter().all(|violation| violation.event.is_none()) {
             checker.end();
         }

@@ -19,11 +19,11 @@ const SLICE: Duration = Duration::from_millis(40);
 /// The interval between the steps of a paced run.
 const TICK: Duration = Duration::from_millis(20);
 
-/// Explaining repeats a run dozens of times, so it is skipped for runs with more activations or wall-clock time.
+/// Runs that exceed this activation count or wall-clock time are not explained, because that takes dozens of reruns.
 const EXPLAINED_EVENTS_MAX: u64 = 100_000;
 const EXPLAINED_BUSY_MAX: Duration = Duration::from_secs(5);
 
-/// After this wall-clock time, an explanation uses what its replays have found so far.
+/// The time limit for explaining a failure. When it expires, the explanation uses the results so far.
 const EXPLAIN_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl Running {

@@ -6,7 +6,7 @@ use rumormill_core::Instant;
 
 use super::{Mode, Resolved, Speed, Workbench};
 
-/// The maximum playback time in seconds. The minimum is 10, because speeds go in steps of 1, 2, 5.
+/// The maximum playback time in seconds. Speeds follow a 1-2-5 series, so playback lasts at least 10 seconds.
 const WATCH_SECONDS: f64 = 25.0;
 
 /// Limits on the trial run. A simulation that exceeds them plays in real time.

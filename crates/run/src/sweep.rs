@@ -16,7 +16,7 @@ use rumormill_experiment::{Problem, Problems};
 /// The maximum number of runs in a sweep: points times seeds.
 pub const RUNS_MAX: u64 = 20_000;
 
-/// Gauges are skipped if any point exceeds this peer count, because they would make the sweep several times slower.
+/// Gauges are not collected if any run has more peers than this, because they would slow the sweep severalfold.
 const MEASURED_PEERS_MAX: u32 = 2_000;
 
 /// The units that a metric can have.
@@ -260,7 +260,7 @@ impl Point {
 }
 
 impl Measure {
-    /// `values` must not be empty.
+    /// Computes the statistics of `values`, which must not be empty.
     fn of(unit: &'static str, values: Vec<f64>) -> Self {
         let count = values.len() as f64;
         let mean = values.iter().sum::<f64>() / count;

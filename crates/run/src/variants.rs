@@ -19,7 +19,7 @@ pub const TRIES_MAX: u32 = rumormill_sim::search::SHRINK_TRIES_MAX;
 /// The maximum number of saved files whose names differ only in a numeric suffix.
 const NAME_SUFFIX_MAX: u32 = 1_000;
 
-/// The maximum size of the comment in a saved experiment, which counts towards the size limit of its file.
+/// The maximum size of the comment in a saved experiment. Bounded because experiment files have a size limit.
 const COMMENT_BYTES_MAX: usize = 12 << 10;
 
 /// The size of a run, as reported during shrinking.
@@ -29,7 +29,7 @@ pub struct Size {
     pub peers: u32,
     /// The number of faults in its plan.
     pub faults: usize,
-    /// The sum of all per-peer parameters over all peers, such as the number of messages to create.
+    /// The total workload: per-peer parameters, such as the number of messages to create, summed over all peers.
     pub total: u64,
     /// The virtual time of the failure, in seconds.
     pub seconds: f64,
@@ -138,7 +138,7 @@ pub(super) fn save(resolved: &Resolved, found: &Counterexample, folder: &Path) -
         None => format!("outcome: {}", found.report.outcome),
     };
     let setup = Setup { plan: found.settings.plan.clone(), ..resolved.setup.clone() };
-    // The seed in the title distinguishes it from the original experiment in a gallery.
+    // Add the seed to the title, so that the gallery distinguishes this file from the original experiment.
     let small = Experiment {
         title: format!("{}: seed {seed}", resolved.experiment.title),
         about: format!("The smallest run found that {ends}."),

@@ -78,8 +78,8 @@ pub(super) struct OnlineChecker {
     count: u64,
 }
 
-/// The first sequence number of violation events. They share peer 0 with the run's faults and measurements, whose
-/// numbers never get this high.
+/// The first sequence number of violation events. Faults and measurements are also recorded under peer 0, but their
+/// sequence numbers never get this high.
 const FIRST_VIOLATION: u64 = 1 << (EventId::COUNT_BITS - 1);
 
 impl OnlineChecker {

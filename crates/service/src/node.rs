@@ -6,7 +6,7 @@ use std::path::Path;
 use rumormill_core::ParameterError;
 use rumormill_net::{Contact, Member, NodeSettings, book};
 
-/// Returns an open node's settings. It is member 1, and its contacts, deduplicated by key, are members 2 and up.
+/// Returns the settings of an open node. The node is member 1; its contacts, deduplicated by key, are numbered from 2.
 #[must_use]
 pub fn settings(
     protocol: &str,

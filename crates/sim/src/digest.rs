@@ -34,7 +34,7 @@ pub(crate) enum Entry {
 }
 
 impl Digest {
-    /// Adds one event. `place` has the peer number in its upper half and its sequence number in the lower.
+    /// Adds one event. `place` packs the peer number (upper 32 bits) and the peer's sequence number (lower 32 bits).
     #[inline]
     pub(crate) fn add(&mut self, entry: Entry, time: u64, place: u64, content: u64) {
         let when = fold(time ^ 0xa076_1d64_78bd_642f, place ^ 0xe703_7ed1_a0b4_28db);

@@ -57,7 +57,7 @@ pub(crate) struct InFlight<'a> {
 }
 
 impl InFlight<'_> {
-    /// Returns a fault that affects only this message if it is applied at the arrival time.
+    /// Returns a fault that intercepts only this message, provided that it is applied at the message's arrival time.
     pub(crate) fn intercept(self, action: Intercept) -> Fault {
         let messages = Messages { from: one(self.from), to: one(self.to), kind: Some(self.kind.into()) };
         Fault::Intercept { messages, action }
@@ -83,7 +83,7 @@ pub(crate) struct Director {
     next_operation: u64,
     /// The states that each peer is in.
     roles: BTreeMap<u32, Vec<String>>,
-    /// Set by [`Trigger::BeforeSend`]: messages sent at this (peer, time) are dropped.
+    /// The (peer, time) at which [`Trigger::BeforeSend`] last fired. Messages that the peer sends then are dropped.
     muted: (u32, u64),
     /// The number of role-targeted faults that matched no peer.
     missed: u64,
@@ -123,7 +123,7 @@ impl Director {
             failure: None,
         };
         for Timed { at, fault } in faults {
-            // Planned faults at time zero precede the first start. The director's faults cannot, so they begin at 1 ns.
+            // A planned fault at time zero applies before peers boot. Generated faults cannot, so they start at 1 ns.
             let from = nanos(*at).max(1);
             match fault.clone() {
                 Fault::Nemesis(nemesis) => director.nemeses.push(ActiveNemesis::new(nemesis, nanos(*at), seed, peers)),
@@ -142,7 +142,7 @@ impl Director {
         director
     }
 
-    /// Reseeds all random decisions from `time` on. The nemesis's first faults are biased towards `focus`, if given.
+    /// Reseeds all random decisions from `time` on. If given, the nemesis's first faults favor the peer `focus`.
     pub(crate) fn reseed(&mut self, seed: u64, time: u64, focus: Option<u32>) {
         let mut streams = Rng::new(mix(seed ^ 0x6e65_6d65_7369_7321));
         self.nemeses.iter_mut().for_each(|nemesis| nemesis.reseed(streams.next_u64(), time, focus));

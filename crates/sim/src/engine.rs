@@ -127,7 +127,7 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
         Outcome::waiting_for_done(&mut running.map(|(peer, meta)| (peer, meta.is(DONE), meta.unmet == 0)))
     }
 
-    /// Rejects a join unless the plan defers the peer's start. All other peers boot at time zero.
+    /// Rejects an injected join unless the plan delays that peer's start, because all other peers boot at time zero.
     fn check_join(&self, fault: &Fault) -> Result<(), SettingsError> {
         let Fault::Join { peers } = fault else { return Ok(()) };
         let mut numbers = peers.resolve(self.settings.seed, self.settings.peers).into_iter();
@@ -157,7 +157,7 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
         loop {
             let step = self.scheduler.step(&[shard.shard_status()], until);
             if let Step::Window { end, time_max } | Step::Part { end, time_max } = step {
-                // A window of a large run has millions of events. Emitting them per bucket keeps them in the cache.
+                // A window of a large run has millions of events. Emit them after each bucket, while they are cached.
                 let is_piecewise = F::Recorder::ON && shard.monitor.is_none() && shard.cells.len() > PIECEWISE_PEERS;
                 for piece in shard.calendar.next_bucket().filter(|_| is_piecewise).unwrap_or(end) + 1..end {
                     shard.run(piece, time_max);

@@ -110,7 +110,7 @@ pub(crate) enum Input<M, T> {
     Return(DiskFate),
     /// Boots the initial peers.
     Begin,
-    /// Applies the fault at this timeline index or, if addressed to a peer, delivers that fault's request.
+    /// Applies the fault at this timeline index. If the event is addressed to a peer, delivers a request fault to it.
     Fault(u32),
     /// Wakes the director.
     Direct,

@@ -69,7 +69,7 @@ pub(crate) trait Machine<P: Protocol>: Control {
     fn watch(&mut self, peerid: u32, clone: fn(&P) -> P);
     /// The watched peer's state before its last activation.
     fn before(&self, peerid: u32) -> Option<&P>;
-    /// The watched peer's state just after the sought event, if the peer has been activated since.
+    /// The watched peer's state just after the seek's target event, if the peer has been activated again since.
     fn state_after_event(&self, peerid: u32) -> Option<&P>;
     fn duplicate(&self, clone: fn(&P) -> P) -> Box<dyn Machine<P>>;
     /// Returns the head and body of a snapshot, or `None` if the plan is adaptive.

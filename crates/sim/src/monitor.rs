@@ -31,8 +31,8 @@ pub const LOOK_PEERS: u32 = 16;
 pub struct Checks<P: Protocol> {
     /// The properties.
     pub properties: Vec<Property<P>>,
-    /// If set, global invariants are checked after every activation from this one on, and not before. Otherwise the
-    /// number of peers determines how often they are checked ([`EXACT_PEERS`], [`LOOK_PEERS`]).
+    /// If set, global invariants are first checked at this activation count, and then after every activation. Otherwise
+    /// the number of peers determines how often they are checked ([`EXACT_PEERS`], [`LOOK_PEERS`]).
     pub exactly_from: Option<u64>,
 }
 
@@ -77,7 +77,7 @@ pub(crate) struct InvariantMonitor<P: Protocol> {
     from: u64,
     /// The activation count at which the global invariants last held.
     last_held_at: u64,
-    /// This window's unprocessed violations. Only the earliest matter, so all have the same timestamp.
+    /// The violations found in this window. Only the earliest are kept, so they all have the same timestamp.
     found: Vec<TraceEvent>,
     found_at: Option<u64>,
     /// The violation that ended the run, or all violations found at its end. Only the first shard sets this.
@@ -170,7 +170,7 @@ impl<P: Protocol> InvariantMonitor<P> {
         self.found_at.is_some()
     }
 
-    /// Queues a violation as a trace event. It takes the time and id of the event that exposed it, for sorting.
+    /// Queues a violation as a trace event. It gets the time and id of the event that exposed it, as its sort key.
     pub(crate) fn note(&mut self, time: u64, event: Option<EventId>, peer: u32, property: &'static str, text: String) {
         let id = event.unwrap_or_default();
         let mut found = TraceEvent::new(id, Instant::from_nanos(time), PeerId(0), Kind::Violated);
@@ -293,8 +293,8 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         record
     }
 
-    /// Checks the trace events of all shards; only the first shard calls this. Only the earliest violation stays in the
-    /// trace, one nanosecond after the event that exposed it, so that it sorts after that event.
+    /// Checks the trace events of all shards. Called only on the first shard. The trace keeps only the earliest
+    /// violation, timestamped 1 ns after the event that exposed it so that it sorts after that event.
     pub(crate) fn read(&mut self, record: &mut Vec<TraceEvent>) {
         let Some(monitor) = &mut self.monitor else { return };
         record.sort_by_key(|event| (event.time, event.id));

@@ -28,7 +28,7 @@ pub(crate) struct Network {
     model: Model,
     /// The default conditions, for links without an override.
     conditions: Conditions,
-    /// Whether only latency applies on all links, which enables the fast path.
+    /// Whether no fault or link condition other than latency is in effect, which enables the fast path.
     plain: bool,
     partition: Option<Arc<ScheduledFault>>,
     cuts: Vec<Arc<ScheduledFault>>,

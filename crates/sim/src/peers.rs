@@ -11,7 +11,7 @@ pub(crate) mod keys;
 pub(crate) mod neighbors;
 pub(crate) mod targets;
 
-/// A peer's bookkeeping and protocol state, adjacent and in this order for cache locality.
+/// A peer's metadata and protocol state. The field order is fixed for cache locality.
 #[repr(C)]
 pub(crate) struct Cell<P> {
     pub(crate) meta: PeerMeta,

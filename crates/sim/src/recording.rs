@@ -64,7 +64,7 @@ pub(crate) trait Recording: Clone + Send + 'static {
         let _ = empty;
     }
 
-    /// From now on, builds only events of these kinds and the sought event. All others are only counted.
+    /// From now on, builds only events of these kinds and the seek target. All others are only counted.
     fn build_only(&mut self, kinds: Kinds) {
         let _ = kinds;
     }
@@ -74,7 +74,7 @@ pub(crate) trait Recording: Clone + Send + 'static {
         Kinds::NONE
     }
 
-    /// Makes the run seekable, and sets the event to seek. Takes effect only in count-only mode.
+    /// Enables seeking, and sets the event to stop at. Takes effect only in count-only mode.
     fn seek(&mut self, event: Option<EventId>) {
         let _ = event;
     }
@@ -115,15 +115,15 @@ impl Recording for Silent {
     }
 }
 
-/// A recorder that counts all events and builds the selected kinds. Counting alone is not a separate type, because
-/// another engine instance for each protocol would take minutes to compile.
+/// A recorder that counts all events and builds those of the selected kinds. There is no separate count-only recorder,
+/// because instantiating the engine once more for each protocol would take minutes to compile.
 #[derive(Clone)]
 pub(crate) struct Tracing {
     counts: Counts,
     community: &'static str,
     kinds: Kinds,
-    /// Whether any event may be sought later. Effects must then keep their text, because the disk can hold them back
-    /// until after the seek has begun.
+    /// Whether a seek may follow. If so, effects must keep their text, because an effect that waits for the disk can
+    /// become the target of a later seek.
     is_seekable: bool,
     sought: Option<EventId>,
     events: Vec<Event>,

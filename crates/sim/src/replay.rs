@@ -12,7 +12,8 @@ use crate::machine::{self, Machine};
 use crate::shard::probe::Body;
 use crate::{Report, Settings, SettingsError, Simulate, Status};
 
-/// A replay that numbers events like a recording and can stop after any of them. To go back, clone it beforehand.
+/// A replay that assigns the same event ids as a recording and can stop after any event. It only moves forward, so
+/// clone it to keep a checkpoint.
 ///
 /// ```no_run
 /// # use rumormill_core::{Instant, trace::EventId};
@@ -71,8 +72,8 @@ impl<P: Simulate + Clone> Retrace<P> {
 }
 
 impl<P: ?Sized> Retrace<P> {
-    /// Creates a replay of `Q` that copies states with `clone`. If the replay itself is never cloned, that may return a
-    /// stand-in of another type.
+    /// Creates a replay of `Q` that copies states with `clone`. If the replay itself is never cloned, `clone` may
+    /// return a placeholder of another type.
     #[doc(hidden)]
     pub fn copying_with<Q: Simulate>(
         config: Q::Config,

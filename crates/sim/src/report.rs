@@ -37,9 +37,9 @@ pub struct Report {
     pub faults: u64,
     /// The violation that ended the run, or all violations found at its end.
     pub violations: Vec<Violation>,
-    /// If a global invariant that is only checked periodically ([`EXACT_PEERS`](crate::EXACT_PEERS)) was violated: the
-    /// number of events after which it last held. Rerun with [`Checks::exactly_from`](crate::Checks::exactly_from) to
-    /// find the exact event.
+    /// The event count at which a violated global invariant last held. Set only if the invariant was checked
+    /// periodically ([`EXACT_PEERS`](crate::EXACT_PEERS)). Rerun with
+    /// [`Checks::exactly_from`](crate::Checks::exactly_from) to find the exact event.
     pub well_at: Option<u64>,
 }
 

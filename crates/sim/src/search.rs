@@ -141,7 +141,7 @@ pub struct Counterexample {
     pub report: Report,
     /// A description of the failure.
     pub reason: String,
-    /// The [lines](Explanation::lines) of `story`.
+    /// The explanation in `story`, formatted as [lines](Explanation::lines) of text.
     pub explanation: Vec<String>,
     /// The steps that led to the failure.
     pub story: Explanation,
@@ -222,7 +222,7 @@ impl<'a> Search<'a> {
         Self { tries_all_seeds, ..self }
     }
 
-    /// Declares this gap intentional, so that it does not make the search inconclusive.
+    /// Accepts this kind of missing evidence, so that it does not make the search inconclusive.
     #[must_use]
     pub fn allow(mut self, gap: Gap) -> Self {
         self.allowed.push(gap);
@@ -274,8 +274,8 @@ impl<'a> Search<'a> {
         self.cancel.is_some_and(|cancel| cancel.load(Ordering::Relaxed))
     }
 
-    /// Runs the search as a test. A counterexample is [saved](Search::save_to) for `rumormill run`, which gets the
-    /// protocol by running the test again: this method then serves it and exits the process.
+    /// Runs the search as a test, and [saves](Search::save_to) any counterexample. To open that file, `rumormill run`
+    /// reruns the test as a child process. In that case this method serves the protocol to it and then exits.
     ///
     /// # Errors
     /// When a run fails, or the search is [inconclusive](Gap).

@@ -37,8 +37,8 @@ pub struct Settings {
     pub check_codec: bool,
 }
 
-/// The encoding of [`Settings`] in saved runs and shards. The order of the fields is part of both formats, and the
-/// reader supplies the skipped ones.
+/// The serialized form of [`Settings`] in saved runs and shard files. The field order is part of both formats. The
+/// reader must fill in the skipped fields.
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "Settings")]
 pub(crate) struct StoredSettings {

@@ -328,7 +328,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         !self.calendar.is_open_at(time_max)
     }
 
-    /// Touches the peers of the next events, so that their cache misses overlap. Returns the number of events covered.
+    /// Prefetches the peers of the next events, so that their cache misses overlap. Returns the number of events.
     fn prefetch(&self) -> usize {
         const AHEAD: usize = 32;
         let mut seen = 0;

@@ -146,8 +146,8 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
         self.backend.control_mut().inject(fault)
     }
 
-    /// Returns the plan, including injected faults, with [adaptive](Fault::is_adaptive) faults replaced by those
-    /// generated so far. It reproduces the run up to now, after which the nemesis only heals its faults.
+    /// Returns the plan, including injected faults, with [adaptive](Fault::is_adaptive) faults replaced by the concrete
+    /// ones generated so far. This plan reproduces the run up to now. Beyond that, the nemesis only heals its faults.
     #[must_use]
     pub fn concrete_plan(&self) -> Plan {
         self.backend.control().concrete_plan()

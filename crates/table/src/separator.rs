@@ -81,7 +81,7 @@ impl Separator {
     pub(crate) fn split(self, line: &str, row: &mut Row) -> Split {
         row.text.clear();
         row.ends.clear();
-        // MovieLens and Markdown, which use these separators, do not quote.
+        // MovieLens files (`::`) and Markdown tables (`|`) do not use quoting.
         let has_quoting = !matches!(self, Self::Text("::" | "|"));
         let (mut rest, mut split) = (Some(line), Split::Whole);
         while let Some(text) = rest {

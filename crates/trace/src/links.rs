@@ -38,7 +38,7 @@ impl Link {
 pub(crate) struct Links {
     links: FastMap<(PeerId, PeerId), Link>,
     links_max: usize,
-    /// The senders of the tracked links. In a very large run most peers are not among them, and skip the map lookup.
+    /// Whether each peer is the sender of a tracked link. In a very large run most are not, which saves a map lookup.
     senders: PeerTable<bool>,
     /// The number of messages sent on links beyond the limit.
     pub(crate) uncounted: u64,

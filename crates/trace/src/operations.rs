@@ -26,7 +26,7 @@ pub struct Operation {
     pub key: Option<f32>,
     /// The id and time of the invocation event.
     pub invoked: (EventId, Instant),
-    /// The causal ancestor of the operation's messages.
+    /// The event from which all of the operation's messages causally descend.
     pub root: EventId,
     /// The id and time of the completion event, if any.
     pub completed: Option<(EventId, Instant)>,
@@ -131,7 +131,8 @@ impl Operations {
         self.changes
     }
 
-    /// Iterates over the kept operations in order of invocation, as (overall index, last change, operation).
+    /// Iterates over the retained operations in invocation order, as (index among all operations, sequence number of
+    /// the last change, operation).
     pub fn iter(&self) -> impl Iterator<Item = (u64, u64, &Operation)> {
         let first = self.invoked - self.recent.len() as u64;
         (first..).zip(&self.recent).map(|(position, (change, operation))| (position, *change, &**operation))

@@ -63,8 +63,8 @@ pub enum RecordError {
 /// segments. If events arrive faster than they can be written, a simulation waits for the recorder. A run of real
 /// processes cannot wait, so the excess events are dropped and counted.
 ///
-/// A [size limit](RunFile::trace_bytes_max) suits runs of unbounded length. It removes the oldest events, except those
-/// that establish which peers exist and which states they are in.
+/// Use a [size limit](RunFile::trace_bytes_max) for runs of unbounded length. The oldest events are then removed,
+/// except those that establish which peers exist and which states they are in.
 ///
 /// If a write fails, recording stops but the run continues, and complete segments remain. [`Recorder::error`] and
 /// [`Recorder::finish`] return the error. A recorder that is dropped without [`Recorder::finish`] closes its last
@@ -350,7 +350,7 @@ fn write_segments(queue: &EventQueue, folder: &Path, with_bodies: bool, mut limi
     Written { aggregates, evicted_events: limit.map_or(0, |limit| limit.evicted_events) }
 }
 
-/// Wakes the run if the writer thread panics, so that the run does not block forever.
+/// Wakes the producer if the writer thread panics, so that it does not wait forever for room in the queue.
 struct PanicGuard<'a> {
     queue: &'a EventQueue,
     folder: &'a Path,

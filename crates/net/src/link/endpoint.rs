@@ -111,8 +111,8 @@ pub(crate) fn open(socket: UdpSocket, identity: &Identity, transport: &Transport
     Ok((Endpoint::new_with_abstract_socket(config, Some(server), socket, Arc::new(quinn::TokioRuntime))?, weak))
 }
 
-/// The key for stateless resets (RFC 9000, section 10.3). All incarnations of a peer have the same one, so a peer that
-/// restarts on its old port resets stale connections at their first packet, instead of letting them time out.
+/// The key for stateless resets (RFC 9000, section 10.3). It is the same across restarts, so a peer that restarts on
+/// its old port resets a stale connection as soon as a packet arrives on it, instead of letting it time out.
 struct ResetKey([u8; 32]);
 
 impl ResetKey {

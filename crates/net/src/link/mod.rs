@@ -146,7 +146,7 @@ struct Inner {
     clock: RefCell<RunClock>,
     links: RefCell<BTreeMap<PeerId, Entry>>,
     closed: Cell<bool>,
-    /// Whether this peer piggybacks its own record on the first message of each connection.
+    /// Whether this peer piggybacks its own peer record on the first message of each connection.
     introduces: Cell<bool>,
     /// The number of queued messages at the last measurement.
     waiting: Cell<usize>,
@@ -167,7 +167,6 @@ struct Entry {
     introduced: bool,
 }
 
-/// The arguments of `Links::bind`.
 pub(crate) struct Setup {
     pub identity: Identity,
     pub trust: Trust,
@@ -323,7 +322,7 @@ impl Links {
         }
     }
 
-    /// Traces the total length of all link queues, if it has changed.
+    /// Emits a trace event with the total length of all link queues, if that has changed.
     pub fn measure(&self) {
         let links = self.0.links.borrow();
         let waiting = links.values().map(|entry| entry.queue.len()).sum();

@@ -385,8 +385,8 @@ impl Inner {
         });
     }
 
-    /// Whether to close this connection as idle. Only the dialler does so. If not even a keep-alive has arrived since
-    /// the last check, the connection is left to time out instead, so that the protocol gets [`Link::Down`].
+    /// Whether to close this connection as idle. Only the dialler does so. If no packet, not even a keep-alive, has
+    /// arrived since the last check, the connection is left to time out, so that the protocol gets [`Link::Down`].
     pub(super) fn is_idle(&self, link: &Established) -> bool {
         let received = link.connection.stats().udp_rx.datagrams;
         let is_alive = link.received.replace(received) < received;

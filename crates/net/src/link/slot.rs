@@ -44,7 +44,6 @@ impl Slot {
         self.current.borrow().as_ref().filter(|current| current.connection.close_reason().is_none()).cloned()
     }
 
-    /// Whether `candidate` is the current connection.
     pub fn uses(&self, candidate: &Rc<Established>) -> bool {
         self.current.borrow().as_ref().is_some_and(|current| Rc::ptr_eq(current, candidate))
     }
@@ -78,9 +77,9 @@ impl Slot {
     }
 }
 
-/// Whether a new connection replaces an open one. Each pair is (current, new). The new one wins if the other side has
-/// rebooted, or if the same side dialled both and so has abandoned the first. After a simultaneous open, the connection
-/// dialled by the peer with the smaller ID wins.
+/// Whether a new connection replaces an open one. `boots` and `diallers` are (current, new) pairs. The new connection
+/// wins if the remote peer has rebooted, or if one side dialled both and so has abandoned the first. After a
+/// simultaneous open, the connection dialled by the peer with the smaller ID wins.
 fn replaces(boots: (u64, u64), diallers: (PeerId, PeerId), smaller: PeerId) -> bool {
     if boots.0 != boots.1 {
         return boots.1 > boots.0;

@@ -23,7 +23,6 @@ use crate::{Identity, PeerRecord};
 
 const BODY_LIMIT: usize = 100_000;
 
-/// A peer that has only a link layer.
 struct Side {
     identity: Identity,
     links: Links,

@@ -195,7 +195,7 @@ impl Writer {
 
 /// Waits for a dial permit, then tries the peer's addresses in order until one connects.
 async fn dial(inner: Rc<Inner>, contact: Contact) {
-    // Back off here after a refusal: it arrives after a successful handshake, so the normal backoff misses it.
+    // A refusal arrives after a successful handshake and so does not count as a failed dial. Back off here instead.
     if inner.slot(contact.key.id()).is_some_and(|slot| slot.refusal.get().is_some()) {
         sleep(BACK_OFF_MAX).await;
     }

@@ -25,7 +25,7 @@ use crate::peer::open_disk;
 use crate::process::panic_message;
 use crate::{Identity, PeerKey};
 
-/// Maximum number of datagrams per commit. The same limit applies to calls.
+/// Maximum number of datagrams, or of application calls, that are handled between two disk commits.
 const BATCH: usize = 64;
 
 /// Returns the id of the peer at this address.
@@ -48,9 +48,9 @@ pub trait Codec<P: Protocol>: Send + 'static {
     /// Decodes a datagram. Returning `None` drops it.
     fn decode(&mut self, state: &mut P, from: SocketAddrV4, datagram: &[u8]) -> Option<P::Message>;
 
-    /// Returns the key, the signed bytes and the signature in a datagram, if they may be batch-verified ahead of
-    /// [`Context::verify_key`]. A key's owner can craft signatures that pass only in some batches, so return `None` if
-    /// all peers must agree on the signature's validity.
+    /// Extracts a datagram's key, signed bytes and signature, so that they can be verified in a batch before the
+    /// protocol calls [`Context::verify_key`]. A malicious signer can craft a signature that is accepted in some
+    /// batches and rejected in others, so return `None` if all peers must agree on a signature's validity.
     fn batchable<'a>(&self, datagram: &'a [u8]) -> Option<(PeerKey, &'a [u8], Signature)> {
         let _ = datagram;
         None
@@ -76,10 +76,10 @@ impl DatagramSettings {
     }
 }
 
-/// Completes a call, once its writes are durable.
+/// Sends a call's result to the caller. Runs once the call's writes are durable.
 type Reply = Box<dyn FnOnce() + Send>;
 
-/// A handler to activate, or `None` to stop.
+/// A handler to run on the node's thread, or `None` to stop the node.
 type Call<P> = Option<Box<dyn FnOnce(&mut P, &mut Context<'_, P>) -> Reply + Send>>;
 
 /// A handle to a running node. The node stops when its last handle is dropped.
@@ -97,7 +97,7 @@ impl<P: Protocol> Clone for DatagramNode<P> {
 }
 
 impl<P: Protocol<Config: Send, Indication: Send> + Send + 'static> DatagramNode<P> {
-    /// Starts a node on its own thread. It stalls at [`MAX_INDICATIONS`] unread indications, so read or drop them.
+    /// Starts a node on its own thread. It blocks while [`MAX_INDICATIONS`] indications are unread: read or drop them.
     ///
     /// # Errors
     /// When the folder cannot be used or is in use, or the socket cannot be opened.

@@ -165,7 +165,6 @@ impl<P: Protocol> NodeHandle<P> {
         self.execute(|answer| Command::Contacts { peers, answer }).await
     }
 
-    /// Sends the node a command, and waits for its answer.
     async fn execute<T>(&self, command: impl FnOnce(oneshot::Sender<T>) -> Command) -> Result<T, Stopped> {
         let (answer, answered) = oneshot::channel();
         self.commands.send(command(answer)).await.map_err(|_| Stopped)?;

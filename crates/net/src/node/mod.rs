@@ -83,8 +83,8 @@ impl<P: Launch + 'static> Node<P> {
         Self::start_beside(&Loopback::default(), settings, config).await
     }
 
-    /// Like [`Node::start`], but uses in-memory delivery between nodes in `loopback` that list each other as members.
-    /// An open node always uses links, because they also carry peer records.
+    /// Like [`Node::start`], but uses in-memory delivery between nodes in `loopback` that list each other as members. A
+    /// node with open membership always uses QUIC links, because those also carry peer records.
     ///
     /// # Errors
     /// As [`Node::start`].

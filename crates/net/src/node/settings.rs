@@ -54,7 +54,7 @@ pub struct NodeSettings {
     pub open: bool,
     /// The allow list of an open node: it accepts only peers with these keys.
     pub allow: Option<BTreeSet<PeerKey>>,
-    /// Admission policy of an open node: it accepts only peers with a capability chain of its network.
+    /// The admission policy of an open node. If set, peers must present a valid capability chain for the network.
     #[doc(alias = "admission_policy")]
     pub gate: Option<AdmissionPolicy>,
     /// The seed of the protocol's random numbers. If `None`, the operating system provides one.

@@ -40,7 +40,7 @@ pub(crate) enum Observed {
 pub(crate) struct EffectBuffer<P: Protocol> {
     pub timers: Vec<(Duration, P::Timer)>,
     pub writes: Vec<Write>,
-    /// Whether the other effects must wait for the writes to become durable. False if all are write-behind.
+    /// Whether the other effects must wait for the writes to become durable. False if every write is write-behind.
     pub is_awaited: bool,
     pub rest: Vec<Effect<P>>,
     /// The halt reason, if the protocol has halted.

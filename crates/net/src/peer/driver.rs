@@ -4,8 +4,8 @@
 //! the peer queue behind them. Timers are set immediately: they do not survive the process, so no other peer can
 //! observe the difference.
 //!
-//! If an application receives indications and its channel is full, the driver takes no further input. This
-//! back-pressure eventually slows the peers that send too much.
+//! If the application's indication channel is full, the driver takes no further input. This back-pressure eventually
+//! slows down the sending peers.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::future::pending;
@@ -276,7 +276,6 @@ impl<P: Hosted + 'static> Driver<P> {
         if turn.is_multiple_of(2) { linked().or_else(local) } else { local().or_else(linked) }
     }
 
-    /// Handles a batch of queued requests.
     fn take_requests(&mut self) -> Result<(), PeerFailure> {
         for _ in 0..AT_ONCE {
             if !self.idle() {

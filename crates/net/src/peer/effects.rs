@@ -18,7 +18,7 @@ use crate::queue::{Queue, yield_to_tasks};
 const KEPT_BYTES: usize = 64 << 10;
 
 impl<P: Hosted + 'static> Driver<P> {
-    /// Applies the effects held for tickets up to `durable`. Yields between batches so that link queues can drain.
+    /// Applies the held effects whose writes have become durable. Yields between batches so that link queues can drain.
     pub(super) async fn release(&mut self, durable: u64) {
         let now = self.clock.now();
         for count in 1.. {
@@ -136,7 +136,6 @@ impl<P: Hosted + 'static> Driver<P> {
         }
     }
 
-    /// Encodes and sends a message.
     fn send(&mut self, now: Instant, cause: Option<EventId>, to: PeerId, message: &P::Message) {
         let (mut body, mut mentions) = (std::mem::take(&mut self.body), std::mem::take(&mut self.mentions));
         message.encode(&mut body);
@@ -201,7 +200,6 @@ impl<P: Hosted + 'static> Driver<P> {
         if departure <= now { self.parts.links.send(outgoing) } else { self.delay_until(departure, outgoing) }
     }
 
-    /// Counts and traces a sent message.
     fn sent(
         &self,
         now: Instant,

@@ -62,7 +62,7 @@ pub(crate) struct Shared<P: Hosted> {
 
 #[derive(Debug)]
 pub(crate) enum Command {
-    /// The run has started, so the peer boots.
+    /// Boots the peer. Sent when the run starts.
     Go {
         clock: RunClock,
     },

@@ -71,7 +71,7 @@ impl TraceSink {
 pub(super) struct Router {
     pub token: [u8; 32],
     pub notifications: mpsc::Sender<(ProcessIncarnation, Notification)>,
-    /// If `None`, events go to `notifications` too, and reading from a process pauses while that channel is full.
+    /// The sink for trace events. If `None`, they go to `notifications`, which applies back-pressure to the processes.
     pub trace: Option<TraceSink>,
 }
 

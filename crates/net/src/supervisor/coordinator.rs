@@ -30,7 +30,6 @@ const MAX_BACKLOG: usize = 1_024;
 /// The interval between updates of the shared status.
 const REFRESH: Duration = Duration::from_millis(100);
 
-/// The state of a run.
 pub(super) struct Coordinator {
     pub(super) launch: LaunchConfig,
     pub(super) shared_status: Arc<SharedStatus>,
@@ -66,7 +65,7 @@ impl Placement {
     }
 }
 
-/// A slot for one process, which persists across its restarts.
+/// The coordinator's state for one peer process. It persists across restarts of that process.
 #[derive(Debug, Default)]
 pub(super) struct Unit {
     pub peers: Vec<u32>,
@@ -127,7 +126,7 @@ impl Coordinator {
                 Some((incarnation, notifications)) = self.notifications.recv() => self.handle_notification(incarnation, notifications).await,
                 control_request = self.control_requests.recv() => match control_request {
                     Some(ControlRequest::Inject(fault, answer)) => {
-                        // Replies first, so that the caller learns the fault's time before its events arrive.
+                        // Reply first, so that the caller learns the fault's time before its events arrive.
                         let now = self.clock.now();
                         let _ = answer.send(now);
                         self.apply_fault(fault, now).await;
@@ -259,7 +258,7 @@ impl Coordinator {
         }
     }
 
-    /// Spawns a unit's process, assigning it only the peers that should be up.
+    /// Spawns the process at `index`, assigning it only the peers that should be up.
     pub(super) async fn spawn(&mut self, index: usize) -> std::io::Result<()> {
         let unit = &self.units[index];
         let incarnation = ProcessIncarnation { unit: index as u32, generation: unit.generation };

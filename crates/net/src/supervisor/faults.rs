@@ -134,7 +134,7 @@ fn is_link_fault(fault: &Fault) -> bool {
 }
 
 impl super::coordinator::Unit {
-    /// Sends a fault to a ready process. Other processes get it with the history once they are ready.
+    /// Sends a fault if the process is ready. Otherwise the process later receives it as part of the fault history.
     fn send_if_ready(&mut self, timed: &TimedFault) {
         if self.ready {
             self.send_command(Down::Fault(timed.clone()));

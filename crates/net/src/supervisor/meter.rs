@@ -18,7 +18,7 @@ pub(super) const EVERY: Duration = Duration::from_secs(1);
 #[derive(Debug, Default)]
 pub(super) struct Meter {
     last: Option<Instant>,
-    /// The first peer and the usage of each process, by process id.
+    /// Maps each PID to the first peer in that process and the last usage reading.
     processes: BTreeMap<u32, (u32, Usage)>,
 }
 

@@ -1,11 +1,11 @@
 //! The supervisor: starts the processes of a run, applies the plan's faults, collects trace and progress, and stops all
 //! processes together.
 //!
-//! Placement: a peer that the plan crashes, pauses, starts late or churns gets its own process, so that a crash is a
-//! kill -9, a pause is a SIGSTOP and a join is a new process. The other peers share processes, `peers_per_process` in
-//! each. If that would need more than [`MAX_LONE`] dedicated processes, and for manually injected faults, peers crash,
-//! pause and start inside their shared process. Such a crash drops the peer and its uncommitted writes, but its links
-//! close gracefully.
+//! A peer that the plan crashes, pauses, starts late or churns gets a dedicated process, so that a crash is a kill -9,
+//! a pause is a SIGSTOP and a join is a new process. The other peers are grouped `peers_per_process` to a process.
+//! Faults on those peers are emulated inside the shared process. That happens for manually injected faults, and for
+//! plans that would need more than [`MAX_LONE`] dedicated processes. An emulated crash drops the peer and its
+//! uncommitted writes, but closes its links gracefully.
 
 mod agent;
 pub(crate) mod child;

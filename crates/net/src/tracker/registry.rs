@@ -14,7 +14,7 @@ pub const MAX_REGISTERED: usize = 65_536;
 /// Maximum number of records in one batch.
 pub(super) const MAX_BATCH: usize = 256;
 
-/// A peer counts as alive while it is connected. After losing its connection, it has this long to reconnect.
+/// How long a disconnected peer has to reconnect before it is removed. A connected peer always counts as alive.
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 const RULES: Rules = Rules {
@@ -27,7 +27,7 @@ const RULES: Rules = Rules {
 /// The interval between sweeps for dead peers.
 pub(super) const SWEEP_EVERY: Duration = Duration::from_secs(2);
 
-/// The reporter named in every suspicion. Only the tracker suspects peers; it accepts no reports from them.
+/// The name under which the tracker reports a peer as suspect. It accepts no such reports from peers.
 const REPORTER: &str = "the tracker, because its connection broke";
 
 /// The tracker's data about a member.

@@ -248,7 +248,7 @@ async fn faults_target_individual_peers_in_a_shared_process() {
     let faults = of(&trace, Kind::Fault);
     let fault = |name: &str| faults.iter().find(|event| event.name == name).unwrap().time;
     let (from, to) = (fault("pause"), fault("resume"));
-    // On a busy machine the command reaches the process a little later, and its clock may be slightly behind.
+    // Check only part of the pause: under load the command arrives late, and the process's clock may lag.
     let frozen = |event: &&Event| (from + to.since(from) / 2..from + to.since(from) * 7 / 8).contains(&event.time);
     assert_eq!(by(&trace, 3).filter(frozen).count(), 0);
     assert_eq!(notes(&trace, 1, "asked for "), ["tea"]);

@@ -73,7 +73,6 @@ pub fn alive(pid: u32) -> bool {
         .is_ok_and(|stat| !stat.rsplit(')').next().unwrap_or("").trim_start().starts_with('Z'))
 }
 
-/// Returns the events of this kind.
 pub fn of(trace: &[Event], kind: Kind) -> Vec<&Event> {
     trace.iter().filter(|event| event.kind == kind).collect()
 }

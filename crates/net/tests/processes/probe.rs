@@ -8,14 +8,14 @@ use serde::{Deserialize, Serialize};
 /// How often a peer pings each neighbor.
 pub const EVERY: Duration = Duration::from_millis(20);
 
-/// The number of padded pings per neighbor. Padding all of them would overflow link queues on a busy machine.
+/// The number of pings per neighbor that carry padding. Padding every ping would overflow link queues under load.
 const BALLAST_PINGS: u64 = 10;
 
 /// The key under which a peer counts its boots.
 const BOOTS: &[u8] = b"boots";
 
 pub struct Config {
-    /// Each peer's target: the number of pongs since its boot.
+    /// The number of pongs that each peer must receive after booting.
     pub pongs: u64,
     /// Bytes that each of the first [`BALLAST_PINGS`] pings carries.
     pub ballast: usize,
@@ -80,7 +80,7 @@ impl Protocol for Probe {
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         let boots = cx.stored(BOOTS).map_or(0, |value| value[0]) + 1;
-        // The later of two writes wins, even if it is write-behind.
+        // Checks that the later of two writes to a key wins, even if it is write-behind.
         cx.forget(BOOTS);
         cx.write_behind(BOOTS.to_vec(), Some(vec![boots]));
         cx.note(format_args!("boot {boots}"));

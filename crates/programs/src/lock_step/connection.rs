@@ -130,7 +130,7 @@ impl Connection {
         }
     }
 
-    /// Adds an activation to the batch, if there is room. [`Connection::collect`] returns its reply.
+    /// Adds an activation to the batch, or returns `false` if it is full. Get the reply with [`Connection::collect`].
     pub(super) fn announce(&mut self, peer: Handle, command: &Command<'_>) -> bool {
         let before = self.unsent.len();
         self.push(command);

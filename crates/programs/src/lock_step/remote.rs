@@ -51,9 +51,9 @@ impl Config {
 #[derive(Clone)]
 pub struct Remote {
     pub(super) object: Object,
-    /// The configuration handle and the hash of the neighbor list last sent to the child for this peer.
+    /// The configuration handle and a hash of the neighbor list, as last sent to the child for this peer.
     environment: (Handle, u64),
-    /// The time and the first random number of an activation that was sent to the child in advance.
+    /// If the next activation was already sent to the child in a batch, its time and its first random number.
     announced: Option<(u64, u64)>,
 }
 
@@ -250,7 +250,7 @@ impl Launch for Remote {
                 *rng = next.unwrap_or_else(|| Rng::new(rng.next_u64()));
                 text
             }
-            // The activation that broke the child has already reported the failure.
+            // The child has failed, and the activation that caused this has already reported it.
             Err(_) if lock(&config.object.child).is_broken() => Some(format!("#{id}")),
             other => fail(other.err().unwrap_or_else(|| "the program generated no operation".into())),
         }

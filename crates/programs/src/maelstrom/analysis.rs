@@ -129,8 +129,8 @@ fn unique_ids(evidence: &Evidence<'_>) -> Analysis {
     analysis
 }
 
-/// Each final read must have every element that was acknowledged or read before the recovery ended. This replaces the
-/// `lost` result of `set-full`, which takes neither nodes nor the convergence period into account.
+/// Checks that each final read contains every element that was acknowledged or read before the final phase. Replaces
+/// the `lost` anomaly of the `set-full` checker, which takes neither nodes nor the convergence period into account.
 fn set(evidence: &Evidence<'_>, mut analysis: Analysis) -> Analysis {
     analysis.anomalies.retain(|anomaly| anomaly.name != "lost");
     analysis.notes.retain(|note| !note.ends_with("elements are lost"));

@@ -34,7 +34,7 @@ struct Worker {
     pending: Option<Pending>,
     /// The time at which the worker's `kafka` client crashes and loses its offsets.
     crashes_at: Instant,
-    /// Whether the worker has begun its final operations.
+    /// Whether the worker has entered the final read phase.
     is_final: bool,
 }
 
@@ -124,7 +124,7 @@ impl<'a> Clients<'a> {
         }
     }
 
-    /// Gives each worker of these nodes its next final operation. All workers must be idle.
+    /// Invokes the next final read on each worker that is bound to one of `nodes`. All workers must be idle.
     pub(super) fn finalize(&mut self, nodes: &[usize], network: &mut Network<'_>) {
         for index in (0..self.workers.len()).filter(|&index| nodes.contains(&self.options.node_of(index as i64))) {
             let is_first = !std::mem::replace(&mut self.workers[index].is_final, true);

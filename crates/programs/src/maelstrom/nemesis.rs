@@ -10,7 +10,7 @@ use super::{FaultKind, Options};
 pub(super) struct Action {
     pub(super) kind: FaultKind,
     pub(super) is_start: bool,
-    /// Node indexes: the killed or paused nodes, one side of a partition, or all nodes in ring order.
+    /// The indexes of the affected nodes. For a partition, these are one side of it, or all nodes in ring order.
     pub(super) targets: Vec<usize>,
     pub(super) faults: Vec<Fault>,
 }

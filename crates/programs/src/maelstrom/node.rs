@@ -27,7 +27,7 @@ pub(super) struct Node {
     /// The number of lines read.
     lines: u64,
     log: PathBuf,
-    /// Reads the log as it grows.
+    /// A reader that tails the node's log file.
     follower: Option<BufReader<File>>,
 }
 

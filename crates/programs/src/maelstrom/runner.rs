@@ -388,7 +388,7 @@ impl Test<'_> {
     }
 
     fn act(&mut self, action: Action) -> Result<(), Abort> {
-        // A restarted node must read `init` first, so drop the messages that have arrived, even held ones.
+        // A restarted node must read `init` first, so flush all arrived and held messages before applying the fault.
         self.network.release();
         self.deliver_arrived()?;
         let now = self.now();

@@ -21,11 +21,11 @@ pub(super) struct Services {
 
 #[derive(Default)]
 struct Sequential {
-    /// The number of the newest state.
+    /// The version number of the store's newest state.
     latest: u64,
-    /// The recent values of each key, with the states in which they were written.
+    /// The recent values of each key, each with the version at which it was written.
     versions: BTreeMap<Datum, VecDeque<(u64, Datum)>>,
-    /// The last state that each node has seen.
+    /// The latest version that each node has observed.
     seen: BTreeMap<u32, u64>,
 }
 

@@ -12,7 +12,7 @@ use super::network::Network;
 use super::{Options, Results, Workload};
 use crate::emitter::Emitter;
 
-/// The maximum number of operations that a violation names. Earlier ones are only in the results.
+/// The maximum number of operations that a violation's text lists. Earlier ones appear only in the full results.
 const NAMED_MAX: usize = 12;
 
 /// The time and id of a trace event.
@@ -22,7 +22,7 @@ pub(super) type Mark = (Instant, EventId);
 #[derive(Default)]
 pub(super) struct Failures {
     pub(super) analysis: Analysis,
-    /// The first event of each anomaly.
+    /// The trace event at which each anomaly first occurred.
     pub(super) marks: BTreeMap<&'static str, Mark>,
 }
 
@@ -69,7 +69,7 @@ fn result(workload: Workload, Operation { f, argument, result, outcome, .. }: &O
     }
 }
 
-/// Describes each anomaly at the node's failure, or else at the last event of its witness.
+/// Converts each anomaly to a violation, located at the node failure or else at the last event of its witness.
 pub(super) fn violations(
     options: &Options,
     results: &Results,

@@ -20,7 +20,7 @@ pub(super) struct Generator<'a> {
     rng: Rng,
     /// The next unique element or key.
     next: i64,
-    /// The keys in use, each with its number of writes. For `lin-kv`, the key of each group of workers.
+    /// The active keys with their write counts. For `lin-kv`, there is one key per group of workers.
     keys: Vec<(i64, u32)>,
     /// For `lin-kv`: the number of indeterminate operations per key.
     crashes: BTreeMap<i64, usize>,
@@ -104,7 +104,7 @@ impl<'a> Generator<'a> {
         }
     }
 
-    /// Generates a `lin-kv` operation. Each group of `2 * nodes` workers shares a key; half of a full group only reads.
+    /// Generates a `lin-kv` operation. Groups of `2 * nodes` workers share a key. In a complete group, half only read.
     fn access(&mut self, worker: usize) -> Call {
         let size = 2 * self.options.nodes.len();
         let (group, rank) = (worker / size, worker % size);

@@ -1,7 +1,7 @@
 //! Starts one process for each peer, traces their reports, and releases them together.
 //!
-//! A program chooses the ids in its reports, usually its ports. Each peer gets a reporter port of its own, so the
-//! launcher knows which process an id belongs to.
+//! A program chooses the peer ids in its reports, usually its port numbers. Each process reports to a different port,
+//! so the launcher knows which process an id belongs to.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{ErrorKind, Read, Write};
@@ -68,7 +68,7 @@ pub struct Launcher<'a> {
     invocation: Invocation,
     peers: Vec<Peer>,
     numbers: BTreeMap<i64, u32>,
-    /// Messages whose receiver has not reported yet: sender, receiver's id and community.
+    /// Messages to an id that no peer has reported yet, as (sender, receiver id, community).
     unresolved: VecDeque<(u32, i64, String)>,
     emitter: Emitter<'a>,
     totals: Totals,
@@ -303,7 +303,7 @@ impl<'a> Launcher<'a> {
         totals
     }
 
-    /// Replies `OK` to the peers that have ended, and waits for them to exit.
+    /// Replies `OK` to the peers that have sent `END`, and waits for them to exit.
     ///
     /// # Errors
     /// When a program exits unsuccessfully.

@@ -78,7 +78,7 @@ impl Workbench {
             let (workbench, job, copy, (done, result)) =
                 (self.clone(), job.clone(), copy.to_owned(), oneshot::channel());
             RUNS.store(0, Ordering::Relaxed);
-            // The thread is never cancelled: the process exits instead.
+            // The cancellation flag is never set, because the agent stops a shard by exiting.
             std::thread::spawn(move || {
                 let progress = || _ = RUNS.fetch_add(1, Ordering::Relaxed);
                 let never = AtomicBool::new(false);

@@ -12,7 +12,8 @@ pub struct PropertyLine {
     pub name: &'static str,
     /// The statement of the property.
     pub about: &'static str,
-    /// `each peer`, `all peers`, `the end` or `the trace`. Trace properties work in every mode and on recorded runs.
+    /// The property's scope: `each peer`, `all peers`, `the end` or `the trace`. Trace properties can be checked in
+    /// every mode and on recorded runs.
     pub of: &'static str,
 }
 

@@ -190,7 +190,7 @@ pub trait Runnable: Send + Sync {
     /// Returns the properties that can be checked.
     fn properties(&self) -> Vec<PropertyLine>;
 
-    /// Returns the protocol as the subject of a search that checks the named properties.
+    /// Returns a [`Subject`] with which to search for violations of the named properties.
     fn subject(&self, names: &[String]) -> Option<Subject> {
         let _ = names;
         None
@@ -304,7 +304,7 @@ type Constructor<P> = fn(<P as Protocol>::Config, Settings) -> Result<Simulation
 type RecordedConstructor<P> =
     fn(<P as Protocol>::Config, Settings, BoxedSink) -> Result<Simulation<P, BoxedSink>, SettingsError>;
 
-/// The size of a state in the erased engine: a wide pointer plus a heap block, rounded up to a multiple of 16 bytes.
+/// The size of a peer state in the type-erased engine: a fat pointer plus a heap block padded to a multiple of 16.
 pub(crate) const fn boxed_bytes(bytes: usize) -> usize {
     size_of::<Dynamic>() + bytes.next_multiple_of(16)
 }

@@ -79,7 +79,7 @@ impl External {
         error
     }
 
-    /// Whether the child can copy a peer that has started.
+    /// Whether the child process can clone the state of a running peer.
     fn copies_states(&self, settings: &Settings) -> Result<bool, SimulateError> {
         let mut run = Retrace::<Remote>::new(self.config(&settings.parameters, false)?, settings.clone())?;
         let copies = || {

@@ -18,8 +18,8 @@ const MIB_MAX: u64 = 64;
 type Named = (String, Arc<dyn Runnable>);
 
 impl Workbench {
-    /// If `name` is the path of an experiment, a Python protocol or a saved counterexample, adds it to the gallery. Such
-    /// a file can start a program, so the name must come from the user.
+    /// If `name` is the path of an experiment, a Python protocol or a saved counterexample, adds it to the gallery.
+    /// Opening such a file can execute a program, so `name` must come from the user.
     ///
     /// # Errors
     /// When a counterexample is invalid, or its protocol cannot be found or started.
@@ -56,7 +56,7 @@ impl Workbench {
         Ok((Experiment::of_saved(path, &name, protocol.program(), check, seed, &setup)?, setup))
     }
 
-    /// `file` is the canonical path of the case.
+    /// Returns the protocol of a saved counterexample. `file` is the counterexample's canonical path.
     fn protocol_of_case(&self, case: &Case, file: &Path) -> Result<Named, Problem> {
         let is_its_type = |protocol: &dyn Runnable| protocol.subject(&[]).is_some_and(|it| case.names_type_of(&it));
         let twin = file.with_extension("star");
@@ -79,7 +79,7 @@ impl Workbench {
         Ok((experiment.protocol.clone(), self.registry.protocol_of(experiment)?))
     }
 
-    /// Starts the test that saved the case as a lock-step child.
+    /// Runs the Cargo test that saved the counterexample as a lock-step child, which then serves the protocol.
     fn serve_from_test(&self, case: &Case, test: &CargoTest, file: &Path) -> Result<Named, Problem> {
         let (command, package) = (test.command(case).map_err(Problem::new)?, &test.package);
         let here = std::env::current_dir().unwrap_or_default();
@@ -100,10 +100,10 @@ impl Workbench {
         Ok((name.clone(), protocol))
     }
 
-    /// Finds the protocol by its name in the case or in the file's name, or else as the only one that has the violated
-    /// property and accepts the parameters. One whose experiment declares them all is preferred.
+    /// Finds the protocol that the counterexample or its file name refers to. Otherwise looks for the only protocol
+    /// that has the violated property and accepts the parameters, preferring one whose experiment declares all of them.
     fn search_protocol(&self, case: &Case, file: &Path) -> Result<Named, Problem> {
-        // A project has the folders `failures` and `experiments`.
+        // In a project, the `experiments` folder is next to `failures`.
         let gallery = self.gallery.clone().with_folder(file.with_file_name("../experiments"));
         let experiments: Vec<_> = gallery.entries().into_iter().filter_map(|entry| entry.experiment.ok()).collect();
         let (stem, parameters) = (file.file_stem().unwrap_or_default().to_string_lossy(), case.settings().parameters);
@@ -119,7 +119,7 @@ impl Workbench {
                 return found;
             }
         }
-        // Linked protocols were already compared by name and type, and without a property too many would fit.
+        // A named protocol was already compared with the linked ones. Without a property, too many of those would fit.
         let linked = self.linked().filter(|_| case.protocol.is_none() && case.property().is_some());
         let may_be_program = case.protocol.as_ref().is_none_or(|name| name.contains("::"));
         let programs = programs.filter(|_| may_be_program).filter_map(|it| self.protocol_with_name(it).ok());

@@ -18,8 +18,8 @@ const CHECKPOINTS_MAX: usize = 64;
 /// The limit on the estimated size of a run's checkpoints. Actual use is usually lower, as states may share `Arc`s.
 const BYTES_MAX: u64 = 256 << 20;
 
-/// The initial number of activations between checkpoints. At either limit, every second checkpoint is dropped and the
-/// interval doubles.
+/// The initial number of activations between checkpoints. When either limit above is reached, every other checkpoint is
+/// dropped and the interval doubles.
 const INITIAL_INTERVAL: u64 = 2_048;
 
 /// The number of peers whose encoded states are sampled to estimate a checkpoint's size.
@@ -36,7 +36,7 @@ type Run = Retrace<dyn Any>;
 
 /// The checkpoints of a run. Not generic, so that it is compiled once.
 pub(super) struct Cache {
-    /// Starts the run again. Set if its states cannot be cloned, in which case there are no checkpoints.
+    /// Creates a new replay from time zero. Set only if states cannot be cloned, so that there are no checkpoints.
     pub restart: Option<Box<dyn Fn() -> Option<Run> + Send>>,
     /// The size of a peer's state, excluding heap allocations.
     state_bytes: usize,
@@ -51,7 +51,7 @@ pub(super) struct Cache {
     front: Run,
     ended: Option<Outcome>,
     peers: u32,
-    /// The peer and run of the last query, kept because the next query is usually slightly later.
+    /// The peer and the replay of the last query, cached because the next query is usually for a slightly later time.
     cursor: Option<(u32, Run)>,
 }
 
@@ -112,7 +112,7 @@ impl<P: Simulate + Clone + Serialize> Rewind for Rewinder<P> {
     }
 }
 
-/// Returns a state as its protocol or its program shows it.
+/// Returns a state's `debug_view` or, for an external program, the state that the program reports.
 pub(super) fn view<P: Simulate>(state: &dyn Any) -> Option<Tree> {
     let own = state.downcast_ref().and_then(P::debug_view).as_deref().map(Tree::from_debug);
     own.or_else(|| state.downcast_ref().map(Remote::tree))
@@ -134,7 +134,7 @@ impl Cache {
         }
     }
 
-    /// Returns a replay that watches `peer` from the checkpoint at `place`, or from the start if there are none.
+    /// Returns a replay that starts at checkpoint `place`, or at time zero if there are none, and watches `peer`.
     fn resume(&self, place: usize, peer: u32) -> Option<Run> {
         let mut run = self.restart.as_ref().map_or_else(|| Some(self.checkpoints[place].run.clone()), |it| it())?;
         run.watch(peer);

@@ -55,7 +55,7 @@ pub enum RewindError {
     Restart,
 }
 
-/// A rewindable run of any protocol. `latest` is the time that the original run has reached, and bounds every query.
+/// A rewindable run of any protocol. No query goes beyond `latest`, the time that the original run has reached.
 pub trait Rewind: Send {
     /// Returns a view of `peer` at `at`.
     ///
@@ -69,7 +69,7 @@ pub trait Rewind: Send {
     /// When the event does not exist or has no message.
     fn message(&mut self, event: EventId, latest: Instant) -> Result<(Event, Body), RewindError>;
 
-    /// Returns the time of a fault that is injected right after `at`.
+    /// Returns the time at which a fault would apply if it were injected right after `at`.
     ///
     /// # Errors
     /// When there is no such event.

@@ -28,7 +28,7 @@ pub(crate) fn rerunning<P: Simulate>(
     Ok(Box::new(cache))
 }
 
-/// Stands in for the copy of a watched peer's state, which must be a protocol. It is never activated.
+/// A rendered state that is saved in place of a clone. It implements `Protocol` only to fit into a `Dynamic`.
 struct Viewed(Option<Tree>);
 
 impl Protocol for Viewed {

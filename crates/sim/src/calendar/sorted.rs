@@ -46,8 +46,7 @@ impl Sorted {
         sort(&mut self.keys, &mut self.scratch, &mut self.counts);
     }
 
-    /// The fallback for more than 16 million entries in one bucket, which is rare enough to use a plain comparison
-    /// sort.
+    /// Sorts a bucket of more than 16 million entries. This is rare, so a plain comparison sort is enough.
     fn fill_wide<E: Entry>(&mut self, pool: &Pool<E>, list: List) {
         let mut order: Vec<(u64, u32)> = Vec::with_capacity(list.len());
         for &chunk in &self.chunks {

@@ -65,14 +65,14 @@ impl ActiveNemesis {
         let time = time.max(self.window.start);
         self.rng = Rng::new(seed);
         let fresh = SwarmConfig::draw(&mut self.rng, &self.nemesis, nanos(self.nemesis.duration));
-        // Sometimes keep the configuration that reached the rare state, because it may reach further ones.
+        // When branching, sometimes keep the configuration that reached this rare state, as it may reach others.
         if focus.is_none() || self.rng.chance(0.7) {
             self.swarm = fresh.clone();
         }
         self.reactions.clear();
         self.injections.clear();
         self.next_random = time + self.rng.below(2 * self.swarm.gap);
-        // Half of the branches get only their initial faults, so that the protocol can act on the rare state.
+        // In half of the branches, inject nothing after the initial faults, so the protocol runs on undisturbed.
         if focus.is_some() && self.rng.chance(0.5) {
             self.swarm.reactivity = 0.0;
             self.next_random = self.window.end;
@@ -168,7 +168,7 @@ impl ActiveNemesis {
         self.injections.push((time + 1 + self.rng.below(delay + 1), injection, target));
     }
 
-    /// Samples a fault duration near the typical one, rounded up to milliseconds and capped at the end of the window.
+    /// Samples a duration around `injection.length`, rounded up to milliseconds and capped at the fault window's end.
     fn length(&mut self, time: u64, injection: Injection) -> Duration {
         let length = (injection.length / 2 + self.rng.below(injection.length + 1)).next_multiple_of(MILLISECOND);
         Duration::from_nanos(length.min(self.window.end - time))

@@ -72,9 +72,9 @@ pub(super) struct Reaction {
 #[derive(Clone, Default)]
 pub(super) struct SwarmConfig {
     injections: Vec<Injection>,
-    /// The mean time between spontaneous faults, which no signal triggers.
+    /// The mean time between spontaneous faults, meaning those that are not a reaction to a signal.
     pub(super) gap: u64,
-    /// The fraction of signals that have a reaction.
+    /// The fraction of distinct signals that can trigger a fault.
     pub(super) reactivity: f64,
     duration: u64,
     salt: u64,

@@ -159,7 +159,6 @@ pub(super) struct PanicGuard<'a> {
 }
 
 impl PanicGuard<'_> {
-    /// Disarms the guard.
     pub(super) fn end(mut self) {
         self.is_disarmed = true;
     }

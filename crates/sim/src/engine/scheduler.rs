@@ -17,7 +17,7 @@ pub(crate) struct Scheduler {
     stop: StopRule,
     /// All events up to this time have occurred.
     time: u64,
-    /// The exclusive end bucket of the current window, if the run was paused inside it. Termination is checked only
+    /// If the run was paused mid-window, the bucket at which that window ends (exclusive). Termination is checked only
     /// between windows; otherwise the outcome would depend on where the run was paused.
     window: Option<u64>,
     pub(crate) ended: Option<Outcome>,

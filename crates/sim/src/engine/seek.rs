@@ -11,8 +11,8 @@ use crate::recording::Recording;
 use crate::shard::probe::Probe;
 
 impl<P: Simulable, F: Layout<P>> Engine<P, F> {
-    /// Advances to just after `event`, but not beyond `until`, and returns whether it occurred. Other shards also
-    /// process all their events of the same time.
+    /// Advances to just after `event`, but not beyond `until`, and returns whether it occurred. The other shards
+    /// process all their events up to and including that event's time.
     pub(super) fn advance_to_event(&mut self, event: EventId, until: u64) -> bool {
         let owner = if event.peerid() == 0 { 0 } else { self.locate(event.peerid()).0 };
         self.set_sought_event(Some(event));
@@ -68,7 +68,7 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
         }
     }
 
-    /// Installs probes that capture this peer's state and the sought event's message.
+    /// Installs probes that capture this peer's state and the message of the event that a seek stops at.
     pub(super) fn install_probe(&mut self, peerid: u32, clone: fn(&P) -> P) {
         let watched = (1..=self.settings.peers).contains(&peerid).then(|| self.locate(peerid));
         for (number, shard) in self.shards.iter_mut().enumerate() {

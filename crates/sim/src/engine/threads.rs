@@ -71,11 +71,11 @@ fn run_shard<P: Simulable, F: Layout<P>>(
             recorded(&mut record);
         }
         if F::Recorder::ON && shard.monitor.is_some() {
-            // The first shard may have just found a violation, which all shards must see before they decide.
+            // The first shard may have just found a violation. All shards must see it before choosing the next step.
             exchange.update_status(window, index, shard.shard_status());
             let Ok(()) = exchange.wait_for_all() else { break };
         }
-        // Stop only here, after the output of a partial window has been exchanged.
+        // Exit here rather than below, so that the messages of a partial window are exchanged first.
         if is_last_window {
             break;
         }

@@ -33,7 +33,7 @@ impl<P: Protocol> Effects<P> for Collector<'_, P> {
         let description = Some(Description { text: text_within(&message, TEXT_MAX), bytes, hash });
         self.effects.push(Effect::Send {
             to: vec![to.0],
-            // The wire format has one kind field. Use the former kind, as the nemesis does in-process.
+            // The wire format has room for one kind. Send the former kind, which the nemesis also uses in-process.
             kind: message.former_kind().into(),
             body: raw(&Octets(encoded)),
             description,

@@ -32,8 +32,8 @@ pub fn serve<P: Launch + Clone + Serialize>() -> Result<(), String> {
     Served { type_name, properties, configure: &P::config, clone: Some(P::clone), view: &view }.serve()
 }
 
-/// Like [`serve`], for a state that is not `Clone` or not `Serialize`. The lab shows its [`Launch::debug_view`], and rewinds
-/// by running again.
+/// Like [`serve`], for a state that is not `Clone` or not `Serialize`. The lab shows the state's
+/// [`Launch::debug_view`], and rewinds by rerunning the simulation.
 ///
 /// # Errors
 /// When `rumormill` did not start this program.
@@ -155,7 +155,7 @@ impl<P: Hosted> Server<'_, P> {
         }
     }
 
-    /// Parsing needs a configuration only for the type of an erased protocol.
+    /// Returns an arbitrary configuration. Parsing uses it only to identify the concrete type of an erased protocol.
     fn any_config(&self) -> Result<&P::Config, String> {
         Ok(&self.configs.values().next().ok_or(UNKNOWN)?.0)
     }

@@ -34,7 +34,7 @@ pub struct Greeting {
     pub hello: Hello,
     /// Warnings about the program's source.
     pub warnings: Vec<String>,
-    /// Whether [`Command::State`] returns a trace property's evidence when given its `memory` handle.
+    /// Whether the child answers [`Command::State`] on a trace property's `memory` handle with the property's evidence.
     pub reports_evidence: bool,
 }
 
@@ -50,7 +50,7 @@ pub struct Hello {
     pub draws_operations: bool,
     /// Whether activations can be batched: the child receives its disk at startup and never queries the host.
     pub batches: bool,
-    /// The source line that replays a counterexample as a test, with `{file}` for its path without the extension.
+    /// A template for the line of code that replays a counterexample. `{file}` is the saved path without its extension.
     pub test: String,
 }
 
@@ -76,7 +76,7 @@ pub enum Scope {
     Trace,
 }
 
-/// A line from the host. Activations begin with the peer, its clock in nanoseconds, and its random state.
+/// A command from the host. An activation's first fields are the peer, its clock in nanoseconds and its RNG state.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Command<'a> {
@@ -102,7 +102,7 @@ pub enum Command<'a> {
 /// A peer's disk when it starts.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Disk {
-    /// Empty unless the child [batches](Hello::batches).
+    /// The stored keys and values. Empty unless the child supports [batching](Hello::batches).
     pub entries: Vec<(Octets, Octets)>,
     pub rolled_back: bool,
 }
@@ -174,7 +174,7 @@ pub enum Effect {
     Publish(String, u64, String),
 }
 
-/// Stands in for an opaque message body in the trace and the digest.
+/// The text, size and hash of an opaque message body, for use in the trace and the digest.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Description {
     pub text: String,
@@ -182,7 +182,7 @@ pub struct Description {
     pub hash: u64,
 }
 
-/// A query to the host during an activation. The answer is a list of byte strings, which is empty for "no".
+/// A query to the host during an activation. The answer is a list of byte strings; an empty list means none or false.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Query {

@@ -12,7 +12,7 @@ use rumormill_core::time::nanos;
 use crate::faults::ScheduledFault;
 use crate::peers::Sparse;
 
-/// Key flags, above the 24 bits of a peer number. Snapshots store NAT entries and link queues in one list.
+/// Flag bits in an entry's key, above the 24-bit peer number. They also tell NAT entries from link queues in snapshots.
 const SENT: u64 = 1 << 31;
 const RECEIVED: u64 = 1 << 30;
 
@@ -39,7 +39,7 @@ pub(super) const fn is_entry(key: u64) -> bool {
 
 impl Nats {
     pub(super) fn apply(&mut self, scheduled: &Arc<ScheduledFault>) {
-        // Remove these peers' mappings, and make other peers forget their ports.
+        // Remove the affected peers' mappings, and the other peers' knowledge of their ports.
         self.entries.retain(|&key, _| {
             !scheduled.names(if key & SENT == 0 { (key & !RECEIVED) as u32 } else { (key >> 32) as u32 })
         });
@@ -71,7 +71,7 @@ impl Nats {
         self.entries.insert(key, time.saturating_add(timeout));
     }
 
-    /// Opens the sender's mapping, and returns whether the sender knows the receiver's port.
+    /// Creates or refreshes the sender's mapping, and returns whether the sender knows the receiver's port.
     pub(super) fn send(&mut self, time: u64, from: u32, to: u32) -> bool {
         match self.of(from) {
             (NatKind::Public, _) => {}

@@ -126,7 +126,7 @@ impl<W> Disk<W> {
         self.apply(writes);
     }
 
-    /// Starts the writes of one activation. Awaited writes also flush all earlier ones by `durable_at`.
+    /// Queues one activation's writes. If `is_awaited`, all earlier writes also become durable by `durable_at`.
     pub(crate) fn write(&mut self, durable_at: u64, writes: Vec<Write>, is_awaited: bool) -> Result<(), OutOfMemory> {
         self.behind.push_back((durable_at, writes));
         while is_awaited && let Some((at, writes)) = self.behind.pop_front() {

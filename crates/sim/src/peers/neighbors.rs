@@ -11,7 +11,7 @@ use super::PeerMeta;
 pub(crate) enum Neighbors {
     /// Concatenated lists, which branches of a run share. Each peer's [`PeerMeta`] has the position of its list.
     Rows(Arc<Vec<PeerId>>),
-    /// A complete graph: one shared list of all peers, which omits the peer that was last activated.
+    /// A complete graph, stored as one shared list of all peers except the one that was last activated.
     Complete {
         /// The first peer of the shard.
         first: u32,
@@ -72,7 +72,7 @@ impl Neighbors {
             Self::Rows(ids) => &ids[meta.row as usize..][..meta.degree as usize],
             Self::Complete { first, without, ids } => {
                 let me = *first + index as u32;
-                // Only the entries between the old and the new gap shift by one position.
+                // Reinsert the previously omitted peer and omit `me`. Only the entries between the two change.
                 for number in *without..me {
                     ids[number as usize - 1] = PeerId(u64::from(number));
                 }

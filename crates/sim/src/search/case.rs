@@ -120,8 +120,8 @@ impl Case {
         self.protocol.as_deref() == Some(subject.type_name)
     }
 
-    /// Returns the subject's properties that a replay checks: the violated one, and those of the protocol itself that
-    /// the search did not exclude.
+    /// Returns the names of the properties that a replay checks: the violated one, plus the protocol's own properties
+    /// except those that the original search excluded.
     #[must_use]
     pub fn checks(&self, subject: &Subject) -> Vec<String> {
         let is_relevant =
@@ -157,7 +157,7 @@ impl Case {
         })
     }
 
-    /// Saves the case along with the running test, by default in Cargo's target folder. Returns a message for the user.
+    /// Saves the case with the current test's name, by default in Cargo's target folder. Returns a user-facing message.
     pub(super) fn save(self, folder: Option<&Path>, subject: &Subject) -> String {
         let Some(place) = folder.map(PathBuf::from).or_else(CargoTest::scratch_folder) else { return String::new() };
         let name = subject.type_name.split('<').next().and_then(|path| path.rsplit("::").next()).unwrap_or_default();
@@ -177,7 +177,7 @@ impl Case {
     }
 }
 
-/// Writes a file unless an identical one exists, and returns its name. It overwrites none, even if tests run in parallel.
+/// Writes a file unless an identical one exists, and returns its name. Never overwrites, even if tests run in parallel.
 fn write_new(folder: &Path, stem: &str, json: &str) -> io::Result<String> {
     let mut name = format!("{stem}.json");
     for number in 2_u64.. {

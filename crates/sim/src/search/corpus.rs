@@ -21,7 +21,7 @@ const PATHS_MAX: usize = 16;
 /// The maximum sample size when choosing a rare value.
 const CANDIDATES_MAX: u64 = 12;
 
-/// When ranking values by rarity, each selection as a branch point counts as this many runs.
+/// When values are ranked by rarity, each time that a value was chosen as a branch point counts as this many runs.
 const CHOICE_WEIGHT: u64 = 16;
 
 /// A way to reproduce a run: its seed, and the points at which its director was reseeded.
@@ -46,7 +46,7 @@ struct Cell {
     runs: u64,
     /// The number of times that the value was chosen as a branch point.
     chosen: u64,
-    /// Paths that reach the value while faults are still possible, each from a different seed.
+    /// Paths that reach the value before the nemesis stops injecting faults. Each is from a different seed.
     paths: Vec<(Arc<Path>, Hit)>,
 }
 
@@ -108,7 +108,7 @@ impl Corpus {
     /// Chooses a branch point for this cluster size: picks a random item, samples its values and takes the rarest.
     pub(super) fn choose(&mut self, peers: u32, rng: &mut Rng) -> Option<(Arc<Path>, Hit)> {
         let items = self.sizes.get_mut(&peers)?;
-        // Weight items by size. Message orders (item 0) are less informative than the protocol's own states.
+        // Weight items by their number of values. Message orders (item 0) matter less than the protocol's states.
         let weight = |position: usize, item: &Item| (item.cells.len() as u64).min(if position == 0 { 1 } else { 32 });
         let mut draw = rng.below((0..).zip(&*items).map(|(position, item)| weight(position, item)).sum::<u64>().max(1));
         let mut items = (0..).zip(items);

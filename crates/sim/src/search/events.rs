@@ -11,7 +11,8 @@ use super::subject::{Purpose, Subject, advance, guarded};
 use crate::Settings;
 use crate::shard::observer::{Hook, Observer};
 
-/// Reports the text of each send and delivery, with the id of the send. The channel holds one window of the run.
+/// An observer that forwards the full text of each sent or delivered message, with the id of its send event. The
+/// channel is drained after each window.
 struct Texts(Sender<(EventId, String)>);
 
 impl Observer<Dynamic> for Texts {

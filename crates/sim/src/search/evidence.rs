@@ -116,7 +116,7 @@ pub(super) fn find_gap(search: &Search<'_>, summary: &Summary, witnessed: &Witne
             "no run gave {names} anything to check. Add the faults or requests that they are about, or other properties"
         )
     });
-    // A missing operation or an idle run already explains the lack of evidence, so allowing that gap is enough.
+    // If operations are missing or the runs were idle, report only that gap, so that allowing it is sufficient.
     let unchecked = unchecked.filter(|_| operations.is_none() && idle.is_none()).map(|text| (Gap::NoEvidence, text));
     let mut gaps = [operations, idle.map(|text| (Gap::Idle, text)), unchecked].into_iter().flatten();
     gaps.find(|(gap, _)| !search.allowed.contains(gap)).map(|(gap, text)| {

@@ -1,7 +1,7 @@
 //! Explains a failing run by running it again.
 //!
-//! A safety violation is reduced to the steps that it needs, and the explanation describes a replay of only those. A
-//! liveness failure would survive the removal of any step, so its explanation ranks the steps of the whole run instead.
+//! A safety violation is reduced to the steps needed to reproduce it, and the explanation describes a replay of those.
+//! A liveness failure persists whichever step is removed, so its explanation ranks the steps of the whole run instead.
 
 mod details;
 mod journal;
@@ -45,7 +45,7 @@ const DESCRIBED_MAX: usize = 5_000;
 
 impl Subject {
     /// Explains why the run with these settings fails, or returns `None` if it passes. The result depends only on the
-    /// settings, unless `is_cancelled` ends the experiments early.
+    /// settings, unless `is_cancelled` ends the replays early.
     ///
     /// # Errors
     /// When the settings are invalid, or the protocol panics outside of its handlers.
@@ -53,7 +53,7 @@ impl Subject {
         with_explainer(self, settings, is_cancelled, |explainer| Ok(explainer.explain()?.0))
     }
 
-    /// Like [`Subject::explain`] for a run that is known to fail. An error becomes a remark, so that it hides no failure.
+    /// Like [`Subject::explain`], for a run known to fail. Errors become remarks, so the failure is still reported.
     pub(super) fn story(&self, settings: &Settings, is_cancelled: &dyn Fn() -> bool) -> Explanation {
         self.explain(settings, is_cancelled)
             .and_then(|it| it.ok_or("it passed when it ran again".into()))
@@ -64,8 +64,8 @@ impl Subject {
             })
     }
 
-    /// For tests of explanations. Replays the explained execution with `corrected` parameters, and returns the peer and
-    /// event of the first activation that behaves differently.
+    /// Replays the explained execution with `corrected` parameters, and returns the peer and event of the first
+    /// activation that behaves differently. Used to test explanations.
     #[doc(hidden)]
     pub fn first_difference(&self, settings: &Settings, corrected: Parameters) -> Option<(u32, EventId)> {
         let corrected = Settings { parameters: corrected, ..settings.clone() };
@@ -79,7 +79,7 @@ impl Subject {
     }
 }
 
-/// Runs the settings once, and calls `then` if they fail.
+/// Simulates the run once and, if it fails, calls `then` with an explainer for it.
 fn with_explainer<T>(
     subject: &Subject,
     settings: &Settings,
@@ -96,7 +96,7 @@ fn with_explainer<T>(
     })
 }
 
-/// A failing run. Its plan is concrete and in time order, so it has the indices of the simulator's timeline.
+/// Explains one failing run. The plan is concrete and sorted by time, so its indices match the simulator's timeline.
 struct Explainer<'a> {
     subject: &'a Subject,
     settings: &'a Settings,
@@ -104,7 +104,6 @@ struct Explainer<'a> {
     is_cancelled: &'a dyn Fn() -> bool,
 }
 
-/// A finished run or replay.
 struct Recorded {
     engine: Box<CheckedEngine>,
     journal: Journal,
@@ -128,7 +127,7 @@ impl Explainer<'_> {
             if is_at_end { 0 } else { ((report.events + report.faults) as usize).saturating_sub(DESCRIBED_MAX) };
         let whole = self.record(self.settings, first..first + DESCRIBED_MAX, self.end(), true)?;
         let text = failure_text(report);
-        // Each replay of a hang would wait for a timeout.
+        // Do not reduce a hang, because every replay would wait for the timeout.
         let needed = match violation.is_some()
             && !text.contains(HUNG)
             && report.events.max(report.messages.sent) <= REDUCED_MAX
@@ -167,7 +166,7 @@ impl Explainer<'_> {
         if reduced.is_some() {
             self.add_context(&whole.journal, &mut shown);
         }
-        // The fault of a single message is no step, because it may be planned long before that message.
+        // Never show a per-message fault as a step, because it may be scheduled long before the message it affects.
         let all = self.candidates(&whole.journal, &peers);
         let turning_step =
             turning_point.as_ref().and_then(|point| point.step).filter(|step| all.iter().any(|it| it.id == step.id));
@@ -226,7 +225,7 @@ impl Explainer<'_> {
         Some(&self.settings.plan.faults.get(index)?.fault)
     }
 
-    /// Runs `settings` as usual, and records the steps in `window` up to the time `until`.
+    /// Simulates the run normally, and records the steps in `window` up to the time `until`.
     fn record(
         &self,
         settings: &Settings,
@@ -236,7 +235,7 @@ impl Explainer<'_> {
     ) -> Result<Recorded, String> {
         let mut engine = self.subject.start(settings, if describe { Purpose::Record } else { Purpose::Audit })?;
         let describer = describe.then(|| Describer::new(self.subject.view));
-        // Only the failing run must reach its end, for the final states.
+        // The failing run must reach its end, because its final states are shown. Other runs may be cut short.
         let events_max = self.report.events.max(window.end as u64);
         engine.shards[0].observer = Some(Box::new(Journal::new(window, until, describer)));
         let mut losses = BTreeMap::new();
@@ -276,8 +275,8 @@ impl Explainer<'_> {
         catch_panic(replay).ok()?
     }
 
-    /// Returns whether a property that is checked at the end stays violated if the run continues after `steps`. Otherwise
-    /// those steps fail only because the others are missing.
+    /// Returns whether an end-of-run property is still violated if the run continues normally after `steps`. If not,
+    /// the reduced run fails only because steps were removed.
     fn is_permanent(&self, steps: &[Step], whole: &Journal) -> bool {
         let last = steps.last().map_or(0, |step| step.time);
         let extended = self.replay_then(self.settings, steps, Matching::Exact, false, &|run| {

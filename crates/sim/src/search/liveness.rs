@@ -1,5 +1,5 @@
-//! Tells liveness failures from safety failures. Taking time or messages away from a run makes even a correct protocol
-//! miss a liveness property, so these failures must be shrunk with more care.
+//! Distinguishes liveness failures from safety failures. Shortening a run or removing its messages makes even a correct
+//! protocol violate a liveness property, so liveness failures must be shrunk more conservatively.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use super::subject::{Purpose, Subject, advance_within, guarded};
 use crate::machine::Control;
 use crate::{Report, Settings};
 
-/// The number of prefixes that end at evenly spaced times, and the maximum number that end at a request.
+/// The number of evenly spaced run prefixes to check. Also limits the number of prefixes that end at a request.
 const PREFIXES: u32 = 8;
 
 /// Returns the settings with their workload, but without faults.
@@ -22,11 +22,11 @@ pub(super) fn without_faults(settings: &Settings) -> Settings {
     fault_free
 }
 
-/// Returns whether a run fails because something did not happen.
+/// Returns whether a run's failure is a liveness failure.
 ///
-/// A property that is checked at the end may be of either kind. A safety property holds at the start, and no extension
-/// of a run repairs its violation (Alpern and Schneider, "Defining Liveness", 1985). This function looks for a
-/// counterexample among some prefixes of the run, with and without its faults.
+/// A property that is checked at the end of a run may be a safety or a liveness property. A safety property holds
+/// initially, and once violated it stays violated (Alpern and Schneider, "Defining Liveness", 1985). This function
+/// checks some prefixes of the run, with and without its faults, for evidence that the property is not of that kind.
 pub(super) fn is_liveness_failure(
     subject: &Subject,
     settings: &Settings,

@@ -9,7 +9,7 @@ use crate::Settings;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum ActiveFault {
-    /// The name of a fault, and its peer.
+    /// A fault that affects one peer, as (fault name, peer).
     Peer(&'static str, u32),
     /// A partition or a cut.
     Partition,

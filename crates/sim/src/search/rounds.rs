@@ -33,7 +33,7 @@ const BRANCHES_MAX: u64 = 64;
 
 enum Job {
     Seed(u64),
-    /// Branches from one point of a run, with a budget of about `events` events.
+    /// Runs several branches from one point of a run, with a total budget of about `events` events.
     Branches {
         path: Arc<Path>,
         point: Hit,
@@ -213,8 +213,8 @@ impl Search<'_> {
             let horizon = point.time + log_uniform(&mut rng, duration / 200, duration / 6);
             let Some(()) = advance(&mut run, Instant::from_nanos(horizon), &mut |_| {}, is_over) else { break };
             let (hits, faulty_events) = (take_hits(&mut run), run.events());
-            // Checking liveness needs an expensive complete run, so it gets only a quarter of the event budget if there
-            // are also invariants to check.
+            // Checking liveness means running the branch to its end, which is expensive. If there are also invariants
+            // to check, spend at most a quarter of the events on it.
             if !self.subject.has_invariants() || 4 * healing_events <= output.totals.events && rng.chance(0.25) {
                 run.shards[0].coverage = None;
                 run.shards[0].direct(|director, _| director.heal_by(horizon + 1));

@@ -19,7 +19,7 @@ use super::{Case, Counterexample, Finding, Progress, Search};
 use crate::machine::{CheckedEngine, Control};
 use crate::{Digest, Report, Settings, lighter_plans};
 
-/// The maximum number of runs while shrinking. Long runs exhaust a budget of simulated events first.
+/// The maximum number of runs that shrinking tries. With long runs, the event budget is exhausted first.
 pub const SHRINK_TRIES_MAX: u32 = 10_000;
 
 /// The bounds of the event budget for reproducing the failure with smaller settings.
@@ -28,16 +28,16 @@ const RETRY_EVENTS: (u64, u64) = (50_000, 1_000_000);
 /// Peer selections up to this size are expanded to explicit peer numbers.
 const NAMED_MAX: usize = 16;
 
-/// Rates are replaced with at most this many faults of single messages.
+/// The maximum number of per-message faults that may replace the random losses, delays and duplicates.
 const ITEMIZED_MAX: usize = 5_000;
 
-/// Random latencies are given up if their first reduction leaves more than this many delays.
+/// Per-message delays that replace random latencies are abandoned if more than this many survive the first pass.
 const DELAYS_MAX: usize = 100;
 
-/// A violation within this many events is early enough.
+/// If the violation occurs within this many events, the shrinker does not look for an earlier one.
 const SHORT_RUN: u64 = 100;
 
-/// The counts besides `peers` that shrinking may reduce. Reducing others, such as a quorum size, could introduce a new bug.
+/// The parameters besides `peers` that shrinking may reduce. Reducing others, such as a quorum size, could add a bug.
 pub const WORKLOAD_SIZES: [&str; 3] = ["clients", "calls", "operations"];
 
 const MILLISECOND: Duration = Duration::from_millis(1);
@@ -93,8 +93,8 @@ pub(super) fn confirm(
     found.unwrap_or_else(|text| Some(Finding::Invalid { seed, text }))
 }
 
-/// Estimates the processor time of a run deterministically, in events. Sends count because a message storm sends far more
-/// than it delivers, and bytes because protocols with large messages do more work for each.
+/// Estimates a run's CPU cost deterministically, in units of events. It includes sends, because a message storm sends
+/// far more than it delivers, and bytes, because large messages take longer to handle.
 pub(super) fn cost(report: &Report) -> u64 {
     report.events.max(report.messages.sent) + report.faults + report.messages.bytes / 16 + 20
 }
@@ -142,18 +142,18 @@ struct Shrinker<'a> {
     purpose: Purpose,
     /// The property that must stay violated, if the outcome is a violation.
     property: Option<String>,
-    /// The settings from which the best run's faults were drawn.
+    /// The settings with the adaptive plan from which the best run's faults were generated.
     adaptive: Settings,
     best: Settings,
     report: Report,
     /// The faults from which the original run does not recover.
     active: BTreeSet<ActiveFault>,
-    /// Whether the original run is live without its faults.
+    /// Whether the original run satisfies liveness once its faults are removed. If so, candidates must too.
     needs_liveness: bool,
-    /// Whether the failure is one of liveness. Its calls and recoveries then keep their times.
+    /// Whether this is a liveness failure. If so, client calls and recoveries are not moved in time.
     is_liveness: bool,
     tries: u32,
-    /// The cost of the runs so far, and its limit. Part of the budget is held back for replacing rates.
+    /// The cost of the runs so far, and its limit. Part of the budget is reserved for `itemize`.
     events: u64,
     budget: u64,
 }
@@ -188,7 +188,7 @@ impl Shrinker<'_> {
         self.tries >= SHRINK_TRIES_MAX || self.events >= self.budget || (self.is_cancelled)()
     }
 
-    /// Runs a simulation up to `until`, unless the settings are invalid or the budget is spent.
+    /// Runs a simulation up to `until`. Returns `None` if the settings are invalid or the budget is spent.
     fn run(
         &mut self,
         settings: &Settings,
@@ -207,7 +207,7 @@ impl Shrinker<'_> {
         run.ok().flatten().inspect(|run| self.events += cost(&run.report()))
     }
 
-    /// The time after which a violation is no improvement on the best run's, so that a candidate need not run longer.
+    /// Returns the time at which to stop a candidate, because a later violation would not improve on the best run.
     fn horizon(&self) -> Instant {
         let violation = self.report.violations.first().filter(|violation| violation.event.is_some());
         violation.map_or(Instant::MAX, |it| it.time + self.report.virtual_time / 4 + 100 * MILLISECOND)
@@ -220,8 +220,8 @@ impl Shrinker<'_> {
             && self.property.as_ref().is_none_or(|wanted| violated.any(|name| name == wanted))
     }
 
-    /// Returns whether a failure may be about the calls as a whole, as in "most calls succeed". Any protocol misses such a
-    /// property once only the calls during a fault are left.
+    /// Returns whether the violated property may be an aggregate over all calls, such as "most calls succeed". Even a
+    /// correct protocol violates such a property if shrinking keeps only the calls made during a fault.
     fn depends_on_all_calls(&self, report: &Report) -> bool {
         let mut violations = report.violations.iter().filter(|it| Some(&it.property) == self.property.as_ref());
         self.is_liveness && violations.any(|it| self.search.subject.reads_trace(&it.property) && !it.text.contains('#'))
@@ -283,8 +283,8 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Searches for the same violation earlier in a run, with new random faults. Removing an early fault changes all that
-    /// follows, so a late violation tends to keep its whole history.
+    /// Searches for an earlier occurrence of the same violation, with new random faults. A late violation shrinks
+    /// poorly, because removing an early fault changes everything after it.
     fn retry_earlier(&mut self) {
         let (budget, tries) = (self.events + self.budget / 4, self.tries + SHRINK_TRIES_MAX / 10);
         let settings = self.adaptive.clone();
@@ -422,7 +422,8 @@ impl Shrinker<'_> {
             if latency.is_some() && added(self) <= DELAYS_MAX {
                 self.repeat_steps();
             }
-            // A rate is still there if, for example, a duplicate arrived before its original. Only fixed latencies express that.
+            // Keep a few delays if the plan still had random conditions. Some of their effects, such as a duplicate
+            // that overtakes its original, can be reproduced only with fixed latencies.
             let had_rates =
                 best.plan.network.conditions != Conditions::default() || best.plan.faults.iter().any(is_rate);
             if latency.is_some() && added(self) > if had_rates { DELAYS_MAX / 5 } else { 0 } {

@@ -22,7 +22,7 @@ pub struct Subject {
     configure: Box<Configure>,
     pub(super) clone: Option<fn(&Dynamic) -> Dynamic>,
     checks: Checks<Dynamic>,
-    /// The checks for audit runs, which include the sampled properties.
+    /// All checks, including the sampled properties that a normal search run skips.
     audit: Checks<Dynamic>,
     /// The protocol's properties that are not checked.
     pub(super) unchecked: Vec<&'static str>,
@@ -30,7 +30,7 @@ pub struct Subject {
     pub(super) own: Vec<&'static str>,
     pub(super) coverage: Arc<[Coverage<Dynamic>]>,
     pub(super) view: StateView,
-    /// The total [cost](super::shrinker::cost) of the runs that shrinking may try. Explaining may add half as much.
+    /// The limit on the total [cost](super::shrinker::cost) of shrinking. Explaining may use another half of it.
     pub(super) shrink_budget: u64,
 }
 
@@ -58,7 +58,7 @@ pub(crate) enum Purpose {
 }
 
 impl Subject {
-    /// Creates a subject that checks these properties of `P`. Branching replays a run from its start.
+    /// Creates a subject that checks these properties of `P`. By default, each branch replays its run from the start.
     #[must_use]
     pub fn new<P: Simulate>(properties: Vec<Property<P>>) -> Self {
         let checks = Checks::new(properties).erase();
@@ -101,8 +101,8 @@ impl Subject {
         Self { clone: Some(Dynamic::clone_as::<P>), ..self }
     }
 
-    /// Shows states through `Serialize` if they have no [view](rumormill_core::Launch::debug_view). `P` must be the subject's
-    /// protocol.
+    /// Displays states that have no [view](rumormill_core::Launch::debug_view) by serializing them. `P` must be the
+    /// subject's protocol.
     #[must_use]
     pub fn with_serialized_states<P: Simulate + serde::Serialize>(self) -> Self {
         Self { view: |state| view_of::<P>(state).or_else(|| state.downcast_ref::<P>().map(tree)), ..self }
@@ -168,7 +168,7 @@ impl Subject {
         Ok(engine)
     }
 
-    /// Makes a new run check only one property. Unless `record` is set, it builds only the events that this one reads.
+    /// Makes a new run check only one property. Unless `record` is set, only the events that it reads are built.
     pub(super) fn check_only(&self, run: &mut CheckedEngine, name: &str, record: bool) {
         let properties = self.audit.properties.iter().filter(|property| property.name == name);
         run.install_monitors(&Checks::new(properties.cloned().collect()));
@@ -203,7 +203,7 @@ pub(crate) fn advance(
     advance_within(run, until, u64::MAX, sink, is_interrupted)
 }
 
-/// Like [`advance`], but is also interrupted some time after `events_max` events.
+/// Like [`advance`], but also stops and returns `None` soon after the run exceeds `events_max` events.
 pub(super) fn advance_within(
     run: &mut CheckedEngine,
     until: Instant,

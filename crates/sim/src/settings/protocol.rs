@@ -15,7 +15,7 @@ impl Settings {
         self.validate_with(Validators {
             is_request: &|text| P::request(text).is_some(),
             check_parameters: &|parameters| P::config(parameters).map(drop),
-            // Without parameters there may be no configuration to check. The run then fails at the first call.
+            // If the parameters yield no configuration, skip this check. An error then surfaces at the first call.
             operation: &|| P::config(&self.parameters).ok().map(|config| P::operation(&config, &mut Rng::new(1), 1)),
         })
     }

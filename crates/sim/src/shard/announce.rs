@@ -16,7 +16,7 @@ use crate::peers::{BACKLOGGED, CRASHED, INTERCEPTED, SKEWED, UP};
 pub(super) const BATCH: usize = 256;
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
-    /// An observer needs each peer's state before its activation, so it rules out batches.
+    /// Whether activations may be batched. An observer prevents this, as it needs each state before its activation.
     #[inline]
     pub(super) fn may_announce(&self) -> bool {
         P::takes_announcements(&self.config) && self.observer.is_none()
@@ -24,7 +24,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
 
     /// Announces the next messages and timers. Returns the number of events covered, at least 1.
     pub(super) fn announce(&mut self, time_max: u64) -> usize {
-        // A director may cause a fault after any activation.
+        // Do not batch, because the director may inject a fault after any activation.
         if self.director.is_some() {
             return usize::MAX;
         }

@@ -140,7 +140,7 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
     fn observe(&mut self, observation: Observation<'_>) {
         let skippable = match observation {
             Observation::Placed { .. } | Observation::Covers { .. } | Observation::Note(_) => Some(Kind::Note),
-            // Keep these notes, because a search uses them to count operations.
+            // Never skip these notes, because a search uses them to count operations.
             Observation::Published { name: INVOKED | RETURNED | FAILED, .. } if RECORDING => None,
             Observation::Published { .. } => Some(Kind::Note),
             Observation::Measured { .. } => Some(Kind::Measured),
@@ -184,7 +184,7 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
     }
 
     fn halt(&mut self, why: std::fmt::Arguments<'_>) {
-        // Halts are handled on the disk-write path, which keeps the check off the fast path.
+        // Treat a halt as a write, so that only the slower disk path has to check for halts.
         self.wrote = true;
         self.observed(Kind::Crashed, String::new(), text_of_arguments(why));
     }

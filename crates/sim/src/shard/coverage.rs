@@ -28,7 +28,7 @@ pub(crate) struct Hit {
     pub(crate) time: u64,
     /// The peer that was activated.
     pub(crate) peer: u32,
-    /// The complexity of the run up to this hit, which grows with both its event count and its fault count.
+    /// A measure of how complex the run was up to this point. It grows with the numbers of events and faults.
     pub(crate) cost: u64,
 }
 
@@ -75,8 +75,8 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 _ => {}
             }
         }
-        // A step hashes the peer's state, input, output and whether it wrote. Timers with no visible effect are
-        // skipped.
+        // Identify the step by a hash of the peer's state, input, output and whether it wrote. Skip timers that have no
+        // visible effect.
         if wrote || !input.is_empty() || !output.is_empty() {
             let step = hash(&(*state, input, output, wrote));
             record(0, step ^ std::mem::replace(previous, step).rotate_left(1));

@@ -23,7 +23,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let scheduled = Arc::clone(&self.timeline[place]);
         self.happened[place] = true;
         if self.is_first() {
-            // Hash the number of applied faults, not the index: injected faults are appended after future planned ones.
+            // Hash the count of applied faults rather than the index, which differs for injected and planned faults.
             self.tally.digest.add(Entry::Fault, time, self.faults, content(&scheduled.fault));
         }
         self.faults += 1;
@@ -121,7 +121,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     }
 }
 
-/// Hashes the contents of a request or parameter change. Other faults reach the digest through their effects.
+/// Hashes the contents of a request or parameter change. Other faults change the digest only through their effects.
 fn content(fault: &Fault) -> u64 {
     match fault {
         Fault::Request { text, .. } => hash_bytes(text.as_bytes()),

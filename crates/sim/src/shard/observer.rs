@@ -12,30 +12,30 @@ use crate::event::Layout;
 use crate::machine::Simulable;
 use crate::recording::Recording;
 
-/// A point in a shard's execution. Each comes with the trace event that its variant names.
+/// A point in a shard's execution. Each variant documents the `event` that is passed to the observer along with it.
 pub(crate) enum Hook<'a, P: Protocol> {
-    /// The fault at this timeline index applies. The event is the fault.
+    /// The fault at this timeline index is being applied. `event` is the fault.
     Fault(usize),
-    /// The next activation handles the request at this timeline index. The event is the request.
+    /// The next activation handles the request at this timeline index. `event` is the request.
     Request(usize),
-    /// The next activation handles a message from this peer. The event is the send.
+    /// The next activation handles a message from this peer. `event` is the send.
     Message(u32, &'a P::Message),
-    /// The next activation handles a timer. The event began the activation that set it.
+    /// The next activation handles a timer. `event` started the activation that set the timer.
     Timer(&'a P::Timer),
-    /// The next activation is `on_stop`. The event is the shutdown.
+    /// The next activation is `on_stop`. `event` is the shutdown.
     Stop,
-    /// The event begins an activation. Changing the peer's activation count changes the handler's random numbers.
+    /// `event` is starting an activation. Changing the peer's activation count changes the handler's random numbers.
     Before(&'a P, &'a mut u32),
-    /// The handler of the event has returned or panicked, and requested these effects.
+    /// The handler for `event` has returned or panicked, and requested these effects.
     After(&'a P, &'a [Effect<P>]),
-    /// The handler of the event sends a message to this peer, as this event.
+    /// The handler for `event` is sending a message. The fields are the receiver, the send's id and the message.
     Send(u64, EventId, &'a P::Message),
-    /// The handler of the event sets a timer that is due at this time.
+    /// The handler for `event` is setting a timer that is due at this time.
     SetTimer(u64, &'a P::Timer),
 }
 
 pub(crate) trait Observer<P: Protocol>: Any + Send {
-    /// Returns whether the observer schedules messages, timers and requests in place of the shard.
+    /// Handles a hook. Returns `true` if the observer, rather than the shard, schedules messages, timers and requests.
     fn observe(&mut self, time: u64, peer: u32, event: EventId, hook: Hook<'_, P>) -> bool;
 }
 

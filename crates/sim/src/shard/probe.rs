@@ -14,7 +14,7 @@ pub(crate) struct Probe<P> {
     pub(crate) clone: fn(&P) -> P,
     /// The peer's state before its latest activation. No longer updated after the sought event.
     pub(crate) before: Option<P>,
-    /// The peer's state just after the sought event, if another activation followed immediately.
+    /// The peer's state just after the seek's target event. Set only if another activation followed immediately.
     pub(crate) after: Option<P>,
     /// The sought event's message, if it has one.
     pub(crate) message: Option<Body>,
@@ -38,7 +38,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
         let Some(probe) = self.probe.as_deref_mut().filter(|probe| probe.index == Some(index)) else { return };
         let state = (probe.clone)(&self.cells[index].state);
-        // The event that starts an activation is recorded before the handler runs, so it may already be the sought one.
+        // An activation's first event is recorded before its handler runs, so the seek may already have found it.
         let opening = F::Recorder::id(cause);
         let opens = |event: &Event| opening == Some(event.id) || opening.is_some() && opening == event.cause;
         if self.recorder.found().is_some_and(|event| !opens(event)) {

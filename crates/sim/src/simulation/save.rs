@@ -96,7 +96,7 @@ pub(crate) struct Head {
     /// Each peer's disk fault state. Encoded after the body.
     #[serde(skip)]
     pub(super) disk_faults: BTreeMap<u32, FaultState>,
-    /// Encoded last.
+    /// The pending writes and intercept rules. Encoded at the end of the saved run.
     #[serde(skip)]
     pub(super) pending: Pending,
 }
@@ -136,7 +136,7 @@ pub(super) struct StoredBacklog<M, T> {
     pub(super) waiting: Vec<StoredEvent<M, T>>,
 }
 
-/// An effect that waits for a disk. Timers and writes never do, and trace-only effects are omitted.
+/// An effect that is waiting for the disk. Timers and writes never wait, and trace-only effects are not saved.
 #[derive(Serialize, Deserialize)]
 pub(super) enum StoredEffect<M> {
     Send(PeerId, M),

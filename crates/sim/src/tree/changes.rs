@@ -75,7 +75,7 @@ pub(crate) fn changes(path: &str, before: Option<&Tree>, after: Option<&Tree>, a
         || before.iter().chain(&after).all(|tree| text_within(&format_args!("{tree}"), SHORT).len() <= SHORT);
     match before.zip(after) {
         _ if before == after => {}
-        // A state that did not exist before its start, as in Python.
+        // The state had no fields before the peer started, as with Python peers, so list every field as new.
         Some((Tree::Leaf { .. }, new)) if path.is_empty() && !new.fields().is_empty() && !new.is_tuple() => {
             new.fields().iter().for_each(|(name, field)| changes(name, None, Some(field), all));
         }

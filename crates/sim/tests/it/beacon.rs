@@ -72,7 +72,7 @@ impl Beacon {
     }
 }
 
-/// Four fully connected peers with a latency of 10 ms, for one second. Beats 1 to 9 arrive in that time.
+/// Four fully connected peers with a latency of 10 ms, for one second. Broadcasts 1 to 9 arrive in that time.
 pub fn settings() -> Settings {
     let mut settings = Settings { topology: Topology::Full, stop: StopRule::TimeLimit, ..Settings::new(1, 4) };
     settings.plan.network.latency = Latency::Constant(Duration::from_millis(10));
@@ -92,7 +92,7 @@ pub fn peers<const N: usize>(numbers: [u32; N]) -> Peers {
     Peers::Numbers(numbers.into())
 }
 
-/// Runs to the end, and checks that one and two threads give the same report.
+/// Runs to the end, and checks that the report is the same with one thread and with two.
 pub fn run(settings: Settings) -> Simulation<Beacon> {
     let mut simulation = Simulation::new((), settings.clone()).unwrap();
     let report = simulation.run();

@@ -26,7 +26,7 @@ fn hostile(seed: u64, threads: u32) -> Settings {
     settings
 }
 
-/// Runs to the end, with a request, an injected fault, a save and a restore on the way.
+/// Runs to the end, submitting a request, injecting a fault, and saving and restoring the run midway.
 fn drive<S: Sink>(simulation: &mut Simulation<Gossip, S>) -> (Report, Vec<u8>, Vec<u32>) {
     assert_eq!(simulation.run_until(Instant::from_nanos(450_000_000)), None);
     (1..=5).for_each(|peerid| simulation.request(peerid, AskAll));

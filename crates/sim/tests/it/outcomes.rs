@@ -27,7 +27,7 @@ fn a_run_completes_when_its_last_peer_is_done() {
 #[test]
 fn a_run_does_not_wait_for_permanently_crashed_peers() {
     let mut settings = Settings::new(1, 20);
-    // Peer 3 has spread its number before it crashes.
+    // Peer 3 crashes only after it has gossiped its own number.
     settings.plan.faults = vec![at(900, Fault::Crash { peers: peers([3]) })];
     settings.plan.faults.push(at(500, Fault::Partition { groups: vec![peers([7])] }));
     settings.plan.faults.push(at(1_500, Fault::Heal));

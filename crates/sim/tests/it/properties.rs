@@ -69,7 +69,7 @@ fn a_global_invariant_is_checked_after_every_activation() {
     assert_eq!((&*found.text, event.kind, event.peer.0), ("18 ticks", Kind::Timer, 2));
 }
 
-/// Fails when peer 2 has received `left` messages, or else at the end of the run.
+/// A monitor that fails once peer 2 has received `left` messages, or otherwise at the end of the run.
 struct Heard {
     left: u32,
 }

@@ -12,7 +12,7 @@ use rumormill_sim::{Checks, Settings, Simulation};
 
 use crate::beacon::Beat;
 
-/// Persists a counter that each restart increments (probability 1/8) or resets. Reaching `LIMIT` is a violation.
+/// Persists a counter. Each restart increments it with probability 1/8 or else resets it. It must stay below `LIMIT`.
 #[derive(Clone)]
 struct Ladder<const LIMIT: u8>(u8);
 

@@ -46,8 +46,8 @@ pub enum Aligned {
     /// In the run's order, comparing all fields. Used for two simulations.
     #[serde(rename = "event by event")]
     Events,
-    /// In each peer's order, comparing kind, name and other peer. Used if at least one run is real, because times,
-    /// sizes and contents may then differ, and nearly simultaneous events of different peers have no fixed order.
+    /// Per peer, comparing kind, name and remote peer. Used if either run has real peers, because times, sizes and
+    /// contents may then differ, and nearly simultaneous events of different peers have no fixed order.
     #[serde(rename = "peer by peer")]
     Peers,
 }
@@ -66,9 +66,9 @@ impl Aligned {
 /// Finds the first divergence between two runs.
 ///
 /// Two simulations are compared event by event. Otherwise each peer's events are compared in order by kind, name and
-/// other peer, ignoring times. Of the peers' first differences, the earliest in the left run is reported, so none of
-/// the others can have caused it. That comparison skips drops, faults, notes and measurements, and also progress, which
-/// real peers report in larger steps. It buffers the events by which one run is ahead of the other, up to two million.
+/// remote peer, ignoring times. If several peers differ, the difference that is earliest in the left run is reported,
+/// because no other can have caused it. The per-peer comparison skips drops, faults, notes and measurements, and also
+/// progress, which real peers report less often. It buffers up to two million events while one run is ahead.
 #[must_use]
 pub fn compare(left: &Run, right: &Run) -> Comparison {
     if left.file().mode == Mode::Sim && right.file().mode == Mode::Sim {

@@ -20,7 +20,7 @@ pub(super) struct Graph {
 pub(super) struct Peer {
     pub(super) sent: u64,
     pub(super) received: u64,
-    /// The time of its last `Done` event, in seconds.
+    /// The time of the peer's last `Done` event, in seconds.
     pub(super) done_s: Option<f64>,
     /// Its last lifecycle event: started, crashed, restarted or stopped.
     pub(super) status: &'static str,

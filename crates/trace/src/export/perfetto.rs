@@ -41,13 +41,13 @@ fn write_event(event: &EventRef<'_>, out: &mut impl Write) -> io::Result<()> {
     let track_and_time = track_and_time(event);
     let label =
         if event.name.is_empty() { event.kind.name().into() } else { format!("{} {}", event.kind.name(), event.name) };
-    // A simulated activation takes no time. A slice of minimal length shows as a line, and arrows can attach to it.
+    // A simulated activation takes no time, so use a 1 ns slice. It is drawn as a line that arrows can attach to.
     let shape = match event.kind {
         Kind::Started | Kind::Restarted | Kind::Sent | Kind::Delivered | Kind::Timer => r#""ph":"X","dur":0.001"#,
         Kind::Fault => r#""ph":"i","s":"g""#,
         _ => r#""ph":"i","s":"t""#,
     };
-    // The flow is bound to its slices, because a separate flow event could attach to any slice with the same time.
+    // Use `bind_id` rather than separate flow events, which could attach to any slice with the same timestamp.
     let arrow = match event.kind {
         Kind::Sent => Some(("out", event.id)),
         Kind::Delivered => event.cause.map(|sent| ("in", sent)),

@@ -28,7 +28,7 @@ const WIDE: f64 = 50.0;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct InFlight {
-    /// For each sender, the messages sent at one instant. In a large run this holds most messages and avoids hashing.
+    /// Each sender's latest group of simultaneous sends. In a large run this covers most messages, without hashing.
     bursts: PeerTable<Burst>,
     /// The send times of messages that are not part of a burst.
     sent: FastMap<EventId, Instant>,
@@ -86,7 +86,7 @@ impl InFlight {
         let left = self.sent.remove(&sent);
         if left.is_none() {
             if self.early.len() == EARLY_MAX {
-                // Most of these are duplicate deliveries, whose send was already matched.
+                // Most entries are duplicate deliveries whose send was already matched, so little is lost.
                 self.early.clear();
             }
             self.early.entry(sent).or_insert(at);

@@ -50,7 +50,7 @@ pub struct Meter {
 #[derive(Clone, Debug)]
 pub(super) struct Gauge {
     pub(super) name: String,
-    /// The latest reading of each process, keyed by its representative peer.
+    /// The latest reading of each process, keyed by the peer under which the process reports.
     readings: HashMap<PeerId, u64>,
     pub(super) sum: TrackId,
     pub(super) most: TrackId,

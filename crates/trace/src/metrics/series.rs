@@ -12,8 +12,8 @@ use super::{Histogram, Meter, Metrics, Series, SeriesKind};
 const WIDTH_MAX: usize = 10_000;
 
 impl Meter {
-    /// Returns the series in at most `width` columns (1 to 10,000, though at most 2,400 are stored). They extend to the
-    /// last event, or to `until` if that is later.
+    /// Returns the series, downsampled to at most `width` time buckets. `width` is clamped to 1 to 10,000, but at most
+    /// 2,400 buckets are stored. The series extend to the last event, or to `until` if that is later.
     #[must_use]
     pub fn metrics(&mut self, width: usize, until: Option<Instant>) -> Metrics {
         let Self { targets, tracks, .. } = self;

@@ -16,7 +16,7 @@ pub(super) struct Target {
     pub(super) peers_known: u64,
     /// The number of peers with each value.
     values: BTreeMap<u64, u64>,
-    /// The time of the last change, if its column's statistics have not been written yet.
+    /// The time of the last change, if the statistics for that time bucket have not been written yet.
     moved: Option<Instant>,
     pub(super) least: TrackId,
     pub(super) median: TrackId,
@@ -62,7 +62,7 @@ impl Target {
         has_room: bool,
     ) -> Moved {
         let column = tracks.column(time);
-        // A column holds the statistics as of the end of its time bucket.
+        // Each time bucket stores the statistics as of its end, so flush when a change falls into a later one.
         if let Some(moved) = self.moved
             && tracks.column(moved) < column
         {
@@ -93,7 +93,7 @@ impl Target {
         self.peers.touch(peer);
     }
 
-    /// Writes the values of the column in which the target last changed.
+    /// Writes the minimum, median and maximum for the time bucket of the last change.
     pub(super) fn flush(&mut self, tracks: &mut Tracks) {
         let Some(moved) = self.moved.take() else { return };
         let column = tracks.column(moved);

@@ -54,7 +54,7 @@ pub struct SeenChart {
 pub struct SeenState {
     /// The state's name.
     pub name: String,
-    /// The innermost state that was active whenever this one was entered, if there is one.
+    /// The inferred parent: the innermost state that was active every time this one was entered, if any.
     pub parent: Option<String>,
     /// The number of peers currently in the state.
     pub peers_now: u64,
@@ -131,7 +131,7 @@ impl Charts {
         for states in self.peers.values_mut() {
             let inner = states.iter().filter(|(of, _)| *of == seen.name).map(|(_, state)| state.clone());
             for mut state in inner.collect::<Vec<_>>() {
-                // Stopping at a state that is already active also ends a cycle in the published hierarchy.
+                // Stop at an already active state, so that a cycle in the published hierarchy cannot loop forever.
                 while let Some(outer) = parents.get(&state)
                     && !states.iter().any(|(of, known)| *of == seen.name && known == outer)
                 {
@@ -210,7 +210,7 @@ struct Tally {
     entered: u64,
     /// The number of times the state was entered as an initial state: with no preceding exit in the same activation.
     initial_entries: u64,
-    /// The states that were active at every entry, in order of entry. It is `None` before the first entry.
+    /// The states that were active every time this one was entered, outermost first. `None` if it was never entered.
     ancestors: Option<Vec<u32>>,
 }
 
@@ -220,7 +220,7 @@ struct PeerStates {
     /// The cause of the last exit, and the state that was exited.
     left: Option<(Option<EventId>, u32)>,
     recent: VecDeque<(EventId, String)>,
-    /// The peer's last indication. External charts report internally raised events as indications.
+    /// The peer's last indication. Statecharts in external programs report their internal events as indications.
     last_indication: Option<(EventId, String)>,
 }
 

@@ -43,7 +43,8 @@ pub struct Cone {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Frontier {
-    /// (peer, sequence number) of each peer's last event in a past cone, or first in a future cone, including the apex.
+    /// The (peer, sequence number) of each peer's last event in a past cone, or of its first event in a future cone.
+    /// The queried event counts as part of both cones.
     pub peers: Vec<(u32, u64)>,
     /// The number of events in the cone, excluding the event itself.
     pub events: u64,
@@ -64,7 +65,7 @@ impl Run {
 
 fn origin(run: &Run, path: &[Event]) -> usize {
     let (Some(first), Some(last)) = (path.first(), path.last()) else { return 0 };
-    // The activation that completes one operation may begin the next.
+    // An activation can complete one operation and begin the next, so look for the start of the completed one.
     let completed = Operations::id_of(last).filter(|_| last.name != INVOKED);
     let mut began = None;
     each(run, Projection::OPERATIONS, first.time, |event| {

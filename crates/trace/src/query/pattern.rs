@@ -55,8 +55,8 @@ pub struct Part {
     pub kind: Option<Kind>,
     /// Its name.
     pub name: Option<String>,
-    /// Substrings that must all occur in its name or text, ignoring ASCII case. For a relation, a number must equal one
-    /// of its peers.
+    /// Substrings that must all occur in its name or text, ignoring ASCII case. For a `Related` event, a number must
+    /// exactly match one of the listed peers.
     pub texts: Vec<String>,
     /// The peer at which it happened.
     pub peer: Option<u32>,
@@ -125,7 +125,7 @@ impl Part {
     }
 }
 
-/// Whether `text` occurs in the event's text or name. For a relation, a number must equal one of its peers.
+/// Whether `text` occurs in the event's text or name. For a `Related` event, a number must match a listed peer exactly.
 fn has(event: &EventRef<'_>, text: &str) -> bool {
     if event.kind == Kind::Related && text.parse::<u64>().is_ok() {
         return event.text.split(' ').any(|number| number == text);
@@ -244,7 +244,7 @@ impl<'a> Parser<'a> {
         if self.next == start { Err(self.wrong("an event kind, a name or a \"text\"")) } else { Ok(part) }
     }
 
-    /// Returns the error for two names in one part. The first is most likely a misspelled kind.
+    /// Returns the error for a part with two names. The first name is most likely a misspelled event kind.
     fn second_name(&self, start: usize) -> PatternError {
         let first = &self.tokens[start];
         if first.is_quoted || Kind::from_name(&first.text).is_some() {

@@ -121,7 +121,7 @@ type Hit = ((EventId, Instant), Option<(EventId, Instant)>);
 struct Search<'a> {
     first: &'a Part,
     follow: Option<&'a Follow>,
-    /// The current labels to match if `first` uses a former label; `follow_renamed` does the same for `follow`.
+    /// If `first` uses a former label, the labels that replaced it. `follow_renamed` is the same for `follow`.
     first_renamed: Vec<&'static str>,
     follow_renamed: Vec<&'static str>,
     cause: Option<EventId>,

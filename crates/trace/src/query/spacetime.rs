@@ -27,7 +27,7 @@ pub const EVENTS_SHOWN_MAX: usize = 20_000;
 /// Maximum number of peer pairs whose messages are counted. Further pairs do not affect the order of rows.
 const PAIRS_MAX: usize = 200_000;
 
-/// Number of events before and after a time range that are scanned for the other ends of its messages.
+/// The number of events scanned on each side of a time range to find the matching sends and deliveries.
 pub(super) const AROUND_EVENTS: u64 = 200_000;
 
 /// A query for a space-time diagram.

@@ -141,7 +141,7 @@ impl Page<'_> {
         writeln!(f, "</pre>")
     }
 
-    /// Formats a message statistic that a launched program may not report.
+    /// Formats a message statistic, or "unknown" if the run's external programs do not report it.
     fn measured(&self, value: u64, format: fn(u64) -> String) -> String {
         if value == 0 && self.file.reports_only_sends() { "unknown".into() } else { format(value) }
     }

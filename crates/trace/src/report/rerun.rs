@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::disk::read_bounded;
 use crate::{Mode, OpenError, RunFile, State};
 
-/// The start tag of the embedded `run.json`, as a browser also writes it when it saves the page.
+/// The start tag of the embedded `run.json`. It has the form that browsers write, so it survives saving the page.
 const EMBEDDED: &str = r#"<pre id="run-json" hidden="">"#;
 
 pub(super) struct Command {
@@ -23,7 +23,7 @@ pub(super) fn commands(file: &RunFile) -> Vec<Command> {
     if is_replayable(file) {
         let purpose = "repeats this run exactly, from this file and the protocol's code";
         commands.push(Command { line: "rumormill replay report.html".into(), purpose });
-        // A failure's experiment is often a shrunk one, which the reader does not have.
+        // Offer no other command. A failure often comes from a shrunk experiment that the reader does not have.
         if file.outcome != Some(Outcome::Completed) || file.by_hand > 0 {
             return commands;
         }
@@ -44,7 +44,7 @@ fn is_replayable(file: &RunFile) -> bool {
     file.mode == Mode::Sim && has_finished && file.digest.is_some()
 }
 
-/// Writes the run file of a replayable run. JSON escapes replace the characters that are special in HTML.
+/// Embeds the run file if the run can be replayed. Characters that are special in HTML are written as JSON escapes.
 pub(super) fn embed(f: &mut fmt::Formatter<'_>, file: &RunFile) -> fmt::Result {
     if !is_replayable(file) {
         return Ok(());

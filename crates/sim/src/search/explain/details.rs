@@ -24,20 +24,20 @@ pub(super) fn whole_text(value: &dyn Debug) -> String {
 
 #[derive(Clone, Default, PartialEq)]
 pub(super) struct Details {
-    /// The message or timer.
+    /// The text of the message or timer that was handled.
     pub text: String,
     pub changes: Vec<Change>,
     pub notes: Vec<String>,
-    /// Each write's verb, key and content hash.
+    /// The disk writes, as (verb for display, key, content hash).
     pub writes: Vec<(&'static str, String, u64)>,
-    /// Each message's receiver, identity and text.
+    /// The sent messages, as (receiver, input at the receiver, text).
     pub sends: Vec<(u64, Input, String)>,
 }
 
 /// Tracks the peers' states and published views.
 pub(super) struct Describer {
     view: StateView,
-    /// Each peer's state after its last activation, if that was described.
+    /// Each peer's state after its last activation, if details were recorded for that activation.
     states: BTreeMap<u32, Option<Tree>>,
     /// The last published value of each view at each peer.
     pub published: BTreeMap<(String, u32), String>,
@@ -48,7 +48,7 @@ impl Describer {
         Self { view, states: BTreeMap::new(), published: BTreeMap::new() }
     }
 
-    /// A panic can leave a state that cannot be shown.
+    /// Converts a state to a tree. Catches panics, because a handler's panic can leave the state inconsistent.
     fn tree(&self, state: &Dynamic) -> Option<Tree> {
         catch_panic(|| (self.view)(state.as_any())).ok()?
     }
@@ -58,7 +58,7 @@ impl Describer {
         self.states.get(&peer).cloned().unwrap_or_else(|| self.tree(current))
     }
 
-    /// A restart is compared with the state before the crash, which shows what the peer forgot.
+    /// Saves the state to diff against. After a restart, keeps the pre-crash state, so the diff shows what was lost.
     pub fn before(&mut self, peer: u32, state: &Dynamic) {
         if !self.states.contains_key(&peer) {
             self.states.insert(peer, self.tree(state));

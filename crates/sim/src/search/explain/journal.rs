@@ -18,13 +18,13 @@ use crate::shard::observer::{Hook, Observer};
 /// A fault or an activation.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Step {
-    /// The position in the whole run. Like `time`, `event` and `activation`, it is the same in every replay.
+    /// The step's index in the original run. Like `time`, `event` and `activation`, it is the same in every replay.
     pub id: usize,
     pub time: u64,
     /// The activated peer, or 0 for a fault.
     pub peer: u32,
     pub event: EventId,
-    /// The peer's activation count, which selects the handler's random numbers.
+    /// The peer's activation count, which seeds the handler's random numbers.
     pub activation: u32,
     pub input: Input,
     /// The id of the step that sent the message or set the timer.
@@ -57,7 +57,7 @@ impl Input {
         Self::Message { from, kind: message.kind(), content: message.measure().hash }
     }
 
-    /// Timers that differ only in numbers, such as an epoch, have the same kind.
+    /// Creates the input for a timer. Timers that differ only in digits, such as an epoch, get the same kind.
     pub fn timer(timer: &Timer) -> Self {
         let text = text_of(timer);
         Self::Timer { kind: hash(&text.replace(|c: char| c.is_ascii_digit(), "")), content: hash(&text) }
@@ -89,19 +89,19 @@ pub(super) struct Journal {
     pub sends: BTreeMap<EventId, Sent>,
     /// The number of steps, including those outside of `window`.
     pub count: usize,
-    /// The positions of the activations that are recorded. Faults are always recorded.
+    /// The range of step indices whose activations are recorded. Faults are always recorded.
     pub window: Range<usize>,
     /// Steps after this time are ignored.
     pub until: u64,
     pub describer: Option<Describer>,
-    /// In a replay, holds the messages and timers.
+    /// The pending messages and timers. Set only in a replay.
     pub script: Option<Script>,
-    /// The id of the step that each event began at each peer.
+    /// Maps a peer and the event that started a step to that step's id.
     ids: BTreeMap<(u32, EventId), usize>,
     next: Next,
 }
 
-/// The input of the coming activation.
+/// The input of the next activation.
 #[derive(Default)]
 struct Next {
     input: Input,

@@ -1,4 +1,4 @@
-//! Puts steps and final states into words.
+//! Formats steps and final states as text.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,16 +14,16 @@ use super::journal::{Input, Journal, Step};
 use crate::machine::{Control, Machine};
 use crate::tree::Tree;
 
-/// The maximum number of changes, and of effects, that a step lists.
+/// The maximum number of state changes listed per step. The same limit applies to effects.
 const ITEMS_MAX: usize = 12;
 
-/// The maximum number of characters shown of a field's value, or of a message that no step receives.
+/// The maximum number of characters shown of a field's value, or of a message whose delivery is not shown.
 const VALUE_MAX: usize = 240;
 
 /// The maximum number of rows in the table of final states.
 const ROWS_MAX: usize = 20;
 
-/// In the table, a longer value is split into its fields.
+/// A value longer than this is split into one table row per field.
 const CELL_WIDTH: usize = 40;
 
 pub(super) fn seconds(time: u64) -> String {
@@ -38,12 +38,12 @@ fn shorten_to(text: &str, limit: usize) -> String {
     text.char_indices().nth(limit).map_or_else(|| text.into(), |(end, _)| format!("{}…", &text[..end]))
 }
 
-/// Describes a step without reference to others.
+/// Describes a single step, without cross-references to other steps.
 pub(super) fn alone(run: &Recorded, step: &Step) -> explanation::Step {
     narrate(run, &run.journal, &[], step)
 }
 
-/// Describes one of the `shown` steps of `run`. `whole` is the original run, which knows the lost messages.
+/// Describes one of the `shown` steps of `run`. Message losses are looked up in `whole`, the original run.
 pub(super) fn narrate(run: &Recorded, whole: &Journal, shown: &[Step], step: &Step) -> explanation::Step {
     let (peer, journal, timeline) = (step.peer, &run.journal, &run.engine.shards[0].timeline);
     let details = journal.details.get(&step.id).cloned().unwrap_or_default();
@@ -97,7 +97,7 @@ fn effects(details: &Details, whole: &Journal, shown: &[Step], step: &Step) -> V
     let mut effects = details.notes.clone();
     for writes in details.writes.chunk_by(|one, other| one.0 == other.0) {
         let keys = Vec::from_iter(writes.iter().map(|write| write.1.as_str()).collect::<BTreeSet<_>>());
-        // Binary keys mean nothing to a reader.
+        // List the keys only if there are few and all are printable.
         let keys = match keys.len() {
             ..=4 if keys.iter().all(|key| key.starts_with('"')) => keys.join(", "),
             1 => "a key".into(),
@@ -164,7 +164,7 @@ pub(super) fn add_states(run: &Recorded, explanation: &mut Explanation) {
     explanation.states = rows;
 }
 
-/// Adds a row for the field at `path`, or one for each of its fields.
+/// Adds one row for the value at `path` or, if the value is long, one row for each of its fields.
 fn add_rows(path: &str, trees: &[Option<&Tree>], rows: &mut Vec<(String, Vec<String>)>) {
     let present = || trees.iter().flatten();
     let Some(first) = present().next() else { return };

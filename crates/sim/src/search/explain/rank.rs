@@ -1,7 +1,7 @@
 //! Ranks steps by relevance, for failures that cannot be reduced to a few steps.
 //!
-//! Most steps of a long run repeat earlier ones. A step ranks high if it is the first of its kind, if the passing run
-//! has nothing like it, if a fault touched it, or if it handles a value that the violation names.
+//! Most steps of a long run repeat earlier ones. A step ranks high if it is the first of its kind, has no counterpart
+//! in the nearest passing run, was affected by a fault, or handles a value that the violation mentions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,22 +10,22 @@ use rumormill_core::coverage::hash;
 use super::details::Details;
 use super::journal::{Input, Journal, Step};
 
-/// What is known about a failure, apart from its steps.
+/// The facts about a failure that are used to rank its steps.
 pub(super) struct Clues<'a> {
     /// The description of the violation.
     pub text: &'a str,
     /// The peers that the violation names.
     pub peers: &'a BTreeSet<u32>,
-    /// The ids of the steps without which the violation's text changes.
+    /// The ids of the steps that are needed to reproduce the violation with the same text.
     pub needed: &'a BTreeSet<usize>,
-    /// The ids of the steps whose message a fault singled out.
+    /// The ids of the steps that deliver an intercepted message or its retransmission.
     pub targeted: &'a BTreeSet<usize>,
     pub passing: Option<&'a Journal>,
     /// Whether the last step revealed the violation.
     pub ends_with_violation: bool,
 }
 
-/// Hashes what a step did, without values: the kinds of its input and outputs, and the fields that it changed.
+/// Hashes a step's behaviour, ignoring values: the kinds of its input and outputs, and the fields that it changed.
 fn behaviour(step: &Step, details: &Details) -> u64 {
     let kind = |input: Input| match input {
         Input::Message { kind, .. } => hash(kind),
@@ -54,7 +54,7 @@ fn is_value(word: &str) -> bool {
     word.len() > 1 && word.contains(|c: char| c.is_ascii_digit())
 }
 
-/// Returns a score for each step of the journal. Zero means that the step adds nothing.
+/// Returns a relevance score for each step of the journal. Zero means that the step adds no information.
 pub(super) fn scores(journal: &Journal, clues: &Clues<'_>) -> Vec<u32> {
     let behaviours = |journal: &Journal| -> Vec<u64> {
         journal.steps.iter().map(|step| journal.details.get(&step.id).map_or(0, |it| behaviour(step, it))).collect()

@@ -1,5 +1,5 @@
-//! Removes single deliveries, timers and faults while the violation stays, after DEMi (Scott et al., "Minimizing Faulty
-//! Executions of Distributed Systems", NSDI 2016).
+//! Removes individual deliveries, timers and faults as long as the violation persists, following DEMi (Scott et al.,
+//! "Minimizing Faulty Executions of Distributed Systems", NSDI 2016).
 
 use rumormill_core::plan::Fault;
 
@@ -7,15 +7,15 @@ use super::journal::{Input, Step};
 use super::script::Matching;
 use super::{Explainer, STEPS_MAX};
 
-/// Returns a subsequence of `steps` that ends in the same violation, with the same text and at the same time, or `None`
-/// if not even all of them do.
+/// Returns a subsequence of `steps` that ends in the same violation, with the same text and at the same time. Returns
+/// `None` if even the full sequence does not reproduce it.
 pub(super) fn reduce(explainer: &Explainer<'_>, steps: &[Step]) -> Option<Vec<Step>> {
     let mut reducer =
         Reducer { explainer, best: steps.to_vec(), matching: Matching::Exact, keeps_timers: true, spent: 0 };
     reducer.attempt(|_| false).then_some(())?;
-    // The most faithful stage comes first, and removes the steps from which a later one could build another failure: without
-    // its timer, any earlier lease would never expire. Exact matching keeps every message as it was in the run, but a counter
-    // in a message then ties it to all earlier ones.
+    // Start with the strictest stage, which removes steps that a looser one could turn into a different failure. For
+    // example, removing a lease's timer would keep the lease from expiring. Exact matching keeps every message
+    // unchanged, but a message that contains a counter then depends on all earlier ones, so the last stage relaxes it.
     for (keeps_timers, matching, share) in
         [(true, Matching::Exact, 24), (false, Matching::Exact, 12), (false, Matching::Similar, 6)]
     {
@@ -34,7 +34,7 @@ struct Reducer<'a> {
     explainer: &'a Explainer<'a>,
     best: Vec<Step>,
     matching: Matching,
-    /// Whether a timer is removed only with the step that set it.
+    /// If set, a timer firing can be removed only together with the step that set the timer.
     keeps_timers: bool,
     spent: u64,
 }
@@ -51,7 +51,7 @@ impl Reducer<'_> {
         self.spent < budget && !(self.explainer.is_cancelled)()
     }
 
-    /// Removes the selected steps, and those that depend on them, if the violation stays.
+    /// Removes the selected steps and those that depend on them, if the violation still occurs without them.
     fn attempt(&mut self, is_selected: impl Fn(&Step) -> bool) -> bool {
         let mut steps = self.best.clone();
         steps.retain(|step| !(is_selected(step) && self.is_removable(step)));
@@ -67,7 +67,7 @@ impl Reducer<'_> {
         is_kept
     }
 
-    /// Tries to remove all steps of one peer, and then all of one kind at one peer, such as its heartbeats.
+    /// Tries to remove all steps of each peer, and then each kind of step at each peer, such as its heartbeats.
     fn remove_classes(&mut self, budget: u64) {
         for by_kind in [false, true] {
             let class = |step: &Step| (step.peer, if by_kind { step.input.without_content() } else { Input::Start });

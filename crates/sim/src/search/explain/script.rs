@@ -1,7 +1,7 @@
 //! Replays a subsequence of a run's steps. Each step keeps its time and its random numbers, so removing one affects
 //! only the steps that depend on it.
 //!
-//! A replay is a possible execution: it delivers only messages that were sent in it, and never fires a timer early.
+//! Every replay is a valid execution: it delivers only messages that it has sent, and never fires a timer early.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,15 +17,15 @@ use crate::machine::{CheckedEngine, Control};
 use crate::recording::Caused;
 use crate::shard::activate::Trigger;
 
-/// Each step scans the pending messages of its peer, so a replay loses those beyond this number.
+/// The maximum number of pending messages per peer, since each step scans them. A replay drops any further ones.
 const PENDING_MAX: usize = 2_000;
 
 /// Which pending message a step may deliver.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Matching {
-    /// Only the same message from the same step.
+    /// Only an identical message that was sent by the same step.
     Exact,
-    /// Failing that, the latest message of the same kind from the same peer.
+    /// An exact match if there is one, and otherwise the latest message of the same kind from the same peer.
     Similar,
 }
 
@@ -45,13 +45,12 @@ struct Pending {
     is_delivered: bool,
 }
 
-/// The state of a replay.
 pub(super) struct Script {
     /// The messages and timers of each peer, oldest first.
     pending: BTreeMap<u64, Vec<Pending>>,
-    /// The starts and stops, which the simulator triggers, by time, peer and whether it is a start.
+    /// The start and stop steps, keyed by (time, peer, is a start). The simulator triggers these, not the script.
     lifecycle: BTreeMap<(u64, u32, bool), Step>,
-    /// The receivers and inputs of the duplicates. Only these messages stay pending after their delivery.
+    /// The duplicated messages, as (receiver, input). Only these stay pending after their delivery.
     duplicated: Vec<(u32, Input)>,
     current: Option<Step>,
     /// Whether a peer started or stopped where the original run has no such step.
@@ -66,7 +65,7 @@ impl Script {
         }
     }
 
-    /// Gives a step that is beginning the identity and the random numbers of its original.
+    /// Gives a new step the ids and the activation count, and thus the random numbers, of the original step.
     pub fn pin(&mut self, step: &mut Step) {
         let original = if step.is_lifecycle() {
             let pending = self.pending.entry(step.peer.into()).or_default();
@@ -103,7 +102,7 @@ impl Script {
 }
 
 impl Step {
-    /// Whether the step is a start or a stop, which a replay cannot leave out by itself.
+    /// Whether the step is a start or a stop. The simulator triggers these, so a replay cannot omit them directly.
     pub fn is_lifecycle(&self) -> bool {
         matches!(self.input, Input::Start | Input::Stop)
     }
@@ -113,7 +112,7 @@ fn lifecycle_key(step: &Step) -> (u64, u32, bool) {
     (step.time, step.peer, step.input == Input::Start)
 }
 
-/// Executes `steps` in a new run, skipping those whose input does not exist.
+/// Executes `steps` in a new run, skipping any step whose message or timer is not pending.
 pub(super) fn replay(run: &mut CheckedEngine, mut journal: Journal, steps: &[Step], matching: Matching) -> Option<()> {
     let lifecycle = steps.iter().filter(|step| step.is_lifecycle()).map(|step| (lifecycle_key(step), *step)).collect();
     let duplicates = steps.iter().filter(|step| step.is_duplicate);
@@ -153,8 +152,8 @@ pub(super) fn replay(run: &mut CheckedEngine, mut journal: Journal, steps: &[Ste
     Some(())
 }
 
-/// Returns control to the simulator: the pending messages arrive, and the timers fire, from `now` on. Messages that
-/// the `whole` run lost stay lost.
+/// Hands the pending messages and timers back to the simulator, due no earlier than `now`. Messages that were lost in
+/// the original run, `whole`, are dropped.
 pub(super) fn release(run: &mut CheckedEngine, now: u64, whole: &Journal) {
     let lost: BTreeSet<_> = whole.sends.values().filter(|it| it.loss.is_some()).map(|it| (it.origin, it.to)).collect();
     run.shards[0].run(u64::MAX, now);
@@ -176,7 +175,7 @@ pub(super) fn release(run: &mut CheckedEngine, now: u64, whole: &Journal) {
 /// Ends a replay at this time, and checks its properties.
 pub(super) fn finish(run: &mut CheckedEngine, end: u64) {
     let shard = &mut run.shards[0];
-    // One bucket at a time, so that a message storm ends with its violation.
+    // Advance one bucket at a time, so that a message storm stops as soon as it violates a property.
     shard.run(0, end);
     while let Some(bucket) = shard.calendar.next_bucket().filter(|bucket| bucket << BUCKET_BITS <= end)
         && !shard.monitor.as_ref().is_some_and(|monitor| monitor.has_found())

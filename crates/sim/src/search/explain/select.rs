@@ -9,12 +9,12 @@ use rumormill_core::time::nanos;
 use super::journal::{Input, Journal, Step};
 use super::{Explainer, STEPS_MAX, rank};
 
-/// The maximum number of faults that are shown although no replay proved them necessary.
+/// The maximum number of faults to show that no replay has proved necessary.
 const FAULTS_MAX: usize = 10;
 
 impl Explainer<'_> {
-    /// Returns the steps that are worth a line. These exclude the starts of uninvolved peers, and the faults that another
-    /// step shows, such as a restart or the loss of a message.
+    /// Returns the steps that may be shown. Excludes the starts of uninvolved peers, and faults that are evident from
+    /// another step, such as a restart or a message loss.
     pub(super) fn candidates(&self, journal: &Journal, named: &BTreeSet<u32>) -> Vec<Step> {
         let origins: BTreeSet<usize> = journal.steps.iter().filter_map(|step| step.origin).collect();
         let active: BTreeSet<u32> = journal.steps.iter().filter(|step| step.activation > 0).map(|it| it.peer).collect();
@@ -36,8 +36,8 @@ impl Explainer<'_> {
         journal.steps.iter().filter(is_candidate).copied().collect()
     }
 
-    /// Returns the first matching delivery after each of the last intercepts: the late message, the duplicate, or the
-    /// retransmission of a lost message.
+    /// For each of the last few intercepts, returns the first matching delivery after it: the delayed message, the
+    /// duplicate, or the retransmission of a dropped message.
     pub(super) fn targeted(&self, whole: &Journal) -> BTreeSet<usize> {
         let target = |(index, fault): (usize, &Step)| {
             let Some(Fault::Intercept { messages, action }) = self.fault(fault) else { return None };
@@ -56,7 +56,7 @@ impl Explainer<'_> {
         whole.steps.iter().enumerate().rev().filter_map(target).take(FAULTS_MAX / 2).collect()
     }
 
-    /// Adds the partitions and pauses if there are few. A replay needs none, but they show why steps are missing or late.
+    /// Adds the partitions and pauses, if there are few. Replays do not need them, but they explain gaps and delays.
     pub(super) fn add_context(&self, whole: &Journal, shown: &mut Vec<Step>) {
         use Fault::{Cut, Heal, Intercept, Nat, Partition, Pause, Resume, Slow};
         let mut context = self.candidates(whole, &BTreeSet::new());
@@ -72,7 +72,7 @@ impl Explainer<'_> {
     }
 }
 
-/// Returns the highest-ranking candidates in order, with the latest faults among them.
+/// Returns the latest faults and the highest-ranking activations among `candidates`, in execution order.
 pub(super) fn best(journal: &Journal, candidates: &[Step], clues: &rank::Clues<'_>) -> Vec<Step> {
     let scores = rank::scores(journal, clues);
     let score = |step: &Step| journal.position(step.id).map_or(0, |index| scores[index]);

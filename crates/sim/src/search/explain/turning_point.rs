@@ -1,4 +1,4 @@
-//! Finds the nearest run that passes, and the step at which the failing run parts from it.
+//! Finds the most similar run that passes, and the step at which the failing run diverges from it.
 
 use std::time::Duration;
 
@@ -16,23 +16,23 @@ use crate::search::shrinker::cost;
 use crate::search::subject::{Purpose, advance_within};
 use crate::{Settings, catch_panic};
 
-/// The maximum number of candidates of each kind: a fault removed, or a message delayed.
+/// The maximum number of variant runs to try for each kind of change: removing a fault or delaying a message.
 const CANDIDATES_MAX: usize = 10;
 
 pub(super) struct TurningPoint {
     pub passing: Recorded,
-    /// How the passing run ends, and how its settings differ.
+    /// A description of the passing run's outcome and of how its settings differ.
     difference: String,
-    /// The fault that it lacks, or the delivery that it delays.
+    /// The fault that the passing run omits, or the delivery that it delays.
     pub step: Option<Step>,
-    /// The time of the first activation that only one run has.
+    /// The time of the first activation that occurs in only one of the two runs.
     pub time: u64,
-    /// That activation's peer, and the peer's next step in the failing and in the passing run.
+    /// The peer at which the runs diverge, and its next step in the failing and in the passing run.
     parting: Option<(u32, [Option<Step>; 2])>,
 }
 
-/// Tries the runs that differ from the failing one in one respect. The `relevant` steps of `whole` come first, and
-/// among them the latest, because those runs share the longest prefix with the failing one.
+/// Looks for a passing run that differs from the failing one by a single change. Changes to `relevant` steps are tried
+/// first, starting with the latest, because those runs share the longest prefix with the failing one.
 pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]) -> Option<TurningPoint> {
     let settings = explainer.settings;
     let sent_at = |step: &Step| Some(whole.steps[whole.position(step.origin?)?].time);
@@ -47,7 +47,7 @@ pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]
     };
     let mut faults: Vec<(&Step, &Fault)> =
         whole.steps.iter().rev().filter_map(|step| Some((step, explainer.fault(step)?))).collect();
-    // A rate is no answer: it stands for single messages.
+    // Skip link conditions such as a loss rate: removing one does not identify the message that matters.
     faults.retain(|(_, it)| {
         !is_input(it) && !is_recovery(it) && !matches!(it, Fault::Link { .. } | Fault::Conditions(_))
     });
@@ -60,8 +60,9 @@ pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]
             (candidate, format!("without the fault at {at} ({fault})"), Some(*step))
         })
     });
-    // A race needs no fault. Reverse it by delaying a message until after the one that it overtook, or else until after the
-    // receiver's next relevant step. Origins come from the whole run, because a replay may have substituted messages.
+    // A race can occur without any fault. Try the opposite order by delaying a message until after the one that it
+    // overtook, or else after the receiver's next relevant step. Use the original run's steps, because a replay may
+    // have substituted messages.
     let relevant: &Vec<Step> =
         &relevant.iter().filter_map(|step| Some(whole.steps[whole.position(step.id)?])).collect();
     let [overtakings, races] = [true, false].map(|must_overtake| {
@@ -107,7 +108,7 @@ pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]
     Some(TurningPoint { passing, difference, step, time, parting })
 }
 
-/// Returns the first activation that only one run has, and the next step of its peer in each run.
+/// Returns the first activation that occurs in only one run, and the next step of its peer in each run.
 fn first_difference(journals: [&Journal; 2]) -> Option<(Step, [Option<Step>; 2])> {
     let runs = journals.map(|journal| journal.steps.iter().filter(|step| step.peer > 0));
     let is_same = |(one, other): &(&Step, &Step)| {

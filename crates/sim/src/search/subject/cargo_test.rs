@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::Subject;
 use crate::search::Case;
 
-/// The prefix of the filter. A Rust type, `/` and a property follow.
+/// The prefix of the test filter, whose full form is `rumormill-serve=TYPE/PROPERTY`.
 const SERVE: &str = "rumormill-serve=";
 
 /// The test that saved a counterexample.
@@ -23,13 +23,13 @@ pub struct CargoTest {
     /// Whether the test was built without debug assertions.
     #[serde(default)]
     release: bool,
-    /// The package's folder, if the file was saved outside of it.
+    /// The package's folder, if the counterexample was saved outside of it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub folder: Option<PathBuf>,
 }
 
 impl CargoTest {
-    /// Returns the test on this thread, which saves a file in the canonical folder `saved_in`.
+    /// Returns the test that is running on this thread. `saved_in` is the canonical folder of its counterexample.
     pub(crate) fn running(saved_in: &Path) -> Option<Self> {
         let name = std::thread::current().name().filter(|name| *name != "main")?.into();
         let folder = Path::new(&std::env::var("CARGO_MANIFEST_DIR").ok()?).canonicalize().ok();
@@ -46,7 +46,7 @@ impl CargoTest {
     /// Returns the command that makes this test serve the protocol of `case`.
     ///
     /// # Errors
-    /// When the test's name would be taken for an option.
+    /// When the test's name starts with `-`, so that it would be parsed as an option.
     pub fn command(&self, case: &Case) -> Result<Vec<String>, String> {
         if self.name.starts_with('-') {
             return Err(format!("{:?} is not the name of a test", self.name));

@@ -34,12 +34,12 @@ pub(super) struct Diagram<'a> {
     /// The distinct times in order, each with its x-coordinate.
     times: Vec<(Instant, f64)>,
     bars: Vec<Bar<'a>>,
-    /// The peers that have a lane. A client has only its bars.
+    /// The peers that have a lane. Clients have none and are drawn only as operation bars.
     lanes: Vec<u64>,
 }
 
 impl<'a> Diagram<'a> {
-    /// Returns `None` if there is nothing to draw.
+    /// Lays out the diagram. Returns `None` if there is nothing to draw.
     pub fn new(evidence: &'a Evidence) -> Option<Self> {
         let messages = evidence.messages.values().flat_map(|it| [Some(&it.sent), it.end.as_ref()]).flatten();
         let operations = evidence.drawn_operations().flat_map(|it| [it.invoked.1, it.last_event().1]);
@@ -70,7 +70,7 @@ impl<'a> Diagram<'a> {
         self.evidence.with_names(&format!("peer {peer}"))
     }
 
-    /// Returns the class for the operation with this index in the witness.
+    /// Returns the CSS class for the operation with this index in the witness.
     fn colour(&self, operation: Option<usize>) -> String {
         let Evidence { operations, linearization, focus, .. } = self.evidence;
         let culprit = linearization.as_ref().map(|it| it.stuck.last_event().0).or(focus.as_ref().map(|it| it.id));
@@ -81,7 +81,7 @@ impl<'a> Diagram<'a> {
         }
     }
 
-    /// Draws a message, and its kind unless that would overlap one of `labels`, which are (left, right, baseline).
+    /// Draws a message. Labels it unless that would overlap one of the `labels`, given as (left, right, baseline).
     fn message(&self, f: &mut fmt::Formatter<'_>, message: &Message, labels: &mut Vec<(f64, f64, f64)>) -> fmt::Result {
         let Message { sent, end, operation } = message;
         let bar = self.bars.iter().find(|bar| Some(bar.index) == *operation);
@@ -171,7 +171,7 @@ impl Display for Diagram<'_> {
                 (free, later) = (x - TICK_GAP, time);
             }
         }
-        // The last messages get their labels first.
+        // Draw the most relevant and most recent messages first, so that their labels take priority.
         let (mut messages, mut labels) = (Vec::from_iter(self.evidence.messages.values()), Vec::new());
         messages.sort_by_key(|it| (it.operation.is_some(), it.sent.time));
         messages.iter().rev().try_for_each(|message| self.message(f, message, &mut labels))?;

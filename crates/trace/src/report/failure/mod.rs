@@ -59,7 +59,7 @@ fn outcome(file: &RunFile) -> Option<Violation> {
     Some(Violation { property: String::new(), at_s: file.virtual_seconds, event: None, peer: 0, text })
 }
 
-/// The stored explanation is about the run's first failure. Others have only the trace.
+/// Explains a violation. The stored explanation covers only the first one, so the others use the trace alone.
 fn explain(run: &Run, violation: &Violation, is_first: bool) -> Explanation {
     let (mut evidence, story) = (Evidence::of(run, violation), is_first.then(|| run.explanation()).flatten());
     if let Some(story) = &story {
@@ -71,7 +71,7 @@ fn explain(run: &Run, violation: &Violation, is_first: bool) -> Explanation {
     Explanation { event: evidence.focus.map(|focus| focus.id), peers: evidence.peers.into_iter().collect(), html }
 }
 
-/// Returns the time in seconds at which a history's witness ends, if the violation was detected later.
+/// Returns the time in seconds at which the witness operations end, if the violation was detected later than that.
 fn witness_end(violation: &Violation, evidence: &Evidence) -> Option<f64> {
     let end_s = evidence.focus.as_ref()?.time.as_secs_f64();
     (!evidence.operations.is_empty() && end_s + 1e-6 < violation.at_s).then_some(end_s)
@@ -87,7 +87,7 @@ pub(super) fn sections(file: &RunFile, run: Option<&Run>) -> String {
     file.violations.iter().chain(&outcome).enumerate().map(html).collect()
 }
 
-/// Puts the summaries before the list of steps, so that they fit on the first screen.
+/// Renders a violation's section. Summaries precede the list of steps, so that they are visible without scrolling.
 fn section(violation: &Violation, evidence: &Evidence, views: &Views, story: Option<&Story>) -> impl Display {
     fmt::from_fn(move |f| {
         f.write_str("<section class=\"failure\">")?;

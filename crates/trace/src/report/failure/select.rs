@@ -24,7 +24,7 @@ const RECENT_MAX: usize = 12;
 /// Maximum number of steps shown from the end of a causal chain.
 const STEPS_MAX: usize = 12;
 
-/// Above this many events, only the violation's own causal chain is computed, because each chain takes several scans.
+/// In longer traces, only the violation's own causal chain is computed, because each chain takes several scans.
 const SHORT_TRACE: u64 = 1_000_000;
 
 /// The parts of a trace that explain a violation.
@@ -42,19 +42,19 @@ pub(super) struct Evidence {
     /// The crashes and restarts of the peers involved.
     pub lifecycle: Vec<Event>,
     pub earlier_faults: usize,
-    /// If the witness is not linearizable: how far its key's history is.
+    /// If the witness is not linearizable, the longest linearizable prefix of the history of its key.
     pub linearization: Option<Linearization>,
     /// The names of external programs and their clients, such as `n0` and `c3`.
     pub names: BTreeMap<u64, String>,
-    /// For each client that is a peer of its own: the node that it calls.
+    /// Maps each client that has its own peer number to the node that it sends requests to.
     pub servers: BTreeMap<u64, u64>,
 }
 
 pub(super) struct Message {
     pub sent: Event,
-    /// Its delivery or loss.
+    /// The message's delivery or drop event.
     pub end: Option<Event>,
-    /// The index of its operation.
+    /// The index of the operation that the message belongs to.
     pub operation: Option<usize>,
 }
 
@@ -78,7 +78,7 @@ impl Evidence {
                 }
                 _ if operation.is_some_and(|id| ids.contains(&id)) => operations.add(&event),
                 Kind::Note if is_external && event.name == LABEL => _ = evidence.names.insert(event.peer.0, event.text),
-                // An external run continues after a violation.
+                // External programs keep running after a violation, so ignore later events.
                 _ if is_external && event.time.as_secs_f64() > violation.at_s => {}
                 Kind::Fault if operation.is_none() && event.name != Fault::Wait.name() => faults.push(event),
                 Kind::Note if event.name == ROLE && is_named => {

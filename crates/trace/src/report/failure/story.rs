@@ -17,12 +17,12 @@ const LATEST_MAX: usize = 3;
 /// A list of up to this many steps fits on the first screen, and needs no overview.
 const SHORT: usize = 5;
 
-/// Makes the diagram show the story's steps. The diagram of a history's witness stays as it is.
+/// Restricts the diagram to the explanation's steps, unless it shows the witness of a history check.
 pub(super) fn select(story: &Explanation, run: &Run, evidence: &mut Evidence) {
     if !evidence.operations.is_empty() {
         return;
     }
-    // A loss is not a step, but it may be why a run made no progress.
+    // Keep lost messages. They are not steps, but they may explain why a run made no progress.
     let is_lost = |message: &Message| message.end.as_ref().is_some_and(|end| end.kind == Kind::Dropped);
     evidence.messages.retain(|_, message| !story.is_sufficient && is_lost(message));
     evidence.lifecycle.retain(|event| story.steps.iter().any(|step| step.time == event.time));
@@ -53,7 +53,7 @@ fn headline(step: &Step) -> String {
     format!("{}{input}", xml(&step.summary))
 }
 
-/// Renders the turning point's first sentence, which expands to the comparison of the two runs.
+/// Renders the turning point as a collapsible element: a summary line, then the comparison of the two runs.
 pub(super) fn turning_point(f: &mut fmt::Formatter<'_>, story: &Explanation) -> fmt::Result {
     let Some((first, rest)) = story.turning_point.split_first() else { return Ok(()) };
     if rest.is_empty() {

@@ -35,7 +35,7 @@ pub(super) struct Views {
     logs: BTreeMap<String, ByPeer<Log>>,
     /// The cells by title and column.
     tables: BTreeMap<String, BTreeMap<String, ByPeer<String>>>,
-    /// The inputs that truncated logs, and their causes.
+    /// The inputs whose handlers truncated a log, and the events that caused those inputs.
     causes: Vec<Event>,
 }
 
@@ -43,12 +43,12 @@ pub(super) struct Views {
 struct Log {
     entries: Entries,
     committed: u64,
-    /// The entries that were removed or overwritten and not restored, with the first note that lacked them.
+    /// Each truncation, as the note that revealed it and the removed or overwritten entries that were never restored.
     truncations: Vec<(Event, Entries)>,
 }
 
 impl Log {
-    /// Applies a note. Entries before `first` were compacted, which is not a truncation.
+    /// Applies a published version of the log. Entries before `first` were compacted and do not count as truncated.
     fn update(&mut self, note: &Event, first: u64, committed: u64, runs: &[&str]) {
         let runs = runs.iter().filter_map(|run| run.split_once(' '));
         let texts = runs.flat_map(|(count, text)| std::iter::repeat_n(text.to_string(), count.parse().unwrap_or(0)));
@@ -75,7 +75,7 @@ impl Views {
     pub fn of(events: impl Iterator<Item = Event>, peers: &BTreeSet<u64>, until_s: f64) -> Self {
         let (mut views, mut inputs) = (Self::default(), VecDeque::new());
         for mut event in events.filter(|event| event.kind == Kind::Fault || peers.contains(&event.peer.0)) {
-            // A note is recorded only when its activation's writes are durable.
+            // A note is recorded only once its activation's writes are durable, so use the activation's time.
             if event.kind == Kind::Note {
                 event.time =
                     inputs.iter().find(|(id, _)| Some(*id) == event.cause).map_or(event.time, |(_, time)| *time);
@@ -108,7 +108,7 @@ impl Views {
                 log.update(note, first.parse().ok()?, committed.parse().ok()?, runs);
             }
             (name @ (CELL | MATRIX), &[title, column, value]) => {
-                // The padding sorts peers by number.
+                // Pad the peer number so that the columns sort numerically.
                 let column = if name == MATRIX { format!("peer {column:>3}") } else { column.into() };
                 let table = bounded(&mut self.tables, title, TITLES_MAX)?;
                 bounded(table, &column, COLUMNS_MAX)?.insert(peer, value.into());
@@ -178,8 +178,8 @@ impl Views {
         Ok(())
     }
 
-    /// Quotes the inputs behind the truncations that are among `steps`, or else behind the last one. The messages come
-    /// from the trace, as the logs do, because a replay of fewer steps may send different ones.
+    /// Shows the input that caused each truncation in `steps`, or the last truncation if there is none. Like the logs,
+    /// the messages come from the trace, because a reduced replay may send different ones.
     pub fn quotes(&self, f: &mut fmt::Formatter<'_>, steps: &[Step]) -> fmt::Result {
         let step_of = |note: &Event| steps.iter().position(|step| Some(step.event) == note.cause);
         let mut quoted: Vec<_> = self.truncations().filter(|(note, _)| step_of(note).is_some()).collect();
@@ -243,7 +243,7 @@ mod tests {
 
     use super::*;
 
-    /// Returns the indices that are drawn as truncated after these versions of a log.
+    /// Publishes these versions of a log in order, and returns the indices that are drawn as truncated.
     fn truncated(versions: &[&str]) -> Vec<u64> {
         let note = Event::new(EventId::new(1, 0), Instant::ZERO, PeerId(1), Kind::Note);
         let notes = versions.iter().map(|it| Event { name: LOG.into(), text: format!("log\t{it}"), ..note.clone() });

@@ -1,4 +1,4 @@
-//! Draws operations as bars in a row per client, with their linearization points and the states between those.
+//! Draws operations as bars, one row per client, with their linearization points and the intermediate states.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -29,7 +29,7 @@ pub(super) struct Bar<'a> {
     label_left: f64,
 }
 
-/// Omits the key if the row of states names it, and a transaction's request, which its result repeats.
+/// Returns a bar's label. Omits the key if the state row shows it. Of a transaction, shows only the result.
 fn label(evidence: &Evidence, operation: &Operation) -> String {
     if let Some(steps) = operation.result.strip_prefix("ok ").filter(|_| operation.text.starts_with("txn ")) {
         return fit(&format!("#{} {}", operation.id, steps.replace('"', "")), 1.5 * LABEL_MAX);
@@ -39,7 +39,7 @@ fn label(evidence: &Evidence, operation: &Operation) -> String {
     fit(&format_operation(&Operation { text, ..operation.clone() }), LABEL_MAX)
 }
 
-/// Assigns x-coordinates to times: evenly, except that a bar is stretched to hold its label.
+/// Assigns evenly spaced x-coordinates to times, widening the gaps where a bar needs room for its label.
 pub(super) fn space(evidence: &Evidence, times: &BTreeSet<Instant>) -> Vec<(Instant, f64)> {
     let mut gaps: BTreeMap<Instant, f64> = times.iter().map(|&time| (time, GAP)).collect();
     for operation in evidence.drawn_operations().filter(|it| it.invoked.1 < it.last_event().1) {
@@ -98,7 +98,7 @@ impl<'a> Diagram<'a> {
         Ok(())
     }
 
-    /// Draws the row of states, and joins it to a point on each linearized operation.
+    /// Draws the state row, and connects it to the linearization point of each operation.
     fn states(&self, f: &mut fmt::Formatter<'_>, linearization: &Linearization) -> fmt::Result {
         let Linearization { initial, points, stuck, .. } = linearization;
         let bar = |event| self.bars.iter().find(|bar| bar.operation.invoked.0 == event);
@@ -106,7 +106,7 @@ impl<'a> Diagram<'a> {
         let points: Vec<_> = points.iter().filter_map(|(event, state)| Some((bar(*event)?, state))).collect();
         let (mut states, mut x, top) = (vec![(LEFT, initial)], LEFT, TOP + BAR_HEIGHT);
         for (at, &(bar, state)) in points.iter().enumerate() {
-            // A point must leave room for the later ones before their operations end.
+            // Leave room for the later linearization points, each of which must lie within its operation's bar.
             let limit = points[at..].iter().map(|(later, _)| later.right).fold(last.right, f64::min);
             let sharing = points[at..].iter().filter(|(later, _)| later.left < limit).count();
             x = x.max(bar.left) + (limit - x.max(bar.left)) / (sharing + 1) as f64;

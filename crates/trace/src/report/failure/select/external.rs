@@ -1,4 +1,4 @@
-//! Selects the messages of external programs. Their traces do not say what caused a message, so time decides.
+//! Selects the messages of external programs by time, because their traces do not record what caused a message.
 
 use std::collections::BTreeSet;
 
@@ -9,8 +9,8 @@ use super::{Evidence, Recent};
 use crate::{Operation, Run};
 
 impl Evidence {
-    /// Adds the witness's requests and replies, and the last messages of its nodes up to `end`, except those of other
-    /// clients. Without a witness, adds the last messages of the node that failed.
+    /// Adds the witness's requests and replies, and the last messages up to `end` of the nodes that served it,
+    /// excluding traffic with other clients. Without a witness, adds the last messages of the node that failed.
     pub(super) fn follow_clients(&mut self, run: &Run, end: Instant) {
         let last = self.operations.iter().map(|it| it.last_event().1).fold(end, Instant::max);
         let start = self.operations.first().map_or(Instant::ZERO, |first| first.invoked.1);

@@ -1,4 +1,4 @@
-//! Rebuilds the history of a witness's key from the trace, and selects the end of its longest linearizable prefix.
+//! Rebuilds the history of the key in a witness from the trace, and finds its longest linearizable prefix.
 
 use std::collections::BTreeSet;
 
@@ -8,31 +8,31 @@ use rumormill_core::view::INVOKED;
 
 use crate::{Operation, Operations, Run};
 
-/// A longer history is not linearized.
+/// The maximum number of operations in a history that is linearized for display.
 const HISTORY_MAX: usize = 10_000;
 
-/// Maximum numbers of linearized operations, and of others that overlap the one that cannot be placed.
+/// The maximum numbers shown of linearized operations, and of operations concurrent with the non-linearizable one.
 const POINTS_MAX: usize = 7;
 const CONCURRENT_MAX: usize = 4;
 
-/// The number of state changes shown even if the witness begins after them.
+/// The minimum number of state changes to show, even if they precede the witness.
 const CHANGES_MIN: usize = 2;
 
-/// The end of a valid order. Operations are identified by their invocation events.
+/// The tail of the longest valid linearization. Operations are identified by their invocation events.
 pub struct Linearization {
-    /// The state before the first point.
+    /// The state before the first operation in `points`.
     pub initial: String,
-    /// The operations in order, each with the state after it. Only operations that keep the state are skipped.
+    /// The linearized operations, each with the resulting state. Those that leave the state unchanged may be omitted.
     pub points: Vec<(EventId, String)>,
-    /// The operation that cannot be placed.
+    /// The first operation that cannot be linearized.
     pub stuck: Operation,
     /// The operations to draw besides the witness.
     pub context: Vec<Operation>,
 }
 
 impl Linearization {
-    /// Returns `None` unless the operations are those of a register, a string or a lock, and the first one that cannot
-    /// be placed is in the witness.
+    /// Linearizes the history of a register, a string or a lock. Returns `None` for any other model, or if the first
+    /// operation that cannot be linearized is not in the witness.
     pub fn of(run: &Run, witness: &[Operation]) -> Option<Self> {
         let last = witness.iter().max_by_key(|it| it.last_event().1).filter(|&last| model(last).is_some())?;
         let (key, mut all, mut ids) = (last.split_key().0, Operations::new(HISTORY_MAX), BTreeSet::new());
