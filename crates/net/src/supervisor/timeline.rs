@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn restart_and_return_boot_only_the_selected_peers() {
+    fn restart_and_rejoin_actions_boot_only_the_selected_peers() {
         let restart = Fault::Restart { peers: Peers::Numbers(vec![2]), disk: DiskFate::Lost };
         assert!(Action::Fault(restart.clone()).boots(2, 1, 5) && !Action::Fault(restart).boots(3, 1, 5));
         assert!(Action::Return(4, DiskFate::Kept).boots(4, 1, 5));

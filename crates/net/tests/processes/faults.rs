@@ -291,7 +291,7 @@ async fn protocol_panic_is_reported_as_run_failure() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn shutdown_trace_covers_stalled_and_killed_peers() {
+async fn shutdown_waits_for_stalled_peers_and_records_kills_as_crashes() {
     let mut supervisor = Supervisor::start(probes(1_000_000, |_| {})).await.unwrap();
     let started = |peer| move |event: &Event| event.kind == Kind::Delivered && event.peer == PeerId(peer);
     let trace = until(&mut supervisor, &[&started(1), &started(2), &started(3)]).await;

@@ -279,7 +279,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn empty_error_gets_a_message() {
+    fn empty_error_from_child_gets_a_default_message() {
         let script = r#"echo '{"lock_step":1}' >&0; while read -r _; do echo '{"error":""}' >&0; done"#;
         let command = ["sh", "-c", script].map(String::from).into();
         let invocation = Invocation { command, folder: ".".into(), environment: Vec::new() };

@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn lognormal_draws_are_pinned() {
+    fn lognormal_samples_match_known_values() {
         let model = Model::new(&Latency::LogNormal { min: MS, median: 10 * MS, sigma: 0.8 });
         let all: Vec<u64> = (0..3).map(|seed| model.latency(&mut Rng::new(seed), 1, 2)).collect();
         assert_eq!(all, [8_039_998, 21_522_606, 20_895_466]);

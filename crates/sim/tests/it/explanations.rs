@@ -197,7 +197,7 @@ impl Launch for Lease {
 }
 
 #[test]
-fn reduction_does_not_blame_an_expired_lease() {
+fn reduction_keeps_the_timers_that_expire_earlier_leases() {
     let exclusive = |world: &World<'_, Lease>| world.peers().filter(|peer| peer.state.0).count() <= 1;
     let subject = Subject::new(vec![Property::always("exclusive", "one peer holds the lease", exclusive)]);
     let plan = Plan::default().with_fault(ms(320), Fault::Request { peers: Peers::Numbers(vec![2]), text: "4".into() });
@@ -221,14 +221,14 @@ fn liveness_explanation_shows_the_lost_message() {
 }
 
 #[test]
-fn shrinking_replaces_a_rate_with_single_faults() {
+fn shrinking_replaces_random_loss_with_per_message_drops() {
     let found = shrunk("converges", &settings(Plan::default().with_loss(0.3), &[11]));
     let names: Vec<&str> = found.settings.plan.faults.iter().map(|timed| timed.fault.name()).collect();
     assert_eq!((found.settings.plan.network.conditions.loss, &names[..]), (0.0, &["request", "drop"][..]), "{found}");
 }
 
 #[test]
-fn shrinking_a_liveness_failure_keeps_its_schedule() {
+fn shrinking_a_liveness_failure_preserves_the_fault_schedule() {
     let plan = Plan::default().with_crash(ms(250)..ms(550), Peers::Numbers(vec![2]));
     let settings = settings(plan, &[1, 2, 3, 4, 5, 6, 7, 8]);
     let found = shrunk("available", &settings);

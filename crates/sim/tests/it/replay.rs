@@ -43,7 +43,7 @@ fn a_replay_reproduces_each_recorded_event() {
 }
 
 #[test]
-fn replay_preserves_text_of_disk_delayed_indications() {
+fn replay_preserves_indications_that_wait_for_the_disk() {
     let settings = Settings { community: "gossip", ..slow_disk(4, 1) };
     let mut indications = recorded(&settings);
     indications.retain(|event| event.kind == Kind::Indicated && event.time > Instant::ZERO);

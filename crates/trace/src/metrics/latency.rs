@@ -205,7 +205,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn send_pairs_with_first_arrival_in_either_order() {
+    fn send_and_first_arrival_are_matched_in_either_order() {
         let mut messages = InFlight::default();
         let [one, other] = [EventId::new(1, 1), EventId::new(1, 2)];
         let at = Instant::from_nanos;

@@ -330,7 +330,7 @@ mod tests {
     use crate::Mode;
 
     #[test]
-    fn losses_of_launched_programs_are_unknown() {
+    fn lost_message_count_is_unknown_if_only_sends_are_reported() {
         for (mode, lost) in [(Mode::Sim, "0"), (Mode::Processes, "unknown")] {
             let mut file = RunFile { mode, ..RunFile::default() };
             file.messages.sent = 3;

@@ -116,7 +116,7 @@ proptest! {
 }
 
 #[test]
-fn related_search_matches_whole_peer_numbers() {
+fn search_in_related_events_matches_peer_numbers_exactly() {
     let knows = |peer: u32, count, text: &str| {
         let mut event = Event::new(EventId::new(peer, count), Instant::ZERO, PeerId(peer.into()), Kind::Related);
         (event.name, event.text) = ("finger".into(), text.into());

@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn names_replace_only_peer_numbers() {
+    fn peer_numbers_in_text_are_replaced_with_names() {
         let evidence = Evidence { names: [(1, "n0".into()), (2, "n1".into())].into(), ..Evidence::default() };
         assert_eq!(evidence.with_names("peers 1, 2 and peer 9: peer 2 reads 1"), "n0, n1 and peer 9: n1 reads 1");
     }
