@@ -14,8 +14,8 @@ const PHASES: [u64; 4] = [40, 160, 100, 30];
 const PHASE_TICKS: u64 = 28;
 /// The requests per tick that a virtual node can serve.
 const CAPACITY: u64 = 25;
-/// Utilization thresholds in percent. A node is added above `HIGH`, and removed if the remaining nodes would stay below
-/// `LOW`. The gap provides hysteresis.
+/// A node is added when utilization exceeds `HIGH` percent, and removed if utilization would stay below `LOW` percent
+/// without it. The gap provides hysteresis.
 const HIGH: u64 = 80;
 const LOW: u64 = 60;
 
@@ -222,8 +222,8 @@ impl Autoscale {
         cx.measure("ideal", self.changes.iter().map(|change| change.ideal(cx.config)).sum());
     }
 
-    /// Adopts a new ring at a worker. The controller resends the ring until the worker reports completion, which also
-    /// makes the worker retransmit its keys.
+    /// Switches a worker to a new ring and hands over the keys that it no longer owns. The controller resends the ring
+    /// until the worker reports completion, and each repeat makes the worker retransmit those keys.
     fn resize(&mut self, cx: &mut Context<'_, Self>, ring: Ring) {
         if ring != self.ring {
             self.moved = self.keys.iter().filter(|key| ring.owner(**key) != self.ring.owner(**key)).count() as u64;

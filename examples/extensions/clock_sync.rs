@@ -1,8 +1,8 @@
 //! Clock synchronization by Cristian's algorithm, the Berkeley algorithm or NTP's filter, plus hybrid logical clocks.
 //!
-//! Each peer derives an oscillator with an offset and a drift from `cx.now`, and the algorithms see only that
-//! oscillator. The page and the properties measure the error against `cx.now`, the true time. Peer 1's oscillator is
-//! exact. Times are in microseconds.
+//! Each peer simulates a hardware clock (its oscillator) by adding an offset and a drift to `cx.now`, and the
+//! algorithms see only that clock. The web UI and the properties measure the error against `cx.now`, the true time.
+//! Peer 1's oscillator is exact. Times are in microseconds.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -107,12 +107,12 @@ pub struct ClockSync {
     drift_ppm: i64,
     oscillator: i64,
     samples: VecDeque<Sample>,
-    /// The sample that corrects the clock.
+    /// The sample currently used to correct the clock.
     best: Option<Sample>,
     /// The Berkeley master's samples for this round, each from the polled peer's point of view.
     round: BTreeMap<PeerId, Sample>,
     hlc: Hlc,
-    /// The physical clock at the last event, and the HLC timestamps of the event's causal predecessors.
+    /// The physical clock at the last event. `causes` holds the HLC timestamps of that event's causal predecessors.
     physical: i64,
     causes: [Hlc; 2],
 }

@@ -62,7 +62,7 @@ impl HyParView {
         }
     }
 
-    /// Records a heartbeat. A heartbeat from a non-neighbor reveals a half-open link, which is closed.
+    /// Records a heartbeat. One from a non-neighbor means that the link is half-open, so the sender is disconnected.
     pub fn heard(&mut self, from: u32) {
         match self.active.get_mut(&from) {
             Some(silent_ticks) => *silent_ticks = 0,

@@ -35,7 +35,7 @@ pub struct Config {
 pub enum Message {
     /// A broadcast, and the sender's depth in the tree.
     Payload(u32, u32),
-    /// The sender has all broadcasts below this number. Doubles as the heartbeat, so a lost announcement is repeated.
+    /// The sender has all broadcasts below this number. Also sent as the heartbeat, which repairs lost announcements.
     Ihave(u32),
     Graft(u32),
     Prune,
@@ -56,7 +56,7 @@ pub struct Plumtree {
     /// Maps each neighbor to `true` for an eager link or `false` for a lazy link.
     links: BTreeMap<u32, bool>,
     delivered: BTreeSet<u32>,
-    /// The number of the first missing broadcast. `announced` tracks each neighbor's `next`.
+    /// The number of the first broadcast not yet received. `announced` holds the same number for each neighbor.
     next: u32,
     announced: BTreeMap<u32, u32>,
     ticks: u32,

@@ -112,7 +112,7 @@ impl Protocol for Rumor {
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
-        // Every contact sees the state as of the start of the cycle.
+        // Answer from the state at the start of the cycle, ignoring an update that arrived during it.
         let knew = self.informed_in.is_some_and(|informed_in| informed_in < cycle(cx.now));
         match message {
             Message::Update => {

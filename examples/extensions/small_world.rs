@@ -84,7 +84,7 @@ impl Graph {
         Some(y * side + x).filter(|other| x < side && *other < self.nodes())
     }
 
-    /// Returns the total weight within distance d, for d = 1, 2, ... An unbounded grid has 4d points at distance d.
+    /// Returns the cumulative weights of long-link distances 1, 2, ... Distance d has 4d points on an unbounded grid.
     fn cumulative_weights(&self, exponent: u64) -> Vec<f64> {
         let weights = (1..2 * self.side()).map(f64::from).map(|d| (0..exponent).fold(4.0 * d, |weight, _| weight / d));
         let add = |sum: &mut f64, weight| {
@@ -159,7 +159,7 @@ pub struct SmallWorld {
     node: u32,
     /// The outstanding routes that this peer originated, with their ages in ticks.
     pending: BTreeMap<usize, (Route, u32)>,
-    /// The hops of each completed route, or `None` at a dead end.
+    /// The hop count of each finished route, or `None` if it reached a dead end.
     results: Vec<Option<u32>>,
     last_forwarded: Option<Route>,
 }

@@ -41,7 +41,7 @@ pub enum Message {
     },
     /// Tells peer 1 that the sender has started a rollback.
     Recover,
-    /// The first message on each channel of an epoch.
+    /// Tells the receiver which snapshot to restore. This is the first message on each channel in a new epoch.
     Restore(Id),
 }
 

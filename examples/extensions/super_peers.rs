@@ -23,7 +23,7 @@ pub struct Config {
 }
 
 impl Config {
-    /// The topic on which a client publishes. The client subscribes to the following topic.
+    /// Returns the topic on which a client publishes. Each client subscribes to the next topic after its own.
     fn topic_of(&self, client: u32) -> u32 {
         client % self.topics
     }
@@ -80,7 +80,7 @@ impl Wire for Message {
 #[derive(Clone, Default, Serialize)]
 pub struct Gateway {
     streams: BTreeMap<u32, Vec<u32>>,
-    /// Each attached client's topic, and its ticks of silence.
+    /// For each attached client: its topic, and the ticks since its last heartbeat.
     subscribers: BTreeMap<u32, (u32, u32)>,
 }
 

@@ -54,7 +54,7 @@ pub struct Config {
     counts_to_infinity: bool,
 }
 
-/// The state that a peer gossips about itself. Newer rows compare greater.
+/// The membership record that a peer gossips about itself. A newer record compares greater.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Row {
     incarnation: u64,
@@ -88,7 +88,7 @@ pub struct Topology {
     seat: Seat,
     tick: u64,
     own: Row,
-    /// Each peer's latest row with its arrival tick. `beacons` stores routes the same way.
+    /// Each peer's latest membership record and the tick at which it arrived. `beacons` does the same for routes.
     rows: BTreeMap<u32, (Row, u64)>,
     beacons: BTreeMap<u32, (Route, u64)>,
     shape: (u64, Shape),
@@ -170,7 +170,7 @@ impl Topology {
         }
     }
 
-    /// Displays this peer's links and its view of the overlay and tree metrics.
+    /// Displays this peer's links, and its estimates of the overlay's diameter and the tree's stretch.
     fn show(&self, cx: &mut Context<'_, Self>, rank: usize) {
         let (live, count) = (&self.live, self.live.len());
         let overlay = |one, other| self.shape.1.links(one, other, count);

@@ -44,7 +44,7 @@ pub enum Phase {
 pub enum Message {
     /// Asks for a vote.
     Prepare,
-    /// A vote. A participant repeats a yes to ask for the outcome.
+    /// A yes or no vote. A participant also resends its yes vote to poll for the outcome.
     Vote(bool),
     /// Whether the transaction committed.
     Outcome(bool),

@@ -58,7 +58,7 @@ fn write(target: &str, inputs: &[Vec<u8>]) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Reporter input. The first byte determines how it is split into chunks.
+/// Sample reporter input. The first byte of each sample determines how the rest is split into chunks.
 const REPORTED: [&str; 4] = [
     "\u{3}CON10001,flood;CON10002,flood;COM10001,10002,flood;CTM10001,messages,1,2;END10001;END10002;",
     "\0CON1,ABCMeta;CTM1,messages,10,50;",
@@ -66,7 +66,7 @@ const REPORTED: [&str; 4] = [
     "\u{1} CON 1 , two words ; END 1 ; ",
 ];
 
-/// Mesh batches: texts, events and stamps.
+/// Sample mesh batches, containing text messages, events and causal metadata.
 const BATCHES: [&str; 4] = [
     "\0\u{6}a line\0",
     "\u{1}\u{3}::1\u{2}GO\u{4}null\0\u{1}\0\0\r[1, {\"a\": 2}]\0",
@@ -120,7 +120,7 @@ const ANNOUNCEMENTS: [&str; 3] = [
     r#"{"kind": "mill", "pid": -1, "folder": 7, "addresses": ["nobody", "127.0.0.1:99999"]}"#,
 ];
 
-/// Front-end responses about replica status and movies.
+/// Sample JSON responses of the store front end: replica status and the movie example.
 const ANSWERS: [&str; 5] = [
     r#"{"replicas": [{"replica": 1, "reached": true, "member": true, "fenced": false, "out_of_touch": true, "stopped": false, "service": "online", "lines": [{"replica": 1, "incarnation": 0, "held": 9, "executed": 18446744073709551615}, {"replica": null, "incarnation": 0, "held": 1, "executed": 18446744073709551615}], "log": 5, "sessions": 6, "waiting": 0, "primary": 2}, {"replica": 2, "reached": false, "member": null}]}"#,
     r#"{"id": 1, "title": "Toy Story", "year": 1995, "genres": ["Comedy"], "sum": 18446744073709551615, "ratings": 3}"#,

@@ -48,7 +48,7 @@ pub fn samples() -> Vec<Vec<u8>> {
     let mut samples = Vec::new();
     let hello = peers[0].request(Request::Fetch { root, holders: vec![PeerId(2)] });
     let mut open = vec![(0, hello)];
-    // Deliver all messages before the next timer's effects.
+    // Timer effects go to the bottom of the stack, so that all pending messages are delivered first.
     for _ in 0..400 {
         let Some((me, effects)) = open.pop() else { break };
         for effect in effects {

@@ -101,7 +101,7 @@ fn timer(effect: &EffectOf<Membership>) -> Option<Timer> {
     }
 }
 
-/// Delivers messages until quiescence. In later rounds, messages to peer 4 are dropped.
+/// Delivers messages until none is left. From round 5 on, messages to peer 4 are dropped.
 fn deliver(members: &mut [Member], from: u64, effects: Vec<EffectOf<Membership>>, encodings: &mut Vec<Vec<u8>>) {
     let late = PERIOD_BEGINS + Duration::from_secs(5);
     let mut open = vec![(from, effects)];

@@ -21,7 +21,7 @@ fn no_target_panics() {
     }
 }
 
-/// If message tags change, the old corpus decodes as other messages and fuzzing starts from noise.
+/// If message tags change, a stale corpus decodes as different messages and no longer guides the fuzzer.
 #[test]
 fn the_corpus_matches_the_current_encodings() {
     let samples = [

@@ -149,7 +149,7 @@ impl Run {
     /// Adds the segments that are not known yet, and returns the time of their earliest event.
     fn find_segments(&mut self) -> Option<Instant> {
         let paths = segment_paths(&self.folder);
-        // After an eviction the first segment has been rewritten with the retained state, so it is read again.
+        // Eviction rewrites the oldest remaining segment to include the retained state, so reload that segment.
         let may_be_evicted = self.file.trace_bytes_max.is_some();
         let first = paths.first().filter(|_| may_be_evicted).map_or(0, |(number, _)| *number);
         if self.segments.iter().any(|segment| segment.number < first) {
@@ -221,7 +221,7 @@ impl Run {
         Events::since(Arc::clone(&self.segments), projection, since)
     }
 
-    /// Returns the events from a position that [`Events::place`] returned.
+    /// Returns the events starting at `position`, which comes from [`Events::place`].
     #[must_use]
     pub fn events_from(&self, position: &EventPosition) -> Events {
         Events::from_position(Arc::clone(&self.segments), position)

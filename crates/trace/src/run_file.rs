@@ -28,7 +28,7 @@ pub struct RunFile {
     pub protocol: String,
     /// Name of the community that the peers form.
     pub community: String,
-    /// The settings as they were given, before resolution: a JSON object keyed by name.
+    /// The settings as the user specified them, before they were resolved: a JSON object keyed by setting name.
     pub values: serde_json::Value,
     /// The parameters passed to the protocol.
     #[serde(deserialize_with = "bounded::parameters")]
@@ -81,7 +81,7 @@ pub struct RunFile {
     pub trace_dropped: u64,
     /// The limit on the total size of the segments, if there is one. Beyond it, the oldest events are removed.
     pub trace_bytes_max: Option<u64>,
-    /// Number of events evicted to stay within `trace_bytes_max`.
+    /// Number of events that were evicted to stay within `trace_bytes_max`.
     pub trace_forgotten: u64,
     /// The peak memory usage of the process in bytes, if the operating system reports it.
     pub peak_memory_bytes: Option<u64>,
@@ -95,7 +95,7 @@ pub struct RunFile {
     pub violations: Vec<Violation>,
     /// Number of faults in the plan that were injected manually during the run.
     pub by_hand: u32,
-    /// The statecharts published by external peers. These belong to no built-in protocol.
+    /// The statecharts that external peers published. Those of built-in protocols are not included.
     pub charts: Vec<Chart>,
 }
 
@@ -152,7 +152,7 @@ impl RunFile {
         serde_json::from_slice(bytes).map_err(|error| format!("unreadable: {error}"))
     }
 
-    /// Returns whether deliveries and losses are unknown, as for a launched program that has its own sockets.
+    /// Returns whether the run has sends but no deliveries or drops, as when a launched program uses its own sockets.
     #[must_use]
     pub fn reports_only_sends(&self) -> bool {
         let Self { mode, messages, .. } = self;
@@ -223,7 +223,7 @@ pub enum Mode {
 }
 
 impl Mode {
-    /// Returns the name used in files, on the page and on the command line.
+    /// Returns the name used in files, in the web UI and on the command line.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -255,7 +255,7 @@ pub enum State {
 }
 
 impl State {
-    /// Returns the name used in files and on the page.
+    /// Returns the name used in files and in the web UI.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {

@@ -147,7 +147,7 @@ pub(super) struct Texts {
     is_in_dictionary: bool,
     /// The dictionary index of each value, if the page is dictionary-encoded.
     indices: Vec<u32>,
-    /// The cached code of each dictionary entry, or [`UNKNOWN`]. Valid only until `epoch` changes.
+    /// Caches the result of `code_of` for each dictionary entry, or [`UNKNOWN`]. Cleared when `epoch` changes.
     codes: Vec<u32>,
     epoch: u64,
 }
@@ -206,7 +206,7 @@ impl Column<Texts> {
         Ok(self.advance()?.map_or(&[], |position| self.values.bytes(position)))
     }
 
-    /// Maps the next row's text to a code with `code_of`, which is called once for each dictionary entry and epoch.
+    /// Maps the next row's text to an integer with `code_of`. Dictionary entries are cached until `epoch` changes.
     pub(super) fn code(
         &mut self,
         epoch: u64,

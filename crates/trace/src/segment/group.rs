@@ -13,7 +13,7 @@ use crate::batch::{Batch, Names, Row};
 /// Maximum number of events that are decoded at once.
 const STEP: usize = 4096;
 
-/// Decoding of a batch stops once its names and texts reach this size.
+/// Decoding of a batch stops once its event names and texts total this many bytes.
 const TEXT_BYTES_STEP: usize = 1 << 20;
 
 /// A row group reader. Columns outside the projection are `None`.

@@ -21,7 +21,7 @@ pub(crate) use write::write_segment;
 /// Maximum number of events in a segment.
 pub(crate) const EVENTS_MAX: usize = 200_000;
 
-/// A segment is closed once its names and texts reach this size.
+/// A segment is closed once its event names and texts total this many bytes.
 pub(crate) const TEXT_BYTES_MAX: usize = 32 << 20;
 
 pub(crate) fn file_name(number: u32) -> String {
@@ -72,7 +72,7 @@ const COLUMNS: [Column; 12] = [
     column("text", Shape::Text, false),
 ];
 
-/// An additional last column in runs of real peers, which record the first bytes of each sent message.
+/// An extra last column, present only in runs of real peers, that holds the first bytes of each sent message.
 const BODY: Column = column("body", Shape::Bytes, true);
 
 /// A projection: the set of columns to read. The fields of unread columns keep their defaults.
@@ -83,17 +83,17 @@ impl Projection {
     pub(crate) const ALL: Self = Self(u16::MAX);
     pub(crate) const TIMES: Self = Self(1 << 1);
     pub(crate) const IDS: Self = Self(1);
-    /// Id, time and cause.
+    /// The id, time and cause columns.
     pub(crate) const CAUSES: Self = Self(1 << 0 | 1 << 1 | 1 << 6);
-    /// `CAUSES`, kind and other peer.
+    /// The `CAUSES` columns, plus the event kind and the other peer.
     pub(crate) const MESSAGES: Self = Self(Self::CAUSES.0 | 1 << 4 | 1 << 5);
-    /// `MESSAGES`, name and size.
+    /// The `MESSAGES` columns, plus the name and the size.
     pub(crate) const NAMED: Self = Self(Self::MESSAGES.0 | 1 << 7 | 1 << 10);
-    /// `NAMED` and text.
+    /// The `NAMED` columns, plus the text.
     pub(crate) const TEXTS: Self = Self(Self::NAMED.0 | 1 << 11);
-    /// `CAUSES`, kind, name and value.
+    /// The `CAUSES` columns, plus the event kind, the name and the value.
     pub(crate) const OPERATIONS: Self = Self(Self::CAUSES.0 | 1 << 4 | 1 << 7 | 1 << 8);
-    /// `CAUSES`, community, kind and name.
+    /// The `CAUSES` columns, plus the community, the event kind and the name.
     pub(crate) const STATES: Self = Self(Self::CAUSES.0 | 1 << 3 | 1 << 4 | 1 << 7);
 
     /// Whether the set includes the column at this index in [`COLUMNS`].

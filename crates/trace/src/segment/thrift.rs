@@ -80,7 +80,7 @@ impl Thrift<'_> {
         let count = if head >> 4 == 15 { self.varint()? } else { u64::from(head >> 4) };
         let kind = Kind::of(head & 0x0f)?;
         for _ in 0..count {
-            // In a list, unlike in a field, a boolean takes a byte. So every element consumes input, and the loop ends.
+            // Unlike a boolean field, a boolean list element takes a byte, so every iteration consumes input.
             if kind == Kind::Flag { self.take(1).map(drop)? } else { self.skip(kind, depth)? }
         }
         Some(())

@@ -21,10 +21,10 @@ use crate::batch::{Batch, Row};
 /// Number of values written to a column at once: enough to amortize the call, and few enough to stay in the cache.
 const STEP: usize = 4096;
 
-/// Number of values written between page size checks. With 8 KiB strings, a page overshoots its limit by 2 MiB.
+/// Number of values written between page size checks. With 8 KiB strings, a page can exceed its limit by 2 MiB.
 const SIZE_CHECK_INTERVAL: usize = 256;
 
-/// Numbers below this are their own dictionary indices, so they need no lookup.
+/// A number below this limit is stored at the dictionary index equal to its value, so it needs no lookup.
 const SMALL: u64 = 128;
 
 static PROPERTIES: LazyLock<WriterPropertiesPtr> = LazyLock::new(|| {
@@ -32,7 +32,7 @@ static PROPERTIES: LazyLock<WriterPropertiesPtr> = LazyLock::new(|| {
         .set_created_by(concat!("rumormill ", env!("CARGO_PKG_VERSION")).into())
         .set_compression(Compression::ZSTD(ZstdLevel::default()))
         .set_write_batch_size(SIZE_CHECK_INTERVAL)
-        // Chunk statistics let a scan by time skip segments. Pages are small enough to need none.
+        // Column chunk statistics let a time-range scan skip segments. Pages are too small to benefit from statistics.
         .set_statistics_enabled(EnabledStatistics::Chunk)
         .set_offset_index_disabled(true);
     // These values rarely repeat, but their deltas are small.

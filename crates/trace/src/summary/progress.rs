@@ -15,7 +15,7 @@ const TARGETS_MAX: usize = 2_000_000;
 
 #[derive(Default)]
 pub(super) struct Progress {
-    /// The peers with events. Every event accesses this table, so it is kept small enough for the cache.
+    /// Whether each peer has any events. Every event accesses this table, so it must be small to fit in the CPU cache.
     seen: PeerTable<bool>,
     peers: PeerTable<Done>,
     /// When each peer most recently finished.
@@ -62,7 +62,7 @@ impl Progress {
         i64::from(now.holds()) - i64::from(before.holds())
     }
 
-    /// See [`PeerTable::touch`].
+    /// Prefetches the table entries that `row` will update. See [`PeerTable::touch`].
     pub(super) fn touch(&self, row: &Row) {
         if row.kind == Kind::Progress {
             self.peers.touch(row.peer);

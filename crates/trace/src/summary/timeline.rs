@@ -4,22 +4,22 @@ use rumormill_core::Instant;
 use rumormill_core::trace::Kind;
 use serde::Serialize;
 
-/// Maximum number of time buckets (steps). A long run uses at least half of them.
+/// Maximum number of time buckets. A long run uses at least half of them.
 const STEPS_MAX: usize = 240;
 
-/// A run's activity in time buckets of equal length (steps).
+/// A run's activity, counted in time buckets of equal length.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Activity {
-    /// Length of a step, in seconds.
+    /// Length of a time bucket, in seconds.
     pub step_s: f64,
-    /// The number of messages sent in each step.
+    /// The number of messages sent in each bucket.
     pub sent: Vec<u64>,
-    /// The number of messages delivered in each step.
+    /// The number of messages delivered in each bucket.
     pub delivered: Vec<u64>,
-    /// The number of messages dropped in each step.
+    /// The number of messages dropped in each bucket.
     pub dropped: Vec<u64>,
-    /// The number of peers that are done at the end of each step.
+    /// The number of peers that are done at the end of each bucket.
     pub done: Vec<u64>,
 }
 

@@ -361,7 +361,7 @@ proptest! {
         };
         prop_assert!(rows.iter().all(|row| is_inert(&row[7], &name) && is_inert(&row[11], &text) && is_inert(&row[3], &community)));
 
-        // Expect exactly one line per step: an unescaped line break would add more.
+        // Expect exactly one line per drawn event: an unescaped line break would add more.
         let diagram = exported(&run, Format::Mermaid);
         let steps = scenario.events.iter().filter(|event| {
             matches!(event.kind, Kind::Delivered | Kind::Dropped | Kind::Crashed | Kind::Restarted | Kind::Fault)

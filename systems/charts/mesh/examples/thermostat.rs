@@ -55,7 +55,6 @@ fn thermostat() -> Result<Chart<Rooms, Value>, Box<dyn Error>> {
     Ok(Chart::build("thermostat").state(house).state(idle).state(heating).begin("house")?)
 }
 
-/// A room with its heater.
 struct Room {
     name: String,
     degrees: f64,

@@ -19,7 +19,7 @@ const FULL: usize = 32 << 10;
 
 const TYPICAL_BYTES: usize = 384;
 
-/// The encoding of a message in a batch. The message's stamp follows it.
+/// The encoding of a message in a batch. Each is followed by the message's optional `Stamp`.
 #[derive(Serialize, Deserialize)]
 enum Encoded<'a> {
     Text(&'a str),
@@ -69,7 +69,7 @@ pub(crate) async fn run_publisher(links: Links, network: Network, keys: Keys, mu
     }
 }
 
-/// Decrypts and decodes a batch. A failure is reported once, as the last event.
+/// Decrypts and decodes a batch. On failure, the result ends with a single `Refused` event.
 pub(crate) fn open(keys: &Keys, sealed: Vec<u8>) -> Vec<ListenerEvent> {
     envelope::open(keys, sealed).map_or_else(|| vec![ListenerEvent::Refused(keys.refusal())], |opened| read(&opened))
 }

@@ -14,7 +14,7 @@ use rustls::pki_types::ServerName;
 /// The minimum heartbeat timeout, in seconds. amqprs sends heartbeats at half the timeout, rounded down.
 const HEARTBEAT_MIN: u16 = 2;
 
-/// The name of the AMQP header that carries a message's stamp.
+/// The name of the AMQP header that carries a message's causal metadata (`Stamp`).
 const STAMP: &str = "stamp";
 
 pub(crate) fn headers(stamp: &str) -> FieldTable {

@@ -93,7 +93,7 @@ impl BrokerQueue {
 
     /// Queues a message, or drops it if the queue is still full at `until`.
     async fn take(&mut self, outgoing: Outgoing, until: Instant) {
-        // Drop a descriptor if the queue is non-empty, since descriptors are resent periodically.
+        // Drop a chart descriptor if the queue is not empty, since descriptors are resent periodically.
         if outgoing.key == descriptor::KEY && self.sender.capacity() < WAITING_MAX {
             return;
         }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 /// The routing key of descriptors.
 pub(crate) const KEY: &str = "rumormill.portrait";
 
-/// The delay before a chart publishes its first descriptor. `EVERY` is the republish interval.
+/// The delay before a chart publishes its first descriptor. After that, it publishes one at each `EVERY` interval.
 pub(crate) const FIRST: Duration = Duration::from_millis(250);
 pub(crate) const EVERY: Duration = Duration::from_secs(3);
 

@@ -12,7 +12,7 @@ use crate::trace_adapter::LABEL;
 /// Maximum number of messages and states drawn. Browsers cannot render larger diagrams.
 const STEPS_MAX: usize = 400;
 
-/// A sequence diagram of the messages between charts and the states that they caused. Events are drawn in time order,
+/// A sequence diagram of the messages between charts and the resulting state changes. Events are drawn in time order,
 /// regardless of the order in which they are added.
 #[derive(Clone, Debug, Default)]
 pub struct Diagram {
@@ -75,7 +75,7 @@ mod tests {
     use super::*;
     use crate::{Cause, Line, Network, Stamp, TraceAdapter};
 
-    /// Returns a trace line stamped at `seconds`, with an optional cause as (sender, second, signal).
+    /// Returns a trace line sent at time `seconds`. `cause` is an optional `(sender, time in seconds, signal)`.
     fn traced_line(seconds: u64, text: &str, cause: Option<(&str, u64, &str)>) -> (Line, Option<Stamp>) {
         let line = Line::read(Network::Trace, text);
         let cause =

@@ -17,11 +17,11 @@ use crate::{Broker, Contact, Links};
 const PROGRAMS: &str = "_rumormill-mesh._udp.local.";
 const BROKERS: &str = "_amqp._tcp.local.";
 
-/// Total and concurrent probe limits. Together they bound a search to four seconds.
+/// Limits on the hosts probed in total and concurrently. Together they bound a search to four seconds.
 const PROBED_MAX: usize = 512;
 const CONCURRENT_PROBES_MAX: usize = 128;
 
-/// Probe timeouts for a configured host, whose name may need resolving, and for an address on the local network.
+/// Probe timeouts. A configured host gets longer than a local address, because its name may need resolving.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 const LOCAL_PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 

@@ -260,7 +260,7 @@ impl Exchange {
         if known.version != version {
             self.routes.clear();
         }
-        // `seen == 0` means that the peer has lost its state about us, so it needs the peer list again.
+        // If `seen` is 0, the sender has no record of this peer, so it needs the peer list again.
         let peer_list_version = if seen == 0 { 0 } else { known.peer_list_version };
         (known.version, known.topics, known.seen, known.last_hello, known.peer_list_version) =
             (version, topics, seen, cx.now, peer_list_version);
@@ -389,7 +389,7 @@ impl Launch for Exchange {
         }
     }
 
-    /// Parses requests for network 0, such as `subscribe light.*` or `publish light.east GO`, and their old aliases.
+    /// Parses a request such as `subscribe light.*` or `publish light.east GO`, which applies to network 0.
     fn request(text: &str) -> Option<Request> {
         let (word, rest) = text.trim().split_once(' ')?;
         let topic = || Topic { network: 0, pattern: rest.into() };

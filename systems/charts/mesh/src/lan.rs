@@ -70,7 +70,7 @@ struct Cache {
     addresses: Vec<Ipv4Addr>,
     #[serde(default)]
     amqp_urls: Vec<String>,
-    /// The lifetime, counted from the file's modification time. 0 means expired.
+    /// The cache's lifetime, counted from the file's modification time. 0 means that it has expired.
     time_out_in_minutes: u64,
 }
 

@@ -66,7 +66,7 @@ impl Line {
         words.map_or(&*self.text, str::trim_start)
     }
 
-    /// Formats the line as miros-rabbitmq prints it. The name `own` is blue, and all others are purple.
+    /// Formats the line as miros-rabbitmq prints it. The chart's name is blue if it equals `own`, and otherwise purple.
     #[must_use]
     pub fn show(&self, own: Option<&str>, colors: Colors) -> impl fmt::Display {
         let mark = if self.network == Network::Spy { "[+s]" } else { "[+t]" };

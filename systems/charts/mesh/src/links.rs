@@ -20,7 +20,7 @@ use crate::exchange::{Exchange, Indication, Letter, Request, Topic, WINDOW};
 /// The protocol's name in the handshake, with the version of its wire format.
 const PROTOCOL: &str = "mesh 3";
 
-/// Maximum number of received batches awaiting dispatch. A longer queue would delay both backpressure and messages.
+/// Maximum number of received batches awaiting dispatch. A longer queue would add latency and delay backpressure.
 const UNDISPATCHED_MAX: usize = 256;
 
 /// The maximum number of batches queued for one subscriber.
@@ -82,7 +82,7 @@ impl Links {
         Contact { key: self.0.net.key(), address: self.0.net.address() }
     }
 
-    /// Watches how many other programs have confirmed this program's subscriptions.
+    /// Returns a watch channel with the number of other programs that have confirmed this program's subscriptions.
     #[must_use]
     pub fn others(&self) -> watch::Receiver<usize> {
         self.0.others.clone()

@@ -37,7 +37,7 @@ pub enum ListenerEvent {
     /// Disconnected: the broker is down or unreachable. The listener keeps retrying.
     #[doc(alias = "Disconnected")]
     Away(BrokerError),
-    /// A message was received. Python charts send no stamp.
+    /// A message was received. Messages from Python charts have no `Stamp`.
     #[doc(alias = "Message")]
     Said(Message, Option<Stamp>),
     /// A message could not be decrypted or decoded. It is rejected and not redelivered.

@@ -43,7 +43,7 @@ pub struct Settings {
     pub spy: Option<Keys>,
     /// The snoop networks whose lines the chart prints, and whether in color.
     pub prints: BTreeMap<Network, Colors>,
-    /// The sender address in events, by default that of the broker's machine. Python nodes must know a broker there.
+    /// The sender address in outgoing events; defaults to the broker's. Python nodes must know a broker at it.
     pub address: Option<IpAddr>,
     live: BTreeMap<Network, LiveCallback>,
 }
@@ -67,8 +67,8 @@ impl Settings {
         }
     }
 
-    /// Publishes this chart's trace and prints every chart's, with its own name in blue and others in purple. The trace
-    /// keys default to the mesh keys. This method and those below take their names from miros-rabbitmq.
+    /// Publishes this chart's trace and prints the traces of all charts, with this chart's name in blue and others in
+    /// purple. The trace keys default to the mesh keys. This and the following methods are named as in miros-rabbitmq.
     #[must_use]
     pub fn enable_snoop_trace(self) -> Self {
         self.enable(Network::Trace, Colors::On)

@@ -20,7 +20,7 @@ use crate::{
     envelope,
 };
 
-/// Maximum size of a stamp. Headers must fit in one AMQP frame, usually 128 KiB, so a longer stamp is omitted.
+/// Maximum size of an encoded `Stamp`. A larger one is omitted, as headers must fit in an AMQP frame (usually 128 KiB).
 const STAMP_MAX: usize = 64 << 10;
 
 /// Time for listeners to resubscribe after a broker recovers: their maximum backoff, plus time to connect.
@@ -72,7 +72,7 @@ impl Publisher {
         self.publish_stamped(key, message, None).await;
     }
 
-    /// Like [`Publisher::publish`], with a stamp that gives the sender, time and cause.
+    /// Like [`Publisher::publish`], but attaches the message's sender, time and cause.
     pub async fn publish_stamped(&self, key: impl Into<String>, message: &Message, stamp: Option<&Stamp>) {
         if let Some(outgoing) = self.write(key.into(), message, stamp) {
             // The task outlives all publishers, so this does not fail.

@@ -58,7 +58,7 @@ impl Session {
         Ok(session)
     }
 
-    /// Builds an error from the broker's reason for closing the channel, or else from `otherwise`.
+    /// Returns an error with the broker's reason for closing the channel, or with `otherwise` if it gave none.
     pub(crate) fn failure(&mut self, otherwise: impl ToString) -> BrokerError {
         let mut notices = std::iter::from_fn(|| self.notices.try_recv().ok());
         let reason = notices.find_map(|notice| if let Notice::Ended(why) = notice { Some(why) } else { None });

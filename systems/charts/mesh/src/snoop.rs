@@ -28,7 +28,7 @@ pub enum SnoopEvent {
     Alone,
     /// A message was rejected for this reason. Each reason is reported only once.
     Refused(String),
-    /// A trace or spy line. Python charts send no stamp.
+    /// A trace or spy line. Lines from Python charts have no `Stamp`.
     Line(Line, Option<Stamp>),
     /// A chart descriptor.
     #[doc(alias = "Descriptor")]

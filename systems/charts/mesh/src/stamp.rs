@@ -28,7 +28,7 @@ pub struct Stamp {
 /// The message that caused a step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cause {
-    /// The sender's name, or its address if the message had no stamp (Python nodes send none).
+    /// The sender's name, or its address if the message had no `Stamp`, as with Python nodes.
     pub by: String,
     /// Its timestamp: see [`Stamp::time`].
     pub time: u64,

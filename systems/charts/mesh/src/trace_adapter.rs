@@ -16,7 +16,7 @@ const CHARTS_MAX: usize = 10_000;
 const NAME_CHARS_MAX: usize = 100;
 const LINE_CHARS_MAX: usize = 1_000;
 
-/// Number of recent causes kept per chart, because one step's lines arrive on both networks at different times.
+/// Number of recent causes kept per chart for deduplication, as the trace and spy networks report them independently.
 const CAUSES_MAX: usize = 16;
 
 /// A chart is considered stopped after this long without a descriptor.
@@ -25,12 +25,12 @@ const GONE_AFTER: Duration = descriptor::EVERY.saturating_mul(3);
 /// The name of the note that sets a peer's label in the lab.
 pub(crate) const LABEL: &str = "label";
 
-/// Converts snoop messages to trace events. Each chart becomes a peer, and each step's cause a delivered message.
+/// Converts snoop messages to trace events. Each chart becomes a peer, and the cause of a transition becomes a message.
 #[derive(Clone, Debug)]
 pub struct TraceAdapter {
     started: u64,
     charts: BTreeMap<String, Chart>,
-    /// Number of events about the network itself.
+    /// Number of notes emitted about the network itself, used to assign their event IDs.
     note_count: u64,
     /// Whether the snoop is disconnected, in which case a silent chart may still be running.
     is_disconnected: bool,
@@ -84,7 +84,7 @@ impl TraceAdapter {
         }
     }
 
-    /// Converts a trace or spy line. A line without a stamp, as from Python, gets the time `now`.
+    /// Converts a trace or spy line. A line without a `Stamp`, such as one from Python, is recorded at `now`.
     pub fn add(&mut self, now: SystemTime, line: &Line, stamp: Option<&Stamp>, out: &mut impl Sink) {
         let (name, time) = (truncate(&line.name, NAME_CHARS_MAX), time_of(now, stamp));
         if name.is_empty() || !self.touch(name, time, out) {
@@ -150,7 +150,7 @@ impl TraceAdapter {
         out.event(&event);
     }
 
-    /// Records a chart's activity, starting or restarting its peer if needed. Returns false at the chart limit.
+    /// Marks a chart as active, starting or restarting its peer if needed. Returns false if there are too many charts.
     fn touch(&mut self, name: &str, time: u64, out: &mut impl Sink) -> bool {
         if self.charts.get_mut(name).is_some_and(|chart| std::mem::take(&mut chart.is_gone)) {
             self.emit(name, time, Kind::Restarted, out, |_| {});
@@ -173,7 +173,7 @@ impl TraceAdapter {
         true
     }
 
-    /// Sets a chart's statechart definition from its first message.
+    /// Records which statechart definition a chart uses, unless it is already known.
     fn set_definition(&mut self, name: &str, stamp: Option<&Stamp>) {
         let Some(chart) = self.charts.get_mut(name).filter(|chart| chart.community.is_empty()) else { return };
         let definition = stamp.and_then(|stamp| stamp.chart.as_deref()).filter(|definition| !definition.is_empty());
@@ -248,7 +248,7 @@ impl TraceAdapter {
         chart.events += 1;
         let id = EventId::new(chart.number, chart.events);
         let mut event = Event::new(id, time, PeerId(chart.number.into()), kind);
-        // A message may cross statechart definitions, so it is not assigned to a community.
+        // The sender and receiver may use different statechart definitions, so messages have no community.
         if !matches!(kind, Kind::Sent | Kind::Delivered) {
             event.community = chart.community.clone().into();
         }

@@ -35,7 +35,7 @@ fn alarm() -> Result<Chart<Alarm, u16>, ChartError> {
     Chart::build("alarm").state(off).state(on).begin("off")
 }
 
-/// Dispatches an event to the alarm, and posts the alarm's output as the clock's next events.
+/// Dispatches an event to the alarm, and posts the events that it emits to the front of the clock's queue.
 fn dispatch_to_alarm(cx: &mut Cx<'_, Clock, u16>, event: Event<u16>) {
     cx.data.alarm.handle(event);
     for (_, said) in cx.data.alarm.take_sent() {

@@ -133,7 +133,7 @@ impl<P: Clone + Send + 'static> Bus<P> {
 
     /// Runs one step of the highest-priority machine with a pending event. Returns `false` if all queues are empty.
     pub fn step(&mut self) -> bool {
-        // Events transmitted at startup are delivered only here, when all machines have had a chance to join.
+        // Events transmitted at startup are delivered here rather than in `join`, so that later machines receive them.
         (0..self.members.len()).for_each(|nth| self.deliver_sent(nth));
         let Some(nth) = self.members.iter_mut().position(|member| member.machine.step()) else { return false };
         self.deliver_sent(nth);
@@ -220,7 +220,7 @@ mod tests {
 
     type Log = Vec<String>;
 
-    /// Returns a machine that logs its events, and publishes two on `TELL`.
+    /// Returns a machine that logs its events, and publishes `FIRST` and `SECOND` when it receives `TELL`.
     fn publisher(name: &'static str) -> Machine<Log> {
         let note = |cx: &mut Cx<'_, Log>, event: &Event| cx.data.push(event.signal.to_string());
         let tell = move |cx: &mut Cx<'_, Log>, _: &Event| {

@@ -50,7 +50,7 @@ pub(crate) struct Node<D, P> {
     pub(crate) rules: Vec<(&'static str, Vec<Rule<D, P>>)>,
     /// The handler function for all other events.
     pub(crate) function: Option<Function<D, P, Id>>,
-    /// Dispatch table of `(signal, state, rule index)`, where `state` is the innermost handler, possibly an ancestor.
+    /// Dispatch table of `(signal, state, rule index)`. `state` is this state or the nearest ancestor with such a rule.
     pub(crate) handlers: Vec<(&'static str, Id, usize)>,
 }
 

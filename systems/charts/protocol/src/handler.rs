@@ -15,7 +15,7 @@ pub enum Answer {
     Trans(To),
 }
 
-/// A handle to one of the targets that a handler function declared.
+/// A handle to one of the transition targets that were declared for a handler function.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct To(pub(crate) usize);
 

@@ -124,7 +124,7 @@ impl<A: Actor> Protocol for Peer<A> {
     fn on_message(&mut self, cx: &mut Context<'_, Self>, _: PeerId, message: Self::Message) {
         let is_heard = |machine: &Machine<A, A::Payload>| topic_matches(machine.data().topic(), &message.key);
         if self.machine.as_ref().is_some_and(is_heard) {
-            // An overloaded machine drops the event, just as the network may.
+            // A machine with a full queue drops the event, which is equivalent to message loss.
             self.drive(cx, |machine| _ = machine.post(Event::new(message.signal, message.payload)));
         }
     }

@@ -1,5 +1,5 @@
-//! The event processor (Samek 2008, section 4.3). It logs the probes by which miros discovers the state hierarchy,
-//! although a declared chart needs none, so that the two spy logs match.
+//! The event processor (Samek 2008, section 4.3). miros discovers the state hierarchy by sending probe events to
+//! states. A declared chart needs no probes, but the processor logs them anyway so that its spy log matches miros's.
 //!
 //! A state may have orthogonal regions: nested machines that share its data and are active while the state is. An event
 //! is offered to every region first, and to the state itself only if no region handles it.
@@ -24,7 +24,7 @@ pub(crate) struct Configuration {
     pub(crate) state: Id,
     /// The regions of each state that has been entered. Only those of `state` and its ancestors are active.
     pub(crate) regions: BTreeMap<Id, Vec<Configuration>>,
-    /// Recorded history: maps each history target to the innermost state that was active when it last exited.
+    /// For each target of a history transition, the innermost state that was active when the target was last exited.
     pub(crate) left: BTreeMap<Id, Id>,
 }
 

@@ -23,7 +23,7 @@ pub struct Snapshot<D, P = ()> {
     state: String,
     /// The innermost state of each region that has been entered. For an inactive region, the state at its exit.
     regions: BTreeMap<String, String>,
-    /// Recorded history: maps each history target to the innermost state that was active when it last exited.
+    /// For each target of a history transition, the innermost state that was active when the target was last exited.
     left: BTreeMap<String, String>,
     data: D,
     ends: Vec<Event<P>>,
@@ -58,7 +58,7 @@ pub enum SnapshotError {
     /// The snapshot names a state that does not exist, or has moved.
     #[error("the snapshot's state \"{0}\" is not at that position in the chart")]
     Missing(String),
-    /// The snapshot's active state has since gained an initial substate, so a machine cannot rest in it.
+    /// The snapshot's active state now has an initial substate, so it can no longer be the innermost active state.
     #[error("the snapshot was taken in \"{state}\", which now has the initial substate \"{initial}\"")]
     Passed {
         /// The snapshot's active state.
@@ -75,7 +75,7 @@ pub enum SnapshotError {
 }
 
 impl<D, P> Snapshot<D, P> {
-    /// Shifts the snapshot to the time `now`, keeping each timer's remaining time. Use it after a clock restart.
+    /// Rebases the snapshot to `now`, keeping each timer's remaining delay. Use it if the clock has been reset.
     #[must_use]
     pub fn at(mut self, now: Instant) -> Self {
         for timer in &mut self.timers {

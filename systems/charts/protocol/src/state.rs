@@ -82,8 +82,8 @@ impl<D, P> State<D, P> {
         self
     }
 
-    /// Makes this a final state. Entering it raises `done.state.` followed by the name of its parent or region (SCXML,
-    /// section 3.7). Once all regions of a state have completed, that state's completion event follows.
+    /// Makes this a final state. Entering it raises the event `done.state.NAME`, where `NAME` is its parent or region
+    /// (SCXML, section 3.7). When all regions of a state have completed, that state raises its own completion event.
     #[doc(alias = "final")]
     #[must_use]
     pub fn ends(mut self) -> Self

@@ -136,7 +136,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         self.configuration.regions.insert(id, configurations);
     }
 
-    /// Returns a state's parent, and logs the probe that miros would send.
+    /// Returns a state's parent, and logs the probe event that miros would send to find it.
     fn search(&mut self, id: Id) -> Option<Id> {
         let node = self.node(id);
         self.cx.spy.log_call(&SEARCH, node.name);

@@ -39,8 +39,9 @@ pub enum ChartError {
 }
 
 impl<D, P> Chart<D, P> {
-    /// Returns each `(state, signal)` pair where a machine resting in `state` would ignore `signal`. Guarded rules
-    /// count as handlers. With regions, it lists each region's states, unless some region always handles the signal.
+    /// Returns each `(state, signal)` pair for which a machine in `state` would ignore `signal`. A guarded rule counts
+    /// as handling its signal. For a state with regions, the regions' states are listed instead, unless one of the
+    /// regions handles the signal in every state.
     ///
     /// ```
     /// use rumormill_charts::{Chart, State};

@@ -47,7 +47,7 @@ impl Application for Idle {
     const TYPES: &'static [MessageType] = &[];
 }
 
-/// Returns the percentage of peers that are connectable and the percentage of first requests that are answered.
+/// Returns the percentages of peers that are connectable and of first requests to introduced peers that are answered.
 fn measure(seed: u64, peers: u32, mix: [u8; 5], has_puncturing: bool) -> anyhow::Result<[f64; 2]> {
     let mut config = Config::new(Idle::TYPES, Master::Peer(1))?;
     (config.step, config.has_puncturing) = (Duration::from_secs(5), has_puncturing);

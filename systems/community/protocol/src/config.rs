@@ -36,7 +36,7 @@ pub struct Config {
 pub enum Master {
     /// The member with this key.
     Key(MemberKey),
-    /// In a run: the peer with this number.
+    /// The peer with this number, in a simulated or launched run.
     Peer(u32),
     /// No master, as in IPv8: the community is identified by this ID alone. Only public types can be used.
     None(CommunityId),

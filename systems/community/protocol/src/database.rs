@@ -20,7 +20,7 @@ pub struct Database {
     active: Index,
     by_author: BTreeMap<(MemberKey, u64), Key>,
     slots: BTreeSet<(Slot, Key)>,
-    /// The active undo records, by their target's author, global time and type.
+    /// The active undo records, indexed by the author, global time and type of the record that they undo.
     undos: BTreeSet<((MemberKey, u64, u8), Key)>,
     members: BTreeMap<MemberId, MemberKey>,
     blacklist: BTreeMap<MemberKey, Key>,
@@ -34,11 +34,11 @@ pub struct Database {
 /// A group of competing records, of which only a limited number are kept.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Slot {
-    /// An author, a type and a sequence number. The oldest record wins.
+    /// Records with the same author, type and sequence number. The oldest wins.
     Sequence(MemberKey, u8, u32),
-    /// The signers, the type and its history size. The newest records win.
+    /// Records with the same signers and type. The newest N win, where N is the last field.
     History([MemberKey; 2], u8, u16),
-    /// An author and a target. The oldest record wins.
+    /// Undo records with the same author and target. The oldest wins.
     Undo(MemberKey, (MemberKey, u64, u8)),
 }
 
@@ -133,7 +133,7 @@ impl Database {
         self.timeline.permits(record, &mut |_| {})
     }
 
-    /// Returns the chain of grants and settings that authorizes a record, oldest first.
+    /// Returns the chain of grant and settings records that authorizes a record, oldest first.
     pub(crate) fn proof(&self, record: &Record) -> impl Iterator<Item = &Record> {
         let (mut keys, mut unvisited) = (BTreeSet::new(), vec![record]);
         while let Some(record) = unvisited.pop() {
@@ -160,8 +160,8 @@ impl Database {
         self.sequence(member, kind, [0, limit]).next_back().and_then(Record::sequence).unwrap_or(0)
     }
 
-    /// Stores an authenticated record, unless it is direct. `fills_gap` returns whether a permitted record is waiting
-    /// for this record's sequence number.
+    /// Admits an authenticated record, and stores it unless its type is direct. A record that is not permitted is
+    /// admitted only if `fills_gap` reports that a permitted record is waiting for its sequence number.
     pub(crate) fn admit(&mut self, record: &Record, fills_gap: impl FnOnce() -> bool) -> Result<(), Refusal> {
         let Some(author) = record.author() else { return Ok(()) };
         if self.is_blacklisted(author) {
@@ -187,7 +187,7 @@ impl Database {
         Ok(())
     }
 
-    /// Loads a record from disk; call it in key order. Reports no changes except deletions interrupted by a crash.
+    /// Loads a record from disk. Call this in key order. It reports only deletions that a crash interrupted.
     pub(crate) fn restore(&mut self, record: &Record) {
         if record.author().is_some_and(|author| self.is_blacklisted(author)) {
             return self.changes.push((Change::Deleted, record.clone()));
@@ -266,7 +266,7 @@ impl Database {
         self.changes.push((Change::Deleted, record));
     }
 
-    /// Returns a slot's lowest-ranked winner (`None` if the slot is not full), and the superseded records below it.
+    /// Returns the last record that a slot keeps (`None` if the slot is not full), and the records that it supersedes.
     fn ranking(&self, slot: Slot) -> (Option<Key>, impl Iterator<Item = Key>) {
         let mut keys: Vec<Key> = self.slots.range((slot, Key::MIN)..(slot, Key::MAX)).map(|(_, key)| *key).collect();
         let mut capacity = 1;

@@ -31,6 +31,6 @@ pub use record::{Body, Record};
 pub struct Member<'a, 'cx> {
     /// The community's state.
     pub community: &'a mut Community,
-    /// The context of the current activation. Prefix the application's disk keys with `app/`.
+    /// The context of the current callback. Prefix the application's disk keys with `app/`.
     pub cx: &'a mut rumormill_core::Context<'cx, Community>,
 }

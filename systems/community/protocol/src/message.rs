@@ -9,15 +9,15 @@ use crate::sync::{Fingerprint, Key, Parts, Query};
 /// A message between two peers of a community.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Message {
-    /// A step of the walk: requests an introduction to another peer.
+    /// One step of the random walk: requests an introduction to another peer.
     IntroductionRequest(Box<Introduction>),
     /// Introduces a peer.
     IntroductionResponse(Box<Introduction>),
-    /// Asks the introduced peer to open its NAT for the walker.
+    /// Asks the introduced peer to open its NAT for the peer that requested the introduction.
     PunctureRequest {
         /// The id of the introduction request.
         id: u16,
-        /// The walker's external address.
+        /// The external address of the peer that requested the introduction.
         walker: PeerId,
     },
     /// Opens the sender's NAT.
@@ -29,7 +29,7 @@ pub enum Message {
     Records(Vec<Bytes>),
     /// Asks for records.
     SyncRequest {
-        /// The receiver's [cookie](Summary::cookie) for the sender.
+        /// The [cookie](Summary::cookie) that the receiver issued to the sender.
         cookie: u64,
         /// The query's id, or 0 if it needs no [`Message::SyncResponse`].
         id: u32,
@@ -45,7 +45,7 @@ pub enum Message {
     },
     /// Requests the dependency of a delayed record.
     Missing {
-        /// The receiver's [cookie](Summary::cookie) for the sender.
+        /// The [cookie](Summary::cookie) that the receiver issued to the sender.
         cookie: u64,
         /// The missing dependency.
         what: Missing,
@@ -89,7 +89,7 @@ pub struct Summary {
 /// The missing dependency of a delayed record.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Missing {
-    /// The key with this hash.
+    /// The member key with this hash.
     Member([u8; 20]),
     /// A gap in a member's sequence numbers: `(author, type, [first, last])`.
     Sequence(MemberKey, u8, [u32; 2]),
@@ -98,7 +98,7 @@ pub enum Missing {
 }
 
 impl Wire for Message {
-    /// Large enough for a proof containing two maximum-size records.
+    /// Large enough for a double-signing proof, which contains two records of up to the maximum size.
     const MAX_BYTES: usize = 3000;
 
     fn kind(&self) -> &'static str {

@@ -45,9 +45,9 @@ pub enum Resolution {
     Public,
     /// The members that hold [`Permission::Permit`] at the message's global time.
     Linear,
-    /// Public or linear, per the last [`Member::set_public`](crate::Member::set_public) before the message's time.
+    /// Public or linear, as set by the last [`Member::set_public`](crate::Member::set_public) before the message.
     Dynamic {
-        /// Whether the type is public before the first setting.
+        /// Whether the type is public until its resolution is first changed.
         starts_public: bool,
     },
 }
@@ -83,7 +83,7 @@ pub enum Destination {
 pub enum Permission {
     /// May create messages of the type.
     Permit,
-    /// May grant permissions, and switch a dynamic resolution.
+    /// May grant permissions, and switch a message type with `Resolution::Dynamic` between public and linear.
     Authorize,
     /// May revoke permissions.
     Revoke,

@@ -50,7 +50,7 @@ struct Parsed {
 pub enum Body {
     /// A message of one of the application's types.
     Application,
-    /// An authorize or a revoke, effective from its own global time.
+    /// Grants or revokes permissions, effective from this record's global time.
     Grant {
         /// The affected member.
         member: MemberKey,
@@ -58,7 +58,7 @@ pub enum Body {
         kind: u8,
         /// The [bits](crate::Permission::bit) of the permissions.
         permissions: u8,
-        /// True for an authorize, false for a revoke.
+        /// True to grant the permissions, false to revoke them.
         is_granted: bool,
     },
     /// Undoes an earlier record, which need not have arrived.
@@ -70,14 +70,14 @@ pub enum Body {
         /// The undone record's global time.
         time: u64,
     },
-    /// Switches a dynamic resolution, effective after its own global time.
+    /// Switches a type with dynamic resolution between public and linear, effective after this record's global time.
     Settings {
         /// The id of the message type.
         kind: u8,
         /// Whether the type becomes public.
         is_public: bool,
     },
-    /// Two records that one member signed for the same global time. That member counts as the proof's author.
+    /// Proof that a member signed two records with the same global time. That member counts as the proof's author.
     Proof([Record; 2]),
 }
 
@@ -195,7 +195,7 @@ impl Parser<'_> {
         }
         let body = self.body(kind, time, &rest[..length]).ok_or(ParseError::Drop(Dropped::Invalid))?;
         let payload = bytes.len() - rest.len()..bytes.len() - rest.len() + length;
-        // A grant affects the other records with the same global time, but a setting does not.
+        // A grant applies to other records with the same global time, whereas a settings record does not.
         let rank = match body {
             Body::Grant { .. } => 0,
             Body::Settings { .. } => 2,

@@ -1,4 +1,4 @@
-//! The timeline: every valid grant and setting, in the total order of records.
+//! The permission timeline: every valid grant and settings record, in the total order of records.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use crate::policy::{self, MessageType, Permission, Resolution};
 use crate::sync::Key;
 use crate::{Body, MemberKey, Record};
 
-/// The subject of a timeline entry: a message type, and either a member's permission or the type's public flag.
+/// What a timeline entry controls: a member's permission for a message type, or (with `None`) whether it is public.
 type Subject = (u8, Option<(MemberKey, Permission)>);
 
 #[derive(Clone, Default)]
@@ -51,7 +51,7 @@ impl Timeline {
         last.map(|(&(_, key), &(value, _))| (key, value))
     }
 
-    /// Whether a member holds a permission just before `at`. `relies_on` receives the deciding entry, if any.
+    /// Whether a member holds a permission just before `at`. Calls `relies_on` with the entry that grants it, if any.
     pub fn allows(
         &self,
         member: MemberKey,

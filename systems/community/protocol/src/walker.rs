@@ -1,7 +1,7 @@
 //! The random walk's candidate table, and the policy for choosing the next peer to visit.
 //!
-//! Time is counted in tenths of a step, so a wrong clock does no harm. With Dispersy's step of 5 s the lifetimes match
-//! Dispersy's 57.5 s and 27.5 s.
+//! Time is counted in tenths of a walk step rather than read from a clock, so clock errors have no effect. With
+//! Dispersy's 5 s step, the candidate lifetimes equal Dispersy's 57.5 s and 27.5 s.
 
 use std::collections::BTreeMap;
 
@@ -45,7 +45,7 @@ impl Category {
     }
 }
 
-/// A member's record of another peer.
+/// What a member knows about another peer.
 #[derive(Clone, Debug, Default)]
 pub struct Candidate {
     /// Its last introduction request or response.
@@ -89,7 +89,7 @@ impl Candidate {
 pub struct Reachability {
     /// Whether an introduction request has arrived from a peer without prior contact.
     pub is_connectable: bool,
-    /// The number of first requests to introduced peers.
+    /// The number of introduction requests that were the first contact with an introduced peer.
     pub first_requests: u64,
     /// The number of those requests that were answered.
     pub first_responses: u64,
@@ -167,7 +167,7 @@ impl Walker {
         self.entry(peer).is_discovered = true;
     }
 
-    /// Advances the time to the next step, and returns the elapsed tenths of a step. The first steps are shorter.
+    /// Advances to the next walk step, and returns its length in tenths of a step. Steps are shorter at startup.
     pub(crate) fn advance(&mut self) -> u64 {
         let is_starting = self.now < FAST_STEPS * FAST_STEP && self.active().count() <= 15;
         let tenths = if is_starting { FAST_STEP } else { STEP };
@@ -224,7 +224,7 @@ impl Walker {
         let (external, introduced) = (response.destination, response.introduced);
         (candidate.pending, candidate.replied, candidate.last) = (None, Some(self.now), Some(response));
         if let Some([lan, wan]) = introduced {
-            // Many NATs do not support hairpinning.
+            // Behind the same NAT, also try the peer's LAN address, because many NATs do not support hairpinning.
             let is_neighbor = external != me && is_same_host(wan, external) && lan.0 >> 16 != 0;
             for peer in [Some(wan), is_neighbor.then_some(lan)].into_iter().flatten() {
                 if peer != me && peer != external {

@@ -28,7 +28,7 @@ const NEW_RESPONSE: u8 = 233;
 const NEW_PUNCTURE_REQUEST: u8 = 232;
 const NEW_PUNCTURE: u8 = 231;
 
-/// Flags: the connection type, and whether a request wants an introduction.
+/// Bits of the flags byte: the connection type, and whether a request asks for an introduction.
 const PUBLIC: u8 = 0x80;
 const SYMMETRIC: u8 = 0xc0;
 const ADVICE: u8 = 0x01;
@@ -161,7 +161,7 @@ fn fields(id: u8, from: SocketAddrV4, member: MemberKey, mut rest: &[u8]) -> Opt
     };
     let introduced = match introduced {
         (NO_ADDRESS, NO_ADDRESS) => None,
-        // For a peer in its own network, pyipv8 guesses the external address.
+        // pyipv8 only guesses the external address of a peer on its own network, so use the LAN address.
         (lan, wan) if wan == NO_ADDRESS || address(lan).ip() == from.ip() => Some([lan, lan]),
         (lan, wan) => Some([lan, wan]),
     };

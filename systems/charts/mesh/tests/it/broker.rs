@@ -105,7 +105,7 @@ async fn messaging_and_snooping_survive_a_broker_restart() {
     wait_for_event(&mut far_totals, |incoming| total(incoming).filter(|total| *total == before + 110)).await;
     rabbit.begin().await;
     wait_for_event(&mut totals, is_connected).await;
-    // After the restart, the first broker's listeners catch up, and the node counts its message once.
+    // After the restart, the first broker's listeners catch up, and the node counts the duplicated message only once.
     wait_for_event(&mut totals, |incoming| total(incoming).filter(|total| *total == before + 110)).await;
     let all = wait_for_event(&mut totals, |incoming| total(incoming).filter(|total| *total > 1_000)).await;
     assert_eq!(all.max(settled(&mut totals).await), before + 1_110);

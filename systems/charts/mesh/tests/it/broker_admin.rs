@@ -50,7 +50,7 @@ async fn clients_handle_broker_reconfiguration() {
     );
     let request = "req -x509 -newkey rsa:2048 -nodes -keyout key -out cert -subj /CN=localhost \
                    -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE";
-    // RabbitMQ depends on OpenSSL, so if `openssl` is missing the test is skipped below.
+    // A missing `openssl` needs no handling: RabbitMQ depends on it, so the test is then skipped below.
     let _ = Command::new("openssl").args(request.split_whitespace()).current_dir(folder.path()).output();
     let Some(rabbit) = Rabbit::configured(&config).await else { return };
     let mut log = tempfile::NamedTempFile::new().unwrap();

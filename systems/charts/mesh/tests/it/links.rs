@@ -65,7 +65,7 @@ async fn messaging_and_snooping_work_over_direct_links() {
 
     let publisher = Publisher::start(third.clone(), Network::Mesh, mesh.clone());
     let ask = |payload: Value| Message::Event { from: String::new(), signal: "DOUBLE".into(), payload };
-    // Retry until the chart's subscription has spread, because earlier messages are discarded.
+    // Retry until the publisher has learned of the chart's subscription, because earlier messages are discarded.
     while timeout(Duration::from_millis(200), wait_for_event(&mut doubled)).await.is_err() {
         publisher.publish("double", &ask(json!("?"))).await;
     }

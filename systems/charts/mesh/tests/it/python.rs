@@ -198,7 +198,7 @@ async fn rust_and_python_charts_interoperate() {
     // The Rust chart joins while Python is already running.
     let mut settings = Settings::new("crab_ao", broker.clone(), "rust.#", mesh.clone());
     (settings.trace, settings.spy) = (Some(trace.clone()), Some(spy.clone()));
-    // Python is confined to loopback here, and so knows its broker by that address.
+    // Python is confined to loopback here, so it knows its broker only as 127.0.0.1.
     settings.address = Some([127, 0, 0, 1].into());
     let (sender, mut answers) = unbounded_channel();
     let node = NetworkedChart::start(&asker(), sender, settings);
@@ -234,7 +234,7 @@ async fn rust_and_python_charts_interoperate() {
     assert!(timeout(Duration::from_secs(1), wrong_key.next()).await.is_err());
     compare_objects(&rabbit);
 
-    // `broker.rs` already covers a restart without Python, so only full runs continue.
+    // Only full test runs continue from here, since `broker.rs` already covers a broker restart without Python.
     if !rumormill_test_kit::is_full() {
         return;
     }

@@ -62,7 +62,7 @@ impl<'a> Outline<'a> {
         self.ancestors(number).any(|at| at == outer)
     }
 
-    /// Returns the child of `of` (`None`: top level) that is or contains `number`, provided that it is in `region`.
+    /// Returns the child of `of` that is or contains state `number`, if it is in `region`. `None` means the top level.
     pub(super) fn part(&self, number: usize, of: Option<usize>, region: Option<&str>) -> Option<usize> {
         let part = self.ancestors(number).find(|&at| self.parent(at) == of)?;
         (of.is_none() || self.state(part).region.as_deref() == region).then_some(part)

@@ -96,7 +96,7 @@ impl Writer<'_, '_> {
         region.map_or_else(|| format!("{}.states", id(&self.outline.state(number).name)), id)
     }
 
-    /// Returns the ID of a region's initial state, or a placeholder ID, since SCXML requires an active substate.
+    /// Returns the ID of a region's initial state, or a placeholder if it has none, since SCXML requires one.
     fn initial_state(&self, number: usize, region: Option<&str>) -> String {
         let initial_state = self.outline.initial_state(number, region);
         let itself = || format!("{}.itself", id(&self.outline.state(number).name));
@@ -125,7 +125,7 @@ impl Writer<'_, '_> {
             let (event, target) = (event(&transition.trigger), self.target(to, transition));
             self.line(f, format_args!("<transition event=\"{event}\" target=\"{target}\"{kind}/>"))?;
         }
-        // The first enabled transition wins. Internal transitions go last, because their guards are unknown.
+        // SCXML takes the first enabled transition. Internal transitions go last, because their guards are unknown.
         state.hooks.iter().try_for_each(|hook| self.line(f, format_args!("<transition event=\"{}\"/>", event(hook))))
     }
 

@@ -73,7 +73,7 @@ fn curve(points: &[(f64, f64)]) -> String {
     let [(x, y), inner @ .., (last_x, last_y)] = points else { return path };
     let _ = write!(path, "M{x:.1} {y:.1}");
     for (nth, (x, y)) in inner.iter().enumerate() {
-        // The segments join at midpoints, which avoids corners.
+        // Each curve segment ends midway between two points, so that the path has no corners.
         let (next_x, next_y) =
             inner.get(nth + 1).map_or((*last_x, *last_y), |(nx, ny)| ((x + nx) / 2.0, (y + ny) / 2.0));
         let _ = write!(path, " Q{x:.1} {y:.1} {next_x:.1} {next_y:.1}");

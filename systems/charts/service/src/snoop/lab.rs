@@ -14,7 +14,7 @@ use super::{NAME, TITLE};
 /// Interval between checks for stopped charts.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 
-/// The lab's source of statechart networks.
+/// Lets the lab join statechart networks.
 pub(crate) struct Statecharts;
 
 /// A statechart network that the lab can join.

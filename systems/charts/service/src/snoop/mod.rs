@@ -56,7 +56,7 @@ pub(crate) struct SnoopArgs {
     at: Option<Ipv4Addr>,
     /// The network's key, or several separated by commas [default: SNOOP_TRACE_ENCRYPTION_KEY or
     /// SNOOP_SPY_ENCRYPTION_KEY from the environment, or else MESH_ENCRYPTION_KEY]
-    // One key in 64 begins with a hyphen.
+    // One key in 64 begins with a hyphen, so the value must not be parsed as a flag.
     #[arg(long, value_name = "KEY", allow_hyphen_values = true)]
     key: Option<Keys>,
     /// Show only this chart
@@ -260,7 +260,7 @@ async fn listen(args: &SnoopArgs, keys: Keys) -> CommandResult {
         was_connected |= event == SnoopEvent::Here;
         match &event {
             SnoopEvent::Line(line, _) if !is_wanted(args, line) => continue,
-            // Descriptors would add charts that the filter excludes.
+            // A chart descriptor would add its chart to the output even if the filter excludes it.
             SnoopEvent::Portrait(..) if args.name.is_some() || args.signal.is_some() => continue,
             SnoopEvent::Line(line, _) => show(args, line),
             SnoopEvent::Refused(why) => output::note(&format!("warning: refused a message: {why}")),

@@ -8,18 +8,18 @@ use crate::member::MemberId;
 use crate::sync::Key;
 use crate::{MemberKey, Record};
 
-/// Buffer limits for records awaiting a key and for those awaiting any other dependency. On overflow, the oldest record
-/// is evicted and later refetched by synchronization.
+/// Maximum numbers of buffered records that await their author's key, and that await any other dependency. On overflow,
+/// the oldest record is evicted, and synchronization fetches it again later.
 pub(super) const UNIDENTIFIED_MAX: usize = 128;
 pub(super) const RECORDS_MAX: usize = 384;
 
-/// The maximum length of a record that waits for a key. No valid record is longer.
+/// The maximum length of a record that is buffered until its author's key arrives. No valid record is longer.
 const BYTES_MAX: usize = 1200;
 
-/// The number of steps after which a delayed record expires.
+/// The number of random-walk steps after which a delayed record expires.
 const STEPS: u64 = 10;
 
-/// The maximum number of requests for missing dependencies per step.
+/// The maximum number of requests for missing dependencies per random-walk step.
 const REQUESTS_MAX: usize = 64;
 
 /// The dependency that a delayed record waits for.
@@ -41,7 +41,7 @@ pub(super) struct Waiting {
 pub(super) struct Delayed {
     records: BTreeMap<Key, (Wait, Waiting)>,
     unidentified: VecDeque<(MemberId, Bytes, u64)>,
-    /// The dependencies requested in this step.
+    /// The dependencies already requested during the current random-walk step.
     requested: BTreeSet<Wait>,
 }
 
@@ -92,12 +92,12 @@ impl Delayed {
         later.any(|(wait, it)| *wait == Wait::Sequence(author, record.kind().id) && it.record.sequence() > Some(number))
     }
 
-    /// Rate-limits requests: returns `true` once per dependency and step, for up to `REQUESTS_MAX` dependencies.
+    /// Returns whether to request a dependency: each at most once per walk step, and at most `REQUESTS_MAX` per step.
     pub fn may_request(&mut self, wait: Wait) -> bool {
         self.requested.len() < REQUESTS_MAX && self.requested.insert(wait)
     }
 
-    /// Starts a step: drops the expired records and returns their count.
+    /// Starts a new random-walk step: drops the expired records and returns their count.
     pub fn expire(&mut self, step: u64) -> usize {
         let before = self.count();
         self.requested.clear();

@@ -10,11 +10,11 @@ use crate::{Introduction, Message, Missing, Record, Summary, SyncMethod};
 /// Maximum total size of the records in one message. A single record may exceed it.
 const DATAGRAM_BYTES: usize = 1400;
 
-/// Another peer may preempt a session after `SESSION_STEPS`. A session times out after `SILENT_STEPS` without a reply.
+/// A sync session is preemptible after `SESSION_STEPS` walk steps, and times out after `SILENT_STEPS` without a reply.
 const SESSION_STEPS: u64 = 60;
 const SILENT_STEPS: u64 = 3;
 
-/// A pull session. Only one runs at a time, so that no record is fetched twice.
+/// A session that pulls records from one peer. Only one runs at a time, so that no record is fetched twice.
 #[derive(Clone)]
 pub(super) struct Pull {
     session: Session,
@@ -68,7 +68,7 @@ impl Community {
             return self.count(Dropped::Unsolicited);
         }
         let Some(summary) = summary else { return };
-        // Follow the peer's clock, or a newcomer could never cross a gap in global time larger than `TIME_MARGIN`.
+        // Advance toward the peer's clock. Otherwise a new member could never cross a gap larger than `TIME_MARGIN`.
         self.time = summary.time.clamp(self.time, self.time + TIME_MARGIN).min(TIME_MAX);
         self.clock_checks += u64::from(summary.time <= self.time);
         if summary.fingerprint == self.database.index().fingerprint() {

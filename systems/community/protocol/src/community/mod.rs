@@ -18,8 +18,8 @@ use crate::walker::{Category, STEP, Walker};
 use crate::{CommunityId, Config, Database, Master, MemberKey, Message, Record};
 pub use publish::PublishError;
 
-/// Disk keys. A record is stored under this prefix, its global time and its hash. The value holds the author's key and
-/// the encoded record.
+/// The disk key prefix of records, followed by the record's global time, rank and hash. The value holds the author's
+/// key and the encoded record.
 const RECORDS: &[u8] = b"record/";
 const CLOCK: &[u8] = b"clock";
 const CANDIDATES: &[u8] = b"candidates";
@@ -27,7 +27,7 @@ const CANDIDATES: &[u8] = b"candidates";
 /// How far a record's global time may be ahead of the local clock (or the candidates' median) and still be accepted.
 const TIME_MARGIN: u64 = 10_000;
 
-/// The maximum number of steps for which a member with a rolled-back disk waits to recover its own records.
+/// The maximum number of random-walk steps that a member waits to recover its own records after a disk rollback.
 const RECOVERY_STEPS: u64 = 30;
 
 type Cx<'a> = Context<'a, Community>;
@@ -58,7 +58,7 @@ pub struct Community {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Event {
-    /// A record became active: it is new, or a late grant reinstated it. Direct records raise only this event.
+    /// A record became active: it is new, or a late grant reinstated it. Direct (unstored) records are never undone.
     Accepted(Record),
     /// A record is no longer active: it was undone, revoked or superseded, or its author was blacklisted.
     Undone(Record),
@@ -200,7 +200,7 @@ impl Community {
         self.key
     }
 
-    /// Returns the number of introductions that confirmed that the local global time is at least the sender's.
+    /// Returns how many introduction responses confirmed that the local global time is not behind the sender's.
     ///
     /// A revocation undoes records with a later global time, so let this count grow before revoking a permission.
     #[must_use]
@@ -226,7 +226,7 @@ impl Community {
         &self.walker
     }
 
-    /// Returns the number of records that wait for a member, a sequence number or a proof.
+    /// Returns the number of records that are waiting for an author's key, an earlier record or a proof of permission.
     #[must_use]
     pub fn delayed(&self) -> usize {
         self.delayed.count()
@@ -243,7 +243,7 @@ impl Community {
         *self.dropped.entry(why).or_default() += 1;
     }
 
-    /// Parses a record, resolving its author's ID against the database and then against `member`.
+    /// Parses a record. An author given by ID is looked up in the database, with `member` as the fallback.
     fn parse(&self, cx: &Cx<'_>, bytes: &[u8], member: Option<MemberKey>) -> Result<Record, ParseError> {
         let members = &|id: &_| self.database.member(id).or(member.filter(|member| member.id() == *id));
         Parser { community: self.id, types: cx.config.types, members }.parse(bytes)
@@ -308,7 +308,7 @@ impl Community {
         for category in Category::ALL {
             let peers = all.iter().filter(|it| it.1 == category).map(|it| it.0);
             cx.show_cell(&format!("Candidates{of}"), category.name(), peers.clone().count());
-            // Only the default community emits relations, because the lab draws them in every graph.
+            // Only the default community reports its links, because the lab would draw them in every community's graph.
             if name.is_empty() && category != Category::Discovered {
                 cx.relate(category.name(), peers);
             }

@@ -8,7 +8,7 @@ use crate::policy::{self, Authentication, Destination, MessageType};
 use crate::record::{self, Draft, PAYLOAD_MAX, ParseError, TIME_MAX};
 use crate::{Body, Member, MemberKey, Message, Permission, Record};
 
-/// How many global times one disk write reserves, so that direct (unstored) records do not each need a write.
+/// Number of clock values reserved per disk write, so that direct (unstored) records do not each need a write.
 const RESERVED_TIMES: u64 = 1024;
 
 /// Why a record was not created.
@@ -127,7 +127,7 @@ fn grant(member: MemberKey, kind: u8, permissions: &[Permission]) -> Vec<u8> {
 }
 
 impl Community {
-    /// Advances the clock. The time is reserved on disk before any message that carries it can be sent.
+    /// Increments the global time, persisting an upper bound before any message can carry the new value.
     pub(super) fn claim_time(&mut self, cx: &mut Cx<'_>, reserve: u64) {
         self.time += 1;
         if self.time > self.reserved {

@@ -121,7 +121,7 @@ fn late_permission_changes_undo_and_restore_records() {
     assert_eq!(receive(&mut peer, [signed(2, 10, LINEAR), grant(1, 1, true, 2, LINEAR, 1)]), "+1 +10");
     assert_eq!(receive(&mut peer, [signed(2, 4, LINEAR), grant(1, 5, false, 2, LINEAR, 1)]), "+4 +5 -10");
     assert_eq!(receive(&mut peer, [grant(1, 10, true, 2, LINEAR, 1)]), "+10 +10");
-    // Member 3 revokes, but a late record shows that it had already lost that permission.
+    // Member 3 revokes a permission, but a late record shows that it had already lost the right to revoke.
     assert_eq!(receive(&mut peer, [grant(1, 2, true, 3, LINEAR, 15), grant(3, 4, false, 2, LINEAR, 1)]), "+2 +4 -4");
     assert_eq!(receive(&mut peer, [grant(1, 3, false, 3, LINEAR, Permission::Revoke.bit())]), "+3 -4 +4");
 }

@@ -11,7 +11,7 @@ const BYTES: usize = 1264;
 const HASHES: u64 = 7;
 pub(super) const CAPACITY: usize = 1055;
 
-/// A Bloom filter of keys. A new salt in each round gives different false positives.
+/// A Bloom filter of keys. Each round uses a new salt, so that false positives do not repeat.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BloomFilter {
     salt: u8,
@@ -42,7 +42,7 @@ impl Query {
     /// Returns the query for one round. `now` is the member's global time.
     pub fn bloom(index: &Index, now: u64, rng: &mut Rng) -> Self {
         let count = index.count();
-        // The pivot's age is exponentially distributed, with a mean of half of the global time.
+        // Pick a pivot time. Its age is exponentially distributed, with a mean of half the current global time.
         let age = (-libm::log(1.0 - rng.unit()) * now as f64 / 2.0) as u64;
         let pivot = if age < now { now - age } else { rng.below(now.max(1)) };
         let position = index.position(Key::at(pivot));

@@ -14,7 +14,7 @@ pub struct Cost {
     pub bytes: u64,
 }
 
-/// Pulls from `theirs` until `ours` has `goal` keys, and returns the cost. Each record counts as `record_bytes`.
+/// Pulls from `theirs` until `ours` has `goal` keys, and returns the cost, assuming `record_bytes` bytes per record.
 pub fn reconcile(
     ours: &mut Index,
     theirs: &Index,

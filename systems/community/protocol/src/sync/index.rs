@@ -14,7 +14,7 @@ const CHUNK: usize = 1024;
 pub struct Key {
     /// The global time.
     pub time: u64,
-    /// The order within one global time: grants first, settings last.
+    /// Orders records with the same global time: grants sort first and settings records last.
     pub rank: u8,
     /// The BLAKE3 hash of the signed bytes.
     pub hash: [u8; 32],

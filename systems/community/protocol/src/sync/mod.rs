@@ -21,7 +21,7 @@ pub use index::{Fingerprint, Index, Key};
 const PARTS: usize = 16;
 const LISTED_MAX: usize = 32;
 
-/// Byte budgets for the records sent in reply to a range query and to a Bloom filter.
+/// Maximum bytes of records sent in reply to a range query, and in reply to a Bloom filter query.
 pub(crate) const ANSWER_BYTES: usize = 24 << 10;
 const BLOOM_ANSWER_BYTES: usize = 5 << 10;
 
@@ -72,7 +72,7 @@ impl Query {
             Have::Bloom(filter) => !filter.contains(*key),
         };
         let mut records = Vec::new();
-        // A filter with all bits set must not cause a scan of all records.
+        // Limit the scan, or a Bloom filter with all bits set would make it visit every record.
         for key in index.keys(positions.clone()).take(8 * bloom::CAPACITY).filter(is_lacking) {
             let Some(left) = budget.checked_sub(size(key)) else {
                 return (records, vec![(key, index.fingerprint_of(index.position(key)..positions.end))]);
@@ -123,7 +123,7 @@ impl Session {
     pub fn next_query(&mut self, index: &Index) -> Option<(u32, Query)> {
         let range = *self.queue.first().filter(|_| self.in_flight.len() < WINDOW)?;
         let positions = index.positions(range);
-        // Do not pipeline the download of a locally empty range, so that records arrive after their dependencies.
+        // Download a range that is empty locally without pipelining, so that records arrive after their dependencies.
         if !self.in_flight.is_empty() && (self.is_downloading || positions.is_empty()) {
             return None;
         }
@@ -154,7 +154,7 @@ impl Session {
         true
     }
 
-    /// Requeues the queries that have been in flight since the last call.
+    /// Requeues the queries that were already in flight at the previous call.
     pub fn retry(&mut self) {
         let lost = self.in_flight.extract_if(.., |_, (_, is_old)| std::mem::replace(is_old, true));
         self.queue.extend(lost.map(|(_, (range, _))| range));

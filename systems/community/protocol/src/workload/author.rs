@@ -151,7 +151,7 @@ impl Workload {
 
     fn act(&self, member: &mut Member<'_, '_>) -> Result<(), PublishError> {
         let rng = &mut member.cx.rng;
-        // Aim half of the grants at the same member to provoke conflicts.
+        // Direct half of the grants at the same member, to provoke conflicts.
         let other = if rng.chance(0.5) { 1 % self.keys.len() } else { rng.below(self.keys.len() as u64) as usize };
         let (subject, kind) = (self.keys[other], if rng.chance(0.8) { POST.id } else { STATUS.id });
         let permissions = if rng.chance(0.7) { &[Permission::Permit][..] } else { &Permission::ALL };

@@ -14,7 +14,7 @@ use crate::{Application, CommunityPeer, Config, Message};
 pub use author::Workload;
 pub(crate) use properties::same_records;
 
-/// Community names, the default community first. Community k contains every k-th peer, starting at peer 1.
+/// Community names, starting with the default one. The k-th community contains every k-th peer, starting at peer 1.
 const NAMES: [&str; 3] = ["", "half", "third"];
 
 type Peer = CommunityPeer<Workload>;

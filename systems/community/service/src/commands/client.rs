@@ -16,7 +16,7 @@ use crate::board::Entry;
 
 const TIMEOUT: Duration = Duration::from_secs(40);
 
-/// How long a revocation waits to hear from a peer.
+/// How long a revocation waits for a peer to confirm that this node's global time is current.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) struct Client {
@@ -55,8 +55,8 @@ impl Client {
         self.show(&self.server.parsed(self.server.tell(path, body)?)?)
     }
 
-    /// Waits until a peer confirms that the node's global time is not behind. Otherwise warns that unseen `posts` would
-    /// be undone, and on a terminal asks for confirmation.
+    /// Waits until a peer confirms that the node's global time is not behind. If none does, warns that `posts` that the
+    /// node has not seen would be undone, and asks for confirmation if running in a terminal.
     pub fn catch_up(&self, posts: &str) -> Result<(), Failure> {
         let (first, started) = (self.server.json::<Status>("/v1/community")?, Instant::now());
         while !first.candidates.is_empty() && started.elapsed() < CATCH_UP_TIMEOUT {

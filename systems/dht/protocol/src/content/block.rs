@@ -191,7 +191,7 @@ impl<'a> Branch<'a> {
     }
 }
 
-/// Returns the bytes covered by each non-final child of a branch covering `length` bytes (more than [`DATA_MAX`]).
+/// Returns the length of every child but the last in a branch of `length` bytes. `length` must exceed [`DATA_MAX`].
 fn child_span(length: u64) -> u64 {
     let mut span = DATA_MAX as u64;
     while length.div_ceil(span) > CHILDREN_MAX as u64 {

@@ -68,7 +68,7 @@ impl Builder {
         let mut length = data.len() as u64 - 1;
         let mut top = emit(data, &mut done);
         for Level { mut children, length: before } in self.levels {
-            // A branch never has a single child: an only child replaces its parent.
+            // Skip a level that would have only one child: that child takes the place of the branch.
             if !children.is_empty() {
                 children.push(top);
                 length += before;

@@ -26,7 +26,7 @@ impl Reader {
         Self { ahead: vec![root], skip: 0, kind: root.kind, length: root.length }
     }
 
-    /// Starts at this byte offset, and omits the blocks that lie entirely before it. Call it before the first block.
+    /// Skips the first `bytes` bytes, without fetching blocks that lie entirely in them. Call this before reading.
     #[must_use]
     pub const fn skip(mut self, bytes: u64) -> Self {
         self.skip = bytes;

@@ -15,8 +15,8 @@ use super::{Message, VALUE_MAX, Write};
 /// The burst allowance, in seconds' worth of traffic at the rate limit.
 const BURST_SECONDS: u64 = 10;
 
-/// Maximum number of peers tracked. At the limit, peers with no usage are evicted; if there are none, writes from
-/// untracked peers are dropped.
+/// Maximum number of peers tracked. At the limit, peers whose buckets are empty are evicted. If there are none, writes
+/// from untracked peers are dropped.
 const TRACKED_PEERS_MAX: usize = 4096;
 
 /// The write rate limit of each peer.
@@ -52,7 +52,7 @@ impl RateLimits {
             }
         }
         let used = self.0.get(&from).map_or(0, |limit| limit.used_at(now, bytes_per_second));
-        // A peer with no usage may send one message of any size.
+        // A peer whose bucket is empty may send one message of any size.
         let is_permitted = used == 0 || used + bytes <= bytes_per_second.saturating_mul(BURST_SECONDS);
         let used = if is_permitted { used + bytes } else { used };
         self.0.insert(from, RateLimit { used, at: now });

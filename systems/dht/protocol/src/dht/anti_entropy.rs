@@ -23,7 +23,7 @@ const RANGES_MAX: usize = 1024;
 /// Number of attempts at a request before the session fails.
 const ATTEMPTS_MAX: u32 = 4;
 
-/// The sessions that this node initiated, keyed by the ticket of their pending request.
+/// The sessions that this node initiated, keyed by the ticket (request ID) of their pending request.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Sessions {
     open: BTreeMap<u64, Session>,
@@ -77,7 +77,7 @@ impl Sessions {
         self.open.retain(|_, session| session.purpose != purpose);
     }
 
-    /// Sets the first ticket, so that the tickets of an earlier incarnation are not reused.
+    /// Sets the first request ID, so that those of an earlier incarnation are not reused.
     pub(super) fn set_first_ticket(&mut self, number: u64) {
         self.next = number;
     }

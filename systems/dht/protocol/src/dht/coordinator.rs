@@ -17,7 +17,7 @@ use rumormill_core::Bytes;
 /// Maximum number of in-flight calls at a node. Further calls fail immediately.
 pub const CALLS_MAX: usize = 4096;
 
-/// The calls that a node coordinates, by ticket.
+/// The calls that a node coordinates, keyed by ticket (request ID).
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Calls {
     open: BTreeMap<u64, Call>,
@@ -40,7 +40,7 @@ struct Call {
     stage: Stage,
     /// Incremented for each attempt, so that stale timers are ignored.
     round: u32,
-    /// The preference list, one node for each peer: the key's replicas, then the fallback nodes.
+    /// The preference list, with one virtual node per peer: the key's replicas, then the fallback nodes.
     nodes: Nodes,
     /// Whether `nodes` is current, as opposed to cached and possibly stale.
     is_fresh: bool,
@@ -112,7 +112,7 @@ impl Calls {
         self.open.len()
     }
 
-    /// Seeds the ticket counter. Tickets must not be reused after a restart, as responses may still be in flight.
+    /// Sets the first request ID. IDs must not be reused after a restart, as responses may still be in flight.
     pub(super) fn set_first_ticket(&mut self, number: u64) {
         self.next = number;
     }
@@ -207,7 +207,7 @@ impl Dht {
             }
             Operation::Keep(_) => self.begin(cx, ticket, Stage::Writing),
             Operation::Write(_, Some(_)) if is_fresh => self.begin(cx, ticket, Stage::Writing),
-            // A blind write reads first, to replace the current values. The read also detects a stale route.
+            // A write without a causal context reads first, to replace the current values. Reads detect stale routes.
             Operation::Get | Operation::GetBlock | Operation::Write(..) | Operation::Sign { .. } => {
                 self.begin(cx, ticket, Stage::Reading);
             }

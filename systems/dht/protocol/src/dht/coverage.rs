@@ -1,4 +1,4 @@
-//! Coverage: the arc of the circle for which a node can say that a key does not exist.
+//! Coverage: the arc of the ring in which a node can authoritatively report a key as missing.
 //!
 //! When all replicas of a range are down, the ring closes around them, and the range's new owner has none of its keys.
 //! So each node durably records the arc, ending at itself, whose keys it has received. Coverage begins at a ring's
@@ -21,7 +21,7 @@ const KEY: &[u8] = b"coverage";
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Coverage {
     record: Record,
-    /// The arc that the node has synchronized since its start.
+    /// The arc that the node has synchronized since it last started.
     synchronized: Record,
     /// The number of ring members that a restarted node must know before it accepts calls.
     awaited: usize,
@@ -36,7 +36,7 @@ pub(super) struct Coverage {
 struct Record {
     /// The node that wrote the record.
     me: Id,
-    /// The arc's exclusive start, if there is an arc. The node's own id stands for the whole circle.
+    /// The arc's exclusive start, or `None` for no arc. A start equal to `me` means the whole ring.
     after: Option<Id>,
     /// The effective read quorum: the configured one, or fewer in a smaller ring.
     quorum: usize,
@@ -68,7 +68,7 @@ impl Dht {
         self.coverage.record = stored.unwrap_or_default();
         let record = match stored.filter(|record| record.me == me) {
             Some(record) if !self.is_member() => record,
-            // This also handles a disk written by a version without this record.
+            // This arm also handles a disk written by an older release, which has no coverage record.
             _ => Record { me, after: (self.is_member() || was_member).then_some(me), quorum: 1 },
         };
         self.coverage.awaited = record.quorum;
@@ -114,7 +114,7 @@ impl Dht {
         1 + self.ring.neighbors().successors().len()
     }
 
-    /// Updates the quorum required after a restart, following a neighbor change. Only a graceful leave lowers it.
+    /// Updates how many nodes this one must know after a restart. Only a neighbor's graceful leave lowers the number.
     pub(super) fn note_ring_size(&mut self, cx: &mut Context<'_, Self>, has_left: bool) {
         if !self.is_isolated() {
             self.coverage.awaited = 0;
@@ -124,7 +124,7 @@ impl Dht {
         self.set_coverage(cx, Record { quorum, ..record });
     }
 
-    /// Records that this node has received all keys in `ranges`. Coverage is limited to `reach`, its replicated arc.
+    /// Records that this node has all keys in `ranges`, and trims its coverage to `reach`, the arc that it replicates.
     pub(super) fn extend_coverage(&mut self, cx: &mut Context<'_, Self>, ranges: &[Range], reach: Option<Range>) {
         let mut record = self.coverage.record;
         while ranges.iter().any(|&range| record.extend(range)) {}
@@ -137,7 +137,7 @@ impl Dht {
         }
     }
 
-    /// Records that this node has dropped the keys up to `upto`, or all of them.
+    /// Shrinks the coverage after this node has dropped the keys up to `upto`. `None` means all keys.
     pub(super) fn uncover(&mut self, cx: &mut Context<'_, Self>, upto: Option<Id>) {
         let record = self.coverage.record;
         match upto.filter(|&upto| upto != record.me) {
@@ -158,9 +158,9 @@ impl Dht {
         }
     }
 
-    /// Whether to stop waiting for the keys of an owned range. Replicas that are down for longer than the tombstone
-    /// retention cannot return with their data. A new node waits only for handoffs, because no replica covers its range
-    /// if several nodes joined at adjacent positions.
+    /// Whether to stop waiting for the missing keys of an owned range. An established node waits for the tombstone
+    /// retention time, after which a replica may not return with its data. A new node waits only long enough for
+    /// handoffs, because no replica covers its range if several nodes joined at adjacent positions.
     pub(super) fn gives_up_on(&mut self, cx: &mut Context<'_, Self>, own: Range) -> bool {
         if self.covered_part(cx, own) == Some(own) {
             (self.coverage.gap_since, self.coverage.is_new) = (None, false);

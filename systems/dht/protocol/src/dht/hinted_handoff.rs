@@ -104,7 +104,7 @@ impl Dht {
         }
     }
 
-    /// Handles a lookup result. If `key` awaits handoff, sends `owners` all keys from `key` up to the owner's position.
+    /// Handles a lookup result. If `key` awaits handoff, sends the keys from `key` to the end of its range to `owners`.
     pub(super) fn hand_off(&mut self, cx: &mut Context<'_, Self>, key: Id, owners: &[Node]) {
         let Some(job) = self.handoff.job.as_mut().filter(|job| job.key == key && job.range.is_none()) else { return };
         let Some(owner) = owners.first() else { return };

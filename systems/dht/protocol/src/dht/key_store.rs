@@ -35,7 +35,7 @@ pub struct KeyStore {
     roots: BTreeMap<Id, Vec<Id>>,
     /// The total size of all values.
     bytes: u64,
-    /// Mixed into every actor. It is regenerated after a rollback, so that the dots of lost writes are not reused.
+    /// Mixed into every actor ID, and regenerated after a disk rollback so that the dots of lost writes are not reused.
     epoch: u64,
 }
 
@@ -243,7 +243,7 @@ impl KeyStore {
         change: impl FnOnce(&mut Versions, Actor) -> Result<bool, Crowded>,
     ) -> Result<bool, Crowded> {
         let mut record = record.unwrap_or_else(|| {
-            // A fresh actor, so that no dot is reused: see `Actor`.
+            // Use a new actor ID, so that no dot is assigned twice. See `Actor`.
             let actor = Actor::for_replica(cx.rng.next_u64() ^ cx.now.as_nanos());
             Record { versions: Versions::default(), actor, fingerprint: 0 }
         });

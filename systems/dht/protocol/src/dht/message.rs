@@ -11,15 +11,15 @@ use super::range_digest::{Compared, RangeDigest};
 use super::{VersionVector, Versions, Write};
 use crate::ring::{self, Id};
 
-/// The ticket bit that marks a [`Message::Crowded`] as a quota refusal. A new variant would break exhaustive matches.
+/// The ticket bit that marks a [`Message::Crowded`] as a quota refusal. Adding a variant would be a breaking change.
 pub(super) const OVER_QUOTA: u64 = 1 << 63;
 
 /// The ticket bit that marks a [`Message::Have`] as coming from a newly joined node. It distinguishes data that is
 /// incomplete because of a join from data that is incomplete because other nodes are down.
 pub(super) const IS_NEW: u64 = 1 << 63;
 
-/// A message between nodes. `ticket` identifies a call at its coordinator or a request of an anti-entropy session, and
-/// is echoed in the response.
+/// A message between nodes. `ticket` is a request ID, which the response echoes. It identifies a call at its
+/// coordinator, or a request in an anti-entropy session.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
     /// A message of the underlying ring.
@@ -90,8 +90,8 @@ pub enum Message {
         /// The call's ticket. Its otherwise unused highest bit is set if the quota caused the refusal.
         ticket: u64,
     },
-    /// Owned range announcement: the sender owns this range and the receiver is one of its replicas. Sent back to the
-    /// owner, it says that the replica has every key of the range.
+    /// Owned range announcement: the sender owns this range and the receiver is one of its replicas. A replica sends
+    /// the same message to the owner to report that it has every key in the range.
     #[doc(alias = "owned_range")]
     Charge {
         /// The range.

@@ -81,7 +81,7 @@ pub struct Dht {
     rate_limits: admission::RateLimits,
     collection: Option<garbage_collection::Collection>,
     load: load::Load,
-    /// A hash of the replicas last published for the lab.
+    /// A hash of the replica set last written to the trace, for change detection.
     shown: u64,
 }
 
@@ -99,7 +99,7 @@ pub enum Timer {
     },
     /// The timeout of the anti-entropy request with this ticket.
     Session(u64),
-    /// Starts a round of anti-entropy and handoff. It carries the node's join time, which identifies stale timers.
+    /// Starts a round of anti-entropy and handoff. Carries the node's join time, so that stale timers can be ignored.
     Sync(Instant),
     /// Issues the next call of the synthetic load.
     Load,
@@ -181,8 +181,8 @@ impl Dht {
         }
     }
 
-    /// Whether a lookup result predates this node's join. A short `owners` list is taken to be the whole ring, so if
-    /// the list omits this node, a write would reach too few replicas.
+    /// Whether a lookup result predates this node's join: `owners` is short enough to be the whole ring, yet omits this
+    /// node. A write that used it would reach too few replicas.
     fn is_unknown_to(&self, cx: &Context<'_, Self>, owners: &[ring::Node]) -> bool {
         let are_all = owners.len() < cx.config.ring.successors.min(cx.config.copies);
         are_all && self.is_member() && owners.iter().all(|node| node.peer() != cx.me)

@@ -100,7 +100,7 @@ impl Dht {
         self.expire_collection(cx.now);
         self.key_store.sweep(cx, cx.config.remember_deleted);
         cx.measure("stored_bytes", self.key_store.bytes());
-        // A long round must not let the replicas' leases expire.
+        // Renew the replicas' leases, so that they do not expire during a long round.
         for &(peer, range) in self.owned_ranges.round.iter().flat_map(|round| &round.with) {
             cx.send(peer, Message::Charge { range, whole: false });
         }
@@ -117,7 +117,7 @@ impl Dht {
         self.start_load(cx);
     }
 
-    /// Starts a round unless one is running, since the owned ranges or their replicas may have changed.
+    /// Handles a possible change of the owned ranges or their replicas by starting a round, unless one is running.
     pub(super) fn moved(&mut self, cx: &mut Context<'_, Self>) {
         if self.is_member() && !self.sessions.has(Purpose::Own) {
             self.begin_round(cx, false);
@@ -190,7 +190,7 @@ impl Dht {
         self.update_coverage(cx, covered);
     }
 
-    /// Extends the coverage by `ranges` and the fully replicated ranges, and trims it to the arc still replicated.
+    /// Adds `ranges` and all complete replicated ranges to the coverage, and trims it to what this node replicates.
     fn update_coverage(&mut self, cx: &mut Context<'_, Self>, mut ranges: Vec<Range>) {
         let owners = &self.owned_ranges.owners;
         ranges.extend(owners.values().filter_map(|replicated| replicated.complete));

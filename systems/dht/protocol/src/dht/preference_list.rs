@@ -14,7 +14,7 @@ use smallvec::SmallVec;
 use super::range::Range;
 use crate::ring::{Id, Node, Ring, chord};
 
-/// Maximum number of cached routes. At the limit, a new route evicts the next one on the circle.
+/// Maximum number of cached routes. At the limit, a new route evicts its clockwise neighbor.
 const ROUTES_MAX: usize = 4096;
 
 /// The nodes to contact for a key: its replicas, then the fallback nodes.
@@ -90,7 +90,7 @@ impl PreferenceList {
     }
 }
 
-/// Hashes the first `copies` peers, so that nodes can compare their views of a key's replicas.
+/// Hashes the first `copies` peers, so that nodes can check whether they agree on a key's replicas.
 pub(super) fn view(nodes: &[Node], copies: usize) -> u64 {
     nodes.iter().take(copies).fold(0, |sum, node| mix(sum ^ node.peer().0))
 }

@@ -18,8 +18,8 @@ use rumormill_core::Bytes;
 /// Maximum number of siblings. A write is refused if this many stored values lie outside its causal context.
 pub const SIBLINGS_MAX: usize = 8;
 
-/// Maximum number of siblings after merging diverged replicas, including a block. Beyond that, the siblings with the
-/// lowest dots are dropped, except the first, which may be the block.
+/// Maximum number of siblings, counting a block, after merging diverged replicas. Beyond it, the siblings with the
+/// lowest dots are dropped, but the first is always kept because it may be the block.
 const MERGED_MAX: usize = 33;
 
 /// Maximum number of actors in a [`VersionVector`]. Each replica that coordinates a write to the key adds one. Beyond
@@ -141,17 +141,17 @@ impl VersionVector {
 /// Maximum number of retried calls remembered for a key.
 const RETRIED_CALLS_MAX: usize = 8;
 
-/// The reserved actor of a block. A key has at most one block, whose hash is the key, and no write replaces it.
+/// The actor ID reserved for blocks. A key has at most one block, whose hash is the key, and no write replaces it.
 const BLOCKS: Actor = Actor(0);
 
-/// The reserved actor of a signed value. Its counter is the author's sequence number, and the highest wins.
+/// The actor ID reserved for signed values. Its counter is the author's sequence number, and the highest wins.
 const AUTHOR: Actor = Actor(u64::MAX);
 
 /// Maximum size of a value with its author and signature.
 const SIGNED_MAX: usize = super::VALUE_MAX + 256;
 
 impl Actor {
-    /// Maps a random number to a replica's actor, avoiding the reserved ones.
+    /// Maps a random number to an actor ID for a replica, avoiding the reserved IDs.
     pub(super) fn for_replica(number: u64) -> Self {
         Self(number.clamp(BLOCKS.0 + 1, AUTHOR.0 - 1))
     }
@@ -438,7 +438,7 @@ impl Versions {
         self.siblings.iter().map(|sibling| sibling.dot)
     }
 
-    /// Converts timestamps from the sender's clock, which reads `here`, to the receiver's, which reads `there`.
+    /// Converts timestamps to the receiver's clock, given simultaneous readings `here` (sender) and `there` (receiver).
     #[must_use]
     pub fn moved(mut self, here: Instant, there: Instant) -> Self {
         let shift = |time: Instant| match time.since(here) {

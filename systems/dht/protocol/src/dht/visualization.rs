@@ -1,4 +1,4 @@
-//! Publishes a node's operations, and the replicas of its ranges, for the lab's page.
+//! Records a node's operations, and the replicas of its ranges, in the trace for the web UI.
 
 use std::fmt;
 

@@ -162,10 +162,10 @@ impl Config {
         for_seat(&self.lookups, peerid) as u32
     }
 
-    /// Returns the bootstrap nodes in ring order. `ids` are the peers' ids in seat order.
+    /// Returns the bootstrap nodes in ring order. `ids` are the peers' ids, ordered by peer number.
     pub(super) fn table(&self, me: PeerId, peerid: u32, ids: impl Iterator<Item = PeerId>) -> Arc<[Node]> {
         if me == PeerId(peerid.into()) {
-            // In a simulation, a peer's id is its seat number.
+            // In a simulation, a peer's id equals its peer number.
             return Arc::clone(&self.table);
         }
         let founders = (1..=self.founders).zip(ids);

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Id, Node};
 
-/// A message between ring nodes. A response echoes its request's ticket. A `place` is a 0-based virtual node index.
+/// A message between ring nodes. A response echoes the request ID (`ticket`). `place` is a 0-based virtual node index.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
     /// Stabilize request: asks for the receiver's predecessor and successor list.

@@ -68,7 +68,7 @@ pub struct Ring {
     buckets: Buckets,
     /// The index of the finger or k-bucket that was refreshed last.
     refreshed: u16,
-    /// The time at which this node restarted as a former member. Recorded only with [`Config::reforms`].
+    /// When this node restarted, if it had been a member. Recorded only if [`Config::reforms`] is set.
     restarted: Option<rumormill_core::Instant>,
     /// Whether this is a bootstrap node that had to join the ring because it had been down.
     has_rejoined: bool,

@@ -6,8 +6,8 @@ use super::chord::SUCCESSORS_MAX;
 use super::config::Overlay;
 use super::{Config, Id, Message, Node, Phase, Ring, Step};
 
-/// Maximum number of closer nodes in a response; the extra ones are fallbacks. A longer successor list, which tolerates
-/// more failures, raises the limit to its length.
+/// Maximum number of closer nodes in a response. All but the first are fallbacks. If successor lists are longer than
+/// this, to tolerate more failures, their length is the limit instead.
 const NEARER_NODES: usize = 4;
 
 impl Ring {
@@ -41,7 +41,7 @@ impl Ring {
         }
         let Some(first) = before.first() else { return (me, Step::Owners(Vec::new())) };
         if key == first.id() || key.is_between(me.id(), first.id()) {
-            // If the list spans the whole ring, this node is the last of the owner's successors.
+            // If the successor list spans the whole ring, append this node to complete the owner's successors.
             let wraps_around = list.len() < config.successors && list.last().copied() == before.predecessor();
             return (me, Step::Owners(list.iter().copied().chain(wraps_around.then_some(me)).collect()));
         }
@@ -58,7 +58,7 @@ impl Ring {
         (me, Step::Nearer(nearer))
     }
 
-    /// Returns a key's owners if no query is needed: this member owns the key, or its list spans the whole ring.
+    /// Returns a key's owners if this node owns the key or its successor list spans the ring, so no query is needed.
     pub(super) fn known_owners(&self, key: Id) -> Option<Vec<Node>> {
         if self.phase != Phase::Member {
             return None;

@@ -8,7 +8,7 @@ use super::Id;
 /// A virtual node: one of a peer's positions on the identifier circle.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Node {
-    /// Derived from the other fields. A peer's id is a hash of its key, so it cannot choose its position.
+    /// Derived from the other fields. A peer's id is a hash of its public key, so a peer cannot choose its position.
     id: Id,
     peer: PeerId,
     place: u16,

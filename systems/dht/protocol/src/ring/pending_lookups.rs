@@ -18,7 +18,7 @@ pub(super) const LOOKUPS_MAX: usize = 4096;
 /// A node's in-flight lookups.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct PendingLookups {
-    /// Boxed, because most nodes of a large ring have at most one entry, and a map allocates space for several.
+    /// Boxed, because a map allocates space for several entries, and most nodes of a large ring have at most one.
     open: BTreeMap<u64, Box<Open>>,
     next: u64,
 }
@@ -40,7 +40,7 @@ pub(super) enum Purpose {
     Finger(u32),
     /// Refreshing a k-bucket.
     Bucket,
-    /// Partition recovery for this virtual node.
+    /// Partition recovery for the virtual node with this index.
     Around(u16),
     /// Synthetic load.
     Load,
@@ -128,7 +128,7 @@ impl Ring {
         self.advance_lookup(cx, number, next);
     }
 
-    /// Handles the response to a lookup query, given by the peer's virtual node `place`.
+    /// Handles the response to a query sent to `from`. `place` is the virtual node that actually responded.
     pub(super) fn handle_step(&mut self, cx: &mut Context<'_, Self>, number: u64, from: Node, place: u16, step: Step) {
         if let Some(open) = self.lookups.open.get_mut(&number) {
             let next = open.lookup.hear(from, place, step);

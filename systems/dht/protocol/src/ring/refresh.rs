@@ -19,7 +19,7 @@ impl Ring {
     /// merges the separate rings that form during a long partition (Shafaat, Ghodsi and Haridi, "Dealing with network
     /// partitions in structured overlay networks", Peer-to-Peer Networking 2(4), 2009).
     pub(super) fn recover_partition(&mut self, cx: &mut Context<'_, Self>) {
-        // A lone node that knows other peers has lost its ring, so it tries in every round.
+        // A lone node that knows other peers has lost its ring, so it attempts recovery in every round.
         let is_alone = cx.config.overlay == Overlay::Chord && self.neighbors().first().is_none();
         let is_reforming =
             self.restarted.is_some_and(|at| cx.now.since(at) < cx.config.stabilize_every * RESTART_ROUNDS);
@@ -89,7 +89,7 @@ impl Ring {
             self.fingers.set(power, owner);
         }
         if !is_in_range(owner) {
-            // The owner lies beyond this finger's interval, so it also serves as the next fingers up to `reach`.
+            // The owner lies beyond this finger's interval, so it is also the target of the next fingers up to `reach`.
             let reach = me.id().distance(owner.id()).power().unwrap_or(power);
             for power in power + 1..=reach {
                 self.fingers.set(power, owner);

@@ -15,7 +15,7 @@ pub(super) const RPCS_MAX: usize = 8192;
 /// The RPCs that await a response.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct PendingRpcs {
-    /// Boxed, because most nodes of a large ring have few entries.
+    /// Boxed to save memory, because most nodes of a large ring have few pending RPCs.
     open: BTreeMap<u64, Box<Rpc>>,
     next: u64,
 }
@@ -131,7 +131,7 @@ impl Ring {
             (RpcPurpose::Candidate(place), Response::Neighbors(_, list)) => self.handle_candidate(cx, place, of, &list),
             (RpcPurpose::Near(power), Response::Present) => self.fingers.offer(power, of, round_trip),
             (RpcPurpose::Owner(number), Response::Present) => self.handle_owner(cx, number, of),
-            // The predecessor or omitted successor is live and stays, or the recursive lookup was accepted.
+            // Nothing to do: the pinged node is live and keeps its position, or the next hop accepted the lookup.
             (RpcPurpose::Predecessor(..) | RpcPurpose::Missing(_), Response::Neighbors(..))
             | (RpcPurpose::Relay(_), Response::Present) => {}
             (purpose, _) => {

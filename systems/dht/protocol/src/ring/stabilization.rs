@@ -12,7 +12,7 @@ use super::{Indication, Message, Node, Phase, Ring, Timer};
 /// The disk key that marks a former member, which must not bootstrap again.
 const MEMBER: &[u8] = b"member";
 
-/// How long a restarted member searches for its ring before bootstrapping a new one, in RPC timeouts.
+/// How many RPC timeouts a restarted member spends searching for its ring before it bootstraps a new one.
 const REJOIN_TIMEOUTS: u32 = 4;
 
 impl Ring {
@@ -77,7 +77,7 @@ impl Ring {
         cx.set_timer(pause, Timer::Stabilize);
     }
 
-    /// Looks up the next virtual node's position. The first asks a random peer; later ones use the routing table.
+    /// Starts the next virtual node's join. The first looks itself up via a random peer, others via the routing table.
     pub(super) fn join(&mut self, cx: &mut Context<'_, Self>) {
         if self.lookups.has(|purpose| purpose == Purpose::Join) {
             return;
@@ -157,7 +157,7 @@ impl Ring {
         self.virtual_nodes.get(place)?.first()
     }
 
-    /// Handles a stabilize response. Queries `before_it` if that is a nearer successor, and otherwise notifies `first`.
+    /// Handles a stabilize response from `first`. Queries its predecessor if that is nearer, or else notifies `first`.
     pub(super) fn handle_successor(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -296,7 +296,7 @@ impl Ring {
         self.stabilize_all(cx);
     }
 
-    /// Reports a change of neighbors, with the metrics that depend on them. A short successor list indicates trouble.
+    /// Reports a change of neighbors, along with the shortest successor list's length and the owned share of the ring.
     fn report(&mut self, cx: &mut Context<'_, Self>) {
         self.show(cx);
         if cx.config.overlay == Overlay::Kademlia {

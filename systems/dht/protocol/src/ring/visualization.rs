@@ -1,4 +1,4 @@
-//! Records a node's routing state and owned ranges in the trace, from which the page draws the ring.
+//! Records a node's routing state and owned ranges in the trace, from which the web UI draws the ring.
 
 use rumormill_core::Context;
 use serde::Serialize;

@@ -4,7 +4,7 @@
 //! peers that want it. A node that shares content periodically announces itself to the nodes that own the content's
 //! hash, so these act as its tracker (Cohen, "Incentives Build Robustness in BitTorrent", 2003).
 //!
-//! **Bounds.** Shares per node: [`SHARED_MAX`].
+//! **Bounds.** Shared files and directories per node: [`SHARED_MAX`].
 
 mod protocol;
 
@@ -21,7 +21,7 @@ use crate::content::{Swarm, swarm};
 use crate::dht::{self, Dht, Failure};
 use crate::ring::{Id, Node};
 
-/// Maximum number of shares per node. A directory counts as one.
+/// Maximum number of items that a node shares. A directory counts as one, regardless of its contents.
 pub const SHARED_MAX: usize = 10_000;
 
 /// The mean interval between announcements of a share, well below their expiry time.
@@ -54,7 +54,7 @@ pub struct Config {
 pub struct StorageNode {
     table: Dht,
     swarm: Swarm,
-    /// The generation of each share, by content ID. Sharing again after an unshare invalidates the earlier timers.
+    /// The generation of each shared item, by root hash. Sharing an item again after an unshare invalidates old timers.
     shared: BTreeMap<Id, u64>,
     shares: u64,
     /// The number of announcements made for each share.
@@ -123,7 +123,7 @@ impl StorageNode {
         self.ask_swarm(cx, swarm::Request::Drop { root, keep });
     }
 
-    /// Looks up the trackers of `root`, unless generation `share` is stale.
+    /// Looks up the trackers of `root`, unless `share` is not its current generation.
     fn locate_trackers(&mut self, cx: &mut Context<'_, Self>, root: Id, share: u64) {
         if self.shared.get(&root) == Some(&share) {
             let call = OWN_CALLS + self.calls;
@@ -177,7 +177,7 @@ fn name(root: Id) -> Vec<u8> {
 }
 
 impl Stacks<Dht> for StorageNode {
-    /// Empty, for compatibility with the disks of nodes that had only a hash table.
+    /// No prefix, so that a disk written by a node that ran only the hash table stays readable.
     const DISK_PREFIX: &'static str = "";
 
     fn config(config: &Config) -> &dht::Config {

@@ -20,7 +20,7 @@ impl Round<'_> {
         self.state.pending = writes.map(|(path, change)| (path.clone(), change.entry.clone())).collect();
         self.announce_origins(changes);
         if !self.state.pending.is_empty() && self.commit().is_err() {
-            // The disk may be full. A deletion needs no saved intent: if it is interrupted, the next scan repeats it.
+            // The disk may be full, so delete files first. An interrupted deletion is safe: the next scan repeats it.
             for (path, change) in changes {
                 if change.entry.item == Item::Deleted && self.scanned(path).content().is_some() {
                     self.apply_one(path, change)?;
@@ -28,7 +28,7 @@ impl Round<'_> {
             }
             self.commit()?;
         }
-        // Delete last, so that a moved file can be copied from its old path, unless the deletion unblocks a change.
+        // Apply deletions last, so that a moved file can be copied from its old path, unless they block another change.
         let mut order: Vec<_> = changes.iter().collect();
         order.sort_by_cached_key(|(path, change)| {
             let depth = ancestors(path).count() as i64;
@@ -57,7 +57,7 @@ impl Round<'_> {
                 match failures.remove(&path[..]) {
                     Some(why) => {
                         self.report.problems.push((path.clone(), why));
-                        // A restored backup can leave a file in the slot, which would block this path permanently.
+                        // A restored backup can leave a file in the staging slot, which would block this path forever.
                         self.clear_slot(path, change.entry.item)?;
                     }
                     None if !change.copies.iter().all(|copy| applied.contains(copy)) => {
@@ -103,7 +103,7 @@ impl Round<'_> {
         self.folder.save(self.state)
     }
 
-    /// Durably downloads a batch of files into their slots, and returns the errors of the failed downloads.
+    /// Durably downloads a batch of files into their staging slots, and returns the errors of the failed downloads.
     fn download<'a>(
         &mut self,
         batch: &[(&'a Path, &Change)],
@@ -170,8 +170,8 @@ impl Round<'_> {
         Ok(true)
     }
 
-    /// Empties a slot. A file that matches neither the scan nor the download was edited concurrently by the user, and
-    /// is moved back into the folder.
+    /// Empties a path's staging slot. A file that matches neither the scan nor the download was edited concurrently by
+    /// the user, and is moved back into the folder.
     pub(super) fn clear_slot(&mut self, path: &[u8], download: Item) -> Result<(), String> {
         let content = match self.folder.read(Place::Slot(path)) {
             Ok(Item::Deleted) => return Ok(()),

@@ -82,7 +82,7 @@ impl Round<'_> {
         }
         let version = latest.clone().fold(Version::default(), |joined, entry| joined.join(&entry.version));
         let losers = latest.filter(|entry| entry.content().is_some_and(|content| Some(content) != item.content()));
-        // On a version tie, bump the winner's version. Otherwise every round would copy the loser again.
+        // If a loser has the merged version, bump the winner's. Otherwise every round would copy the loser again.
         let is_tied = losers.clone().any(|loser| loser.version == version);
         let entry = if is_tied { self.new_entry(version, item) } else { Entry { version, item } };
         if own.as_ref() != Some(&entry) {

@@ -76,15 +76,15 @@ pub trait Folder {
     fn is_ignored(&self, path: &[u8], is_directory: bool) -> bool;
     /// Hashes a file. Returns [`Item::Deleted`] if nothing is there.
     fn read(&mut self, place: Place<'_>) -> Result<Item, String>;
-    /// Puts complete files into their slots, and returns a result for each.
+    /// Downloads files into their staging slots, and returns a result for each.
     fn download(&mut self, downloads: &[Download<'_>]) -> Result<Vec<Result<(), String>>, String>;
     /// Renames a file, failing if the destination exists.
     fn rename(&mut self, from: Place<'_>, to: Place<'_>) -> Result<(), String>;
-    /// Exchanges a file with the one in its slot.
+    /// Swaps a file with the one in its staging slot.
     fn exchange(&mut self, path: &[u8]) -> Result<(), String>;
-    /// Deletes the file in a slot.
+    /// Deletes the file in a path's staging slot.
     fn discard(&mut self, path: &[u8]) -> Result<(), String>;
-    /// Removes a deleted or replaced file from its slot, keeping it recoverable if possible.
+    /// Removes a deleted or replaced file from its staging slot, keeping it recoverable if possible.
     fn trash(&mut self, path: &[u8]) -> Result<(), String> {
         self.discard(path)
     }
@@ -101,7 +101,7 @@ pub trait Folder {
     fn create_directory(&mut self, path: &[u8]) -> Result<(), String>;
     /// Removes a directory if it is empty, and returns whether it was.
     fn remove_directory(&mut self, path: &[u8]) -> Result<bool, String>;
-    /// Makes all changes to the folder and the slots durable.
+    /// Makes all changes to the folder and the staging slots durable.
     fn flush(&mut self) -> Result<(), String>;
     /// Replaces the stored state, durably.
     fn save(&mut self, state: &State) -> Result<(), String>;
@@ -147,8 +147,8 @@ pub struct State {
     pending: Index,
     /// The paths of a mass deletion that awaits confirmation.
     held: BTreeSet<Path>,
-    /// Indexed paths not scanned since they were ignored or skipped, or since the folder was copied. A differing file
-    /// at such a path counts as an edit, rather than a conflict, only if it was modified after the recorded time.
+    /// Indexed paths that have not been scanned since they were ignored or skipped, or since the folder was copied. A
+    /// file there that differs from the index is an edit if it was modified after the stored time, or else a conflict.
     #[serde(default)]
     unwatched: BTreeMap<Path, i64>,
 }
@@ -200,7 +200,7 @@ impl State {
         index
     }
 
-    /// Returns whether an index has a higher counter for this device than this state, which indicates a rollback.
+    /// Detects a rollback: returns whether any of `indexes` has a version from this device beyond the local counter.
     #[must_use]
     pub fn is_rolled_back(&self, indexes: &[&Index]) -> bool {
         indexes.iter().flat_map(|index| index.values()).any(|entry| entry.version.get(self.device) > self.counter)

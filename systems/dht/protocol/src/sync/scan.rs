@@ -37,7 +37,7 @@ impl Round<'_> {
         };
         let needs_reading = |(path, found): (&Path, &Found)| matches!(found, Found::File(it) if !is_unchanged(&self.state.stamps, path, *it));
         if found.iter().any(needs_reading) {
-            // A memory-mapped write updates the stamp only if the page is clean, so write back dirty pages first.
+            // A memory-mapped write updates the ctime only if the page is clean, so write back dirty pages first.
             self.folder.flush()?;
         }
         let mut new_contents = BTreeSet::new();
@@ -50,7 +50,7 @@ impl Round<'_> {
                 Found::File(stamp) => match self.folder.read(Place::Folder(path)) {
                     Ok(item @ Item::File { .. }) => {
                         new_contents.extend(item.content());
-                        // Another edit within the same tick of the clock would not change the stamp.
+                        // Cache the attributes only if the clock has ticked since, or another edit could go unnoticed.
                         if self.observe_file(path, item, stamp, &known) && stamp.changed < now {
                             self.state.stamps.insert(path.clone(), stamp);
                             self.is_dirty = true;
@@ -86,7 +86,7 @@ impl Round<'_> {
         let is_mass_deletion = (2 * lost > files && lost > DELETIONS_MAX) || (lost > 0 && is_empty);
         for (path, content) in deleted {
             if content.is_some() && !self.state.held.contains(&path) {
-                // On a full disk, a round may have begun this deletion without saving its intent.
+                // On a full disk, a round may have begun this deletion without logging it in `pending`.
                 self.clear_slot(&path, Item::Deleted)?;
             }
             if on_mass_deletion != MassDeletion::Confirm && (is_mass_deletion || self.state.held.contains(&path)) {
@@ -149,8 +149,8 @@ impl Round<'_> {
         stays
     }
 
-    /// Treats `found` as concurrent with the indexed item, because its author may never have seen that item. One of the
-    /// two becomes a conflict copy. Returns whether `found` keeps the path.
+    /// Treats `found` as concurrent with the indexed item, because the user who wrote it may never have seen that item.
+    /// One of the two becomes a conflict copy. Returns whether `found` keeps the path.
     fn keep_unwatched(&mut self, path: &Path, found: Item, known: &Known<'_>) -> bool {
         let Some(indexed) = self.state.index.get(path).cloned() else { return true };
         let mut others = known.published.iter().filter_map(|index| index.get(path));

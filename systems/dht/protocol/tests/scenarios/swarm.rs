@@ -12,7 +12,7 @@ use rumormill_test_kit::world::World;
 
 const MBIT: u64 = 1_000_000;
 
-/// Creates a swarm with one seed of a file of `kib` KiB, where each peer uploads `upload` bits per second.
+/// Creates a swarm in which one seeder has a file of `kib` KiB, and each peer uploads `upload` bits per second.
 fn swarm(seed: u64, peers: u32, kib: u64, upload: u64) -> World {
     let mut world = World::new(seed, peers).with("kib", kib);
     world.plan.network.latency = Latency::Uniform { min: Duration::from_millis(10), max: Duration::from_millis(30) };
@@ -35,7 +35,7 @@ fn finished(simulation: &Simulation<Swarm>, peers: u32) -> f64 {
 
 #[test]
 fn swarm_download_time_approaches_the_bandwidth_bound() {
-    // A slow seed should send each block only once, and leave the rest to the other peers.
+    // A slow seeder should send each block only once, and leave the rest to the other peers.
     let cases = [(3, 5 * MBIT), (1, 20 * MBIT), (2, 20 * MBIT), (4, 100 * MBIT)];
     for (seed, source) in cases.into_iter().take(rumormill_test_kit::scaled(1, cases.len())) {
         let mib = 64;
@@ -66,7 +66,7 @@ fn downloads_stay_intact_despite_faults_and_malicious_peers() {
             kinds: vec![FaultKind::Crash],
             settle: Duration::ZERO,
             peers: Peers::Numbers((1..peers).collect()),
-            // One seed always keeps its disk.
+            // Peer 1, one of the two seeders, always keeps its disk.
             lose_disks: Peers::Numbers((2..peers).collect()),
             ..Nemesis::new(Duration::from_secs(6))
         };

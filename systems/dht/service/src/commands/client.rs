@@ -25,7 +25,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(70);
 /// Maximum number of upload attempts when garbage collection removes uploaded blocks.
 pub(super) const UPLOAD_ATTEMPTS: usize = 3;
 
-/// A verify-and-write faster than this cannot span a whole garbage collection, so it needs no second verification.
+/// A write that ends this soon after its blocks were verified cannot span a garbage collection, so it is not rechecked.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// A client of one node.
@@ -43,7 +43,7 @@ pub(super) enum Under<'a> {
     Name(&'a str),
     /// On the contacted node's disk only, for sharing.
     Here,
-    /// Under no key, as part of a folder.
+    /// Not under any key, because the value is part of a folder.
     Nothing,
 }
 
@@ -206,7 +206,7 @@ impl Client {
         Ok(self.0.json::<Room>("/v1/room")?.bytes)
     }
 
-    /// Returns the hashes of the missing blocks. The blocks that are present are protected from a running collection.
+    /// Returns those `hashes` that the ring lacks. This also protects the others from a running garbage collection.
     pub(super) fn missing(&self, hashes: &[Id]) -> Result<Vec<Id>, ClientError> {
         let mut missing = Vec::new();
         for hashes in hashes.chunks(BATCH_BLOCKS) {

@@ -375,7 +375,7 @@ fn upload(
     let (hash, last) = builder.finish();
     blocks.extend(last.iter().map(|block| block.hash));
     compare("the stored content", written.hash, hash)?;
-    // The node writes the key after the blocks, so a single-block value cannot have been collected in between.
+    // The node writes the key right after the last block, so GC cannot have removed a single-block value.
     if under.is_key() && blocks.len() > 1 {
         client.verify(&blocks)?;
     }

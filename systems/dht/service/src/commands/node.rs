@@ -31,7 +31,7 @@ struct Ready {
 /// The file in a node's folder that stores [`LastStart`].
 const LAST_START: &str = "node.json";
 
-/// The pause between two attempts to reach a seed.
+/// The pause between two attempts to reach a seed node.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 
 /// The time allowed for sending the response to a leave request after the node has stopped.
@@ -68,7 +68,7 @@ pub(super) fn node(args: &NodeArgs) -> CommandResult {
     runtime()?.block_on(run(args, Seeds::of(targets), settings))
 }
 
-/// Sets the HTTP API's token. On a restricted ring, generates one if none is set and the API is not on loopback.
+/// Sets up the HTTP API's token. If there is none, generates one for a restricted ring whose API is not on loopback.
 fn protect(args: &NodeArgs, settings: &Settings) -> Result<(), Failure> {
     // Invitations are client credentials. Used as the node's own token, an invitation would grant full access.
     if token::current().is_some_and(Invitation::is_meant) {
@@ -108,7 +108,7 @@ async fn run(args: &NodeArgs, seeds: Seeds, settings: Settings) -> CommandResult
     if args.dir.is_some() {
         return node.stop().await.map(|()| Exit::Interrupted).map_err(Failure::run);
     }
-    // The temporary folder is about to be removed.
+    // The temporary folder is about to be removed, so hand off the keys first.
     match node.leave().await {
         Ok(0) => {}
         Ok(behind) => output::note(&format!("no other node took {}", output::plural(behind as u64, "key"))),
@@ -132,7 +132,7 @@ async fn join(args: &NodeArgs, seeds: &Seeds, mut settings: Settings) -> Result<
         let resolved = seeds.resolve().await;
         settings.join = resolved.iter().flatten().copied().collect();
         let mut problems: Vec<String> = resolved.into_iter().filter_map(Result::err).collect();
-        // Without any contact, the node would bootstrap a new ring.
+        // Do not start while no seed node resolves, because the node would bootstrap a new ring.
         if problems.is_empty() || !settings.join.is_empty() || knows_others {
             match start(args, &addresses, settings.clone()).await? {
                 Ok(started) => return Ok(started),

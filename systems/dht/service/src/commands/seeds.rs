@@ -1,4 +1,4 @@
-//! A node's seeds from `--join` and `--seeds`, re-resolved periodically because a seed may be down or change address.
+//! The seed nodes from `--join` and `--seeds`. They are re-resolved periodically, as one may be down or change address.
 
 use std::net::ToSocketAddrs as _;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use crate::ring::{Contact, Node};
 /// The interval at which a running node re-resolves its seeds.
 const REFRESH_EVERY: Duration = Duration::from_secs(10);
 
-/// The seeds, without invitations.
+/// The seed nodes, excluding invitations.
 pub(super) struct Seeds(Vec<Arc<JoinTarget>>);
 
 /// The targets of `--join` and `--seeds`.

@@ -29,7 +29,7 @@ const EXPERIMENT: &str = include_str!("../../../reproduce/attacks.star");
 /// The fractions of nodes that attack.
 const SHARES: [f64; 4] = [0.1, 0.2, 0.3, 0.5];
 
-/// `(name, attack, signed, replication factor)` for each run. The defences against an attack are cumulative.
+/// `(name, attack, signed, replication factor)` for each run. Each run of an attack adds a defence to the previous one.
 const DEFENCES: [(&str, &str, bool, u64); 5] = [
     ("forged: unsigned", "forge", false, 3),
     ("forged: signed", "forge", true, 3),
@@ -38,7 +38,7 @@ const DEFENCES: [(&str, &str, bool, u64); 5] = [
     ("dropped: signed, 9 replicas", "drop", true, 9),
 ];
 
-/// The name of each eclipse run, and whether nodes verify omitted successors.
+/// The name of each eclipse run, and whether nodes ping the successors that a neighbor's list omits.
 const ECLIPSES: [(&str, bool); 2] = [("no defence", false), ("successors verified", true)];
 
 /// The per-peer limit for the rate-limited run, in bytes per second.

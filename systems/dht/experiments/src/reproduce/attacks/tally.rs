@@ -6,7 +6,6 @@ use rumormill_core::PeerId;
 use rumormill_core::trace::{Event, Kind, Sink, related_peers};
 use rumormill_dht_protocol::ring::Node;
 
-/// The measurements of one run.
 #[derive(Clone, Debug)]
 pub(super) struct Tally {
     /// The peers up to this number are honest.

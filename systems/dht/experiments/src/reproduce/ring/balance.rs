@@ -3,8 +3,8 @@
 use super::{Run, Setting, percentile};
 use rumormill_cli::reproduce::{Cell, Table, Unit};
 
-/// Virtual nodes per peer, each with the published ratio of p99 to mean keys per peer (Stoica et al., SIGCOMM 2001) and
-/// its source, if known.
+/// The tested numbers of virtual nodes per peer. Where known, each has the published ratio of the 99th percentile to
+/// the mean of keys per peer (Stoica et al., SIGCOMM 2001), and the source of that value.
 const PAPER: [(u64, Option<(f64, &str)>); 5] =
     [(1, Some((4.6, "Figure 8"))), (2, None), (5, None), (10, None), (20, Some((1.6, "remembered")))];
 

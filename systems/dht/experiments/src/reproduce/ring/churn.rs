@@ -9,7 +9,7 @@ const RATES: [f64; 4] = [0.01, 0.03, 0.05, 0.1];
 /// The paper's percentage of failed lookups at the highest rate, from memory.
 const PAPER: f64 = 6.0;
 
-/// The node count and mean think time. Together they give five lookups per second; the paper has one.
+/// The node count and the mean pause between a node's lookups. They give five lookups per second; the paper uses one.
 const PEERS: u32 = 500;
 const THINK: &str = "100s";
 

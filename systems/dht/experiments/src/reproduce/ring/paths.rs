@@ -3,7 +3,7 @@
 use super::{Run, Setting, lookups, mean, percentile, standard_error};
 use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};
 
-/// The tolerated deviation from ½·log2 N, in percent. Doubled below `SMALL` nodes, where the 0.2-hop bias dominates.
+/// Tolerated deviation from ½·log2 N hops, in percent. Doubled below `SMALL` nodes, where a 0.2-hop bias dominates.
 const TOLERANCE: f64 = 5.0;
 const SMALL: u32 = 256;
 

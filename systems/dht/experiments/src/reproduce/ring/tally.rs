@@ -6,11 +6,10 @@ use rumormill_core::PeerId;
 use rumormill_core::trace::{Event, Kind, Sink};
 use rumormill_dht_protocol::ring::{BITS, Id, Node};
 
-/// The measurements of one run.
 #[derive(Clone, Debug)]
 pub(super) struct Tally {
     is_kademlia: bool,
-    /// Whether to accept the correct owner at any position in the result, since a malicious node may rank first.
+    /// Whether the correct owner may be at any position in the result, since a malicious node may be listed first.
     is_any: bool,
     /// The peers up to this number are honest. Only their lookups count.
     honest: u32,
@@ -33,7 +32,7 @@ pub(super) struct Lookup {
     pub(super) timeouts: u64,
     /// Milliseconds until the owner was known.
     pub(super) took: f64,
-    /// Whether the result is the key's successor. With Kademlia or liars, it must include the nearest honest node.
+    /// Whether the result is the key's successor or, with Kademlia or liars, includes the nearest honest node.
     pub(super) is_right: bool,
 }
 
@@ -90,7 +89,7 @@ impl Sink for Tally {
             (Kind::Indicated, "Joined") if is_honest => _ = self.members.insert(Self::member(peer), peer),
             (Kind::Measured, "share_ppb") => _ = self.shares.insert(peer, event.value),
             (Kind::Indicated, "NotFound") if is_honest => self.missed += 1,
-            // One activation emits all events of a lookup, starting with this one.
+            // A lookup's events are emitted consecutively, starting with this one.
             (Kind::Measured, "hops") if is_honest => {
                 self.lookups.push(Lookup { hops: event.value, ..Lookup::default() });
             }

@@ -1,4 +1,4 @@
-//! The time to distribute a file from one seed to all peers, compared with the minimum that the bandwidth allows:
+//! The time to distribute a file from one seeder to all peers, compared with the minimum that the bandwidth allows:
 //! Cohen, "Incentives Build Robustness in BitTorrent", 2003. The bound is from Kumar and Ross, "Peer-Assisted File
 //! Distribution: The Minimum Distribution Time", HotWeb 2006.
 

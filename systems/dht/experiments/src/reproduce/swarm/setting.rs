@@ -7,10 +7,10 @@ use super::tally::Tally;
 /// The file size, number of downloaders and upload rates of a run.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Setting {
-    /// The number of downloaders, besides the one seed.
+    /// The number of downloaders, not counting the single seeder.
     pub(super) downloaders: u32,
     pub(super) mib: u64,
-    /// The seed's upload rate in Mbit/s; `upload` is each downloader's.
+    /// The upload rates of the seeder (`source`) and of each downloader (`upload`), in Mbit/s.
     pub(super) source: u64,
     pub(super) upload: u64,
 }
@@ -39,7 +39,7 @@ impl Setting {
         (self.mib << 20) as f64 * f64::from(self.downloaders)
     }
 
-    /// Returns the minimum distribution time in seconds, limited by either the seed's or the total upload bandwidth.
+    /// Returns the minimum distribution time in seconds, limited by either the seeder's or the total upload bandwidth.
     pub(super) fn bound(&self) -> f64 {
         let all = self.source + u64::from(self.downloaders) * self.upload;
         let once = (self.mib << 23) as f64 / (self.source * 1_000_000) as f64;

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use rumormill_core::trace::{Event, Kind, Sink};
 use rumormill_core::{Instant, PeerId};
 
-/// The measurements of one run.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tally {
     done: BTreeMap<PeerId, Instant>,

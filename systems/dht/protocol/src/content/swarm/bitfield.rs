@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// A set of block numbers below a bound that both peers know: eight per byte, least significant bit first.
+/// A set of block numbers, packed eight per byte, least significant bit first. Both peers know the number of blocks.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bitfield(#[serde(with = "serde_bytes")] Vec<u8>);
 
@@ -20,12 +20,12 @@ impl Bitfield {
         self.0.len() == count.div_ceil(8) && self.0.last().is_none_or(|last| last.leading_zeros() as usize >= spare)
     }
 
-    /// Returns whether the set contains `number`, which may exceed the bound.
+    /// Returns whether the set contains `number`, which may be out of range.
     pub(super) fn has(&self, number: u32) -> bool {
         self.0.get(number as usize / 8).is_some_and(|byte| byte >> (number % 8) & 1 == 1)
     }
 
-    /// Inserts `number`, which must be below the bound. Returns whether it was absent.
+    /// Inserts `number`, which must be in range. Returns whether it was absent.
     pub(super) fn add(&mut self, number: u32) -> bool {
         let (byte, bit) = (&mut self.0[number as usize / 8], 1 << (number % 8));
         let was_missing = *byte & bit == 0;

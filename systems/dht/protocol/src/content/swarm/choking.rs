@@ -12,7 +12,7 @@ use serde::Serialize;
 use super::exchange::Exchange;
 use super::{Behavior, Swarm};
 
-/// The rechoke schedule and the optimistic unchoke.
+/// The times of the next rechoke and optimistic unchoke, and the optimistically unchoked peer.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Choker {
     next_round: Instant,
@@ -67,8 +67,8 @@ impl Exchange {
         if self.behavior == Behavior::Selfish { 0 } else { cx.config.slots as usize }
     }
 
-    /// Ranks the interested neighbors by how much they recently uploaded to this peer, breaking ties at random. A seed
-    /// ranks them by how much they downloaded instead, because fast downloaders spread the content fastest.
+    /// Ranks the interested neighbors by how much they recently uploaded to this peer, breaking ties at random. A
+    /// seeder ranks them by how much they downloaded instead, because fast downloaders spread the content fastest.
     fn best(&self, cx: &mut Context<'_, Swarm>) -> Vec<PeerId> {
         let is_complete = self.is_complete();
         let wanting = self.neighbors.iter().filter(|(_, neighbor)| neighbor.wants);

@@ -26,7 +26,7 @@ pub struct Config {
     /// Injected bug, to show that the checks find it.
     #[doc(hidden)]
     pub flaw: Option<InjectedBug>,
-    /// In experiments, the synthetic file that the seeds have and the other peers download.
+    /// In experiments, the synthetic file that the seeders have and the other peers download.
     pub(super) example: Option<Example>,
 }
 

@@ -80,7 +80,7 @@ impl Swarm {
         }
     }
 
-    /// Starts an exchange for `root`, or adds providers to the existing one.
+    /// Starts a torrent for `root`, or adds providers to the existing one.
     fn start_exchange(&mut self, cx: &mut Context<'_, Self>, root: Id, providers: &[PeerId]) {
         if let Some(exchange) = self.exchanges.get_mut(&root) {
             if exchange.is_complete() {
@@ -99,7 +99,7 @@ impl Swarm {
         self.handle_error(cx, root, None, resumed);
     }
 
-    /// Creates an empty exchange with a fresh epoch.
+    /// Creates an empty torrent state with a new epoch.
     pub(super) fn exchange(&mut self, cx: &Context<'_, Self>, root: Id) -> Exchange {
         self.epochs += 1;
         Exchange::new(root, self.epochs, cx.config.behavior(self.seat))
@@ -188,7 +188,7 @@ impl Swarm {
         waiting.map(|(&root, _)| root).collect()
     }
 
-    /// Stops exchanging `root` and deletes it, along with any of its entries that are still downloading.
+    /// Stops the torrent for `root` and deletes its content, along with any of its entries that are still downloading.
     pub(super) fn forget(&mut self, cx: &mut Context<'_, Self>, root: Id) {
         self.forget_all(cx, root, BTreeSet::from([root]));
     }

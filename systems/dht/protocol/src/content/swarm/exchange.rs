@@ -25,11 +25,11 @@ const KEEP_ALIVE: Duration = Duration::from_secs(5);
 /// A neighbor that sends nothing for this long is dropped.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Limits on one step of the disk scan: blocks read, and hashes looked up.
+/// Maximum numbers of blocks read, and of hashes looked up, in one step of the disk scan.
 const SCAN_READS_MAX: usize = 128;
 const SCAN_LOOKUPS_MAX: usize = 4_096;
 
-/// Maximum number of neighbors in one exchange. Further peers are told that the content is unknown.
+/// Maximum number of neighbors per torrent. Further peers are told that the content is unknown.
 const NEIGHBORS_MAX: usize = 64;
 
 /// One peer's state for one torrent.
@@ -45,7 +45,7 @@ pub(super) struct Exchange {
     pub(super) new_blocks: Vec<u32>,
     announced: u32,
     pub(super) slots: Choker,
-    /// Distinguishes this exchange's timers from those of an earlier exchange of the same content.
+    /// Distinguishes this torrent's timers from those of an earlier torrent for the same content.
     epoch: u64,
     ticking: bool,
     #[serde(rename = "conduct")]
@@ -67,7 +67,7 @@ pub(super) enum Stage {
     },
 }
 
-/// Why an exchange cannot continue in its current state.
+/// Why a torrent cannot continue in its current state.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum ExchangeError {
     /// The sender of the last message violated the protocol.
@@ -186,7 +186,7 @@ impl Exchange {
         }
     }
 
-    /// Marks the content as complete, notifies the neighbors, and drops those that are seeds too.
+    /// Marks the content as complete, notifies the neighbors, and drops those that are also seeders.
     pub(super) fn finish(&mut self, cx: &mut Context<'_, Swarm>, kind: Kind, length: u64) {
         self.stage = Stage::Complete { kind, length };
         self.new_blocks.clear();
@@ -251,7 +251,7 @@ impl Exchange {
         }
         self.contacts.remove(from);
         if self.is_complete() && held == Held::All {
-            // Two seeds have nothing to exchange.
+            // Two seeders have nothing to exchange.
             self.remove_neighbor(cx, from);
             return Ok(());
         }
@@ -358,7 +358,7 @@ impl Exchange {
         self.remove_neighbor(cx, peer);
     }
 
-    /// Schedules the next tick, unless one is pending or the exchange is idle.
+    /// Schedules the next tick, unless one is pending or the torrent is idle.
     pub(super) fn schedule_tick(&mut self, cx: &mut Context<'_, Swarm>) {
         if !(self.ticking || self.is_complete() && self.neighbors.is_empty()) {
             self.ticking = true;

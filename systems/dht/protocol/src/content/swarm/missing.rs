@@ -75,7 +75,7 @@ impl Missing {
         }
     }
 
-    /// Counts a neighbor's blocks towards their availability. Seeds are ignored, since they do not affect the ranking.
+    /// Increments the availability of a neighbor's blocks. Seeders are ignored, since they do not affect the ranking.
     pub(super) fn add_provider(&mut self, held: &Held, rng: &mut Rng) {
         if let Held::Some(bits) = held {
             bits.iter().for_each(|number| self.picker.add_provider(number, rng));
@@ -95,7 +95,7 @@ impl Missing {
         }
     }
 
-    /// Picks a block to request from a neighbor that has `held`. `is_asked` excludes blocks already requested from it.
+    /// Picks a block to request from a neighbor that has the blocks in `held`, skipping those for which `is_asked`.
     pub(super) fn ask(&mut self, held: &Held, is_asked: impl Fn(Id) -> bool) -> Option<Id> {
         if !self.is_scan_complete() {
             return None;

@@ -85,18 +85,18 @@ pub struct Swarm {
 /// The swarm's timers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub enum Timer {
-    /// Periodic maintenance of an exchange.
+    /// Periodic maintenance of a torrent.
     Tick {
         /// The content's root.
         root: Id,
-        /// The epoch of the exchange that set the timer.
+        /// The epoch of the torrent that set the timer.
         epoch: u64,
     },
     /// Continues the scan for blocks that are already on disk.
     Look {
         /// The content's root.
         root: Id,
-        /// The epoch of the exchange that set the timer.
+        /// The epoch of the torrent that set the timer.
         epoch: u64,
     },
     /// Checks whether a completed torrent has become durable.
@@ -125,7 +125,7 @@ impl Swarm {
         self.example.complete_at
     }
 
-    /// Returns whether the experiment's file was correct when read back from the disk, or `None` before that.
+    /// Returns whether the experiment's file was correct when read back from disk, or `None` if it has not been read.
     #[must_use]
     pub const fn is_right(&self) -> Option<bool> {
         self.example.is_right
@@ -146,7 +146,7 @@ impl Swarm {
         self.begin_example(cx);
     }
 
-    /// Handles an exchange's error: bans the peer at fault, or else abandons the content.
+    /// Handles a torrent's error by banning the peer that caused it, or by abandoning invalid content.
     fn handle_error(
         &mut self,
         cx: &mut Context<'_, Self>,

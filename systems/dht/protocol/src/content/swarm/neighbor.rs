@@ -7,7 +7,7 @@ use super::message::Held;
 use super::request_window::Window;
 use crate::ring::Id;
 
-/// Another peer in the swarm. In BitTorrent terms, `serves` and `served` mean unchoked, and `wants` means interested.
+/// This peer's state for another peer in the swarm.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Neighbor {
     #[serde(skip)]

@@ -17,7 +17,7 @@ pub(super) struct Picker {
     /// Each block's index in `order`.
     #[serde(rename = "place")]
     position: Vec<u32>,
-    /// Each block's availability: the number of neighbors that have it, excluding seeds.
+    /// Each block's availability: the number of neighbors that have it, excluding seeders.
     #[serde(rename = "holders")]
     availability: Vec<u16>,
     /// The end of each class in `order`.

@@ -27,12 +27,12 @@ const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 pub(super) struct Window {
     blocks: f64,
     best: Duration,
-    /// The smoothed latency of a block; `deviation` is its mean deviation (RFC 6298).
+    /// The smoothed block latency. `deviation` is its mean deviation, as in RFC 6298.
     #[serde(rename = "usual")]
     smoothed_latency: Duration,
     #[serde(rename = "spread")]
     deviation: Duration,
-    /// The time of the last decrease. Losses of earlier requests do not shrink the window again.
+    /// When the window last shrank. Losing a request that was sent before then does not shrink it again.
     shrunk_until: Instant,
 }
 

@@ -1,4 +1,4 @@
-//! A synthetic file for experiments: seeds start with it and the other peers download it.
+//! A synthetic file for experiments: seeders start with it and the other peers download it.
 
 use rumormill_core::{Context, Instant, Seat};
 use serde::Serialize;
@@ -9,7 +9,7 @@ use super::{Swarm, TARGET, Timer, block_store};
 use crate::content::{Builder, Built, DATA_MAX, Kind, Reader};
 use crate::ring::Id;
 
-/// A peer that first boots after this time starts without the file, even if it is configured as a seed.
+/// A peer that first boots after this time starts without the file, even if it is configured as a seeder.
 const BOOTSTRAP_END: Instant = Instant::from_nanos(1_000_000_000);
 
 /// The synthetic file and the peers' roles.
@@ -19,7 +19,7 @@ pub(super) struct Example {
     root: Id,
     /// The flat BLAKE3 hash of the file, which is independent of the Merkle tree.
     digest: [u8; 32],
-    /// Number of seeds, which are the lowest-numbered peers.
+    /// Number of seeders, which are the lowest-numbered peers.
     holders: u32,
     /// Number of free riders. They are numbered just below the liars, which are the highest-numbered peers.
     selfish: u32,
@@ -35,7 +35,7 @@ pub(super) struct Outcome {
 }
 
 impl Example {
-    /// Creates a file of `length` bytes, with the given numbers of seeds, free riders and liars.
+    /// Creates a file of `length` bytes, with the given numbers of seeders, free riders and liars.
     pub(super) fn new(length: u64, [holders, selfish, liars]: [u32; 3]) -> Self {
         let mut hasher = blake3::Hasher::new();
         for part in bytes(length) {
@@ -73,7 +73,7 @@ fn build(length: u64, mut store: impl FnMut(Built)) -> Id {
 }
 
 impl Swarm {
-    /// In an experiment, writes the file at a seed and starts its download at any other peer.
+    /// In an experiment, writes the file if this peer is a seeder, and otherwise starts downloading it.
     pub(super) fn begin_example(&mut self, cx: &mut Context<'_, Self>) {
         let (Some(example), Some(seat)) = (&cx.config.example, self.seat) else { return };
         let (root, length) = (example.root, example.length);

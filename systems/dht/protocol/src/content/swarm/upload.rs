@@ -36,7 +36,7 @@ struct BlockRequest {
 }
 
 impl Upload {
-    /// Queues the blocks requested by a peer, up to the limit `most`.
+    /// Queues at most `most` of the blocks that a peer requested.
     pub(super) fn enqueue(&mut self, to: PeerId, root: Id, blocks: &[Id], most: usize) {
         let room = (BLOCK_REQUESTS_MAX - self.queue.len()).min(most);
         self.queue.extend(blocks.iter().take(room).map(|&hash| BlockRequest { to, root, hash }));

@@ -37,7 +37,7 @@ impl Dht {
         cx.set_timer(cx.config.answer_within, Timer::Late { ticket, round: call.round });
     }
 
-    /// Contacts enough additional nodes to reach the quorum, without counting on outstanding requests.
+    /// Contacts enough additional nodes to reach the quorum even if no outstanding request is answered.
     fn contact_more_nodes(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
         self.wait(cx, ticket);
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
@@ -59,8 +59,8 @@ impl Dht {
     fn read_more(&mut self, cx: &mut Context<'_, Self>, ticket: u64, missing: usize) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
         let key = call.key;
-        // The owner is contacted first, and checks the coordinator's view of the preference list. Sending a view of 0
-        // forces the owner to return its range and preference list, which fill the route cache.
+        // The owner is contacted first, and checks the coordinator's hash of the preference list (`view`). A hash of 0
+        // forces it to return its range and preference list, which then fill the route cache.
         let owner = call.next().next().filter(|&owner| call.asked == 0 && owner != cx.me);
         let mut view = owner.map(|_| if call.is_fresh { 0 } else { view(&call.nodes, cx.config.copies) });
         let next: SmallVec<[PeerId; 4]> = call.next().take(missing).collect();
@@ -287,9 +287,9 @@ impl Call {
         quorum.unwrap_or(default).clamp(1, config.copies).min(self.nodes.len().max(1))
     }
 
-    /// Whether the read found nothing, but no replica with complete data has responded. A blind write must then wait,
-    /// or it would not supersede the key's value. The exception is when a new replica has responded, because a growing
-    /// ring must accept writes.
+    /// Whether the read found nothing and no replica with complete data has responded. A write without a causal context
+    /// must then wait, or it would not supersede the key's value. It proceeds if a newly joined replica has responded,
+    /// because a growing ring must accept writes.
     fn is_inconclusive(&self) -> bool {
         let is_blind_write = matches!(self.operation, Operation::Write(_, None)) && !self.has_new_replica;
         (matches!(self.operation, Operation::Get) || is_blind_write)

@@ -27,7 +27,7 @@ pub struct Finger {
 }
 
 impl Fingers {
-    /// Fills the table of `me` for an ideal ring of the sorted nodes `circle`.
+    /// Fills the finger table of `me` as it would be in a converged ring of the nodes `circle`, which must be sorted.
     pub(in crate::ring) fn begin(&mut self, me: Node, circle: &[Node]) {
         let next = circle.get(circle.partition_point(|node| *node <= me)).or(circle.first());
         let Some(first) = next.filter(|node| **node != me) else { return };
@@ -84,7 +84,7 @@ impl Fingers {
         self.0.retain(|finger| finger.node.peer() != dead);
     }
 
-    /// Removes the fingers below `power`, which reach no farther than the first successor.
+    /// Removes the fingers below index `power`, which the first successor makes redundant.
     pub fn begin_at(&mut self, power: u32) {
         self.0.retain(|finger| u32::from(finger.power) >= power);
     }

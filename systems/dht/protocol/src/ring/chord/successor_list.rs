@@ -83,8 +83,8 @@ impl Neighbors {
             || self.predecessor.map_or(self.successors.is_empty(), |before| place.is_between(before.id(), self.me.id()))
     }
 
-    /// Joins between `before` and the first node of its successor list `list`, which is empty if `before` is alone.
-    /// Returns false if this node does not belong there.
+    /// Joins the ring directly after `before`, whose successor list is `list` (empty if `before` is alone). Returns
+    /// false if this node does not belong there.
     pub fn join(&mut self, before: Node, list: &[Node]) -> bool {
         let after = list.first().copied().unwrap_or(before);
         if !self.me.id().is_between(before.id(), after.id()) {

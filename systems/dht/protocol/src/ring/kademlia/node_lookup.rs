@@ -124,7 +124,7 @@ impl NodeLookup {
         if owners.is_empty() { Next::Failed } else { Next::Done { before: None, owners } }
     }
 
-    /// Claims the nearest node on a path that no path has queried yet.
+    /// Returns the nearest candidate on `path` that no path has queried yet, and marks it as queried.
     fn next_of(&mut self, path: usize) -> Option<Node> {
         if self.asked.len() >= ASKED_MAX * self.paths.len() {
             return None;

@@ -10,7 +10,7 @@ use crate::sync::{Item, State};
 /// The path that is ignored, or on which a disk is mounted.
 pub(super) const HIDDEN: &[u8] = b"d";
 
-/// An event that happens once to each edited folder, or to the ring.
+/// A scenario that occurs once in each edited folder, or once on the ring.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Event {
     /// A directory is ignored, removed to free space, and then unignored.
@@ -30,7 +30,7 @@ pub(super) const EVENTS: [(Event, &str); 4] = [
     (Event::LostContent, "lost-content"),
 ];
 
-/// The progress of a device's event.
+/// How far a device's `Event` has progressed.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) enum Stage {
     /// The event has not begun. Holds the backup's files and its state.
@@ -58,7 +58,7 @@ impl Model<'_> {
         self.config.event == Some(event) && matches!(self.disk.stage, Stage::Hidden { .. })
     }
 
-    /// Whether the user is waiting for a publication before starting the event, which would otherwise lose edits.
+    /// Whether the event is due but must wait until the user's edits are published, as it would otherwise lose them.
     pub fn is_waiting(&self) -> bool {
         let has_event = self.config.event.is_some_and(|event| event != Event::LostContent) && self.edits_max > 0;
         has_event && matches!(self.disk.stage, Stage::Before(_)) && 3 * self.disk.edits >= 2 * self.edits_max

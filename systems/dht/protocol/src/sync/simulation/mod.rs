@@ -40,7 +40,7 @@ enum Bug {
     Overwrites,
     /// The state is saved before the files are durable.
     SkipsFlush,
-    /// A file's stamp is trusted even if the file was written in the current clock tick.
+    /// A file's cached attributes are trusted even if the file was written in the current clock tick.
     TrustsTimestamps,
     /// A missing file counts as deleted although the previous scan could not see it.
     TrustsAbsence,
@@ -298,7 +298,7 @@ fn folders_converge(world: &World<'_, FolderSync>) -> Result<(), String> {
 }
 
 fn one_writer_has_no_conflict(world: &World<'_, FolderSync>) -> Result<(), String> {
-    // The other events restore old files by design, so the property does not apply to them.
+    // The other events deliberately restore old files, so this property does not apply to them.
     let applies = world.config.writers == 1 && world.config.event.is_none_or(|event| event == Event::LostContent);
     let Some(writer) = world.peer(1).filter(|_| applies) else { return Ok(()) };
     let is_old = |content: &Option<Id>| content.is_some_and(|content| writer.state.disk.superseded.contains(&content));

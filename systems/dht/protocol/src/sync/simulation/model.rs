@@ -98,8 +98,8 @@ impl Model<'_> {
                 self.disk.files.folder.entry(parent.into()).or_insert(directory);
             }
             let mut node = self.node(item);
-            // An in-place edit within one clock tick leaves the stamp unchanged. The model excludes edits made after
-            // the clock was set back to that tick, because no scan could detect them.
+            // An in-place edit within one clock tick leaves the file's attributes unchanged. This is not modeled after
+            // the clock has been set back to that tick, because no scan could detect such an edit.
             let is_same_tick = |stamp: &Stamp| stamp.changed == self.now && self.now == self.disk.latest;
             node.stamp = old.map(|old| old.stamp).filter(is_same_tick).unwrap_or(node.stamp);
             self.disk.files.folder.insert(path.into(), node);

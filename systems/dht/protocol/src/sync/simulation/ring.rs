@@ -63,7 +63,7 @@ impl Ring {
         self.contents.retain(|content| referenced.contains(content));
     }
 
-    /// Drops half of the content, once, to model unverified uploads.
+    /// Drops about half of the content, once per run, to model uploads that were never verified.
     pub fn lose_contents(&mut self, rng: &mut Rng) {
         if self.contents.len() >= 2 && !std::mem::replace(&mut self.has_lost_contents, true) {
             self.contents.retain(|_| rng.chance(0.5));

@@ -61,11 +61,10 @@ pub(super) enum Form {
     Short,
     /// The node's whole status.
     Full,
-    /// The node's port, then the hash, host and port of the node, its predecessor and its successor.
+    /// CSV: the node's port, followed by the hash, host and port of each of the node, its predecessor and successor.
     Csv,
 }
 
-/// A command typed at the prompt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Command {
     Help,

@@ -28,10 +28,9 @@ const PRINTED_MAX: usize = 64 << 10;
 /// An optional summary, which is printed with the command's duration.
 type CommandResult = anyhow::Result<Option<String>>;
 
-/// The state of a prompt.
 pub(super) struct Session {
     pub(super) nodes: Nodes,
-    /// A node of the ring that `FN` found.
+    /// A node of an existing ring, found by the `FN` command.
     entry: Option<Client>,
     here: Here,
     /// The key that was last written, read or looked up.
@@ -96,7 +95,7 @@ impl Session {
         Ok(None)
     }
 
-    /// Returns a client of this prompt's first live node, or else of the node that `FN` found.
+    /// Returns a client for this prompt's first live node, or else for the node found by the `FN` command.
     fn client(&mut self) -> anyhow::Result<Client> {
         let client = self.nodes.first().or(self.entry.as_ref()).cloned();
         client
@@ -120,7 +119,7 @@ impl Session {
         Ok(None)
     }
 
-    /// Returns the contact through which this prompt's first node joins, if `FN` found a ring.
+    /// Returns the contact through which this prompt's first node joins, if the `FN` command found a ring.
     fn entry_contact(&mut self) -> anyhow::Result<Option<Contact>> {
         let entry = self.entry.as_ref().filter(|_| self.nodes.count() == 0);
         Ok(entry.map(Client::about).transpose()?.map(|about| about.contact))

@@ -11,20 +11,20 @@ use crate::ring::Id;
 /// The minimum number of bytes uploaded between checkpoints. The interval grows with the checkpoint's size.
 const CHECKPOINT_BYTES: u64 = 16 << 20;
 
-/// The files and listings uploaded so far. A key protects them from garbage collection, so a retry can skip them.
+/// The files and listings uploaded so far. A ring key protects them from garbage collection, so a retry can skip them.
 pub(super) struct Checkpoint {
     key: String,
     done: Vec<Node>,
     /// The blocks that earlier checkpoints of this attempt have stored.
     written: BTreeSet<Id>,
-    /// The sent-bytes counter at the last checkpoint.
+    /// The number of bytes sent as of the last checkpoint.
     saved_at: u64,
     is_on_ring: bool,
 }
 
 impl Checkpoint {
-    /// Loads the checkpoint under `key`. It lists two trees: the serialized list of completed nodes, and a tree that
-    /// refers to those nodes.
+    /// Loads the checkpoint stored under `key`. Its value holds two roots: that of the serialized list of uploaded tree
+    /// nodes, and that of a tree that refers to those nodes.
     pub fn load(blocks: &mut Blocks, key: String) -> Result<Self, ClientError> {
         let value = values(blocks, &key)?.pop();
         let (mut done, is_on_ring) = (Vec::new(), value.is_some());

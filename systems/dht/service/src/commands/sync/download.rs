@@ -20,7 +20,7 @@ fn here(error: io::Error) -> ClientError {
     anyhow!("cannot download it: {error}").into()
 }
 
-/// Downloads files into their slots. Single-block files are fetched together.
+/// Downloads files into their staging slots. Single-block files are fetched together.
 pub(super) fn all(folder: &mut RealFolder, downloads: &[Download<'_>]) -> Result<Vec<Result<(), String>>, ClientError> {
     let is_on_ring = |download: &&Download<'_>| download.similar.is_none_or(|similar| similar == download.path);
     let roots = downloads.iter().filter(is_on_ring).filter_map(|download| download.file.content()).map(Node::from);

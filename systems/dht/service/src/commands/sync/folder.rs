@@ -25,7 +25,7 @@ use crate::ring::Id;
 
 /// The length of a node's key file.
 const KEY_BYTES: u64 = 32;
-/// The maximum total size of the files whose trees are cached. A tree takes about 1 % of its file's size.
+/// Maximum total size of the files whose block trees are cached. A tree takes about 1 % of its file's size.
 const TREES_OF_BYTES: u64 = 4 << 30;
 
 pub(super) struct RealFolder {
@@ -34,7 +34,7 @@ pub(super) struct RealFolder {
     pub blocks: Blocks,
     /// The paths that the last scan skipped, with the reasons.
     pub warnings: BTreeSet<(Path, String)>,
-    /// The trees of the large files read in this round, cached so that an upload need not chunk them again.
+    /// The block trees of the large files read in this round, cached so that an upload need not chunk them again.
     pub trees: BTreeMap<Id, Tree>,
     tree_bytes: u64,
     pub rules: Rules,
@@ -68,7 +68,7 @@ pub(super) fn rename_new(from: &std::path::Path, to: &std::path::Path) -> io::Re
     }
 }
 
-/// Whether something is mounted at a directory. A bind mount of the same disk has no device number of its own.
+/// Whether a directory is a mount point. Comparing device numbers would miss a bind mount of the same disk.
 fn is_mount_point(path: &std::path::Path) -> bool {
     #[cfg(target_os = "linux")]
     {

@@ -1,4 +1,4 @@
-//! A synchronized folder's hidden directory, which holds the lock, state file, slots, partial downloads and trash.
+//! A synchronized folder's hidden directory: its lock, state file, staging slots, partial downloads and trash.
 
 use std::fs::{self, File, OpenOptions, Permissions, TryLockError};
 use std::io::{self, ErrorKind};
@@ -30,7 +30,6 @@ struct Stored<S> {
     state: S,
 }
 
-/// The locked directory.
 pub(super) struct Metadata {
     directory: PathBuf,
     lock: File,
@@ -158,8 +157,8 @@ impl Metadata {
         Ok(())
     }
 
-    /// Returns the file system's current time, which may come from another machine. A stamp older than this is
-    /// guaranteed to change on the next edit.
+    /// Returns the file system's current time, which may come from another machine. The next edit of a file whose ctime
+    /// is earlier than this is guaranteed to change that ctime.
     pub fn now(&self) -> io::Result<i64> {
         // On tmpfs, memory-mapped writes do not update a file's timestamps.
         #[cfg(target_os = "linux")]

@@ -41,7 +41,7 @@ const POLL_EVERY: Duration = Duration::from_millis(500);
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 /// How often the trash is pruned while nothing is added to it.
 const PRUNE_EVERY: Duration = Duration::from_secs(3600);
-/// The trash is not pruned to free disk space while at least this many bytes are free.
+/// Once this many bytes are free on the disk, the trash is no longer pruned to make space.
 const FREE_BYTES: u64 = 1 << 30;
 
 /// `rumormill ring sync`.
@@ -202,7 +202,7 @@ impl Device {
         Ok(report)
     }
 
-    /// Prunes the trash to its age and size limits, and to keep 1 % of the disk free, up to [`FREE_BYTES`].
+    /// Prunes the trash to its age and size limits, and until 1 % of the disk (at most [`FREE_BYTES`]) is free.
     fn prune_trash(&mut self) -> std::io::Result<()> {
         let (trash, (age, size)) = (&self.folder.metadata.trash, self.trash_limits);
         let (free, disk) = trash.space()?;

@@ -12,10 +12,10 @@ use super::remote::Remote;
 use crate::commands::client::ClientError;
 use crate::ring::Id;
 
-/// The index is published before uploading a file that exceeds both this size and the total of all smaller files, so
-/// that a large file neither delays small ones nor uses up their quota.
+/// Before uploading a file that is larger than both this and all smaller files together, the device publishes its
+/// index, so that a large file neither delays small ones nor takes the quota that they need.
 const STAGE_BYTES: u64 = 256 << 10;
-/// The quota that uploads reserve for indexes and small edits, in bytes: a fixed amount, and an amount per path.
+/// Bytes of quota that large uploads leave free for indexes and small edits: `(fixed amount, amount per path)`.
 const RESERVE_BYTES: (u64, u64) = (128 << 10, 400);
 /// Up to this many bytes are uploaded without asking all nodes for their quotas.
 const UNCHECKED_BYTES: u64 = 16 << 10;
@@ -27,7 +27,7 @@ struct Publisher<'a> {
     remote: &'a mut Remote,
     folder: &'a mut RealFolder,
     state: &'a State,
-    /// The blocks that need no upload, because they are already referenced by a key or were already sent.
+    /// The blocks that need no upload, because a ring key already refers to them or they were already sent.
     stored: BTreeSet<Id>,
     checkpoint: Checkpoint,
     /// The bytes that may still be sent, if a node has a quota.
@@ -55,11 +55,11 @@ pub(super) fn publish(remote: &mut Remote, folder: &mut RealFolder, state: &Stat
     let reserve = RESERVE_BYTES.0 + RESERVE_BYTES.1 * wanted.len() as u64;
     let is_small = files.iter().map(|(_, content)| content.size).sum::<u64>() <= UNCHECKED_BYTES;
     let room = if is_small { None } else { folder.blocks.client.room()? };
-    // Small edits may use the reserve.
+    // Keep the reserve free, but never more than half of the remaining quota, so that small edits still fit.
     let room = room.map(|room| room.saturating_sub(reserve).max(room / 2));
     let mut publisher = Publisher { remote, folder, state, stored, checkpoint, room, problems: Vec::new() };
     match (publisher.upload_all(&files), files.last()) {
-        // The estimate of free space was too high. Requests overlap, so attribute the refusal to the largest file.
+        // The free space was overestimated. Uploads are pipelined, so attribute the refusal to the largest file.
         (Err(ClientError::Refused(why)), Some((path, _))) => publisher.problems.push(((*path).clone(), why)),
         (result, _) => result?,
     }

@@ -27,7 +27,7 @@ const REREADS_MAX: usize = 20;
 /// A device's index as stored on the ring.
 struct Published {
     device: u64,
-    /// The roots of the encoded index and of the tree of its contents.
+    /// The roots of the encoded index and of the tree that refers to the indexed content.
     roots: [Node; 2],
     index: Index,
     encoded: Source,

@@ -10,7 +10,7 @@ use super::tree::Node;
 use crate::commands::client::ClientError;
 use crate::ring::Id;
 
-/// Re-uploads content reported as missing. With `is_audit`, checks this device's index and all its published content.
+/// Re-uploads content reported as missing. If `is_audit` is set, also checks this device's whole index and its content.
 pub(super) fn repair(
     remote: &mut Remote,
     folder: &mut RealFolder,

@@ -16,10 +16,10 @@ use crate::ring::{BATCH_BLOCKS, Id};
 /// The approximate size of a request in bytes, and the maximum number of requests in flight.
 const BATCH_BYTES: usize = 1 << 20;
 const REQUESTS: usize = 6;
-/// The maximum depth of listings. Each level has at most half the nodes of the one below.
+/// The maximum depth of a block tree. Each level has at most half as many nodes as the one below.
 const LEVELS_MAX: usize = 40;
 
-/// Local bytes and their tree.
+/// A local file or buffer, with its block tree.
 pub(super) struct Source {
     pub tree: Tree,
     data: Data,
@@ -44,7 +44,7 @@ impl Source {
         Ok(Self { tree: Tree::read(&bytes[..])?, data: Data::Memory(bytes) })
     }
 
-    /// Creates a source with only listings, whose leaves are already on the ring.
+    /// Creates a source that holds only a tree's listings (inner nodes), because its leaves are already on the ring.
     pub const fn of_listings(tree: Tree) -> Self {
         Self { tree, data: Data::Memory(Vec::new()) }
     }
@@ -68,7 +68,7 @@ pub(super) struct Traffic {
     pub received: u64,
 }
 
-/// A client for the ring's blocks. [`ClientError::Here`] affects only one file; other errors affect the whole ring.
+/// Reads and writes the ring's blocks. [`ClientError::Here`] concerns one file; other errors concern the whole ring.
 pub(super) struct Blocks {
     pub client: Client,
     pub traffic: Traffic,
@@ -129,7 +129,7 @@ impl Blocks {
         Err(malformed().into())
     }
 
-    /// Writes chunks, from `source` if it has them and otherwise from the ring.
+    /// Writes `chunks` to `output`, reading them from `source` if it has them and otherwise from the ring.
     pub fn copy(
         &mut self,
         chunks: &[Node],
