@@ -43,7 +43,7 @@ fn the_corpus_matches_the_current_encodings() {
 }
 
 #[test]
-fn smoke_returns_the_input_that_caused_a_panic() {
+fn smoke_run_returns_the_input_that_caused_a_panic() {
     let fragile = |bytes: &[u8]| assert!(!bytes.contains(&0x80), "a planted bug");
     let target = Target { name: "planted", run: fragile };
     let input = smoke(target, &[b"hello".to_vec()], 1, 1_000_000).unwrap_err();

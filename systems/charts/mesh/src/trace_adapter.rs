@@ -360,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cause_seen_on_both_networks_is_emitted_once() {
+    fn a_message_reported_by_both_snoop_networks_is_emitted_once() {
         let mut fixture = Fixture::new();
         for (time, text) in [(1, "red->green"), (2, "green->red"), (3, "red->green")] {
             fixture.take(9, &line(Network::Trace, 9, &format!("[now] [east] e->GO() {text}"), Some(time)));

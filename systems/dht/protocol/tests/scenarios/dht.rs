@@ -102,7 +102,7 @@ fn the_loss_of_an_unreplicated_write_is_detected() {
 
 /// Malicious replicas can withhold a signed value but not alter it, whereas any attacker can replace an unsigned value.
 #[test]
-fn forgers_can_change_only_unsigned_values() {
+fn malicious_replicas_can_forge_only_unsigned_values() {
     let wrong = |signed: bool| {
         let world = World::new(3, 30).with("operations", 30).set("signed", Value::Flag(signed));
         let world = world.set("own", Value::Flag(true)).text("attack", "forge").set("attackers", Value::Number(0.2));

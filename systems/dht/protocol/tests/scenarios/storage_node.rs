@@ -46,7 +46,7 @@ fn wait(simulation: &mut Simulation<StorageNode>, nodes: &[u32], root: Id) -> u6
 }
 
 #[test]
-fn shared_content_survives_a_crash_of_the_original_seed() {
+fn shared_content_survives_a_crash_of_the_original_seeder() {
     for seed in seeds(1..=8) {
         let mut world = World::new(seed, NODES);
         world.plan.network.conditions.loss = if seed.is_multiple_of(2) { 0.03 } else { 0.0 };

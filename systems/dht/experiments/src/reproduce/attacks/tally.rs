@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_tally_ignores_attackers() {
+    fn measurements_exclude_attacker_nodes() {
         let mut tally = Tally::new(3, 2);
         let tell = |tally: &mut Tally, peer: u32, kind, name: &'static str, value, text: &str| {
             let mut event = Event::new(EventId::new(peer, 1), Instant::ZERO, PeerId(peer.into()), kind);

@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_seed_is_excluded_from_completion_times() {
+    fn the_seeder_is_excluded_from_completion_times() {
         let mut tally = Tally::default();
         for (peer, second) in [(1, 1), (2, 7), (3, 5)] {
             let at = Instant::from_nanos(second * 1_000_000_000);

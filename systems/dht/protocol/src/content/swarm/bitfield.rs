@@ -73,7 +73,7 @@ mod tests {
         }
 
         #[test]
-        fn fits_rejects_out_of_range_bits(count in 0..70_usize) {
+        fn validation_rejects_out_of_range_bits(count in 0..70_usize) {
             let mut bits = Bitfield::none(count + 1);
             bits.add(count as u32);
             prop_assert!(bits.fits(count + 1) && !bits.fits(count));

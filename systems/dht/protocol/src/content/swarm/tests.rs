@@ -226,7 +226,7 @@ fn dropping_content_keeps_blocks_shared_with_other_content() {
 }
 
 #[test]
-fn invalid_root_aborts_the_exchange() {
+fn an_invalid_merkle_tree_aborts_the_download() {
     // The branch declares full children, but the child is shorter.
     let (leaf, mut blocks) = built(Kind::File, b"short");
     let length = 2 * crate::content::DATA_MAX as u64;
