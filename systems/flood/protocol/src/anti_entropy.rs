@@ -153,7 +153,7 @@ impl Flood {
     }
 }
 
-/// Returns the entries of the authors `low` to `high`.
+/// Returns the received sequence numbers of each author from `low` to `high`.
 fn within(held: &Held, low: PeerId, high: PeerId) -> &[Author] {
     let authors = held.authors();
     let first = authors.partition_point(|held| held.author < low);

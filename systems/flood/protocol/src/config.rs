@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use rumormill_core::{ParameterError, Parameters, Value};
 
-/// Up to this many peers, messages are signed and durable by default.
+/// In a flood of at most this many peers, messages are signed and durable by default.
 const SMALL: u32 = 1_000;
 
 /// Configuration shared by all members.

@@ -83,7 +83,7 @@ impl Held {
         fresh
     }
 
-    /// Returns the entries of all authors, in ascending order.
+    /// Returns the received sequence numbers of each author, in ascending order of author.
     pub(super) fn authors(&self) -> &[Author] {
         match &self.many {
             Some(many) => &many.authors,

@@ -27,7 +27,7 @@ pub use deprecated::*;
 pub use id_set::Held;
 pub use message::{Item, ItemId, Message};
 
-/// The name of the progress target, which counts the messages that a peer has.
+/// The name of the progress target that counts the messages a peer has received or created.
 pub const TARGET: &str = "messages";
 
 /// A member of a flood.
@@ -181,7 +181,7 @@ impl Flood {
         }
     }
 
-    /// Receives messages without content, which large simulations use.
+    /// Handles unsigned messages, which consist only of an id and are used in large simulations.
     fn receive_bare(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ids: &[ItemId]) {
         if cx.config.signed {
             cx.indicate(Indication::Misbehaved {
@@ -281,7 +281,6 @@ impl Flood {
         }
     }
 
-    /// Restores the messages from the disk.
     fn recover(&mut self, cx: &mut Context<'_, Self>) {
         if !cx.config.durable {
             return;

@@ -13,7 +13,7 @@ use super::message::MembershipUpdate;
 pub(super) struct DisseminationQueue {
     #[serde(rename = "news")]
     updates: BTreeMap<PeerId, QueuedUpdate>,
-    /// The sending order, as (transmissions so far, newest first, subject).
+    /// The queue order: fewest transmissions first, then newest first. The last element is the peer that was updated.
     #[serde(rename = "turns")]
     order: BTreeSet<(u32, Reverse<u64>, PeerId)>,
     /// The sequence number of the latest update.

@@ -43,7 +43,7 @@ impl Membership {
         for peer in next {
             self.send(cx, peer, Body::Heartbeat { again: true });
         }
-        // Updates would take linear time to travel along the ring, so also gossip to a random member.
+        // Heartbeats alone would spread updates around the ring in linear time, so also gossip to a random member.
         if let Some(peer) = cx.rng.choose(self.order.all()).copied() {
             self.send(cx, peer, Body::Gossip);
         }

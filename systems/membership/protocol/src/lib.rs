@@ -86,7 +86,7 @@ pub struct Membership {
     contacts: Vec<PeerId>,
     /// Number of full states sent in this period.
     states: u32,
-    /// Until this time the member counts as new: it syncs with its contacts and does not gossip the state it receives.
+    /// Until this time, the member counts as new: it syncs only with its contacts and does not gossip received state.
     fresh_until: Instant,
 }
 
@@ -224,8 +224,8 @@ impl Protocol for Membership {
             Body::Heartbeat { again } => self.heartbeat(cx, from, again),
             Body::Gossip => {}
         }
-        // Notify a sender that is listed as failed or left, so that it can refute the claim. These message kinds have
-        // no reply on which to piggyback the update.
+        // Heartbeats, acks and nacks get no reply that could carry an update. If their sender is listed as failed or
+        // left, send it a separate message so that it can refute the claim.
         let is_silent = matches!(message.body, Body::Heartbeat { .. } | Body::Ack { .. } | Body::Nack { .. });
         if is_silent && self.table.get(from).is_some_and(|state| !state.status.is_live()) {
             self.send(cx, from, Body::Gossip);

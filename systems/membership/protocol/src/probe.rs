@@ -78,7 +78,7 @@ impl Membership {
         }
     }
 
-    /// Handles an ack for this member's probe, or forwards one for an indirect ping.
+    /// Handles an ack: completes this member's own probe, or relays the ack to the sender of a ping-req.
     pub(super) fn on_ack(&mut self, cx: Cx<'_, '_>, from: PeerId, number: u32, of: PeerId) {
         let is_answer =
             |probe: &Probe| probe.number == number && probe.target == of && (from == of || probe.asked.contains(&from));

@@ -24,7 +24,7 @@ impl ProbeOrder {
 
     pub(super) fn remove(&mut self, peer: PeerId) {
         let Some(position) = self.order.iter().position(|&other| other == peer) else { return };
-        // Members may be reordered, as long as probed ones stay before `next` and unprobed ones do not.
+        // Removal may reorder members, but must not move any other member between the probed and unprobed parts.
         if position < self.next {
             self.next -= 1;
             self.order.swap(position, self.next);

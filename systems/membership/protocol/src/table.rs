@@ -58,7 +58,6 @@ impl Table {
         true
     }
 
-    /// Returns the number of current members.
     pub(super) fn live(&self) -> usize {
         self.peers.len() - self.gone.len()
     }

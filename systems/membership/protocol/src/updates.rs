@@ -6,8 +6,8 @@ use super::local_health::HealthEvent;
 use super::suspicion::Suspicion;
 use super::{Body, Cx, Indication, MemberState, Membership, MembershipUpdate, Stage, Status, Timer};
 
-/// The maximum number of live members to notify when a state page lists them as failed. Members that have refuted the
-/// claim do not count toward this limit, so later exchanges reach the rest.
+/// The maximum number of live members that are told per state page that it lists them as failed. Members that have
+/// already refuted the claim are not counted, so later exchanges notify the remaining ones.
 const NOTIFIED_MAX: usize = 64;
 
 impl Membership {
@@ -47,8 +47,8 @@ impl Membership {
     }
 
     /// Merges a page of a peer's full state, which may be stale or come from the other side of a partition. Unknown
-    /// peers that failed or left are ignored. A live member that the page lists as failed is only notified, so that it
-    /// can refute that; if it really has failed, this member's own detector will notice.
+    /// peers that failed or left are ignored. If the page lists a live member as failed, the claim is not applied but
+    /// sent to that member to refute. A real failure is found by the local failure detector.
     pub(super) fn handle_state_update(&mut self, cx: Cx<'_, '_>, from: PeerId, page: Vec<MembershipUpdate>) {
         let mut notified = 0;
         for update in page {

@@ -1,4 +1,4 @@
-//! The lab's HTTP route for a tracker: the overlay's nodes and links, truncated to what the page can show.
+//! The lab's HTTP route for a tracker. It returns the overlay's nodes and links, truncated to what the UI can display.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,11 +21,11 @@ pub(crate) fn routes() -> Router<Arc<Client>> {
     Router::new().route("/trackers/{address}", get(one))
 }
 
-/// Maximum numbers of nodes and of links sent to the page.
+/// Maximum numbers of nodes and of links sent to the lab's UI.
 const NODES_MAX: usize = 1_000;
 const LINKS_MAX: usize = 10_000;
 
-/// Maximum numbers of events and of removed nodes sent to the page. The most recent are kept.
+/// Maximum numbers of events and of removed nodes sent to the lab's UI. The most recent are kept.
 const EVENTS_MAX: usize = 400;
 const GONE_MAX: usize = 100;
 
@@ -58,7 +58,7 @@ struct Link {
     cost_ms: f64,
 }
 
-/// An overlay as it is sent to the page.
+/// An overlay as it is sent to the lab's UI.
 #[derive(Debug, Serialize)]
 struct OverlayView {
     /// The numbers of nodes, suspects and links before truncation.
@@ -135,7 +135,7 @@ impl Overlay {
         }
     }
 
-    /// Merges all nodes' events, newest first. Omits updates, because `silent_s` already shows the latest one.
+    /// Merges all nodes' events, newest first. Omits link updates, because `silent_s` shows when the last one arrived.
     fn log(&mut self) -> Vec<LogEntry> {
         let living = self.nodes.iter_mut().map(|member| (&member.node, &mut member.events));
         let all = living.chain(self.gone.iter_mut().map(|(node, _, events)| (&*node, events)));

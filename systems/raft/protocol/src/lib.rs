@@ -77,7 +77,7 @@ pub struct Raft<C> {
     commit: u64,
     state: State,
     leader: Option<Member>,
-    /// The time of the last leader contact, or of startup. Votes are refused for one minimum election timeout after it.
+    /// When this peer started or last heard from a leader. It grants no votes for one minimum election timeout.
     heard_at: Instant,
     /// The current randomized election timeout.
     election_timeout: Duration,
@@ -201,7 +201,7 @@ impl<C: Command> Protocol for Raft<C> {
             Err(persistent_state::Unreadable) if cx.neighbors.is_empty() => {
                 return cx.halt("the Raft log cannot be decoded, and no other peer has a copy; restore a backup");
             }
-            // This member's votes and acknowledged entries are unknown, as if it had lost its disk.
+            // This member no longer knows its votes and acknowledged entries, so treat this as a disk loss.
             Err(persistent_state::Unreadable) => {
                 cx.warn("the Raft log cannot be decoded; it is set aside, and this peer rejoins as a new member");
                 Stored::<C>::set_aside(cx);

@@ -127,8 +127,8 @@ impl<C: Command> Log<C> {
         fitting.map(|slot| slot.entry.clone()).collect()
     }
 
-    /// Returns the last index up to `index` whose term is at most `term`. This is an upper bound on the common prefix
-    /// with any log that has `term` at `index`.
+    /// Returns the highest index, at most `index`, whose entry has a term of at most `term`. Beyond that index, this
+    /// log cannot match any log that has `term` at `index`.
     pub fn last_up_to(&self, index: u64, term: u64) -> u64 {
         let mut index = index.min(self.last_index());
         while index > self.snapshot.index && self.term_at(index).is_some_and(|here| here > term) {
@@ -176,8 +176,8 @@ impl<C: Command> Log<C> {
     /// Installs another member's snapshot metadata. Later entries are kept if the log has the snapshot's last entry.
     pub fn install(&mut self, cx: &mut Context<'_, Raft<C>>, snapshot: SnapshotMetadata) {
         if self.term_at(snapshot.index) != Some(snapshot.term) {
-            // Entries from here on are uncommitted. Earlier ones may be committed, so they are deleted only after the
-            // metadata is written.
+            // Entries from the snapshot's index on are uncommitted, so they can be deleted now. Earlier ones may be
+            // committed, so they are deleted only after the metadata is written.
             self.truncate(cx, snapshot.index);
         }
         self.replace(cx, snapshot);

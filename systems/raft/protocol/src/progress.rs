@@ -88,7 +88,7 @@ impl Progress {
         }
     }
 
-    /// Records a response to a message of this round.
+    /// Records a response to a message sent in heartbeat round `round`.
     pub fn record_response(&mut self, round: u64, now: Instant) {
         self.round = self.round.max(round);
         self.heard_at = now;
@@ -102,7 +102,7 @@ impl Progress {
         while self.in_flight.front().is_some_and(|&last| last <= index) {
             self.in_flight.pop_front();
         }
-        // A response to an earlier message does not answer the current probe.
+        // Start pipelining only if this responds to the current probe, not to an earlier message.
         if index + 1 >= self.next {
             self.next = index + 1;
             self.mode = Mode::Stream;

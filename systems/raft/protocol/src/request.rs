@@ -74,8 +74,8 @@ impl Change {
 /// An event that a member reports to the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Indication<C> {
-    /// A command was committed; every member sees it at the same index. Commands are reported in order, once per start:
-    /// a restart repeats those after the last compaction, so persist `index` with the applied state.
+    /// A command was committed. Every member sees it at the same index, and commands are reported in order. After a
+    /// restart, those since the last compaction are reported again, so persist `index` with the applied state.
     Committed {
         /// Its log index. Entries without a command leave gaps.
         index: u64,

@@ -117,7 +117,7 @@ impl<C: Command> Raft<C> {
                 term = term.saturating_add(1_000 + cx.rng.below(1_000));
                 guard.until = cx.now + cx.config.timeout * WAIT_TIMEOUTS;
             }
-            // This member may have voted in that term already.
+            // This member may already have voted in `term`, so record a vote for itself to rule out a second one.
             if term > self.vote.term || self.vote.candidate.is_none() {
                 let is_new = term > self.vote.term;
                 self.begin_term(cx, term, Some(self.me(cx.me)));

@@ -67,7 +67,7 @@ pub struct Status {
     pub fenced: bool,
     /// Whether the replica's lease has expired: it refuses calls because it may have been evicted.
     pub out_of_touch: bool,
-    /// Whether the replica is briefly stopped for a barrier, which orders an immediate call.
+    /// Whether the replica has briefly paused its calls for the global barrier that an immediate call requires.
     pub stopped: bool,
     /// The primary, which orders forced updates, as known to this peer.
     pub primary: Option<PeerId>,

@@ -24,7 +24,7 @@ impl<T: Serialize + DeserializeOwned + Clone + Debug + PartialEq + Send + Sync +
 ///
 /// The state is divided into parts, each with a key, so that only the parts that changed have to be written.
 pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'static {
-    /// Example commands and their descriptions, for the lab's request box.
+    /// Example commands and their descriptions, which the lab's UI suggests when a user types a request.
     const REQUESTS: &'static [(&'static str, &'static str)] = &[];
 
     /// An operation that changes the state.

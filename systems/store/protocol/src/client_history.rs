@@ -9,7 +9,7 @@ use rumormill_core::property::World;
 use super::retired_incarnations::RetiredIncarnations;
 use super::{CallId, Entry, Executed, HlcTimestamp, Op, Order, Replica, Slot, Store, Timestamp, Workload};
 
-/// The session ID bit that marks each replica's final reads. It is never set for a client.
+/// The session ID bit of the extra sessions that read each replica's final state. It is never set for a client.
 const SURVEY: u64 = 1 << 60;
 
 /// Returns the history of the clients' calls, the replicas' executions and their final states, together with each
@@ -57,14 +57,14 @@ pub(super) fn failure<A: Workload>(world: &World<'_, Store<A>>) -> Option<String
 struct Writer<'a, A: Workload> {
     /// The front ends' history entries, sorted by session.
     entries: Vec<&'a Entry<A>>,
-    /// Retired incarnations, which labels represent by a single count.
+    /// The retired incarnations. A label stores only their count instead of a vector-clock entry for each.
     ended: RetiredIncarnations,
     /// The index of each update stream in the checkers' labels.
     slots: BTreeMap<Slot, usize>,
     /// Each update's HLC time, which resolves concurrent writes. Times are taken from the replicas, so that unanswered
     /// calls are covered too. The primary assigns increasing times to ordered updates.
     times: BTreeMap<CallId, u64>,
-    /// The operation of each call.
+    /// The ID of the history operation that represents each call.
     calls: BTreeMap<CallId, OperationId>,
     /// The latest time in the history so far.
     last: Instant,
@@ -145,7 +145,7 @@ impl<'a, A: Workload> Writer<'a, A> {
         Label(counts)
     }
 
-    /// Adds a replica's execution steps and digest.
+    /// Adds the sequence of updates that a replica executed, and its state digest, to the history.
     fn write_replica(&mut self, number: u64, replica: &Replica<A>, is_member: bool, now: u64) {
         let id = |HlcTimestamp { call, .. }: &HlcTimestamp| {
             // A call that no client made gets an unknown operation id, which a checker then reports.

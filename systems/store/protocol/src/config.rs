@@ -27,7 +27,7 @@ pub struct Config {
     pub gossip_every: Duration,
     /// Number of new updates that triggers gossip before the next round.
     pub gossip_after: usize,
-    /// Bytes of updates that trigger a checkpoint. If the state is larger, its size is used instead.
+    /// The number of bytes of updates between checkpoints. If the state is larger than this, its size is the threshold.
     pub checkpoint_after: u64,
     /// Deduplication window δ: older calls are refused, so that replicas can forget executed calls.
     pub delta: Duration,
@@ -88,7 +88,7 @@ pub enum InjectedBug {
     NoPrev,
     /// There is no call table, so duplicates are executed again.
     NoCallTable,
-    /// A retry of a call that has left the log is answered with the replica timestamp.
+    /// A retry whose record has been truncated is answered with the replica timestamp instead of the value timestamp.
     AnswersReplicaTimestamp,
     /// The timestamp of a duplicate record is not merged into the value timestamp.
     DuplicateNotMerged,

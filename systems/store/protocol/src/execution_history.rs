@@ -14,7 +14,7 @@ pub enum Executed {
 }
 
 impl Executed {
-    /// Returns the updates of this step.
+    /// Returns the updates that this event added to the state.
     #[must_use]
     pub fn updates(&self) -> &[HlcTimestamp] {
         match self {
@@ -24,7 +24,7 @@ impl Executed {
     }
 }
 
-/// The steps that produced a replica's state. Its length is bounded by the synthetic load.
+/// The executions and snapshot installations that produced a replica's state. The synthetic load bounds their number.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct ExecutionHistory {
     is_kept: bool,
@@ -32,12 +32,12 @@ pub struct ExecutionHistory {
 }
 
 impl ExecutionHistory {
-    /// Creates a history from these steps. Further steps are recorded only if `is_kept` is set.
+    /// Creates a history from these events. Further events are recorded only if `is_kept` is set.
     pub(super) fn of(is_kept: bool, steps: Vec<Executed>) -> Self {
         Self { is_kept, steps }
     }
 
-    /// Returns the steps, oldest first.
+    /// Returns the recorded events, oldest first.
     #[must_use]
     pub fn steps(&self) -> &[Executed] {
         &self.steps

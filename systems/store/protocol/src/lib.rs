@@ -87,7 +87,7 @@ pub enum Timer {
 }
 
 impl<A: Application> Store<A> {
-    /// Creates the peer for this seat, in its state before boot.
+    /// Creates the replica or front end with the peer number in `seat`, in its state before boot.
     #[must_use]
     pub fn new(config: &Config, seat: Seat) -> Self {
         let is_front_end = (config.replicas + 1..=config.replicas + config.front_ends).contains(&seat.peerid);

@@ -123,7 +123,8 @@ pub struct Calls<A: Application> {
     pub calls: Vec<Call<A>>,
     /// Acknowledgements: the front end will not resend these sessions' updates up to these call numbers.
     pub finished: Vec<CallId>,
-    /// Membership version known to the front end ([`Replicas::version`]). A replica with a later one sends its list.
+    /// The front end's membership version ([`Replicas::version`]). A replica replies with its membership if it is
+    /// newer.
     pub knows: u64,
 }
 
@@ -235,7 +236,7 @@ pub enum Refusal {
     /// The call depends on updates that no replica knows.
     #[error("the request depends on updates that no replica knows; is the session token from this store?")]
     Unknown,
-    /// Stale timestamp: an immediate call was ordered at this time, so the update must be retried with a later one.
+    /// Stale timestamp. Holds the HLC time of the last barrier; the update must be retried with a later time.
     #[error("the request's timestamp precedes an immediate call that it follows; retry with a new timestamp")]
     Past(u64),
     /// The call needs a response from this replica, which is unresponsive.
@@ -292,8 +293,8 @@ pub struct Gossip<A: Application> {
     pub held: Timestamp,
     /// The sender's value timestamp.
     pub value: Timestamp,
-    /// Low watermark: the sender accepts no more updates with an earlier time, and its own entry in `held` covers all
-    /// that it accepted.
+    /// Low watermark: the sender accepts no more updates with an earlier time. `held` includes every update that the
+    /// sender has accepted so far.
     #[doc(alias = "low_watermark")]
     pub floor: u64,
     /// The greatest HLC time that the sender has seen.

@@ -8,7 +8,7 @@ use rumormill_core::{Instant, ParameterError, Parameters};
 use super::{Ack, Change, Config, InjectedBug, Load};
 use rumormill_raft_protocol as raft;
 
-/// Maximum number of replicas, and of spares. Each needs a vector-clock entry, and restarts need more.
+/// Maximum number of replicas, and of spares. Each takes one vector-clock entry, and every restart adds another.
 const MAX_REPLICAS: u64 = 64;
 
 /// The default election timeout of the consensus group.
@@ -60,7 +60,7 @@ impl Config {
 /// Returns the Raft configuration for this minimum election timeout.
 #[must_use]
 pub fn consensus_config(timeout: Duration) -> raft::Config {
-    // One entry may hold all updates of a barrier.
+    // The limit is large because a single Raft entry may hold all updates of a barrier.
     raft::Config { batch_bytes: 3 << 19, ..raft::Config::new(timeout) }
 }
 

@@ -18,7 +18,7 @@ pub(super) enum Command {
     Lookup(Key),
     /// Counts the nodes.
     Size,
-    /// Joins the network that was found.
+    /// Joins the network that `FindPeer` discovered.
     Join,
     Leave,
     Write {

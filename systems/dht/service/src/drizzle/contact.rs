@@ -14,9 +14,9 @@ pub(super) const HOST_BYTES_MAX: usize = 253;
 pub struct Contact {
     /// The host that the node advertises. Its exact spelling matters, because it is hashed.
     pub host: Arc<str>,
-    /// Its peer port.
+    /// The port on which the node listens for other nodes.
     pub port: u16,
-    /// Its identifier: the hash of host and port.
+    /// The node's ring identifier: the hash of its host and port.
     pub id: Id,
 }
 

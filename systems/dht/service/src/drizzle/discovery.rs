@@ -25,7 +25,7 @@ impl Peer {
         Contact::read(host, port).filter(|node| self.trusts(node))
     }
 
-    /// Finds the first node on a host, and remembers it as the entry point for a join.
+    /// Finds the first node on a host, and remembers it as the bootstrap node for a later join.
     pub async fn find_entry(&self, host: &str) -> Result<Contact, DrizzleError> {
         let entry = self.find(host).await.into_iter().next().ok_or_else(|| {
             DrizzleError::NoNetwork(format!("{host}, ports {} to {}", self.scan.start(), self.scan.end()))

@@ -65,12 +65,12 @@ impl Key {
         fits.then(|| Self(text.into()))
     }
 
-    /// Whether this is a complete hash.
+    /// Whether the key is a full-length hash rather than arbitrary text.
     pub(super) fn is_hash(&self) -> bool {
         self.0.len() == DIGITS && self.0.bytes().all(|byte| byte.is_ascii_hexdigit())
     }
 
-    /// Whether this is the hash of `value`.
+    /// Whether this key is the hash of `value`.
     pub(super) fn is_of(&self, value: &str) -> bool {
         self.0.len() == DIGITS && *self == Self::of(value)
     }

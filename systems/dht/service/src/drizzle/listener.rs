@@ -35,7 +35,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The response to an invalid message.
 const UNKNOWN: &str = "CMD NOT FOUND";
 
-/// The connections that await their message, in order of arrival.
+/// Connections whose request has not been received yet, oldest first.
 type PendingConnections = Rc<RefCell<BTreeMap<u64, AbortHandle>>>;
 
 /// Serves connections for as long as it is polled. If `answer` returns `None`, the connection is simply closed.

@@ -49,7 +49,7 @@ impl Peer {
                         return (pred, succ);
                     }
                 }
-                // The ring still lists a previous node at this address, whose failure only Rumormill nodes detect.
+                // The ring still lists a crashed node at this address. BitDrizzle nodes never detect such a crash.
                 Ok(_) if tries >= ATTEMPTS_MAX => {
                     if let Some(neighbors) = self.find_former_neighbors(entry).await {
                         return neighbors;
@@ -81,7 +81,7 @@ impl Peer {
     pub async fn insert(self: &Rc<Self>, new: Contact) -> Option<Contact> {
         let me = self.me();
         if new == me {
-            // A stabilizing node only wants to know the predecessor: see `stabilization.rs`.
+            // A node is never really inserted before itself: stabilization sends this to query the predecessor.
             return Some(self.ring().pred().clone());
         }
         if !self.trusts(&new) {
@@ -116,8 +116,8 @@ impl Peer {
         None
     }
 
-    /// Forwards an insertion when another node has joined between `new` and this node since the lookup. `new` assumes
-    /// that this node is its successor, so it is sent a correction afterwards.
+    /// Forwards an insertion if another node has joined between `new` and this node since the lookup. `new` still
+    /// assumes that this node is its successor, so it is then told its real successor.
     async fn forward_insert(self: &Rc<Self>, new: Contact) -> Option<Contact> {
         let succ = self.owner(&new.id.into()).await.ok()?;
         let pred = self.ask_node(&succ, &Message::Insert(new.clone())).await.ok()?;

@@ -58,7 +58,7 @@ impl<T> Parsed<T> {
 pub(super) enum Message {
     /// Requests the receiver's address.
     FindPeer,
-    /// Requests the next hop for a key. The owner names itself.
+    /// Requests the next hop for a key. The key's owner responds with its own address.
     Lookup(Key),
     /// Inserts a node as the receiver's predecessor. The response names the previous one.
     Insert(Contact),
@@ -69,7 +69,7 @@ pub(super) enum Message {
     /// Stores a value.
     Write {
         key: Key,
-        /// The value. `0` deletes, except under its own hash.
+        /// The value. Writing `0` deletes the key, unless the key is the hash of `0`.
         value: String,
         /// Tells the receiver not to replicate the value, because the sender will. BitDrizzle ignores this marker.
         only_keep: bool,
@@ -90,7 +90,7 @@ impl Message {
             Self::UpdatePred(node) => named("UPDATE_PRED", node),
             Self::UpdateSucc(node) => named("UPDATE_SUCC", node),
             Self::Write { key, value, only_keep } => {
-                // The writer's port is otherwise unused, and no node has port 0, so 0 can serve as the marker.
+                // Encode `only_keep` as sender port 0. Receivers do not use this port, and no node has port 0.
                 let port = if *only_keep { 0 } else { *port };
                 format!("WRITE_DATA|{key}|{value}|{host}|{port}")
             }

@@ -39,7 +39,7 @@ pub(super) struct Peer {
     pub wake_stabilization: Notify,
     /// Notified when the node has joined.
     joined_signal: Notify,
-    /// The discovered entry point for a join, if any.
+    /// The bootstrap node that discovery found, if any.
     pub entry: RefCell<Option<Contact>>,
     /// Nodes that ignored a write containing `|`, and so are presumed to be BitDrizzle nodes, which cannot store it.
     pipe_intolerant: RefCell<BTreeSet<Id>>,
@@ -70,7 +70,6 @@ impl Peer {
         Ref::map(self.state.borrow(), State::ring)
     }
 
-    /// Reads or changes the state atomically.
     pub fn with<T>(&self, serve_read: impl FnOnce(&mut State) -> T) -> T {
         serve_read(&mut self.state.borrow_mut())
     }
@@ -140,7 +139,7 @@ impl Peer {
     pub async fn owner(&self, key: &Key) -> Result<Contact, DrizzleError> {
         let found = async {
             loop {
-                // A node that has not joined yet starts the lookup at its entry point.
+                // A node that has not joined yet starts the lookup at its bootstrap node.
                 let entry = self.entry.borrow().clone().filter(|_| self.ring().is_alone());
                 match self.owner_from(entry.unwrap_or_else(|| self.me()), key).await {
                     Ok(owner) => return owner,
@@ -154,7 +153,7 @@ impl Peer {
         timeout(OPERATION_TIMEOUT, found).await.map_err(|_| DrizzleError::Unanswered(key.clone()))
     }
 
-    /// Follows the next hops from `start` until a node names itself as the key's owner.
+    /// Follows next hops from `start` until a node responds that it owns the key.
     pub async fn owner_from(&self, start: Contact, key: &Key) -> Result<Contact, ExchangeError> {
         let (me, mut at) = (self.me(), start);
         for _ in 0..MEMBERS_MAX {

@@ -29,7 +29,6 @@ pub(super) struct Ring {
 }
 
 impl Ring {
-    /// Creates a single-node ring.
     pub fn new(me: Contact) -> Self {
         Self { pred: me.clone(), succ: me.clone(), me, phase: Phase::In, members: Vec::new() }
     }
@@ -70,7 +69,7 @@ impl Ring {
         if is_node && !self.owns(place) { &self.succ } else { self.toward(key) }
     }
 
-    /// Completes a join between these neighbors. Updates received in the meantime are newer, and are kept.
+    /// Completes a join with `pred` and `succ` as neighbors, but keeps any neighbor that was set during the join.
     pub fn join(&mut self, pred: Contact, succ: Contact) {
         self.phase = Phase::In;
         if self.succ == self.me {

@@ -15,7 +15,7 @@ use super::message::{Message, UPDATED_PRED, UPDATED_SUCC};
 use super::peer::{PAUSE, Peer};
 use super::ring::{MEMBERS_MAX, Phase, Ring};
 
-/// The pause between rounds. It grows with the ring, so that each node's request rate stays constant.
+/// The pause between stabilization rounds. It is scaled by the ring's size to keep each node's request rate constant.
 const ROUND_PAUSE: Duration = Duration::from_secs(1);
 
 /// The number of members that add one [`ROUND_PAUSE`] to the pause between rounds.
@@ -38,7 +38,7 @@ impl Peer {
                 let known = self.ring().known().to_vec();
                 self.round().await;
                 let _ = timeout(REPLICATION_TIMEOUT, self.replicate_all()).await;
-                // On a busy machine, all the others may have been wrongly presumed dead.
+                // If no member is left, keep probing them: on a busy machine they may have been wrongly declared dead.
                 lost = if self.ring().is_alone() { known.into() } else { VecDeque::new() };
             } else if self.ring().phase == Phase::In {
                 self.try_rejoin(&mut lost).await;
@@ -69,7 +69,7 @@ impl Peer {
     /// order, or `None` if a repair failed.
     pub async fn round(&self) -> Option<Vec<Contact>> {
         let (me, mut last, mut others) = (self.me(), self.me(), Vec::new());
-        // `reported` is the successor according to `last`; `at` is the expected successor.
+        // `reported` is the successor that `last` reported. `at` is the node that should be its successor.
         let mut reported = self.ring().succ().clone();
         let mut at = reported.clone();
         while at != me && at.id.is_within(last.id, me.id) {
@@ -153,7 +153,7 @@ impl Peer {
         if pred == last && reported == me {
             return true;
         }
-        // A concurrent join or leave needs no repair, so check again after a pause.
+        // The mismatch may be due to a concurrent join or leave, so check again after a pause before repairing it.
         sleep(PAUSE).await;
         if *self.ring().pred() != pred || self.succ_of(&last).await != Some(reported) {
             return false;

@@ -23,7 +23,7 @@ pub(super) struct State {
     ring: Ring,
     values: BTreeMap<Key, Arc<str>>,
     unreplicated: BTreeSet<Key>,
-    /// The keys that this node was no longer responsible for at the end of the last round.
+    /// The keys that neither this node nor its predecessor owned at the end of the last stabilization round.
     surplus: BTreeSet<Key>,
     bytes: usize,
     bytes_max: usize,
@@ -40,7 +40,7 @@ impl State {
         &self.ring
     }
 
-    /// Changes the routing state, and marks the keys whose replicas have changed.
+    /// Changes the routing state, and marks a key as unreplicated if the nodes that should store it have changed.
     pub fn change(&mut self, change: impl FnOnce(&mut Ring)) {
         let (me, pred, succ) = (self.ring.me.id, self.ring.pred().id, self.ring.succ().id);
         change(&mut self.ring);
@@ -92,7 +92,7 @@ impl State {
         }
     }
 
-    /// Records that a value was replicated. If it has changed meanwhile, the key stays marked.
+    /// Records that a value was replicated. If the value has changed meanwhile, the key stays unreplicated.
     pub fn mark_replicated(&mut self, key: &Key, value: &Arc<str>) {
         if self.values.get(key).is_some_and(|now| Arc::ptr_eq(now, value)) {
             self.unreplicated.remove(key);

@@ -35,7 +35,7 @@ impl Found {
     /// Parses the response to a read.
     pub(super) fn answered(key: &Key, answer: String) -> Self {
         match &*answer {
-            // Under its own hash, each of these markers is an ordinary value.
+            // If the key is the hash of the response, the response is the value, even if it looks like a marker.
             _ if key.is_of(&answer) => Self::Value(answer),
             MISSING => Self::Missing,
             DELETED => Self::Deleted,
@@ -138,7 +138,7 @@ impl Peer {
     async fn read_at(&self, node: &Contact, key: &Key) -> Option<Found> {
         match self.ask(node, &Message::Read(key.clone())).await {
             Ok(answer) => Some(Found::answered(key, answer)),
-            // An empty value is indistinguishable from no response; a missing key gets an explicit reply.
+            // An empty value arrives as an empty response. A missing key would have got an explicit reply.
             Err(super::exchange::ExchangeError::Silent) if key.is_of("") => Some(Found::Value(String::new())),
             Err(_) => None,
         }
@@ -157,7 +157,7 @@ impl Peer {
         Ok(())
     }
 
-    /// Replicates a marked key to the successor or the owner, and returns whether that succeeded.
+    /// Copies an unreplicated key to its owner, or to the successor if this node owns it. Returns true on success.
     async fn replicate(&self, key: &Key) -> bool {
         let (me, succ) = (self.me(), self.ring().succ().clone());
         let to = if self.ring().owns(key.place()) { Ok(succ) } else { self.owner_from(me.clone(), key).await };
@@ -173,7 +173,7 @@ impl Peer {
         transferred.is_some()
     }
 
-    /// Makes one attempt to replicate each marked key.
+    /// Makes one attempt to replicate each unreplicated key.
     pub async fn replicate_all(&self) {
         let keys = self.with(|state| state.unreplicated());
         let replicate = async |key| {

@@ -29,7 +29,7 @@ pub enum Access {
     /// Any node. If the folder has a capability chain, the ring stays closed.
     #[default]
     Open,
-    /// The nodes that this one invites, directly or indirectly.
+    /// Only nodes that this node has invited, directly or through other invited nodes.
     Closed,
     /// Members of the closed ring that issued this invitation.
     Invited(Box<Invitation>),

@@ -37,7 +37,7 @@ pub struct Writing {
     resumes: Option<Arc<Resumes>>,
 }
 
-/// Tracks a resumed upload by counting already stored blocks until the first missing block.
+/// Counts the leading blocks of an upload that are already stored, which shows how much an earlier attempt wrote.
 struct Resumes {
     yes: AtomicBool,
     found: AtomicU64,

@@ -28,16 +28,16 @@ use rumormill_service::{known, node};
 /// The protocol name by which nodes recognize each other. The number is the wire version.
 const PROTOCOL: &str = "ring 2";
 
-/// The message version. Version 1 did not propagate coverage: the ranges for which a node has every key.
+/// The version of the message format. Version 1 lacks coverage, the key ranges for which a node has all data.
 const VERSION: u8 = 2;
 
 /// The on-disk format version.
 pub(crate) const FORMAT: u32 = 1;
 
-/// The member number of the first contact that [`Node::add_contact`] adds.
+/// The first address book number for contacts from [`Node::add_contact`].
 const ADDED: u32 = 1_000;
 
-/// The name under which a node records its neighbors.
+/// The name of the contact list in which a node saves its neighbors.
 pub(crate) const KNOWN: &str = "ring";
 
 /// Maximum number of nodes in a listing of the ring.
@@ -97,8 +97,8 @@ struct Inner {
 }
 
 impl Node {
-    /// Starts a node on its own thread, and returns when it is a member of a ring. A former member that reaches no ring
-    /// bootstraps one, takes no calls until it has met a read quorum, and merges with the others as they return.
+    /// Starts a node on its own thread, and returns once it is a member of a ring. A restarted member that reaches no
+    /// peer starts its own ring, serves no calls until it finds a read quorum, and merges with peers as they return.
     ///
     /// # Errors
     /// If the node cannot be started, or no contact admits it.
@@ -183,7 +183,7 @@ impl Node {
         Ok(node)
     }
 
-    /// Adds a contact for partition recovery.
+    /// Adds a contact through which the node can find the other side of a partition.
     pub(crate) async fn add_contact(&self, nth: u32, contact: Contact) -> Result<(), RingError> {
         if contact.key != self.0.net.key() {
             self.0.net.admit(node::member(ADDED + nth, contact)).await?;
@@ -536,8 +536,8 @@ async fn dispatch_indications(
             }
         };
         match calls.handle_indication(indication) {
-            // More nodes may have joined, and the predecessor needs to learn of them. With this extra round, many
-            // concurrent joins converge within a second or two, instead of taking one round each.
+            // A neighbor has changed, so run an extra stabilization round to tell the predecessor about new nodes. Many
+            // concurrent joins then converge within a second or two, instead of one join per round.
             Some(Indication::Moved) => {
                 let node = Weak::clone(&node);
                 tokio::spawn(async move {

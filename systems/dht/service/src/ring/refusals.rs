@@ -41,8 +41,8 @@ impl Node {
     /// Fails if this node is no longer admitted to its closed ring. It would otherwise presume the others dead, and
     /// acknowledge writes that no other node receives.
     ///
-    /// A revoked node may be unable to read the signed list that names it, so it relies on its peers' refusals. It
-    /// believes an issuer of its own capability chain, or at least half of the peers that answer.
+    /// A revoked node may be unable to read the revocation list, so it relies on its peers' refusals. It considers
+    /// itself revoked if an issuer in its capability chain refuses it, or at least half of the responding peers do.
     pub(super) async fn check_admitted(&self) -> Result<(), RingError> {
         let Some(admission) = self.admission() else { return Ok(()) };
         let (chain, me) = (admission.own(), self.contact().key);

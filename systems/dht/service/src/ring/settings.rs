@@ -68,7 +68,7 @@ impl Settings {
 
     pub(super) fn config(&self) -> Result<Config, ParameterError> {
         check_count("copies", self.copies, REPLICATION_FACTOR_MAX)?;
-        // Real nodes have no seat numbers, so each one is configured as the only peer.
+        // Real nodes are not numbered as simulated peers are, so each is configured as if it were the only peer.
         let count = |name: &str, count: usize| (name.to_string(), Value::Count(count as u64));
         let copies = self.copies;
         let rate_limit = count("rate_limit", RATE_LIMIT);

@@ -51,7 +51,7 @@ struct State {
     shared: BTreeMap<Id, Shared>,
     /// The roots of removed shares, whose late indications are ignored.
     unshared: BTreeSet<Id>,
-    /// Whether the swarm may have any blocks.
+    /// Whether any block may be stored locally. If not, reads skip the local lookup.
     has_blocks: bool,
     stored: BTreeMap<Id, Vec<oneshot::Sender<()>>>,
     read: BTreeMap<Id, Vec<oneshot::Sender<Option<Vec<u8>>>>>,

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::{Indication, Membership, Message, Stage, Status};
 pub use config::SwimConfig;
 
-/// The name of the progress target: the expected number of members minus the error of a peer's count.
+/// The name of the progress target: the expected member count minus the deviation of a peer's count from it.
 pub const TARGET: &str = "members";
 
 /// A peer that runs only the membership layer.
@@ -41,7 +41,7 @@ struct Reported {
 pub enum Timer {
     /// A timer of the membership layer.
     Member(super::Timer),
-    /// Stability timer, with the version of the member count. The peer is done if the count has not changed since.
+    /// Stability timer, tagged with the member count's version. The peer is done if the count has not changed since.
     Calm(u32),
 }
 
@@ -147,7 +147,7 @@ impl Swim {
         &self.membership
     }
 
-    /// Activates the membership layer, forwards its indications, and records changes in the trace.
+    /// Runs a handler of the membership layer, forwards its indications, and records changes in the trace.
     fn drive(
         &mut self,
         cx: &mut Context<'_, Self>,

@@ -30,7 +30,7 @@ pub(super) fn properties() -> Vec<Property<Swim>> {
 
 type Of<'a> = Peer<'a, Swim>;
 
-/// In experiments, a peer's ID is its number.
+/// Returns a peer's ID, which in experiments equals its number.
 fn id(peer: &Of<'_>) -> PeerId {
     PeerId(peer.seat.peerid.into())
 }

@@ -9,7 +9,7 @@ fn an_unrefuted_suspicion_becomes_a_failure() {
     assert_eq!(reported(&effects), [Indication::Suspected { peer: PeerId(3) }]);
     let timer = Timer::Suspicion { peer: PeerId(3), incarnation: 0 };
     let [(longest, set)] = timers(&effects)[..] else { panic!("{effects:?}") };
-    // 6 · 3 · log2(6 + 1) periods.
+    // The initial timeout: suspicion_max (6) · suspicion_factor (3) · log2(6 members + 1) periods.
     assert!(set == timer && (50.53..50.54).contains(&longest.as_secs_f64()), "{longest:?}");
     peer.now = peer.now + Duration::from_secs(50);
     assert!(reported(&peer.timer(timer)).is_empty(), "too early");

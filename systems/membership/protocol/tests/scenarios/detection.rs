@@ -31,7 +31,7 @@ impl Crashes {
         Self { group, crashes }
     }
 
-    /// Returns the delay from each crash to its first and last `what` report. Asserts that every survivor reports it.
+    /// Returns each crash's delay until the first and the last `what` indication. Asserts that all survivors report it.
     fn delays(&self, what: &str, result: &RunResult) -> Vec<(f64, f64)> {
         let delays = self.crashes.iter().map(|&(peer, at)| {
             let reports = result.reports(what, peer, at);

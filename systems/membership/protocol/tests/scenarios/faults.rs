@@ -91,7 +91,7 @@ fn a_partitioned_group_merges_after_healing() {
             );
             let split =
                 result.reported.iter().filter(|reported| reported.at > 220.0 && reported.what == "Failed").count();
-            // Merging the ring changes the monitors, so a member may still expect heartbeats that are no longer sent.
+            // With heartbeats, the merge reassigns monitors, which may briefly expect heartbeats that never come.
             let most = if kind == 2 { 20 } else { 0 };
             assert!(split <= most, "kind {kind} seed {seed}: {split} failures after the merge");
         }

@@ -13,7 +13,7 @@ use super::{Halt, Session, Table, compared, mean, row};
 /// Churn rates: the fraction of all nodes that join or leave per second.
 const CHURN: [f64; 6] = [2e-5, 2e-4, 2e-3, 0.01, 0.013, 0.02];
 
-/// The papers' values, relative to best response.
+/// The published efficiency of each policy at each churn rate, relative to best response.
 const PAPER: [(&str, [Option<f64>; 6]); 4] = [
     ("HybridBR", [Some(0.94), Some(0.94), Some(0.94), Some(1.12), Some(1.31), Some(1.70)]),
     ("k-Closest", [Some(0.80), None, Some(0.80), Some(0.80), Some(0.78), Some(0.78)]),
@@ -21,7 +21,7 @@ const PAPER: [(&str, [Option<f64>; 6]); 4] = [
     ("k-Regular", [Some(0.51), Some(0.47), Some(0.47), Some(0.18), Some(0.18), Some(0.18)]),
 ];
 
-/// The lowest churn at which the papers' HybridBR is more efficient than best response.
+/// The lowest churn rate at which the papers report HybridBR as more efficient than best response.
 const HIGH_CHURN: f64 = 0.01;
 
 const DEGREE: usize = 5;

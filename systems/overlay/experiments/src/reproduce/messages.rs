@@ -75,7 +75,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         let ours = mean(tally.costs.values().map(|&us| us as f64 / 1_000.0));
         let game = mean(settled(Metric::Delay, &truth, kind, 3, session.seed).costs()) / (truth.len() - 1) as f64;
         row(&mut cost, 3, kind.name(), ours, Some(game));
-        // The protocol and the game draw different random links.
+        // Exempt the random policy, for which the protocol and the game draw different links.
         near &= kind == PolicyKind::Random || (ours / game - 1.0).abs() < 0.1;
     }
     cost.columns[3].name = "game".into();

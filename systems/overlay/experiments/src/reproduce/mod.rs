@@ -56,7 +56,7 @@ const NOTES: [&str; 7] = [
 
 type Part = fn(&Session<'_>) -> Result<Vec<Table>, Halt>;
 
-/// The parts of the reproduction, in the same order as their names above.
+/// The parts of the reproduction, in the order of their names in `parts` above.
 const PARTS: [Part; 11] = [
     cost::tables,
     social_cost::tables,
@@ -115,8 +115,8 @@ fn row(table: &mut Table, setting: impl Into<Cell>, policy: &str, ours: f64, pap
     table.row([setting.into(), policy.into(), ours.into(), paper, ratio]);
 }
 
-/// Returns the columns of the papers' tables to reproduce: all, or in quick mode the first and third. The second is the
-/// slowest, because its degree is still low enough for an exhaustive search.
+/// Returns which columns of the papers' tables to reproduce. Quick mode selects the first and third. It skips the
+/// second, which is the slowest because its degree is the highest that is still searched exhaustively.
 fn selected_columns(session: &Session<'_>, columns: usize) -> Vec<usize> {
     if session.quick { vec![0, 2] } else { (0..columns).collect() }
 }

@@ -7,7 +7,7 @@ use super::policies::{BASELINES, PolicyKind, settled};
 use super::social_cost::DEGREES;
 use super::{Halt, Session, Table, compared, median, row, selected_columns};
 
-/// The paper's values for newcomers with the policies [`BASELINES`], by the policy of the existing nodes.
+/// For each policy of the existing nodes, the published cost of a newcomer that uses each policy in [`BASELINES`].
 const PAPER: [(PolicyKind, [[f64; 5]; 3]); 4] = [
     (
         PolicyKind::Random,
@@ -37,7 +37,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         let cost = |newcomer: usize, kind: PolicyKind| {
             let mut game = there.clone();
             game.turn(newcomer, false);
-            // The other nodes replace their lost links before the newcomer arrives.
+            // Let the other nodes replace their links to the removed node before it rejoins as a newcomer.
             game.round();
             game.turn(newcomer, true);
             game.follow(newcomer, &kind.policy());

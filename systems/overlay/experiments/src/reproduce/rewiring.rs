@@ -15,7 +15,7 @@ const DEGREES: [usize; 7] = [2, 3, 4, 5, 6, 7, 8];
 /// Best response, and lazy best response, which rewires only to save more than 10 %.
 const EPSILONS: [(f64, &str); 2] = [(0.0, "best response"), (0.1, "BR(0.1)")];
 
-/// For each of [`EPSILONS`], the paper's cost relative to a full mesh, and the links rewired per epoch over all nodes.
+/// For each of [`EPSILONS`], the published cost relative to a full mesh and the total links rewired per epoch.
 const PAPER: [[[f64; 7]; 2]; 2] = [
     [[1.32, 1.08, 1.03, 1.02, 1.02, 1.02, 1.01], [1.6, 4.6, 8.2, 20.0, 27.0, 35.0, 46.0]],
     [[1.42, 1.17, 1.11, 1.10, 1.10, 1.09, 1.08], [0.13, 0.36, 0.81, 2.0, 3.6, 5.2, 6.8]],
@@ -84,7 +84,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     }
     let (eager, lazy) = measured.split_at(columns.len());
     let pairs = || eager.iter().zip(lazy);
-    // With two links, a node's cost depends too much on the links that others happened to keep.
+    // Skip degree 2, where a node's cost depends too much on which links the others happened to keep.
     let some = || pairs().zip(&columns).filter(|(_, column)| DEGREES[**column] > 2);
     cost.claim(
         "with three or more links, lazy rewiring costs at most 20 % more",

@@ -9,7 +9,7 @@ use super::{Halt, Session, Table, compared, mean, row, selected_columns};
 /// Node degrees: 50 to the power of 0.1, 0.2, 0.4, 0.6 and 0.8.
 pub(super) const DEGREES: [usize; 5] = [2, 3, 5, 11, 23];
 
-/// The networks, with the paper's values for the baselines on each.
+/// Each network's name, and the published costs of the baseline policies on it.
 const PAPER: [(&str, [[f64; 5]; 3]); 3] = [
     ("BRITE", [[1.44, 1.52, 1.38, 1.28, 1.09], [3.61, 2.31, 1.50, 1.11, 1.03], [1.53, 1.84, 2.07, 1.46, 1.16]]),
     ("PlanetLab", [[2.23, 1.75, 1.37, 1.09, 1.04], [3.84, 2.74, 2.10, 1.41, 1.18], [1.48, 1.23, 1.13, 1.16, 1.06]]),

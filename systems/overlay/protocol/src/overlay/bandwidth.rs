@@ -10,7 +10,7 @@ use serde::Serialize;
 /// Extra bytes in the large probe. They fit in a new connection's initial congestion window.
 pub(super) const PADDING: usize = 8 << 10;
 
-/// An estimate is the median of this many recent samples.
+/// The number of recent samples whose median is the bandwidth estimate.
 const SAMPLES: usize = 3;
 
 /// Maximum number of pairs in flight. The oldest is dropped first.

@@ -77,7 +77,7 @@ impl Config {
             "coordinates" => true,
             other => return Err(unknown("measure", other, "pings, coordinates")),
         };
-        // A node that considers only a sample also pings only a sample.
+        // With sampling, a node pings only as many nodes as it considers as candidates.
         let (sample, probes) = match count(parameters, "sample", 0, 0..=10_000)? as usize {
             0 if coordinates => (Sample::All, Some(count(parameters, "probes", 8, 1..=10_000)? as usize)),
             0 => (Sample::All, None),
@@ -108,12 +108,12 @@ impl Config {
         })
     }
 
-    /// Returns the factor by which the node in this seat inflates its announced link costs.
+    /// Returns the factor by which the given node inflates its announced link costs.
     pub(super) fn exaggeration(&self, seat: Seat) -> f64 {
         if seat.peerid > seat.peers.saturating_sub(self.cheaters) { self.exaggeration } else { 1.0 }
     }
 
-    /// Returns the load of the node in this seat.
+    /// Returns the given node's load.
     pub(super) fn load(&self, seat: Seat) -> f64 {
         let index = seat.peerid.saturating_sub(1) as usize;
         self.loads.get(index).map_or(1.0, |hundredths| *hundredths as f64 / 100.0)

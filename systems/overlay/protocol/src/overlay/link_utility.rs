@@ -1,4 +1,4 @@
-//! Records the utility of each of a node's links in the trace. The lab shows each note next to its link.
+//! Records the utility of each of a node's links in the trace. The lab's UI shows it next to the link.
 
 use std::cell::OnceCell;
 use std::fmt;
@@ -25,7 +25,7 @@ impl Overlay {
         let explained = OnceCell::new();
         let view = map.view(cx);
         let (neighbors, me, metric) = (cx.neighbors, self.seat.peerid, cx.config.metric);
-        // Neighbors are ordered by peer number and exclude this node.
+        // Derive a peer's number from its position in `neighbors`, which is sorted by number and omits this node.
         let number = |peer: PeerId| {
             let index = neighbors.iter().position(|neighbor| *neighbor == peer).map_or(0, |index| index as u32 + 1);
             index + u32::from(index >= me)
@@ -44,7 +44,7 @@ impl fmt::Display for LazyExplanation<'_> {
         let Explanation { cost, links } = self.explained.get_or_init(self.explain);
         // The explanation omits links to nodes that have gone down.
         let Some(Reason { to, direct, carries, without, instead }) = links.get(self.nth) else { return Ok(()) };
-        // Choose the wording for the metric. For bandwidth, a higher cost is reported as carrying less.
+        // Choose the wording for the metric. A higher bandwidth cost is described as less bandwidth.
         let (costs, unit, cost_more, more) = match self.metric {
             Metric::Delay => ("costs", " ms", "cost", "more"),
             Metric::Load => ("costs", "", "cost", "more"),

@@ -29,7 +29,7 @@ pub enum Message {
     Ping {
         /// The sender's ping round.
         round: u32,
-        /// The digest of the sender's link states, for anti-entropy with the nodes that it links to.
+        /// The digest of the sender's link-state database, for anti-entropy. It is sent to the sender's neighbors.
         sum: Option<u64>,
     },
     /// The response to a ping.

@@ -47,7 +47,7 @@ use map::Map;
 use peer_map::ByPeer;
 use wiring::{Explanation, Metric, Objective, explain};
 
-/// The name of the progress target: consecutive epochs without rewiring, plus completed packets.
+/// The name of the progress target: consecutive epochs without rewiring, plus synthetic packets acknowledged or lost.
 pub const TARGET: &str = "steady";
 
 /// The relative cost change that triggers a link-state announcement, during and after warm-up respectively.
@@ -66,7 +66,7 @@ const PAUSE_MAX: u64 = 64;
 /// Maximum number of discovered nodes, which limits the pings that forged link states can cause.
 const DISCOVERED_MAX: usize = 1_024;
 
-/// The distance from the center of the drawing to its edge, in milliseconds.
+/// The Vivaldi distance in milliseconds from the center of the displayed map to its edge.
 const RADIUS_MS: f64 = 200.0;
 
 /// A node of the overlay.
@@ -88,7 +88,7 @@ pub struct Overlay {
     #[serde(rename = "places")]
     peer_coordinates: ByPeer<Coordinates>,
     traffic: source_routing::Traffic,
-    /// A digest of the inputs of the last rewiring. The same inputs would give the same links.
+    /// A digest of the inputs of the last rewiring. Rewiring is skipped while it stays the same.
     #[serde(rename = "weighed")]
     rewiring_digest: u64,
     /// The link-state digest at the last report of this node's cost.
@@ -105,7 +105,7 @@ pub struct Overlay {
     quiet: u64,
     /// Total number of new links.
     rewired: u64,
-    /// The highest sequence number seen on echoes of this node's own link state. It may predate a restart.
+    /// The highest sequence number that peers have echoed for this node's own link state. It may predate a restart.
     #[serde(rename = "past")]
     highest_echoed: u64,
     /// Suspected cheaters, with the cost that each announced for its link to this node.
@@ -264,7 +264,7 @@ impl Overlay {
         let has_changed = std::mem::replace(&mut self.rewiring_digest, rewiring_digest) != rewiring_digest;
         let map = has_changed.then(|| {
             let mut map = Map::of(self, cx);
-            // The first nodes to respond are the nearest. Once more are known, choose from scratch to avoid that bias.
+            // The nearest nodes respond first, which biases early choices. Start over once more nodes are known.
             let known = map.known();
             if std::mem::replace(&mut self.known, known) < known && self.is_warming_up(cx) {
                 map.links.clear();
@@ -291,7 +291,7 @@ impl Overlay {
     /// Announces this node's link state, if it has changed significantly.
     fn announce(&mut self, cx: &mut Context<'_, Self>) {
         let (metric, times) = (cx.config.metric, cx.config.exaggeration(self.seat));
-        // For bandwidth, a higher cost is a lower value.
+        // Bandwidth is better when higher, so a cheater understates it.
         let times = if metric == Metric::Bandwidth { 1.0 / times } else { times };
         let cost = |&to: &PeerId| Some((to, metric.said(self.cost(cx, to)? * times)));
         let links: smallvec::SmallVec<[(PeerId, u32); 4]> = self.links.iter().filter_map(cost).collect();
@@ -518,7 +518,7 @@ impl Protocol for Overlay {
     fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Request) {
         match request {
             Request::Send { to, bytes } => {
-                // Neighbors are ordered by peer number and exclude this node.
+                // Convert the peer number to an index into `neighbors`, which is sorted by number and omits this node.
                 let index = to.wrapping_sub(1 + u32::from(to > self.seat.peerid)) as usize;
                 if let Some(&to) = cx.neighbors.get(index).filter(|_| to != self.seat.peerid) {
                     self.send(cx, to, bytes, false);

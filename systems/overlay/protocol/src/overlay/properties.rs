@@ -20,7 +20,7 @@ pub(super) fn properties() -> Vec<Property<Overlay>> {
     ]
 }
 
-/// In experiments, a peer's ID is its number.
+/// Returns a peer's ID, which in experiments equals its number.
 fn id(peer: &Peer<'_, Overlay>) -> PeerId {
     PeerId(peer.seat.peerid.into())
 }

@@ -161,7 +161,7 @@ fn a_node_rewires_for_small_gains_only_during_warm_up() {
         let (simulation, _) = scenario.run(StopRule::TimeLimit);
         (1..=16).map(|peer| simulation.state(peer).unwrap().rewired).sum::<u64>()
     };
-    // Each node's first three links also count as new.
+    // `rewired` includes each node's three initial links.
     let young = rewired(60 * (WARM_UP_EPOCHS + 1));
     assert!(young > 16 * 3, "{young}");
     assert_eq!(rewired(60 * 3 * WARM_UP_EPOCHS), young);

@@ -193,7 +193,7 @@ impl Router {
         }
     }
 
-    /// Breaks all streams to a node after the overlay has given up on a packet to it.
+    /// Fails all streams to a node after a packet to it has exhausted its retransmissions.
     fn break_streams(&mut self, cx: &mut Context<'_, Self>, to: PeerId) {
         let lost: Vec<StreamId> =
             self.streams.iter().filter(|(_, stream)| stream.with == to).map(|(id, _)| *id).collect();

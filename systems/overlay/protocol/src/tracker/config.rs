@@ -56,7 +56,7 @@ impl Config {
         self.epoch * 3
     }
 
-    /// Returns the rules for the membership table.
+    /// Returns the timeouts and the size limit of the membership table.
     pub(super) fn rules(&self) -> Rules {
         Rules {
             silence: self.silence(),

@@ -143,7 +143,7 @@ pub struct Link {
 /// Update ID: a hash to detect duplicates, and a sequence number to detect stale updates.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stamp {
-    /// The SHA-1 of source, time and number, in 40 hexadecimal digits.
+    /// The SHA-1 hash of the update's source, time and sequence number, as 40 hexadecimal digits.
     pub hash: String,
     /// The sequence number, modulo [`NUMBERS`].
     pub number: u16,

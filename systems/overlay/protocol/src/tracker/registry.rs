@@ -68,7 +68,7 @@ impl Tracker {
         Self { config, table: self.table.with(config.rules()), ..self }
     }
 
-    /// Resumes after downtime. Silence before `now` is ignored, because the tracker was not listening.
+    /// Resumes after downtime. The downtime does not count towards any node's failure timeout.
     #[must_use]
     pub fn resumed(mut self, now: Instant) -> Self {
         self.table.resume(now);
@@ -153,8 +153,8 @@ impl Tracker {
         Reply::done()
     }
 
-    /// Handles a failure report. Only reports from members' hosts count, and a node is removed immediately only if it
-    /// reports itself.
+    /// Handles a failure report, which is ignored unless it comes from a member's host. A node is removed immediately
+    /// only if it reports its own departure.
     pub fn mark_remove(&mut self, node: &Node, by: Option<Node>, from: &str, now: Instant) {
         let is_local = |other: &Node| other.host() == from;
         if by.as_ref() == Some(node) && is_local(node) {

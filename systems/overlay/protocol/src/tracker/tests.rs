@@ -112,7 +112,7 @@ fn a_crashed_node_with_two_reports_is_removed_within_150_seconds() {
     }
 }
 
-/// egoTracker removed a live node after one report, ignored signs of life, and kept unreported crashed nodes.
+/// Regression test: egoTracker removed a live node after one report, and never removed an unreported crashed node.
 #[test]
 fn a_single_report_does_not_remove_a_live_node() {
     let mut tracker = registered(6);
@@ -144,7 +144,7 @@ fn the_history_of_a_node_survives_its_removal() {
     assert_eq!(timeline(&tracker.gone()[&node(3)].events).last(), Some(&(220, Event::Leave)));
 }
 
-/// In egoTracker a removed node stayed invisible, and a repeated registration got an empty line.
+/// Regression test: egoTracker never listed a removed node again, and answered its registration with an empty line.
 #[test]
 fn a_removed_node_gets_a_nack_and_can_register_again() {
     let mut tracker = registered(3);
@@ -159,7 +159,7 @@ fn a_removed_node_gets_a_nack_and_can_register_again() {
     assert_eq!(tracker.members()[&node(3)].incarnation, 2);
 }
 
-/// egoTracker ignored a node after 5,000 updates or a restart.
+/// Regression test: egoTracker ignored a node's updates after 5,000 of them, or after the node restarted.
 #[test]
 fn updates_are_accepted_after_wraparound_and_restart() {
     let mut tracker = registered(3);
@@ -189,7 +189,7 @@ fn node_history_records_reporters_and_failed_probes() {
     assert_eq!(events[1].by.as_deref(), Some("10.0.0.3:7000"), "the reporter is recorded");
 }
 
-/// egoTracker unpickled its input, which could execute code.
+/// Regression test: egoTracker unpickled its input, which allowed arbitrary code execution.
 #[test]
 fn malformed_and_overlong_input_gets_a_nack() {
     let mut tracker = registered(2);

@@ -112,7 +112,7 @@ async fn run(args: &TrackerArgs, settings: Settings) -> CommandResult {
     Ok(Exit::Interrupted)
 }
 
-/// Announces the tracker to this user's labs. Dropping the returned guard withdraws the announcement.
+/// Makes the tracker discoverable by this user's `rumormill lab` servers until the returned guard is dropped.
 fn announced(args: &TrackerArgs, server: &Server) -> Option<Announcement> {
     announce(&RunningService {
         kind: ServiceKind::Tracker,

@@ -57,7 +57,7 @@ struct Discovery {
     me: Name,
     /// The nodes discovered so far, and this one.
     known: BTreeSet<Name>,
-    /// The member number for the next discovered node.
+    /// The address book number to assign to the next discovered node.
     number: u32,
 }
 

@@ -20,7 +20,7 @@ use rumormill_service::{known, node};
 /// The protocol's name in the handshake, with the version of its wire format.
 const PROTOCOL: &str = "overlay 1";
 
-/// The name under which a node saves its neighbors' contacts.
+/// The name of the contact list in which a node saves its neighbors.
 const KNOWN: &str = "overlay";
 
 /// Timeout for another node's response. It leaves time to detect a broken path and retry over another.
@@ -44,7 +44,7 @@ struct Inner {
     settings: Settings,
     endpoints: Arc<Endpoints>,
     forwards: Forwards,
-    /// Request IDs double as stream numbers. They start at the wall-clock time to stay unique across restarts.
+    /// Pending requests. IDs double as stream numbers, and start at the wall-clock time to be unique across restarts.
     calls: PendingRequests<Indication>,
     discovery: Mutex<Option<JoinHandle<()>>>,
 }

@@ -64,7 +64,7 @@ impl Settings {
             return Err(ParameterError::Range { name: "epoch".into(), why: "must be at least 1s".into() });
         }
         let values = [
-            // A real node starts without numbered neighbors, and discovers all others.
+            // Unlike a simulated node, a real one starts without a list of peers and must discover them.
             ("peers", Value::Count(1)),
             ("open", Value::Flag(true)),
             ("repairs_at_once", Value::Flag(true)),

@@ -17,7 +17,7 @@ pub struct Config {
     /// Heartbeat interval.
     #[doc(alias = "heartbeat_interval")]
     pub beat_every: Duration,
-    /// How long a peer's leader must stay the same before the peer is done.
+    /// How long a peer must follow the same leader before it reports that it is done.
     pub settle: Duration,
 }
 

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 pub use config::Config;
 pub use message::Message;
 
-/// The name of the progress target, which is 1 while a peer knows the leader of its term.
+/// The name of the progress target that is 1 while a peer knows the leader of its term.
 pub const TARGET: &str = "leader";
 
 /// The disk key of the term and the vote.
@@ -36,7 +36,7 @@ pub struct Election {
     leader: Option<PeerId>,
     /// The generation of the current election timeout. Timers of earlier generations are ignored.
     timeout_generation: u32,
-    /// The number of leader changes, which identifies the current leader-stability timer.
+    /// The number of leader changes. A stability timer with an older count is ignored.
     leader_changes: u32,
 }
 
@@ -70,7 +70,7 @@ pub enum Timer {
     /// Heartbeat timer, tagged with the leader's term.
     #[doc(alias = "Heartbeat")]
     Beat(u64),
-    /// Leader stability check, tagged with the number of leader changes. The peer is done if there has been none since.
+    /// Stability timer, tagged with the count of leader changes. The peer is done if the leader has not changed since.
     Calm(u32),
 }
 
@@ -316,7 +316,7 @@ impl Election {
         self.show(cx);
     }
 
-    /// Publishes the role, the term and the vote for display in the lab.
+    /// Publishes the role, the term and the vote for display in the lab's UI.
     fn show(&self, cx: &mut Context<'_, Self>) {
         cx.show_role(self.role.name(), format_args!("term {}", self.vote.term));
         cx.show_cell("Votes", "term", self.vote.term);
@@ -328,7 +328,7 @@ impl Election {
         }
     }
 
-    /// Records the leader, or that there is none. This peer is done once the same leader has lasted for `settle`.
+    /// Records the leader, if any. The peer reports that it is done once the same leader has lasted for `settle`.
     fn set_leader(&mut self, cx: &mut Context<'_, Self>, leader: Option<PeerId>) {
         if self.leader == leader {
             return;

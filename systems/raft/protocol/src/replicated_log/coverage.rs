@@ -25,7 +25,8 @@ fn any(name: &'static str, holds: fn(&Member) -> bool) -> Coverage<ReplicatedLog
         .after_changes()
 }
 
-/// Returns (is leader, election kind). The latter is `Some(is_transfer)` only for a candidate that has passed PreVote.
+/// Returns whether the member is the leader and, if it is a candidate past PreVote, whether a leadership transfer
+/// started its election.
 fn role(raft: &Member) -> (bool, Option<bool>) {
     let election = match &raft.state {
         State::Candidate(ballot) if !ballot.is_pre_vote => Some(ballot.is_transfer),
@@ -34,14 +35,14 @@ fn role(raft: &Member) -> (bool, Option<bool>) {
     (raft.role() == Role::Leader, election)
 }
 
-/// Abstracts two members' election state: their roles, whose term is higher and, in equal terms, their votes.
+/// Summarizes two members' election state for coverage: their roles, whose term is higher and, if equal, their votes.
 fn elections(me: &Member, other: &Member) -> impl Hash + use<> {
     let votes = me.voted_for().map(|mine| other.voted_for().map(|theirs| mine == theirs));
     let order = other.term().cmp(&me.term());
     (role(me), role(other), order, order.is_eq().then_some((votes, me.leader.is_some())))
 }
 
-/// Abstracts two members' logs: how they differ, and whether `me` has committed a conflicting entry.
+/// Summarizes two members' logs for coverage: how they differ, and whether `me` has committed a conflicting entry.
 fn logs(me: &Member, other: &Member) -> impl Hash + use<> {
     let order_at = |index| me.term_at(index).zip(other.term_at(index)).map(|(mine, theirs)| mine.cmp(&theirs));
     let conflicts = |index: &u64| order_at(*index).is_some_and(std::cmp::Ordering::is_ne);
@@ -52,7 +53,7 @@ fn logs(me: &Member, other: &Member) -> impl Hash + use<> {
     (role(me).0, role(other).0, conflict, ends, me.log.last_term() == me.term())
 }
 
-/// Abstracts two members' configurations: how they differ, and whether each is committed.
+/// Summarizes two members' configurations for coverage: how they differ, and whether each is committed.
 fn members(me: &Member, other: &Member) -> impl Hash + use<> {
     let lacks =
         |one: &Member, other: &Member| other.members().iter().filter(|it| !one.members().contains(it)).count().min(2);

@@ -28,7 +28,7 @@ pub use config::Config;
 pub use message::{ClientEntry, Message};
 pub use state_machine::{AppliedEntries, StateMachine};
 
-/// The name of the progress target: the number of entries that a peer has applied.
+/// The name of the progress target that counts the entries a peer has applied.
 pub const TARGET: &str = "committed";
 
 /// The disk key of the state machine's snapshot.
@@ -72,7 +72,7 @@ pub enum Timer {
 /// A request from a user or an experiment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// `bootstrap`, formerly `found`: the experiment's first peers are the initial members. Send it once to every peer.
+    /// `bootstrap` (or `found`): starts the group with the first `bootstrap_peers` peers. Send it once to every peer.
     #[doc(alias = "Bootstrap")]
     Found,
     /// `campaign`: starts an election without waiting for the election timeout.
@@ -153,7 +153,7 @@ impl Launch for ReplicatedLog {
         Config::from_parameters(parameters)
     }
 
-    /// The role, the term and the log are published views, and so appear in explanations anyway.
+    /// Omits the role, the term and the log, which are published separately and already appear in explanations.
     fn debug_view(&self) -> Option<String> {
         let raft = &self.raft;
         let (votes, matched) = match &raft.state {
@@ -300,7 +300,7 @@ impl Protocol for ReplicatedLog {
 }
 
 impl ReplicatedLog {
-    /// Returns this peer's Raft state.
+    /// Returns this peer's Raft instance.
     #[must_use]
     pub fn raft(&self) -> &Raft<ClientEntry> {
         &self.raft
@@ -319,7 +319,7 @@ impl ReplicatedLog {
         self.recent.get(position).map(|(_, hash)| *hash)
     }
 
-    /// Returns the peer with this number. All other peers are neighbors, ordered by number.
+    /// Returns the ID of the peer with this number. Assumes that `neighbors` lists all other peers, sorted by number.
     fn peer_of(&self, cx: &Context<'_, Self>, peerid: u32) -> Option<PeerId> {
         let position = peerid.checked_sub(1)? as usize;
         match peerid.cmp(&self.peerid) {
@@ -334,7 +334,7 @@ impl ReplicatedLog {
         self.raft.members().iter().copied().find(|member| member.peer == peer)
     }
 
-    /// Activates Raft and handles its indications, including those of follow-up requests.
+    /// Runs a Raft handler and processes its indications, including those caused by follow-up requests.
     fn drive(
         &mut self,
         cx: &mut Context<'_, Self>,

@@ -116,7 +116,7 @@ struct Commits {
 fn leader_completeness(commits: &mut Commits, peer: &Of<'_>, world: &All<'_>) -> Result<(), String> {
     let raft = &peer.state.raft;
     let Some((led, _)) = commits.seen.update(peer, (led_term(peer), raft.commit())) else { return Ok(()) };
-    // Skip single-member groups: they commit before the write is durable, so a crash can undo an unobserved commit.
+    // Skip single-member groups. They commit before the write is durable, so a crash can undo a commit that nobody saw.
     let is_higher = commits.highest.last().is_none_or(|(index, ..)| raft.commit() > *index) && raft.members().len() > 1;
     if let Some(term) = raft.term_at(raft.commit()).filter(|_| is_higher) {
         commits.highest.pop_if(|(.., known_in)| *known_in == raft.term());
@@ -150,8 +150,8 @@ fn state_machine_safety(seen: &mut Seen<u64>, peer: &Of<'_>, world: &All<'_>) ->
     Ok(())
 }
 
-/// A trace monitor for uniqueness per term or index. It groups the indications named `name` by the number after `key`.
-/// All indications in a group must come from the same peer if `by_peer` is set, or else have the same text.
+/// A trace monitor that groups the indications named `name` by the term or index that follows `key` in their text.
+/// Within a group, all must come from the same peer if `by_peer` is set, and otherwise must have the same text.
 #[derive(Clone)]
 struct OncePer {
     name: &'static str,

@@ -1,4 +1,4 @@
-//! Publishes a peer's role, term and log for display in the lab.
+//! Publishes a peer's role, term and log for display in the lab's UI.
 
 use rumormill_core::Context;
 
@@ -12,7 +12,7 @@ const REQUESTS: [(&str, &str); 4] = [
     ("read", "At the leader: read the number of entries, by ReadIndex"),
 ];
 
-/// The published view before an activation.
+/// The displayed values before a handler runs, used to detect what it changed.
 pub(super) struct Shown {
     role: (Role, u64),
     /// (last index, last term, commit index). By Log Matching, the first two identify the log.

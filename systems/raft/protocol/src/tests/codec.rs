@@ -20,7 +20,7 @@ fn entry() -> impl Strategy<Value = Entry<u64>> {
 }
 
 fn body() -> impl Strategy<Value = Body<u64>> {
-    // Small numbers match the group's rounds, indices and terms, and the largest one provokes overflows.
+    // Small numbers often match the group's rounds, indices and terms, and `u64::MAX` provokes overflows.
     let number = || prop_oneof![4 => 0..4_u64, 1 => Just(u64::MAX), 1 => any::<u64>()];
     let numbers = || (number(), number(), number(), number());
     prop_oneof![

@@ -46,8 +46,8 @@ fn bootstrap() -> Plan {
         .with_fault(FAULTS_END, Fault::Conditions(Conditions::default()))
 }
 
-/// Returns a plan with 40 reads and 18 s of faults, split among `nemeses` consecutive nemeses: more nemeses mean more
-/// faults. Only a fixed minority of the `founders` may lose their disks, so that a quorum stays intact.
+/// Returns a plan with 40 reads and 18 s of faults. The faults come from `nemeses` consecutive nemeses, so a higher
+/// count gives more of them. Only a fixed minority of the `founders` may lose their disks, which preserves a quorum.
 fn reads_and_faults(rng: &mut Rng, founders: u32, nemeses: u32) -> Plan {
     let (mut plan, start, duration) = (bootstrap(), Duration::from_millis(300), Duration::from_secs(18) / nemeses);
     for read in 0..40 {
@@ -157,9 +157,8 @@ struct Adversary {
     now: Duration,
     /// When the adversary last attacked a leader.
     acted: Duration,
-    /// The votes seen so far, as (voter, term). Voter 0 stands for the term's leader.
+    /// The votes seen so far, as (voter, term). An element with voter 0 records that the term's leader has been seen.
     seen: BTreeSet<(u32, u64)>,
-    /// Scheduled faults.
     plans: Vec<(Duration, Fault)>,
 }
 

@@ -29,7 +29,7 @@ pub(super) fn runs(quick: bool) -> Vec<Setting> {
     replicas.iter().flat_map(|&replicas| SHARES.map(|(share, _)| of(replicas, share))).collect()
 }
 
-/// Builds the table, counting the execution of another replica's update as `weight` messages.
+/// Builds the capacity table. Executing another replica's update counts as much work as `weight` messages.
 pub(super) fn table(measured: &[(Setting, Tally)], weight: f64, title: &str) -> Table {
     let mut columns = vec![("replicas", Unit::Plain)];
     columns.extend(SHARES.map(|(_, name)| (name, Unit::Number)));
@@ -72,7 +72,8 @@ fn expected(setting: &Setting, weight: f64) -> f64 {
 mod tests {
     use super::*;
 
-    /// Evaluates the claims on fake data: `shared(replicas)` replicas do the work, and `costlier` scales update costs.
+    /// Evaluates the claims on fake data. `shared` maps the replica count to the number of replicas that share the
+    /// work, and `costlier` multiplies the cost of updates.
     fn holds(shared: fn(u32) -> u32, costlier: f64) -> Vec<bool> {
         let measure = |setting: Setting| {
             let (_, mut tally) = setting.ordered();

@@ -32,7 +32,7 @@ pub(super) struct Setting {
 /// Maximum number of calls across all synthetic clients.
 const CALLS_MAX: u32 = 1 << 20;
 
-/// Minimum warm-up before messages are counted.
+/// The minimum warm-up time before messages are counted.
 const MIN_WARM_UP: Duration = Duration::from_secs(5);
 
 /// Maximum number of calls per client.
@@ -78,12 +78,12 @@ impl Setting {
         (order, Tally::new(self.replicas.into(), !self.is_ordered(), begin, self.span))
     }
 
-    /// Returns whether the primary orders the updates.
+    /// Returns whether the run has forced or immediate calls, which the primary must order.
     pub(super) fn is_ordered(&self) -> bool {
         self.forced + self.immediate > 0.0
     }
 
-    /// Returns the formulas' K: the number of updates that a serving replica accepts in a mean gossip interval.
+    /// Returns K in the paper's formulas: the mean number of updates that a serving replica accepts per gossip round.
     pub(super) fn updates_per_gossip(&self, tally: &Tally) -> f64 {
         let accepting = if self.is_ordered() { 1.0 } else { f64::from(self.replicas.min(self.front_ends)) };
         tally.updates as f64 / accepting / tally.span.as_secs_f64() * self.gossip_every.as_secs_f64()

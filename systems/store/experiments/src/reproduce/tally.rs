@@ -113,7 +113,7 @@ impl Tally {
         (self.updates + self.queries) as f64
     }
 
-    /// Returns the busiest replica's work per call, in messages. An update received by gossip counts as `weight`.
+    /// Returns the busiest replica's work per call, in messages. Each gossiped update counts as `weight` messages.
     pub(super) fn busiest(&self, weight: f64) -> f64 {
         let of = |work: &Work| (work.messages as f64 + weight * work.gossiped as f64) / work.answered as f64;
         self.work.values().map(of).fold(0.0, f64::max)

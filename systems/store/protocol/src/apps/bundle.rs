@@ -167,7 +167,7 @@ impl Application for Bundle {
     }
 }
 
-/// The fraction of a synthetic load's operations that go to the ratings.
+/// The fraction of synthetic operations that go to the ratings application.
 const SHARE: f64 = 0.2;
 
 /// A client's first call imports movies. Most later calls go to the key-value store.

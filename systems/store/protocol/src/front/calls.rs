@@ -149,7 +149,7 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// Builds and sends a session's next chain.
+    /// Builds and sends the next chain (batch of in-flight calls) of a session.
     fn begin(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, index: u32) {
         let Some(session) = self.sessions.at(index) else { return };
         let Some(first) = session.calls.front() else { return };
@@ -195,7 +195,7 @@ impl<A: Application> FrontEnd<A> {
         if let Some(session) = self.sessions.at(index) {
             let label = out.label(message, chain.label(&session.label));
             out.add(message, session.unanswered_calls(&chain, cx.now.as_nanos(), latest_time, label));
-            // Other sessions' calls in this activation get later timestamps, so replicas need not reorder them.
+            // Give other sessions' subsequent calls later timestamps, so that replicas need not reorder them.
             self.latest_time = latest_time.max(session.time);
         }
         self.schedule_deadline(index, chain);
@@ -208,7 +208,7 @@ impl<A: Application> FrontEnd<A> {
         let expiry = open.filter_map(|call| call.expires_at).min();
         let deadline = expiry.map_or(chain.retry_at, |expiry| expiry.min(chain.retry_at));
         session.chain = Some(chain);
-        // Keep an earlier check: its handler reschedules it, and most chains complete before it fires.
+        // If an earlier check is scheduled, keep it. It reschedules itself, and most chains complete before it fires.
         if session.check_at.is_none_or(|at| deadline < at) {
             if let Some(at) = session.check_at.replace(deadline) {
                 self.deadlines.remove(&(at, index));
@@ -268,7 +268,7 @@ impl<A: Application> FrontEnd<A> {
         }
         let most = cx.config.retry_after.max(INITIAL_BACKOFF);
         let pause = INITIAL_BACKOFF.saturating_mul(1 << chain.rounds.min(20)).min(most);
-        // Every other round tries a non-member, unless the refusal was caused by an unresponsive member.
+        // Try a non-member in every second round of retries, unless an unresponsive member caused the refusal.
         let non_member =
             if chain.missing.is_none() && chain.rounds % 2 == 1 { self.routes.next_non_member() } else { None };
         chain.to = non_member.unwrap_or_else(|| Self::first_target(&mut self.routes, cx.now, order, has_timeout));
@@ -344,7 +344,7 @@ impl<A: Application> FrontEnd<A> {
 }
 
 impl<A: Application> Session<A> {
-    /// Timestamps a chain's unanswered calls and returns them for sending. `label` indexes the message's labels.
+    /// Timestamps a chain's unanswered calls and returns them for sending. `label` is the index of their label.
     fn unanswered_calls(
         &mut self,
         chain: &Chain,
@@ -382,7 +382,6 @@ impl<A: Application> Session<A> {
         open.filter(|call| call.time <= fence).for_each(|call| call.time = 0);
     }
 
-    /// Fails a chain's unanswered calls.
     fn end_chain(&mut self, chain: Chain, failure: Failure) {
         for call in self.calls.iter_mut().take(chain.len) {
             call.outcome.get_or_insert(Err(failure));
@@ -391,7 +390,6 @@ impl<A: Application> Session<A> {
         self.chain = Some(chain);
     }
 
-    /// Fails a chain's unanswered updates.
     fn end_updates(&mut self, chain: &Chain, failure: Failure) {
         for call in self.calls.iter_mut().take(chain.len).filter(|call| call.is_update()) {
             call.outcome.get_or_insert(Err(failure));
@@ -399,8 +397,8 @@ impl<A: Application> Session<A> {
     }
 }
 
-/// Merges the session's label and the calls' tokens into the chain's dependencies. Returns false if the result has too
-/// many entries to be sent, which means that a token was forged.
+/// Merges the session's label and the calls' tokens into the chain's dependencies. Returns false if the resulting
+/// vector clock is too large to send, which means that a token was forged.
 fn merge_dependencies<A: Application>(
     session: &mut Session<A>,
     chain: &mut Chain,

@@ -26,11 +26,11 @@ pub(super) struct Chain {
     pub has_token: bool,
     /// The current target replica.
     pub to: PeerId,
-    /// The calls' dependencies, if they exceed the session's label.
+    /// The calls' dependencies, if their tokens may add to the session's label.
     pub prev: Option<Box<Timestamp>>,
     /// The target's refusal, if any.
     pub refused: Option<Refusal>,
-    /// Number of replicas tried in this round.
+    /// Number of replicas tried in the current round of retries.
     pub tried: usize,
     /// Number of rounds in which no replica accepted the calls.
     pub rounds: u32,
@@ -50,12 +50,12 @@ pub(super) struct Chain {
     cursor: usize,
 }
 
-/// Determines which calls can share a chain.
+/// A class of calls. Only `Causal` calls can share a chain.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Lane {
     /// Causal calls with a timeout.
     Causal,
-    /// Calls that go to the primary or try each replica only once. These are sent one at a time.
+    /// Calls that go to the primary, and calls without a timeout. These are sent one at a time.
     Single,
 }
 

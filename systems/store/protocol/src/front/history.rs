@@ -127,7 +127,7 @@ impl<A: Application> FrontEnd<A> {
         let clients = self.clients.as_mut()?;
         let operation = match origin {
             Origin::Client(client) => OperationId { session: client.into(), number: clients.asked(client).into() },
-            // Calls from the layer above may be concurrent, so each gets its own session.
+            // Calls from the embedding layer may be concurrent, so record each in a session of its own.
             Origin::Above(_) => {
                 let session = u64::from(peerid) << 32 | clients.history.entries.len() as u64;
                 OperationId { session, number: 1 }

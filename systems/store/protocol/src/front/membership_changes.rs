@@ -84,7 +84,7 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// Sets a timer for the next change. Times are relative to `start`.
+    /// Sets a timer for the next change. The schedule's times are relative to `start`.
     fn await_change(&self, cx: &mut Context<'_, Store<A>>, start: u64) {
         let changes = cx.config.load.as_ref().map_or(&[][..], |load| &load.changes);
         if let Some(change) = changes.get(self.changes.done) {

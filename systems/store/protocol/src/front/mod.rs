@@ -39,12 +39,12 @@ const MAX_CALLS: usize = 1 << 16;
 pub struct FrontEnd<A: Application> {
     seat: Seat,
     routes: Routes,
-    /// Retired incarnations that labels no longer need to name.
+    /// Retired incarnations whose vector-clock entries can be dropped from labels.
     ended: RetiredIncarnations,
     sessions: Sessions<A>,
     /// Deadlines of the sessions' chains, at most one per session.
     deadlines: BTreeSet<(Instant, u32)>,
-    /// The deadline of the current retry timer. The next field holds that timer's sequence number.
+    /// The deadline of the current retry timer, whose sequence number is `alarms`.
     alarm: Option<Instant>,
     alarms: u32,
     /// The greatest HLC time seen.
@@ -74,7 +74,7 @@ pub enum Timer {
     },
     /// Request the next membership change.
     Change {
-        /// The origin of the schedule, in nanoseconds on the front end's clock.
+        /// The time at which the schedule started, in nanoseconds on the front end's clock.
         start: u64,
     },
     /// Client migration: resend an unacknowledged migration.
@@ -220,7 +220,7 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// Ends an activation: flushes the outbox and sets the retry timer.
+    /// Finishes handling an event: flushes the outbox and sets the retry timer.
     fn send_all(&mut self, cx: &mut Context<'_, Store<A>>, out: Outbox<A>) {
         out.send(cx, &mut self.sessions, self.routes.version());
         if let Some(&(first, _)) = self.deadlines.first()

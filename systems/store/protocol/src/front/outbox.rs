@@ -1,4 +1,4 @@
-//! The output buffer of one activation: calls for replicas and answers for the layer above.
+//! Buffers the output of one event: calls for replicas and answers for the layer above.
 
 use rumormill_core::{Context, PeerId};
 
@@ -40,8 +40,8 @@ impl<A: Application> Outbox<A> {
         Self { open: Vec::new(), answers: Vec::with_capacity(answers), expected: calls.min(MAX_CALLS) }
     }
 
-    /// Reserves room for a chain whose label has `parts` entries, and returns the index of its message. A chain is
-    /// never split across messages.
+    /// Reserves room for a chain whose label has `parts` vector-clock entries, and returns the index of the message to
+    /// add it to. A chain is never split across messages.
     pub fn make_room(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -55,7 +55,7 @@ impl<A: Application> Outbox<A> {
             self.open.len() - 1
         });
         let (_, message, filled) = &mut self.open[index];
-        // A quarter is reserved for acknowledgements and for underestimates.
+        // Keep a quarter of the message free for acknowledgements, and because `filled` is only an estimate.
         if *filled > 0 && (*filled + bytes > MAX_MESSAGE_BYTES / 4 * 3 || message.calls.len() >= MAX_CALLS) {
             let full = std::mem::replace(message, empty(self.expected));
             *filled = 0;
@@ -81,7 +81,7 @@ impl<A: Application> Outbox<A> {
         self.open[message].1.calls.extend(calls);
     }
 
-    /// Sends all messages and indicates the answers.
+    /// Sends all buffered messages, and reports the answers to the layer above.
     pub fn send(self, cx: &mut Context<'_, Store<A>>, sessions: &mut Sessions<A>, knows: u64) {
         for (to, message, _) in self.open {
             send(cx, sessions, to, Calls { knows, ..message });
@@ -93,7 +93,7 @@ impl<A: Application> Outbox<A> {
 }
 
 fn empty<A: Application>(expected: usize) -> Calls<A> {
-    // `u64::MAX` suppresses membership updates for messages flushed early. The last message carries the real version.
+    // `knows: u64::MAX` keeps replicas from replying with the membership. Only the last message has the real version.
     Calls { labels: Vec::new(), calls: Vec::with_capacity(expected), finished: Vec::new(), knows: u64::MAX }
 }
 

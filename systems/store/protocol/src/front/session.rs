@@ -28,13 +28,13 @@ pub(super) struct Session<A: Application> {
     pub id: SessionId,
     /// The updates that the session has seen.
     pub label: Timestamp,
-    /// The time of its latest call.
+    /// The HLC time of the session's latest call.
     pub time: u64,
     /// Numbers of updates and queries so far.
     numbers: [u64; 2],
-    /// Updates up to this number are not resent.
+    /// The highest update number that this front end will never resend, along with all lower ones.
     finished: u64,
-    /// Whether `finished` has yet to be acknowledged to the replicas.
+    /// Whether the replicas have yet to be told the current value of `finished`.
     #[serde(rename = "owes")]
     has_pending_ack: bool,
     /// Whether the session closes after its last call.
@@ -160,7 +160,7 @@ impl<A: Application> Session<A> {
     }
 }
 
-/// Merges two labels and returns true, unless the result would have too many entries to be sent.
+/// Merges `other` into `label`. Returns false if the resulting vector clock would be too large to send.
 pub(super) fn merge_bounded(label: &mut Timestamp, other: &Timestamp) -> bool {
     // Fast path: most labels are short.
     if label.len() + other.len() <= MAX_SLOTS {
@@ -246,7 +246,6 @@ impl<A: Application> Sessions<A> {
         Some(index)
     }
 
-    /// Returns the index of an open session.
     pub fn index(&self, handle: SessionId) -> Option<u32> {
         self.by_handle.get(handle).copied()
     }

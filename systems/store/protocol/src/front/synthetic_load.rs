@@ -20,7 +20,7 @@ use crate::{
     Token, numbers,
 };
 
-/// The name of the progress target, which counts the synthetic clients' completed calls.
+/// The name of the progress target that counts the synthetic clients' completed calls.
 pub(crate) const TARGET: &str = "answered";
 
 /// Key prefix of the clients on disk.
@@ -120,10 +120,10 @@ impl<A: Application> FrontEnd<A> {
             if client.completed < client.asked {
                 let call = OperationId { session: number.into(), number: client.asked.into() };
                 match clients.history.entries().iter().rfind(|entry| entry.operation == call) {
-                    // A torn write may persist the call's completion but not the client's token, so recover the label.
-                    // A call with no completion has an unknown outcome.
+                    // A crash may have persisted the call's completion but not the client's token, so recover the label
+                    // from the completion. A call without one has an unknown outcome.
                     Some(entry) => entry.end.iter().for_each(|end| client.token.label.merge(&end.label)),
-                    // A torn write can also keep the call count and lose the history entry. That call was never sent.
+                    // A crash may also have persisted the call count but not the history entry. That call was not sent.
                     None => client.asked = client.completed,
                 }
                 client.completed = client.asked;

@@ -48,7 +48,7 @@ pub(super) struct Session<A: Application> {
     answers: VecDeque<CachedAnswer<A>>,
     /// The time of the newest executed update.
     newest: u64,
-    /// (call number, time): once the low watermark passes the time, gaps in `executed` up to the number are filled.
+    /// A (call number, time) pair. Once the low watermark passes the time, calls up to the number count as executed.
     mark: (u64, u64),
 }
 
@@ -108,7 +108,6 @@ impl<A: Application> Session<A> {
 }
 
 impl<A: Application> CallTable<A> {
-    /// Returns the number of sessions.
     pub(super) fn len(&self) -> usize {
         self.sessions.len()
     }
@@ -164,7 +163,7 @@ impl<A: Application> CallTable<A> {
         Some(session)
     }
 
-    /// Clears the logged entry of a duplicate record, whose execution had no effect.
+    /// Removes a call from `logged` after its record turned out to be a duplicate.
     pub(super) fn unlog(&mut self, id: CallId, at: (Slot, u64)) {
         if self.logged.get(&id) == Some(&at) {
             self.logged.remove(&id);
@@ -211,7 +210,7 @@ impl<A: Application> CallTable<A> {
                 continue;
             }
             if session.executed.has_gaps() && session.mark.1 < low_watermark {
-                // A session's call numbers and times increase together, so the missing calls are below the watermark.
+                // Call numbers increase with time, so the missing calls are below the watermark and cannot arrive.
                 session.executed.fill(session.mark.0);
                 session.mark = (session.executed.last(), session.newest);
             }

@@ -17,20 +17,20 @@ use crate::{Application, Config, SessionId, Store};
 /// Approximate maximum size of a slice, which is about a millisecond of work.
 const SLICE_BYTES: u64 = 64 << 10;
 
-/// A slice holds about `checkpoint_after / SLICES` bytes.
+/// The divisor that derives the target size of a slice from `checkpoint_after`.
 const SLICES: u64 = 1 << 10;
 
 /// Pause between two slices, in which the replica does other work.
 const PAUSE: Duration = Duration::from_millis(2);
 
-/// The number of slices of changes after which the slice size doubles.
+/// While changed parts are being rewritten, the slice size doubles after this many slices.
 const SLICES_PER_DOUBLING: u32 = 16;
 
-/// Estimated size of a log command. Commands count toward a checkpoint because Raft retains them until then.
+/// Estimated size of a log command. It counts toward the checkpoint threshold, because only a checkpoint frees it.
 const LOG_COMMAND_BYTES: u64 = 512;
 
-/// Number of newly retired incarnations that triggers a checkpoint. This keeps the incarnations that a restart must
-/// replay within the capacity of one vector clock.
+/// Number of newly retired incarnations that triggers a checkpoint, so that those replayed after a restart still fit in
+/// one vector clock.
 const RETIRED_MAX: u64 = 32;
 
 /// The progress of a checkpoint.
@@ -137,7 +137,6 @@ impl<A: Application> Replica<A> {
         self.stop_checkpoint();
     }
 
-    /// Stops tracking changes for a checkpoint.
     pub(super) fn stop_checkpoint(&mut self) {
         self.active_checkpoint = None;
         self.changed.track_nothing();

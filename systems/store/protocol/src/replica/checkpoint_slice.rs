@@ -21,13 +21,11 @@ pub(super) struct Slice {
 }
 
 impl Slice {
-    /// Adds a part of the application's state.
     pub(super) fn part(&mut self, key: Vec<u8>, part: Option<Vec<u8>>) {
         self.bytes += key.len() + part.as_ref().map_or(0, Vec::len);
         self.parts.push((key.into(), part.map(Bytes::from)));
     }
 
-    /// Adds a row of the call table.
     pub(super) fn row(&mut self, id: SessionId, row: Option<Vec<u8>>) {
         self.bytes += size_of::<SessionId>() + row.as_ref().map_or(0, Vec::len);
         self.rows.push((id, row.map(Bytes::from)));

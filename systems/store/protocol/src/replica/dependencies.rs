@@ -7,8 +7,8 @@ use smallvec::SmallVec;
 
 use crate::{HlcTimestamp, Slot, Timestamp};
 
-/// Records and calls that wait for the value timestamp to cover a label. Each is indexed by one uncovered entry of its
-/// label and rechecked only when that entry is covered, so at most once per entry.
+/// Records and calls that wait for the value timestamp to cover a label. Each is indexed by one vector-clock entry that
+/// is not yet covered, and is rechecked only when that entry is covered.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Waiting {
     lacking: BTreeMap<(Slot, u64), SmallVec<[Waiter; 2]>>,
@@ -40,7 +40,7 @@ impl Waiting {
         self.lacking.entry((slot, number)).or_default().push(waiter);
     }
 
-    /// Removes and returns the waiters to wake now that an entry of the value timestamp has reached `number`.
+    /// Removes and returns the waiters that need at most the first `number` updates of stream `slot`.
     pub(super) fn take_ready(&mut self, slot: Slot, number: u64) -> SmallVec<[Waiter; 2]> {
         let mut woken = SmallVec::new();
         while let Some((&key, _)) = self.lacking.range((slot, 0)..=(slot, number)).next() {
@@ -70,7 +70,7 @@ impl Waiting {
     }
 }
 
-/// Returns the first entry of `label` that `value` does not cover.
+/// Returns the first vector-clock entry of `label` that `value` does not cover.
 #[inline]
 pub(super) fn shortfall(label: &Timestamp, value: &Timestamp) -> Option<(Slot, u64)> {
     if value.covers(label) {

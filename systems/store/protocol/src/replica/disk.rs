@@ -22,7 +22,7 @@ pub(super) const INCARNATION: &[u8] = b"life";
 pub(super) const LOW_WATERMARK: &[u8] = b"floor";
 /// This key exists from a replica's removal until it is added again, and keeps it from bootstrapping a store.
 pub(super) const DISMISSED: &[u8] = b"dismissed";
-/// This key exists while the state includes updates that the members have agreed are lost.
+/// This key exists while the local state includes updates that the consensus group has declared lost.
 pub(super) const TAINTED: &[u8] = b"tainted";
 
 /// The key of the persistent state of the last barrier.
@@ -220,7 +220,7 @@ impl Disk {
         self.next.count += 1;
     }
 
-    /// Commits the new checkpoint and deletes the old one. Must be called in the activation that wrote the last slice.
+    /// Commits the new checkpoint and deletes the old one. Must be called by the handler that wrote the last slice.
     pub(super) fn end_checkpoint<A: Application>(&mut self, cx: &mut Context<'_, Store<A>>, meta: Meta) {
         // Close the batch first: later records must not be replayed onto the old checkpoint.
         self.write(cx);

@@ -33,8 +33,8 @@ impl<A: Application> Replica<A> {
         batch: u64,
     ) -> Result<Option<A::Answer>, AppendError> {
         match self.fits(&record) {
-            // More incarnations may have started and retired since the checkpoint than fit into a vector clock.
-            // Replaying the consensus log retires them again.
+            // Tolerate too many streams: more incarnations may have come and gone since the checkpoint than fit in a
+            // vector clock. Replaying the consensus log retires them again.
             Ok(()) | Err(AppendError::TooManyStreams) => Ok(self.put(cx, record, batch)),
             Err(error) => Err(error),
         }
@@ -44,7 +44,7 @@ impl<A: Application> Replica<A> {
     fn put(&mut self, cx: &mut Context<'_, Store<A>>, record: Arc<Packed<A>>, batch: u64) -> Option<A::Answer> {
         let (slot, number) = (record.slot, record.number);
         self.latest_time = self.latest_time.max(record.stamp.time);
-        // The value may already include this record, from a checkpoint or a snapshot.
+        // The application state may already include this update, from a checkpoint or a snapshot.
         let executed = number <= self.adopted.get(slot) && self.members.ended.covers(&self.adopted, &record.ts());
         self.log.append(Entry { record: Arc::clone(&record), executed, batch });
         if executed {
@@ -153,7 +153,7 @@ impl<A: Application> Replica<A> {
         self.value_timestamp.get(Slot::RETIRED)
     }
 
-    /// Advances past the retired incarnations whose updates have now all been executed.
+    /// Advances the count of retired incarnations whose updates have all been executed, and wakes its waiters.
     pub(super) fn advance_retired(&mut self) {
         while let Some(ended) = self.executed_retirements().checked_add(1).and_then(|next| self.members.ended.nth(next))
             && self.log.executed().get(ended.slot) >= ended.last
@@ -200,7 +200,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Returns the first entry of a label that is neither executed here nor lost.
+    /// Returns a label's first vector-clock entry that includes an update that is neither executed here nor lost.
     pub(super) fn lacks(&self, label: &Timestamp) -> Option<(Slot, u64)> {
         let lacking = shortfall(label, &self.value_timestamp)?;
         let ended = &self.members.ended;

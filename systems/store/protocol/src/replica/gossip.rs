@@ -19,11 +19,11 @@ const BATCH_BYTES: usize = 1 << 20;
 /// Maximum number of records in one message.
 const BATCH_RECORDS: usize = 8192;
 
-/// Bytes of records after which an acknowledgement is requested. Records that all members hold are truncated, and a
-/// short log stays in the CPU cache.
+/// Bytes of records after which an acknowledgement is requested. Frequent acknowledgements allow early truncation,
+/// which keeps the log small enough for the CPU cache.
 const ACK_AFTER_BYTES: usize = 8 << 10;
 
-/// Maximum number of outstanding acknowledgements per member.
+/// Maximum number of unanswered acknowledgement requests per member.
 const WINDOW: u32 = 4;
 
 /// Unacknowledged records are resent after this time, or after two gossip rounds if that is longer.
@@ -297,7 +297,7 @@ impl<A: Application> Replica<A> {
             cx.indicate(Indication::Misbehaved { peer: from, why: "a record that depends on itself" });
             return;
         }
-        // Only this replica appends to its own stream, and a retired stream does not grow.
+        // Ignore records of this replica's own stream, and records beyond the end of a retired stream.
         let has_ended = self.members.ended.get(record.slot).is_some_and(|ended| record.number > ended.last);
         if record.slot == self.own_slot || has_ended {
             return;

@@ -28,7 +28,7 @@ enum ChainProgress {
 /// A call that the replica is processing.
 struct Arrival<A: Application> {
     front: PeerId,
-    /// Index of the call's label in its message, if that label is its only dependency.
+    /// Index of the call's label in its message, or `None` if the call has further dependencies.
     from: Option<u32>,
     /// All of its dependencies.
     prev: Timestamp,
@@ -261,7 +261,7 @@ impl<A: Application> Replica<A> {
             let deferred = DeferredAnswer { front, id: call.id, wait: call.wait };
             self.force(cx, Ordered { call: call.id, prev, time: call.time, update }, deferred);
         }
-        // A front end sends no further calls of the session until this one is answered.
+        // Refuse any further calls in this chain. A front end sends none until this call is answered.
         ChainProgress::Refused(Refusal::Overloaded)
     }
 
@@ -307,16 +307,16 @@ impl<A: Application> Replica<A> {
         Some(prev)
     }
 
-    /// Injected bug: returns the replica timestamp of Ladin et al., which also counts acknowledgements. It thus covers
-    /// updates that are not yet executed here, plus an acknowledgement that is never executed.
+    /// Injected bug: returns the replica timestamp as Ladin et al. define it, which also counts acknowledgements. It
+    /// therefore includes updates that are not yet executed here, and an acknowledgement that is never executed.
     fn overstated_timestamp(&self) -> Timestamp {
         let mut held = self.log.held().clone();
         held.raise(self.own_slot, held.get(self.own_slot) + 1);
         held
     }
 
-    /// Replaces lost updates in a timestamp with the retirement that declared them lost. An immediate update depends on
-    /// all earlier updates, including those that were never acknowledged and that no replica kept.
+    /// Replaces a timestamp's dependencies on lost updates with a dependency on the retirement of their stream. They
+    /// arise because an immediate update depends on all earlier updates, even unacknowledged ones that no replica kept.
     pub(super) fn without_lost(&self, mut ts: Timestamp) -> Timestamp {
         self.members.ended.without_lost(&mut ts);
         ts

@@ -93,19 +93,19 @@ impl<A: Application> Log<A> {
 
     /// Returns whether the replica timestamp has an entry for this stream, or room for one.
     pub(super) fn has_room(&self, slot: Slot) -> bool {
-        // Two entries are reserved for the ordered updates and the count of retired incarnations.
+        // Two vector-clock entries are reserved: for the ordered updates, and for the count of retired incarnations.
         let most = if slot == Slot::FORCED { MAX_SLOTS - 1 } else { MAX_SLOTS - 2 };
         self.replica_timestamp.get(slot) > 0 || self.replica_timestamp.len() < most
     }
 
-    /// Records that the first `ended` retired incarnations are fully executed.
+    /// Records that all updates of the first `ended` retired incarnations have been executed.
     pub(super) fn mark_retired(&mut self, ended: u64) {
         for timestamp in [&mut self.replica_timestamp, &mut self.executed, &mut self.collected] {
             timestamp.raise(Slot::RETIRED, ended);
         }
     }
 
-    /// Drops a retired stream's entry from the timestamps. Returns false, and does nothing, if it still has records.
+    /// Drops a retired stream's vector-clock entries. Returns false, and does nothing, if the stream still has records.
     pub(super) fn drop_stream(&mut self, slot: Slot) -> bool {
         let is_empty = !self.streams.contains_key(&slot);
         if is_empty {

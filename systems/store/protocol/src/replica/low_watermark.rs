@@ -10,7 +10,7 @@ use super::timestamp_table::Members;
 use super::{Replica, disk};
 use crate::{Application, InjectedBug, Store, Timestamp};
 
-/// Number of low watermark steps per δ. It is small because each step costs a disk write.
+/// How many times per δ the low watermark advances. This is small because each advance costs a disk write.
 const STEPS: u32 = 16;
 
 /// Low watermarks: the times before which no more updates will arrive.
@@ -89,7 +89,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Raises this replica's low watermark towards `now - δ`, if it would advance by more than one step.
+    /// Raises this replica's low watermark towards `now - δ`, if it would advance by more than `δ / STEPS`.
     pub(super) fn raise_low_watermark(&mut self, cx: &mut Context<'_, Store<A>>) {
         // Injected bug: calls are forgotten almost at once.
         let short = cx.config.flaw == Some(InjectedBug::DeltaTooShort);

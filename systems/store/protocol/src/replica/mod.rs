@@ -62,7 +62,7 @@ pub struct Replica<A: Application> {
     /// The updates that are on enough members' disks to be executed.
     stable: Timestamp,
     waiting: dependencies::Waiting,
-    /// Woken waiters. Empty between activations.
+    /// Waiters that have been woken. Empty between events.
     ready: dependencies::Ready,
     parked: parked::Parked<A>,
     #[serde(skip)]
@@ -70,7 +70,7 @@ pub struct Replica<A: Application> {
     relay: gossip::Relay,
     #[serde(rename = "floors")]
     low_watermarks: low_watermark::LowWatermarks,
-    /// Upper bound on the low watermark, because calls with this time may still be ordered.
+    /// An upper bound on the low watermark: the time of the earliest call that may still be ordered.
     #[serde(rename = "floor_limit")]
     low_watermark_limit: Option<u64>,
     /// The greatest HLC time seen.
@@ -83,7 +83,7 @@ pub struct Replica<A: Application> {
     service: Service,
     /// Whether the disk cannot be decoded. It is left untouched until another replica has data to recover from.
     is_unreadable: bool,
-    /// Whether the state includes updates that the members have agreed are lost, so that it must be replaced.
+    /// Whether the state must be replaced because it includes updates that the consensus group has declared lost.
     is_tainted: bool,
     recovery: Option<snapshot_install::Recovery<A>>,
     #[serde(rename = "giving")]
@@ -233,7 +233,7 @@ impl<A: Application> Replica<A> {
             self.announce(cx);
         }
         self.finish(cx);
-        // A replica never finishes by itself: its progress target determines when a run is complete.
+        // A replica has no work of its own to finish, so only the progress targets decide when a run is complete.
         cx.done();
     }
 
@@ -354,7 +354,7 @@ impl<A: Application> Replica<A> {
         self.measure_round(cx);
     }
 
-    /// Ends an activation: processes ready work, persists accepted records, and sends answers and gossip.
+    /// Finishes handling an event: processes ready work, persists accepted records, and sends answers and gossip.
     fn finish(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.answer_ready(cx);
         while self.advance_barriers(cx) || self.try_resume(cx) || self.leave(cx) {

@@ -1,4 +1,4 @@
-//! The answers of one activation, batched per front end.
+//! Buffers the answers produced while handling one event, batched per front end.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,6 @@ const MAX_ANSWER_BYTES: usize = 2 << 20;
 /// Maximum encoded size of a vector-clock entry.
 const PART_BYTES: usize = 25;
 
-/// The answers of the current activation. Empty between activations.
 #[derive(Clone, Debug)]
 pub(super) struct Outbox<A: Application> {
     pending: BTreeMap<PeerId, PendingReplies<A>>,
@@ -34,7 +33,7 @@ struct PendingReplies<A: Application> {
     labels: Vec<Timestamp>,
     replies: Vec<Reply<A>>,
     bytes: usize,
-    /// Index of the label that is set to the value timestamp when the message is sent.
+    /// Index of the reply label that is filled in with the value timestamp just before the message is sent.
     value: Option<u32>,
     /// Maps the index of each request label to the index of its shared reply label.
     shared: Vec<Option<u32>>,
@@ -51,8 +50,8 @@ pub(super) enum Seen<'a> {
     /// harmless: a label may over-approximate.
     Value,
     Exactly(&'a Timestamp),
-    /// A label shared by this activation's updates that arrived with the same label. They differ only in their update
-    /// numbers, so all their answers can carry the greatest.
+    /// One reply label for all updates in a batch that arrived with the same label. Their timestamps differ only in the
+    /// update number, so all their answers can carry the greatest one.
     Shared {
         /// Index of the label that they arrived with.
         from: u32,
@@ -123,7 +122,6 @@ impl<A: Application> Outbox<A> {
         draft.bytes >= REPLIES_BYTES || draft.replies.len() >= MAX_REPLIES
     }
 
-    /// Sends all pending answers.
     pub(super) fn send(&mut self, cx: &mut Context<'_, Store<A>>, value: &Timestamp, time: u64) {
         while let Some((front, mut draft)) = self.pending.pop_first() {
             if let Some(index) = draft.value {
@@ -163,7 +161,6 @@ impl<A: Application> PendingReplies<A> {
         }
     }
 
-    /// Appends a label and returns its index.
     fn push(&mut self, ts: &Timestamp) -> u32 {
         self.bytes += ts.len() * PART_BYTES;
         self.labels.push(ts.clone());

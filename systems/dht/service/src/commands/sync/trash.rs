@@ -20,9 +20,8 @@ pub(super) struct Trash {
     directory: PathBuf,
 }
 
-/// A file in the trash.
 pub(super) struct Trashed {
-    /// The name of the file's batch directory: the time of the round that trashed it.
+    /// The name of the file's batch directory, which is the time of the sync pass that trashed it.
     pub batch: String,
     pub time: SystemTime,
     /// Its former path, relative to the folder.

@@ -10,7 +10,7 @@ use rumormill_dht_protocol::sync::METADATA;
 
 /// A scan waits until the folder has been quiet for this long.
 const QUIET: Duration = Duration::from_millis(200);
-/// The maximum delay of a scan, unless files are still being deleted: one scan must see the whole of a mass deletion.
+/// The maximum delay before a scan. Ongoing deletions extend it, so that one scan sees all of a mass deletion.
 const SETTLE_MAX: Duration = Duration::from_secs(3);
 const DELETING_MAX: Duration = Duration::from_secs(600);
 

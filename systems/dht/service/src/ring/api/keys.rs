@@ -170,7 +170,7 @@ pub(super) async fn content(
 ) -> Result<Response, Problem> {
     let Address(Part { from, .. }) = part.map_err(|error| Problem::address(&error))?;
     let root: Id = hash.parse().map_err(|_| Problem::bad("hash", "a hash is 64 hexadecimal digits"))?;
-    // A short file is stored inline under its hash, and becomes a block when that key is deleted.
+    // A short file is stored inline, with its hash as the key. Deleting that key converts the file into a block.
     let value = node.get(root).await.map(|content| addressed_by(root, content));
     let blocks = Value::Content { root, length: 0 };
     let found = respond(&node, value.as_ref().ok().and_then(Option::as_ref).unwrap_or(&blocks), from).await?;

@@ -46,7 +46,7 @@ pub(super) async fn add(
     Err(RingError::Failed(Failure::Crowded).into())
 }
 
-/// Merges `lines` and all the key's siblings into one value. Returns false at the sibling limit.
+/// Merges `lines` and the key's concurrent values into one value. Returns false if the key has too many such values.
 async fn merge(node: &Node, key: Id, lines: &[u8]) -> Result<bool, Problem> {
     let too_long =
         || Problem::new(StatusCode::PAYLOAD_TOO_LARGE, format!("the value may have at most {BYTES_MAX} bytes"));

@@ -27,10 +27,10 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 
-/// Maximum size of one node's roots: four million keys with large values.
+/// Maximum size of one node's list of GC roots, enough for four million keys with large values.
 const MAX_RESPONSE_BYTES: u64 = 256 << 20;
 
-/// The maximum number of blocks removed in one activation.
+/// The maximum number of blocks removed at a time, so that the node can handle other events in between.
 const BATCH: usize = 256;
 
 /// The maximum number of concurrent block lookups on other nodes.
@@ -55,7 +55,7 @@ enum Step {
     End,
 }
 
-/// One node's response to a step, or the union of several. Each step sets only some of the fields.
+/// A node's response to one step of a collection, or several merged responses. Each step sets only some fields.
 #[derive(Default, Serialize, Deserialize)]
 struct Response {
     roots: Roots,
@@ -82,13 +82,13 @@ impl Node {
             call_all(self, &peers, id, Step::Sweep).await
         };
         let swept = steps.await;
-        // If a node misses this step, its collection times out.
+        // A node that misses this message ends the collection after a timeout.
         _ = call_all(self, &peers, id, Step::End).await;
         Ok(swept?.collected)
     }
 
-    /// Returns the blocks among `hashes` that the ring lacks. During a collection, rewrites the other blocks to exempt
-    /// them from the sweep. A later collection waits for the caller's upload.
+    /// Returns the blocks among `hashes` that the ring lacks. During a collection, the blocks that exist are written
+    /// again to exempt them from the sweep. A collection that starts later waits for the caller's upload instead.
     pub(super) async fn missing_blocks(&self, mut hashes: Vec<Id>) -> Result<Vec<Id>, RingError> {
         let select = move |table: &mut Dht, _: &mut Context<'_, Dht>| {
             hashes.retain(|hash| table.is_in_collection() || !table.key_store().has_block(*hash));
@@ -106,7 +106,7 @@ impl Node {
         Ok(missing.into_iter().flatten().collect())
     }
 
-    /// Runs a function on the hash table, as an activation.
+    /// Runs a closure on the DHT's protocol state, between two events of the node's event loop.
     pub(super) async fn with_table<T: Send + 'static>(
         &self,
         run: impl FnOnce(&mut Dht, &mut Context<'_, Dht>) -> T + Send + 'static,

@@ -16,7 +16,7 @@ const MEMORY_BYTES_MAX: usize = 64 << 20;
 const TABLE_ELEMENTS_MAX: usize = 100_000;
 const CALL_DEPTH_MAX: usize = 100_000;
 const STACK_BYTES_MAX: usize = 32 << 20;
-/// Size limits for the output of one `map` call and for a job's result. A pair costs its key plus [`PAIR_BYTES`].
+/// Size limits for one `map` call's output and for a job's result. A pair counts as its key length plus [`PAIR_BYTES`].
 const EMITTED_BYTES_MAX: usize = 16 << 20;
 const RESULT_BYTES_MAX: usize = 1 << 30;
 const PAIR_BYTES: usize = 24;

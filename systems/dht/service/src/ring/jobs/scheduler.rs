@@ -135,7 +135,7 @@ impl Scheduler {
         }
     }
 
-    /// Picks the replica with the fewest misses that is not running the task and has not refused it.
+    /// Picks the replica with the fewest recent failures among those that neither run the task nor have refused it.
     fn choose(&self, replicas: &[Place], busy: &[PeerId], refused: &[PeerId]) -> Result<Option<Place>, String> {
         let willing = replicas.iter().take(self.node.copies()).filter(|place| !refused.contains(&place.peer));
         if !replicas.is_empty() && willing.clone().next().is_none() {

@@ -113,7 +113,7 @@ impl Offers {
         &self.costs[nth * self.weights.len()..][..self.weights.len()]
     }
 
-    /// Returns the cost of a choice, given as indices into the candidates.
+    /// Returns the cost of linking to the `chosen` candidates, given by index.
     #[must_use]
     pub fn cost(&self, chosen: &[usize]) -> f64 {
         let best = |to: usize| chosen.iter().map(|&nth| self.row(nth)[to]).fold(UNREACHABLE, f64::min);
@@ -141,8 +141,8 @@ impl Offers {
         self.objective.combine(sums.iter().sum(), worst.into_iter().fold(f64::NEG_INFINITY, f64::max))
     }
 
-    /// Chooses `count` candidates of low cost, including the first `fixed` of `chosen`. The result is optimal if there
-    /// are few combinations, and otherwise comes from local search.
+    /// Chooses `count` candidates of low total cost, keeping the first `fixed` elements of `chosen`. The result is
+    /// optimal if there are few combinations, and otherwise comes from local search.
     #[must_use]
     pub fn choose(&self, mut chosen: Vec<usize>, fixed: usize, count: usize) -> Vec<usize> {
         let count = count.min(self.candidates.len()).max(fixed);
@@ -166,7 +166,7 @@ impl Offers {
         for &nth in fixed {
             reached.iter_mut().zip(self.row(nth)).for_each(|(reached, &cost)| *reached = reached.min(cost));
         }
-        // Suffix minima: the lowest cost to each destination among a candidate and all later ones.
+        // Row `i` of `rest` holds the lowest cost to each destination over candidates `i` and later.
         let mut rest = self.costs.clone();
         let to = self.weights.len();
         for at in (0..rest.len().saturating_sub(to)).rev() {

@@ -153,7 +153,8 @@ impl Policy for Closest {
     }
 }
 
-/// Replaces one link with the ring successor if the overlay would be disconnected. All nodes do so, closing the ring.
+/// Replaces one link with a link to the ring successor if the overlay would otherwise be disconnected. When all nodes
+/// do this, they form a cycle.
 pub(super) fn ensure_connected(view: &View<'_>, mut links: Vec<usize>) -> Vec<usize> {
     let Some(next) = view.after(1) else { return links };
     if !links.contains(&next) && !view.connects(&links) {

@@ -46,7 +46,8 @@ pub(super) fn promising(
     greatest.sort_by(|one, other| other.total_cmp(one));
     greatest.truncate(free);
     let (all, least) = (greatest.iter().sum::<f64>(), greatest.last().copied().unwrap_or(0.0));
-    // Bound the saving of any wiring that includes a candidate: its gain replaces the smallest top gain if lower.
+    // A wiring saves at most the sum of the `free` largest gains. If it must include a candidate with a smaller gain,
+    // that gain replaces the smallest one in the sum.
     let best_with = |gain: f64| all - (least - gain).max(0.0);
     others.iter().zip(gains).filter(|(_, gain)| best_with(*gain) > wanted).map(|(&to, _)| to).collect()
 }

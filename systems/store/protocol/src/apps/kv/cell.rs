@@ -35,7 +35,7 @@ pub(super) struct Tail {
     pub(super) ops: Ops,
     /// The newest put or removal, with the value that it put.
     newest: Option<(HlcTimestamp, Option<Bytes>)>,
-    /// The number of increments after `newest`. The next two fields sum the positive and the negative increments.
+    /// The number of increments after `newest`. `plus` and `minus` are the sums of the positive and the negative ones.
     adds: u64,
     plus: i128,
     minus: i128,
@@ -135,7 +135,8 @@ impl Cell {
         old
     }
 
-    /// Compacts and returns up to `most` writes before `low_watermark`. The cell must match the key's kind throughout.
+    /// Compacts and returns up to `most` writes before `low_watermark`. The key's kind must have matched this cell for
+    /// all of them.
     pub(super) fn compact(&mut self, low_watermark: u64, most: usize) -> Vec<(HlcTimestamp, Action)> {
         let old = self.take_before(low_watermark, most);
         let Some(tail) = &mut self.tail else { return old };

@@ -15,8 +15,8 @@ pub(super) fn compact(
     changed: &mut impl FnMut(&Register, Option<u64>),
 ) -> usize {
     if entry.last_reset.take_if(|last_reset| last_reset.time < low_watermark).is_some() {
-        // Skip plain strings, or each would be written to disk twice. A stale timestamp on disk is harmless, because
-        // every future update is newer.
+        // Do not mark a plain string as changed, or every string would be written to disk twice. The stale timestamp
+        // left on disk is harmless, because every future update is newer.
         if entry.later.is_some() || entry.kind != Kind::String {
             changed(&Register::Text, None);
         }

@@ -68,7 +68,7 @@ impl Expiry {
         self.expired.is_none() && self.deadline.is_some() && self.writes.iter().nth(1).is_none()
     }
 
-    /// Applies a value write. Set `may_remove` if the write can leave the key empty.
+    /// Applies a write to the key's value, not its deadline. Set `may_remove` if the write can leave the key empty.
     pub(super) fn write_value<T>(
         &mut self,
         entry: &mut Entry,
@@ -102,7 +102,8 @@ impl Expiry {
             self.deadline = deadline.filter(|_| self.visible(entry).kind != Kind::None);
             return;
         }
-        // A late deadline needs no replay if it is overwritten before it passes, or if it lies after the last write.
+        // An out-of-order deadline write needs no replay if another one overwrites it before it passes, or if it is the
+        // newest deadline write and its deadline is later than the key's last write.
         let next = self.writes.since(hlc).nth(1).map(|(next, _)| next.time);
         match (self.lifetime(hlc), next) {
             (Some(lifetime), Some(next)) if lifetime.contains(&next) && !has_passed(deadline, next) => {}
@@ -200,7 +201,7 @@ enum Step<'a> {
     Cell(&'a Register, Action),
 }
 
-/// Which cells of a key exist.
+/// Tracks which of a key's cells exist during a replay.
 #[derive(Default)]
 struct Existence<'a> {
     kind: Kind,

@@ -88,7 +88,7 @@ impl KeyState {
         if has_passed(deadline, hlc.time) {
             return self.reset(hashed_key, hlc, None, changed);
         }
-        // `SET` with a deadline writes both with one timestamp.
+        // Use a strict comparison: `SET` with a deadline writes the value and the deadline at the same timestamp.
         if self.entry.last_reset > Some(hlc) {
             return;
         }

@@ -85,7 +85,7 @@ pub struct KeyValue {
 /// A key, ordered by its hash, which makes comparisons fast and lets a number serve as a scan cursor.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct HashedKey {
-    /// Only 53 bits, so that a cursor fits into the numbers of any client language.
+    /// The key's hash, truncated to 53 bits so that a cursor is exact even in clients that use floating-point numbers.
     hash: u64,
     key: Bytes,
 }

@@ -19,9 +19,9 @@ type List<A> = SmallVec<[(HlcTimestamp, A); 1]>;
 /// An ordered map from HLC timestamps to writes.
 #[derive(Clone, Debug)]
 pub(super) struct Ops<A = Action> {
-    /// Nonempty lists, keyed by an inclusive upper bound. Each holds the writes after the previous bound.
+    /// Nonempty lists of older writes with adjacent ranges, each keyed by the greatest timestamp that it may hold.
     older: BTreeMap<HlcTimestamp, List<A>>,
-    /// The writes after all bounds.
+    /// The writes that are newer than every key of `older`.
     newer: List<A>,
 }
 

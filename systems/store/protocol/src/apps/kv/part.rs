@@ -26,7 +26,7 @@ pub(super) fn bucket(hlc: HlcTimestamp) -> u64 {
 #[derive(Clone, Debug)]
 pub(super) struct PartKey {
     pub(super) hashed_key: HashedKey,
-    /// `None` stands for the deadline, which follows all registers.
+    /// The cell, or `None` for the key's deadline, which sorts after all cells.
     pub(super) register: Option<Register>,
     /// The time bucket of its writes, or `None` for the base value.
     pub(super) bucket: Option<u64>,
@@ -40,7 +40,7 @@ struct Head {
     text: Option<Bytes>,
 }
 
-/// An uncompacted write, with the value that it put if that is still needed.
+/// An uncompacted write, with the written value if that is still needed.
 type Write = (HlcTimestamp, Action, Option<Bytes>);
 
 /// Encodes a part's name so that the bytes sort by key, then register, then bucket.

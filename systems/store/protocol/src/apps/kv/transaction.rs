@@ -13,7 +13,7 @@ impl KeyValue {
         let answers = steps.iter().zip(0_u64..).map(|(step, index)| match step {
             Op::Query(query) => budget.read(|| self.answer(hlc.time, query)),
             Op::Update(update) => {
-                // Each step has its own timestamp, and no timestamp of another session falls between two steps.
+                // Give each operation its own timestamp. No other session's timestamp can fall between two of them.
                 let call = CallId { number: hlc.call.number.wrapping_add(index << 40), ..hlc.call };
                 match self.execute(HlcTimestamp { call, ..hlc }, update, changed) {
                     previous @ Answer::Value(Some(_)) => budget.read(|| previous),

@@ -12,10 +12,10 @@ use crate::{Op, OpOf, SessionId, Workload};
 /// Fraction of set updates that are removals.
 const REMOVALS: f64 = 0.4;
 
-/// Number of set members that all clients add and remove.
+/// Number of set members that all clients share, and concurrently add and remove.
 const COMMON: u64 = 3;
 
-/// Number of consecutive operations in which a client uses the same private member.
+/// Number of consecutive operations for which a client keeps using the same private set member.
 const SAME: u64 = 16;
 
 /// Of every five keys, three are strings, one is a counter and one is a set. Their names give the type, which the

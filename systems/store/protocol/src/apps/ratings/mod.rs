@@ -89,7 +89,6 @@ struct Own {
     score: Option<Score>,
 }
 
-/// An item in the compaction queue.
 #[derive(Clone, Copy, Debug)]
 enum Due {
     Movie(MovieId),
@@ -232,7 +231,7 @@ impl Ratings {
             old.iter().for_each(|old| self.titles.remove(&old.row.movie));
             self.titles.insert(&row.movie);
         }
-        // The time of the first import determines which ratings are effective.
+        // Recompute the average if the time of the first import has changed, since it determines which ratings count.
         let mut average = old.as_ref().map_or_else(Average::default, |old| old.average);
         if old.as_ref().is_none_or(|old| old.row.since != row.since) {
             let (first, last) = ((id, UserId(0)), (id, UserId(u64::MAX)));
@@ -323,7 +322,7 @@ impl Ratings {
         let row = &mut self.movies.get_mut(&id)?.row;
         changed.part(&part::movie_key(id));
         if let Some(since) = row.since.take_if(|since| is_old(since)) {
-            // Drop changes older than the first import now: they cannot be identified once its timestamp is gone.
+            // Drop user changes that precede the first import now, while its timestamp is still known.
             let (first, last) = ((id, UserId(0)), (id, UserId(u64::MAX)));
             let mut vacant = Vec::new();
             for (&(_, user), rating) in self.ratings.range_mut(first..=last) {
@@ -358,7 +357,7 @@ impl Ratings {
         changed.part(&part::rating_key(movie, user));
         match (&mut rating.own, since) {
             (Some(own), Some(since)) if own.counts(since) => own.hlc = None,
-            // Permanently refused: no older import of the movie can arrive.
+            // The change precedes the movie's first import, and no older import can arrive to make it valid.
             _ => rating.own = None,
         }
         if *rating == Rating::default() {

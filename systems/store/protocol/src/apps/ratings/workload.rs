@@ -18,13 +18,13 @@ const CLIENTS: u64 = 16;
 /// Maximum number of movies that a client imports.
 const MOVIES: u32 = 2_000;
 
-/// A client first imports `Movie 0`, `Movie 1`…, which is idempotent. It then rates them as its user and reads other
-/// users' ratings. There are only 501 scores, so they are unique per movie and user for up to 128 clients with 31 calls
-/// each, and nearly unique beyond. Nothing is deleted, because a read could not be matched to one deletion.
+/// A client first imports `Movie 0`, `Movie 1`…, which is idempotent. It then rates them and reads other users'
+/// ratings. With only 501 scores, the values written per movie and user are unique for up to 128 clients with 31 calls
+/// each, and mostly unique beyond. Nothing is deleted, because a read could not be matched to a particular deletion.
 impl Workload for Ratings {
     fn draw(rng: &mut Rng, session: SessionId, nth: u64, updates: f64, keys: Range<u32>) -> OpOf<Self> {
         if nth == 1 {
-            // Later calls may use a second key range, which is no larger than this one.
+            // Import twice as many movies, because immediate calls use a second key range of at most the same size.
             let count = keys.end.saturating_mul(2).clamp(1, MOVIES);
             return Op::Update(Update::Import { movies: (0..count).map(movie).collect(), ratings: Vec::new() });
         }

@@ -15,7 +15,7 @@ pub(crate) struct AppliedState {
     pub(crate) forced: u64,
     /// HLC time of the last ordered update.
     pub(crate) time: u64,
-    /// Updates with times up to this precede the last barrier, so new calls with such times are refused.
+    /// The HLC time of the last barrier. New updates with this or an earlier time are refused.
     pub(crate) fence: u64,
     /// Number of ordered updates as of the last barrier. Every newly accepted update depends on them.
     pub(crate) fenced: u64,

@@ -47,7 +47,7 @@ pub(super) struct Coordinator<A: Application> {
     work: BarrierWork<A>,
     /// The peer that is being added.
     pub(super) joining: Option<super::membership::Joining>,
-    /// The last time that a barrier failed or was requested to retire incarnations.
+    /// When a barrier last failed, or when one was last requested in order to retire incarnations.
     #[serde(rename = "ended_at")]
     last_attempt_at: Option<Instant>,
     /// A barrier whose abort must be proposed again because Raft refused it.
@@ -55,7 +55,7 @@ pub(super) struct Coordinator<A: Application> {
     pending_abort: Option<BarrierId>,
 }
 
-/// The work that a barrier carries.
+/// The calls, removal and retirements that one barrier processes.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 struct BarrierWork<A: Application> {
@@ -94,8 +94,8 @@ struct ActiveBarrier<A: Application> {
     /// The reports of the members that have stopped.
     #[serde(rename = "standings")]
     stop_reports: BTreeMap<PeerId, StopReport>,
-    /// The update streams that the primary knew when the barrier began. Any other stream may belong to a member that
-    /// stopped for the barrier, restarted from a rolled-back disk, and so forgot that it had stopped.
+    /// The update streams known when the barrier began. Others are retired only on removal, because their member may
+    /// have stopped for the barrier, restarted from a rolled-back disk, and forgotten that it had stopped.
     known: BTreeSet<Slot>,
     /// Whether the result has been proposed to Raft.
     is_proposed: bool,
@@ -269,7 +269,7 @@ impl<A: Application> Replica<A> {
         if !is_idle || is_fenced {
             return false;
         }
-        // The primary's state is complete only once it has applied all commands of earlier terms.
+        // Wait until this term's initial barrier abort is applied, and with it all commands of earlier terms.
         let is_open = self.consensus.cursor.round >= BarrierId { term: coordinator.term, number: 0 };
         let is_free = is_open && coordinator.joining.as_ref().is_none_or(|joining| !joining.is_proposed);
         if !is_free || coordinator.work.is_empty() {
@@ -418,7 +418,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Returns the streams with updates that this member holds or awaits. Awaited updates may be lost at all members.
+    /// Returns the streams of which this member holds or awaits updates. An awaited update may not exist at any member.
     fn known_streams(&self) -> BTreeSet<Slot> {
         let waited_for = self.waiting.lacks().into_iter().map(|(slot, _)| slot);
         let streams = self.log.held().parts().map(|(slot, _)| slot).chain(waited_for);

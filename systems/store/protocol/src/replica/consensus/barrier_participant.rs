@@ -48,7 +48,7 @@ struct PersistedBarrier {
     barrier: BarrierId,
     /// Whether the member has resumed.
     is_over: bool,
-    /// See [`AppliedState`].
+    /// This field and `fenced` are copies of the same fields of [`AppliedState`].
     fence: u64,
     fenced: u64,
 }
@@ -81,7 +81,6 @@ impl<A: Application> Delayed<A> {
 }
 
 impl<A: Application> Replica<A> {
-    /// Returns whether this member is stopped for a barrier.
     pub(in crate::replica) fn is_stopped(&self) -> bool {
         self.consensus.stop.is_some()
     }
@@ -93,7 +92,6 @@ impl<A: Application> Replica<A> {
         is_open || self.consensus.coordinator.as_ref().is_some_and(|coordinator| coordinator.is_gathering())
     }
 
-    /// Returns the number of calls that wait for the end of the barrier.
     pub(in crate::replica) fn delayed(&self) -> usize {
         self.consensus.delayed.len()
     }
@@ -181,7 +179,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Releases `barrier` and all earlier ones. The member still executes the last decided barrier's updates first.
+    /// Lets a member stopped for `barrier` or earlier resume, once it has executed the last decided barrier's updates.
     pub(super) fn release_barriers(&mut self, barrier: BarrierId) {
         if let Some(stop) = self.consensus.stop.as_mut().filter(|stop| stop.barrier <= barrier) {
             stop.until.get_or_insert_with(|| self.consensus.cursor.found.clone());

@@ -72,9 +72,9 @@ pub(super) struct ConsensusGroup<A: Application> {
     join_requests: BTreeMap<PeerId, Member>,
     /// The start of this member's lease, on its own clock.
     leased_at: Option<Instant>,
-    /// Whether this incarnation has joined the group. Until then, commands naming this peer refer to an earlier one.
+    /// Whether this incarnation has joined the group. Until then, commands about this peer refer to an earlier one.
     counts: bool,
-    /// Whether this peer has been removed, and discards its state at the end of the activation.
+    /// Whether this peer has been removed. It then discards its state after handling the current event.
     leaving: bool,
 }
 
@@ -146,7 +146,7 @@ impl<A: Application> Replica<A> {
         });
         let request = match mode {
             BootMode::Restart => {
-                // Raft replays the membership changes in the uncompacted part of its log.
+                // Start from the snapshot's membership. Raft replays the later membership changes from its log.
                 self.consensus.counts = self.consensus.raft.compacted().members.contains(&self.as_member(cx));
                 return;
             }
@@ -183,7 +183,7 @@ impl<A: Application> Replica<A> {
         self.drive_raft(cx, |raft, cx| raft.on_timer(cx, timer));
     }
 
-    /// Activates Raft and handles its indications.
+    /// Runs a Raft handler and processes its indications.
     pub(super) fn drive_raft(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
