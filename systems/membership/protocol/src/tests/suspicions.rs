@@ -77,7 +77,7 @@ fn refutation_increments_the_incarnation() {
 }
 
 #[test]
-fn accusations_against_the_receiver_are_piggybacked_first() {
+fn updates_that_mark_the_receiver_suspect_or_failed_are_piggybacked_first() {
     let mut peer = member(&[2, 3, 4], Config { piggyback: 1, ..quiet_config() });
     let mut plain = member(&[2, 3, 4], Config { piggyback: 1, lifeguard: Lifeguard::NONE, ..quiet_config() });
     let piggybacked = |peer: &mut TestMember, from| {

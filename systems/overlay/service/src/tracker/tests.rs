@@ -70,7 +70,7 @@ async fn idle_and_malformed_clients_do_not_block_others() {
 }
 
 #[tokio::test]
-async fn echoing_probes_keeps_a_silent_node_registered() {
+async fn a_node_that_answers_probes_stays_registered_without_announcements() {
     let epoch = Duration::from_millis(400);
     let server = Server::start(settings(None, epoch)).await.unwrap();
     // One node echoes on the port above its own. The other does not respond.

@@ -377,7 +377,7 @@ fn reusing_an_incarnation_after_disk_loss_is_detected() {
 }
 
 #[test]
-fn intercepts_match_pre_votes_by_current_or_legacy_name() {
+fn message_intercepts_match_pre_votes_by_their_current_or_legacy_name() {
     let count_sent = |dropped: &str, kind: &str| {
         let messages = Messages { from: Peers::All, to: Peers::All, kind: Some(dropped.into()) };
         let drop = Fault::Intercept { messages, action: Intercept::DropFor(Duration::from_secs(2)) };

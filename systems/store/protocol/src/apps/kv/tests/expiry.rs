@@ -147,7 +147,7 @@ fn at(state: &mut KeyValue, ms: u64, update: &Update) -> Answer {
 }
 
 #[test]
-fn a_late_persist_revokes_an_expiry() {
+fn an_out_of_order_persist_command_cancels_an_expiry() {
     let mut state = KeyValue::default();
     at(&mut state, 1, &Update::Put(Box::new(put("n", 10))));
     assert_eq!(state.query_at(4 * MS, &Query::TimeToLive("n".into())), Answer::Number(7));
