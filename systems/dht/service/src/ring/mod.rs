@@ -33,7 +33,7 @@ pub mod lan;
 mod node;
 mod quota;
 mod refusals;
-mod revoked;
+mod revocation;
 mod rpc;
 mod settings;
 mod sharing;

@@ -22,7 +22,7 @@ use super::calls::{Calls, Phase};
 use super::settings::CACHE_BYTES;
 use super::sharing::Shares;
 use super::uploads::Uploads;
-use super::{Access, Contact, Invitation, RingError, Settings, Upload, access, revoked, rpc};
+use super::{Access, Contact, Invitation, RingError, Settings, Upload, access, revocation, rpc};
 use rumormill_service::{known, node};
 
 /// The protocol name by which nodes recognize each other. The number is the wire version.
@@ -178,7 +178,7 @@ impl Node {
         // Save the neighbors now: a node that restarts without any would bootstrap a new ring.
         node.save_neighbors().await;
         if node.admission().is_some() {
-            tokio::spawn(revoked::watch(WeakNode(Arc::downgrade(&node.0))));
+            tokio::spawn(revocation::watch(WeakNode(Arc::downgrade(&node.0))));
         }
         Ok(node)
     }

@@ -4,7 +4,7 @@
 
 mod clock;
 pub mod journal;
-mod lines;
+mod line_protocol;
 mod probe;
 mod status;
 
@@ -98,7 +98,7 @@ impl Server {
         };
         let shared = Arc::new(Shared { tracker: Mutex::new((tracker, journal)), clock, token });
         let tasks = vec![
-            tokio::spawn(lines::serve(nodes, Arc::clone(&shared))),
+            tokio::spawn(line_protocol::serve(nodes, Arc::clone(&shared))),
             tokio::spawn(probe::sweep(Arc::clone(&shared))),
             tokio::spawn(status::serve(programs, shared)),
         ];

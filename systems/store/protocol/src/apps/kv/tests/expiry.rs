@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use proptest::prelude::*;
 
+use super::convergence::{Disk, kind_update, update};
 use super::model::Timed;
-use super::orders::{Disk, kind_update, update};
 use super::{hlc, parts, seen_at};
 use crate::apps::Bytes;
 use crate::apps::kv::{Answer, Deadline, Error, ExpireIf, KeyValue, Kind, Put, Query, Update};

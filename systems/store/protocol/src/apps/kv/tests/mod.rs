@@ -1,8 +1,8 @@
 //! Tests of the key-value store against a reference model that executes the same updates in HLC timestamp order.
 
+mod convergence;
 mod expiry;
 mod model;
-mod orders;
 mod redis;
 
 use std::collections::BTreeMap;
