@@ -123,8 +123,7 @@ pub struct Calls<A: Application> {
     pub calls: Vec<Call<A>>,
     /// Acknowledgements: the front end will not resend these sessions' updates up to these call numbers.
     pub finished: Vec<CallId>,
-    /// The front end's membership version ([`Replicas::version`]). A replica replies with its membership if it is
-    /// newer.
+    /// The front end's membership version ([`Replicas::version`]). A replica sends its own list if that is newer.
     pub knows: u64,
 }
 
