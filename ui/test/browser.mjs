@@ -32,7 +32,7 @@ export async function openPage(browser, errors, { tour = false, ...options } = {
   const context = await browser.newContext({
     viewport: { width: 1280, height: 720 },
     colorScheme: "light",
-    // Without a GPU, animations are expensive. flood.e2e.mjs always runs with them.
+    // Disable animations, which are slow without a GPU. flood.e2e.mjs always enables them.
     reducedMotion: full ? "no-preference" : "reduce",
     ...options,
   });

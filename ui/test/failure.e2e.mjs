@@ -134,7 +134,7 @@ function onScreen(lab, selector) {
   });
 }
 
-/** Downloads the report into a folder that has only the code, and runs the report's command there. */
+/** Downloads the report as a colleague would, and runs its replay command in a new folder. */
 async function shared(lab, what) {
   const folder = mkdtempSync(join(sandbox, "colleague-"));
   addElection(join(folder, "experiments"));
@@ -161,7 +161,7 @@ async function shared(lab, what) {
   );
 }
 
-/** Raft's `always-truncates` loses a committed entry when an old AppendEntries arrives late. */
+/** Raft's `always-truncates` bug loses a committed entry on a delayed AppendEntries. */
 async function truncation(lab) {
   const { page } = lab;
   await lab.click("find-a-bug");
@@ -226,7 +226,7 @@ async function election(lab) {
   await shared(lab, "a Python protocol");
 }
 
-/** Without candidates, the election idles until a manual request raises an exception. */
+/** A manual request to an idle election raises an exception, whose traceback is shown. */
 async function traceback(lab) {
   await lab.load("#/experiment/election");
   await lab.fill("param-timeout", "3000");

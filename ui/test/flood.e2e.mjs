@@ -26,7 +26,7 @@ async function form(lab) {
   await holds("Run is enabled again", () => lab.ready());
 }
 
-/** With ten real processes, links and labels update until all targets are met. */
+/** In a run of ten real processes, links and labels update until all targets are met. */
 async function processes(lab) {
   await lab.click("mode-processes");
   await lab.run();

@@ -99,7 +99,7 @@ async function strength(page, from, to) {
   });
   const along = (share) => [a[0] + (b[0] - a[0]) * share, a[1] + (b[1] - a[1]) * share];
   const [x, y] = along(0.3);
-  // A link curves to its right, and the reverse link to the other side.
+  // Sample only to the right of the line, because the reverse link curves to the left.
   const reach = Math.hypot(b[0] - a[0], b[1] - a[1]);
   const right = [-(b[1] - a[1]) / reach, (b[0] - a[0]) / reach];
   const aside = Array.from({ length: 40 }, (_, i) => (i / 40) * 0.09 * reach);
@@ -163,7 +163,7 @@ async function tints(lab, run) {
     }
     const colors = (await colorsAt(page, rings)).map(String);
     for (let peer = 1; peer <= 12; peer++) {
-      // Links cover some samples, so the most frequent colour is the tint.
+      // Links cross some of the sampled pixels, so take the most frequent colour.
       const ring = colors.splice(0, SAMPLES);
       const count = (color) => ring.filter((other) => other === color).length;
       tints.set(peer, ring.toSorted((a, b) => count(b) - count(a))[0]);

@@ -138,7 +138,7 @@ export function cone(events, id, direction) {
   return seen;
 }
 
-/** Returns an event's causal chain, starting at the last re-armed timer. Assumes that the run has no operations. */
+/** Returns an event's causal chain from the last periodic timer. For runs without clients. */
 export function path(events, id) {
   const known = byId(events);
   const out = [];

@@ -20,7 +20,7 @@ const FILES = {
   "engine.mjs": "321e956788280009b2f7a89be8f6c8c745107642e3288c71c6c180100ffbaac4",
 };
 
-/** Patches for the glue code, which expects a web worker: they supply the binary and expose the bridge. */
+/** Patches that let the glue code, written for a web worker, run in this process. */
 const CHANGES = [
   ["this.useMemory64 = hasMemory64Support();", "this.useMemory64 = false;"],
   ["locateFile: (s) => s,", "locateFile: (s) => s, wasmBinary: globalThis.perfetto.wasm,"],

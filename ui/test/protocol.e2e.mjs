@@ -1,4 +1,4 @@
-// Checks the views that protocols publish against the trace. Each must be a few clicks from a fresh page.
+// Checks protocol-specific views against the trace, and that each takes only a few clicks to open.
 
 import { cpSync } from "node:fs";
 import { join } from "node:path";
@@ -37,8 +37,8 @@ const termOf = (row) => Number(/term (\d+)/.exec(row.role)[1]);
 /** Isolates the Raft leader of a live run in three clicks: the experiment, the leader and the Isolate button. */
 async function raft(lab) {
   const { page } = lab;
-  // The experiment's faults begin after 2 s and would race with the clicks on a busy machine. Start the run slowly and
-  // without them; setting `nemesis` replaces the partition.
+  // The experiment's faults begin after 2 s and would race with the clicks on a busy machine, so
+  // disable them and slow the run down. Setting `nemesis` overrides the scheduled partition.
   const values = { crashes: 0, lose_disk: false, nemesis: "1ms" };
   await page.route("**/api/runs", (route) => {
     const order = route.request().postDataJSON();

@@ -52,7 +52,7 @@ function streamsOf(trace) {
   return [...new Set(slots)].sort((a, b) => order(a) - order(b) || (a < b ? -1 : 1));
 }
 
-/** Returns the expected rows at time `t`. Entries that are still empty or already retired are hidden. */
+/** Returns the expected rows at time `t`, omitting empty and retired streams. */
 function rowsAt(trace, t) {
   const now = measuredAt(trace, t);
   const all = [...now.values()];

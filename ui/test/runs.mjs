@@ -34,7 +34,7 @@ async function start(lab, name, source, { peers, mode = "sim" }) {
 export const startEndless = (lab, mode) =>
   start(lab, "endless", flood("Endless", 10_000, "200ms", ""), { peers: 4, mode });
 
-/** Starts a flood with its last peer paused. The run stays live until `release`, so tests cannot race its end. */
+/** Starts a flood that cannot finish until `release` resumes its paused last peer. */
 export const startHeld = (lab, peers) =>
   start(lab, "held", flood("Held", 3, "20ms", 'at("1ms", pause(peers(p.peers)))'), { peers });
 
@@ -106,7 +106,7 @@ export function cursorWhen(page, condition) {
   });
 }
 
-/** Waits out the 250 ms debounce before the page writes the cursor to the URL. */
+/** Waits until the page has written the cursor to the URL, which it debounces by 250 ms. */
 export const addressSettled = (page) => flush(page, 260);
 
 /** Counts the events up to time `t`, at the lab's nanosecond resolution. */

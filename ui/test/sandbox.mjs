@@ -25,7 +25,7 @@ export const runs = join(sandbox, "runs");
 export const experiments = join(sandbox, "experiments");
 
 for (const folder of [runs, experiments]) mkdirSync(folder);
-// Labs discover stores and trackers through these two directories.
+// Isolate service discovery, which uses these two directories, from other tests.
 process.env.TMPDIR = sandbox;
 delete process.env.XDG_RUNTIME_DIR;
 process.on("exit", () => rmSync(sandbox, { recursive: true, force: true, maxRetries: 3 }));

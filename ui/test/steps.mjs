@@ -86,7 +86,7 @@ export class Lab {
     // A new query string forces a load; a new fragment alone would not.
     this.#loads += 1;
     const address = `${this.origin}/?page=${this.#loads}${route}`;
-    // The previous page may be writing its cursor to the address, which cancels the navigation.
+    // Retry once: the previous page can cancel the navigation by writing its cursor to the URL.
     await this.page.goto(address).catch(() => this.page.goto(address));
   }
 

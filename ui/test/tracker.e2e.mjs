@@ -51,7 +51,7 @@ class Tracker {
   }
 }
 
-/** The tracker probes a suspect at the node's port + 1. The mock servers on those ports never reply. */
+/** Unresponsive mock servers for the tracker's probes, which go to a node's port + 1. */
 const echoes = await Promise.all(Array.from({ length: 12 }, deadServer));
 const name = (i) => `127.0.0.1:${echoes[i].port - 1}`;
 

@@ -27,7 +27,7 @@ export interface Metrics {
   histograms: Histogram[];
 }
 
-/** One total, with a value for each compared run. */
+/** An aggregate metric, with one value per compared run. */
 export interface Total {
   name: string;
   unit: string;
@@ -82,7 +82,7 @@ export interface Shrinking {
   messages?: [number, number];
 }
 
-/** The checked properties and the coverage of the passing seeds. */
+/** What a search covered: the properties checked, and statistics of the passing runs. */
 export interface Coverage {
   seeds: number;
   branches: number;

@@ -87,7 +87,7 @@ function query(of: LogQuery): string {
   return parts.toString();
 }
 
-/** Replaces the id with the stable link name: an id such as `r1` means a different run after the lab restarts. */
+/** Uses the run's stable name as its id, because ids like `r1` are reused after a restart. */
 function byLink(run: Run): Run {
   return { ...run, id: run.link ?? run.id };
 }

@@ -17,7 +17,7 @@ export interface Listener {
   complete(): boolean;
 }
 
-/** Streams a run's messages until closed. Every new connection starts with a hello. */
+/** Streams a run's messages until closed. Each connection starts with a `Hello` message. */
 export class LiveConnection {
   private socket: WebSocket | null = null;
   private retry_ms = RETRY_MS_MIN;

@@ -30,7 +30,7 @@ export interface Timeline {
   sent: number[];
   delivered: number[];
   dropped: number[];
-  /** Finished peers (`done`) and met targets (`met`) at the end of each column. */
+  /** Number of finished peers (`done`) and met targets (`met`) at the end of each column. */
   done: number[];
   met: number[];
   marks: Mark[];
@@ -65,7 +65,7 @@ export interface PeerState {
   status: string;
   clock: { offset_ns: number; drift_ppm: number };
   state: Tree;
-  /** The state before the peer's most recent activation. */
+  /** The state before the peer handled its most recent input. */
   before: Tree | null;
   /** Paths of the fields that differ between `before` and `state`, such as `known.3`. */
   changed: string[];

@@ -25,9 +25,9 @@ interface SpacetimeBase {
   to: number;
   /** Number of events in the range at the visible peers. */
   total: number;
-  /** Number of events in the range at all peers. */
+  /** Number of events in the range, including those at hidden peers. */
   total_all?: number;
-  /** The rows from top to bottom, ordered to keep arrows short. */
+  /** The peer of each row, from top to bottom, ordered to keep arrows short. */
   peers: number[];
   /** Number of peers omitted because of the row limit. */
   hidden_peers: number;
@@ -47,7 +47,7 @@ export type Spacetime =
       detail: false;
       columns: number;
       rows: [number, number[]][];
-      /** Rare events, which are listed individually even in this mode. */
+      /** Rare events, which are listed individually even when others are aggregated. */
       marks?: TraceEvent[];
       marks_of?: number;
     });
@@ -68,12 +68,12 @@ export interface SearchResults {
   events: LogLine[];
   matches: [LogLine, LogLine | null][];
   more: boolean;
-  /** The `after` value for the next page. */
+  /** The value to pass as `after` to fetch the next page of results. */
   next: string | null;
   scanned: number;
 }
 
-/** An omitted filter matches everything. */
+/** A trace search. Omitted filters match every event. */
 export interface SearchQuery {
   kind?: string;
   text?: string;

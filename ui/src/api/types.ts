@@ -32,7 +32,7 @@ export interface Experiment {
   stop: string;
   /** The seed set in the experiment's file, if any. */
   seed?: number | null;
-  /** The values that a search uses instead of the defaults. */
+  /** Parameter values that replace the defaults during a seed search. */
   explore?: Record<string, Value>;
   /** The properties that the experiment checks. */
   checks?: string[];
@@ -103,7 +103,7 @@ export interface RunState {
 /** One run, live or recorded. */
 export interface Run extends RunState {
   id: string;
-  /** The stable name used in URLs. The page uses it as the run's id. */
+  /** The run's stable name, which the UI uses in URLs and as its id. */
   link?: string;
   /** A speed factor or `"max"`. Set only while this lab is running the simulation. */
   speed?: string | null;
@@ -124,7 +124,7 @@ export interface Run extends RunState {
   plan?: unknown;
   /** The run that this one was branched from. */
   parent?: { run: string; at_s: number } | null;
-  /** The checked properties and their violations. */
+  /** The names of the checked properties. */
   checks?: string[];
   violations?: Violation[];
   /** Number of faults in the plan that were injected manually. */
@@ -187,9 +187,9 @@ export type PeerRow = [number, number, number, TargetCell[], number[], number];
  * time in microseconds of the latest send or loss. After a seek, it can be any time before the frame.
  */
 export type EdgeRow = [number, number, number, number, number, number, number, number?];
-/** [kind, sent, bytes] since the run began */
+/** [message kind, messages sent, bytes sent], cumulative since the start of the run. */
 export type KindRow = [number, number, number];
-/** [group, peers, up, done, met, sum of current, sum of goals] */
+/** [group, peers, peers up, peers done, peers meeting all targets, total value, total goal] */
 export type GroupRow = [number, number, number, number, number, number, number];
 
 /** [peer, gauge, value]. The value is null after the peer restarts. */
@@ -215,10 +215,10 @@ export type OperationRow = [
   failed: boolean,
   id: string,
 ];
-/** The number of peers reached at one hop count, and the first and last arrival times. */
+/** [peers first reached after this many hops, earliest arrival time, latest arrival time] */
 export type HopRow = [peers: number, first: number, last: number];
 
-/** The changes since the previous frame. */
+/** An incremental update: the changes to a run since the previous frame. */
 export interface Frame {
   type: "frame";
   t: number;
@@ -251,9 +251,9 @@ export interface Frame {
   log_skipped?: number;
   groups?: GroupRow[];
   cursor?: CursorRow;
-  /** The peers of the groups that the page has zoomed in on. */
+  /** The individual peers of the groups that the user has zoomed in on. */
   members?: PeerRow[];
-  /** The error, if the page's last request failed. */
+  /** The error, if the client's last request failed. */
   problem?: string;
   /** Positions reported by the protocol: [peer, x, y], with coordinates from 0 to 1. */
   positions?: [number, number, number][];
@@ -265,7 +265,7 @@ export interface Frame {
   ranges?: RangeRow[];
 }
 
-/** The page's position in the run. */
+/** The playback position in a run. */
 export interface CursorRow {
   /** Run time in seconds. */
   t: number;
@@ -276,11 +276,11 @@ export interface CursorRow {
   event: LogLine | null;
   /** Playback speed in run seconds per wall-clock second, or 0 when paused. */
   speed: number;
-  /** Whether the page follows the live run instead of showing its past. */
+  /** Whether the cursor follows the live run instead of showing its past. */
   live: boolean;
 }
 
-/** A request from the page on a run's WebSocket. */
+/** A request from the browser on a run's WebSocket. */
 export type ClientMessage =
   | { type: "seek"; t: number }
   | { type: "seek"; event: string }

@@ -21,7 +21,7 @@ import "./explore.css";
 
 const EVERY_MS = 300;
 
-/** The job whose failure opens as soon as it is recorded. Cleared then, so that Back returns to the exploration. */
+/** The job whose failure should open automatically. Cleared after use, so Back works. */
 let jobToOpen: string | null = null;
 
 /** Starts an exploration, shows its progress, and then opens its failure. */
@@ -186,7 +186,7 @@ function CoverageSummary({ of }: { of: Coverage }) {
   );
 }
 
-/** A size, after its original if it has shrunk. Faults can grow in number, because a rate becomes single faults. */
+/** Shows "before → after" if a count shrank. Expanding a rate into faults can raise it. */
 function Pair({ name, of }: { name: string; of: [number, number] | undefined }) {
   if (!of?.some((size) => size > 0)) return null;
   return (

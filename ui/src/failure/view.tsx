@@ -40,7 +40,7 @@ export function FailureView({ model }: { model: RunModel }) {
     const target = click.target as Element;
     const step = target.closest("a")?.hash;
     if (step) {
-      // Following the link would replace the route, which is also in the fragment.
+      // The URL fragment holds the route, so following this anchor would overwrite it.
       click.preventDefault();
       sections.current?.querySelector(step)?.scrollIntoView({ block: "nearest" });
     }

@@ -39,7 +39,7 @@ interface Props {
   model: RunModel;
   community: number | null;
   layout: Layout;
-  /** The tree of first deliveries, when it is shown. */
+  /** The edges of the dissemination tree, if it is shown. */
   branches: readonly Branch[];
   /** Test id of the canvas. */
   name: string;
@@ -99,7 +99,7 @@ export function GraphCanvas({ model, community, layout, branches, name }: Props)
   useEffect(() => viewport?.style({ bar: bar.value }), [viewport, bar.value]);
   const slots = { kinds: kindSlots(model), roles: roleSlots(model) };
   useEffect(() => viewport?.style({ slots }), [viewport, JSON.stringify(slots)]);
-  // Refit when captions appear, because they need space.
+  // Zoom to fit again when captions appear, because they need space.
   const captions = `${model.targets.length} ${model.published.roles.size > 0}`;
   useEffect(() => viewport?.refit(), [viewport, captions]);
   useEffect(

@@ -1,6 +1,6 @@
 // Graph colours: the Okabe-Ito palette for message kinds, and red through amber to green for progress.
 
-/** Okabe and Ito's seven colours, then five of Paul Tol's. Further kinds are grey. */
+/** The Okabe-Ito palette, then five of Paul Tol's colours. Further message kinds are grey. */
 const OKABE_ITO = [
   "#0072b2",
   "#e69f00",
@@ -22,7 +22,7 @@ const OKABE_ITO_DARK = [
   ...["#9a8cf0", "#d9679d", "#7fd6c8", "#d080e0", "#6fbf5a"],
 ] as const;
 
-/** Returns the colour of a palette slot. Slots are assigned in state/colors.ts. */
+/** Returns the colour at a palette index. state/colors.ts assigns the indices. */
 export function kindColor(kind: number, dark: boolean): string {
   const colors = dark ? OKABE_ITO_DARK : OKABE_ITO;
   return colors[kind] ?? (dark ? "#8a9099" : "#8a857c");

@@ -73,7 +73,7 @@ export class HopOverlay {
     name?.setAttribute("y", at(44)[1].toFixed(1));
   }
 
-  /** Returns a path from rim to rim, curved like a link so that the two directions are separate. */
+  /** Returns an SVG path between two discs, curved to separate the two directions. */
   private curve(from: number, to: number): string {
     const { viewport } = this;
     const [a, b] = [viewport.at(from), viewport.at(to)];

@@ -4,7 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import { fetchRecordedEvent, recording } from "../api/recording";
 import type { LogLine, Run } from "../api/types";
 
-/** Only the last hops of a longer chain are drawn. The inspector shows the rest. */
+/** Maximum number of hops drawn, counting from the end. The inspector shows the rest. */
 const HOPS_MAX = 60;
 
 export interface Hop {
@@ -16,7 +16,7 @@ export interface Hop {
 
 const MESSAGE_EVENTS: readonly string[] = ["sent", "delivered", "dropped"];
 
-/** Returns the hops in a causal chain's trailing sequence of messages, or in the whole chain if `isOperation`. */
+/** Returns the message hops that end a causal chain, or all its hops if `isOperation`. */
 export function hopsOf(path: readonly LogLine[], isOperation = false): Hop[] {
   const before = isOperation
     ? -1

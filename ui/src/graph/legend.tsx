@@ -56,7 +56,7 @@ export function Legend({ model }: { model: RunModel }) {
 }
 
 function RelationList({ model, dark }: { model: RunModel; dark: boolean }) {
-  // A component that reads a signal is not re-rendered with its parent, so it must subscribe itself.
+  // Subscribe explicitly: a component that reads a signal is not re-rendered with its parent.
   watchRun();
   const { names, totals } = model.relations;
   if (names.length === 0) return null;

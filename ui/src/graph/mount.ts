@@ -1,4 +1,4 @@
-// Mounts a viewport on the page: its frames go to a canvas that fills the host element.
+// Attaches a viewport to the DOM, and draws its frames on a canvas that fills the host element.
 
 import type { Viewport } from "./viewport";
 import type { Report } from "./worker-messages";

@@ -8,7 +8,7 @@ import { watchRun } from "../state/open-run";
 
 /** Maximum number of peers listed. The targets table shows all of them. */
 const LIST_MAX = 200;
-/** Lists longer than this are refreshed only once per second. */
+/** Number of peers above which the list is refreshed only once per second. */
 const EAGER_MAX = 60;
 
 export function PeerList({ model }: { model: RunModel }) {

@@ -15,7 +15,7 @@ export function radiusFor(spacing_px: number): number {
 const CAPTIONS_MAX = 60;
 /** Minimum graph width for captions, in pixels. In a narrower graph they would crowd out the discs. */
 const CAPTIONS_WIDTH_MIN = 460;
-/** Above this many discs, captions require a wider graph. */
+/** Number of discs above which captions require a wider graph. */
 const FEW = 12;
 
 /** Returns whether captions are shown without zooming in. */

@@ -38,7 +38,7 @@ export function GraphSummary({ model, report, layout, branches }: Props) {
   );
 }
 
-/** Shows the exact counts when not everything is drawn. */
+/** Shows the exact link and group counts if the graph omits or aggregates anything. */
 function Drawn({ model, report }: { model: RunModel; report: Report }) {
   const { edges, known } = report;
   if (!model.aggregated && edges >= known) return null;
@@ -51,7 +51,7 @@ function Drawn({ model, report }: { model: RunModel; report: Report }) {
   );
 }
 
-/** Shows the neighbor link counts when not all are drawn, and the value of the longest bar. */
+/** Shows the neighbor link counts if some are not drawn, and the largest gauge value. */
 function RelationSummary({ model, report }: { model: RunModel; report: Report }) {
   const { names, totals } = model.relations;
   const { drawn, known } = report.related;

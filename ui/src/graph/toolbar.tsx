@@ -32,7 +32,7 @@ const COLLAPSE_NAMES: Record<Collapse, string> = {
 /** Returns the layouts available for a run, the default first. */
 export function layouts(model: RunModel): Layout[] {
   if (model.aggregated) return ["grid", "ring", "force"];
-  // If the protocol reports positions, they are the default layout.
+  // If the protocol reports peer positions, use them as the default layout.
   const out: Layout[] = model.positions.size > 0 ? ["own", "ring", "force"] : ["ring", "force"];
   if (sitesOf(model.run.plan)) out.push("places");
   if (model.run.folder) out.push("tree");

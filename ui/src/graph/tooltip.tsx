@@ -81,7 +81,7 @@ export function tipOfUnit(
   return { title, at, lines };
 }
 
-/** Returns the tooltip lines that show a peer's bar value and neighbor counts. */
+/** Returns the tooltip lines for a peer's gauge value and neighbor counts. */
 function neighborLines({ relations, gauges }: RunModel, unit: Unit): string[] {
   const all = relations.names.map((name, i) => [name, relations.of(unit, i).length] as const);
   const some = all.filter(([, others]) => others > 0).map(([name, others]) => `${name}: ${others}`);

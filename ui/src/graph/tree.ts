@@ -1,4 +1,4 @@
-// Fetches the tree of first deliveries while it is shown, and polls it while the run is in progress.
+// Fetches the dissemination tree while it is shown, and polls it while the run is in progress.
 
 import { useEffect, useState } from "preact/hooks";
 import { LabError, request } from "../api/client";

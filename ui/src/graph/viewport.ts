@@ -11,12 +11,12 @@ import type { LinkSummary, Placed, Report, Style, ToWorker, Unit } from "./worke
 
 /** Approximate width of one caption character. */
 const CAPTION_CHARACTER_PX = 5.8;
-/** A graph narrower than this is one of several tiles, with no toolbar over it. */
+/** Width below which a graph is treated as one of several tiles, which have no toolbar. */
 const TILE_PX = 460;
 /** Space for the gauge bars, including the gap before them. */
 const BARS_PX = 44;
 const TOOLS_PX = 32;
-/** Space for the summary of the tree of first deliveries. */
+/** Space reserved for the dissemination tree's summary. */
 const SUMMARY_PX = 44;
 /** Minimum hit radius, however small the disc. */
 const REACH_PX = 7;
@@ -28,7 +28,7 @@ const NOTHING: Placed = {
   ...{ gap: 1, inner: null, isNew: true },
 };
 
-/** Returns two opposite corners of the bounding box of an origin-centred circle that encloses all points. */
+/** Returns two opposite corners of the square around the points' origin-centred circle. */
 function cornersAround(coords: Float32Array): Float32Array {
   let far = 0;
   for (let i = 0; i < coords.length; i += 2)
@@ -44,7 +44,7 @@ export interface Viewer {
   report(report: Report): void;
 }
 
-/** A message to the worker without the graph id, which the render client adds. */
+/** A message to the worker, before the render client adds the graph id. */
 type ToRenderLoop = { [W in ToWorker as W["type"]]: Omit<W, "graphId"> }[ToWorker["type"]];
 
 export class Viewport {
@@ -147,12 +147,12 @@ export class Viewport {
     this.sendCamera();
   }
 
-  /** Fits again after the available space has changed, unless the user has moved the camera. */
+  /** Zooms to fit after the available space changes, unless the user has moved the camera. */
   refit(): void {
     if (!this.userMoved && this.size.width > 0) this.fit();
   }
 
-  /** Returns the margin for captions and tools, in pixels. */
+  /** Returns the margin reserved for captions and the toolbar, in pixels. */
   private margin(): { x: number; y: number } {
     const { units } = this.placed;
     const groups = this.report?.groups ?? [];
@@ -209,7 +209,7 @@ export class Viewport {
     if (style.bar !== undefined) this.refit();
   }
 
-  /** Sends the tree of first deliveries to the worker. */
+  /** Sends the dissemination tree to the worker. */
   setTree(parents: Float64Array): void {
     this.post({ type: "tree", parents });
   }
@@ -257,7 +257,7 @@ export class Viewport {
     const point = toWorld(this.camera, this.size, ...at);
     return nearest(this.index, point, (index) => {
       const isCell = this.model.aggregated && (this.placed.units[index] ?? 0) < 0;
-      // Extend a cell's hit radius to its corners. Points outside the cell still resolve to the nearer cell.
+      // Extend a cell's hit radius to its corners. Where radii overlap, the nearest cell wins.
       const reach = isCell ? this.radius(index) * Math.SQRT2 : this.radius(index) + 3;
       return Math.max(REACH_PX, reach) / this.camera.scale;
     });
@@ -276,7 +276,7 @@ export class Viewport {
     return new Promise((answer) => this.pendingProbes.set(probeId, answer));
   }
 
-  /** Resolves a query with the worker's reply. */
+  /** Resolves a pending `probe` with the worker's reply. */
   probed(probeId: number, link: LinkSummary | null): void {
     this.pendingProbes.get(probeId)?.(link);
     this.pendingProbes.delete(probeId);

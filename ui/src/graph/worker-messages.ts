@@ -26,7 +26,7 @@ export interface Style {
   /** The expanded groups. */
   opened: number[];
   hiddenKinds: number[];
-  /** Palette slots of the message kinds and of the roles. */
+  /** Palette indices of the message kinds and of the roles. */
   slots?: { kinds: number[]; roles: [string, number][] };
   by: Measure;
   hiddenRelations: number[];
@@ -56,7 +56,7 @@ export type ToWorker =
   | { type: "close"; graphId: number }
   | { type: "look"; graphId: number; size: Size; ratio: number; camera: Camera }
   | { type: "style"; graphId: number; style: Partial<Style> }
-  /** The tree of first deliveries, packed as (peer, parent, time in seconds, ...). */
+  /** The dissemination tree, as a flat array of (peer, parent, seconds) triples. */
   | { type: "tree"; graphId: number; parents: Float64Array }
   | { type: "drag"; graphId: number; unit: Unit; x: number; y: number; held: boolean }
   | { type: "probe"; graphId: number; probeId: number; at: [number, number] }
@@ -97,7 +97,7 @@ export interface LinkSummary {
 
 /** Faults on the observed links. Each direction counts separately. */
 export interface NetworkReport {
-  /** Whether any link, observed or not, is cut or has its own conditions. */
+  /** Whether any link is cut or degraded, including links that have carried no traffic. */
   isBroken: boolean;
   cut: number;
   worse: number;
@@ -116,10 +116,10 @@ export interface RelationReport {
 /** Statistics of a rendered frame. */
 export interface Report {
   related: RelationReport;
-  /** The value of the longest bar, or 0 without bars. */
+  /** The largest gauge value drawn as a bar, or 0 if there are no bars. */
   longest: number;
   units: number;
-  /** Number of links drawn. `known` is the total. */
+  /** Number of links drawn, out of `known` links in total. */
   edges: number;
   known: number;
   /** The shortest path between the two selected peers over the observed links, or null. */

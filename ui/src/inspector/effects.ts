@@ -3,7 +3,7 @@
 import { recording } from "../api/recording";
 import type { LogLine, Run } from "../api/types";
 
-/** Maximum number of effects. The lab scans the recording until it has found this many. */
+/** Maximum number of effects to fetch. The lab stops scanning once it has found this many. */
 export const EFFECTS_MAX = 500;
 /** Allowance for clock skew between real processes, which can make an effect appear before its cause. */
 const SKEW_S = 1;

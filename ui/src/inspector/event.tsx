@@ -16,7 +16,7 @@ import { formatDebugText } from "../text/values";
 import { EFFECTS_MAX, type Effects, effectsOf } from "./effects";
 import { hexRows } from "./hex";
 
-/** Maximum number of steps listed. The space-time diagram shows longer chains in full. */
+/** Maximum number of causal chain events listed. The space-time diagram shows them all. */
 const PATH_SHOWN = 12;
 
 type Label = (peer: number) => string;

@@ -76,7 +76,7 @@ export function LinkLatency({ times, from, to }: Ends & { times: LinkStats | nul
   );
 }
 
-/** Formats a range of durations, omitting the first unit if both are the same. */
+/** Formats a range of durations, stating the unit only once if both ends share it. */
 function range(least_s: number, most_s: number): string {
   const [least, most] = [span(least_s), span(most_s)];
   const [number, unit] = least.split(" ");

@@ -29,7 +29,7 @@ export function Nats({ model }: { model: RunModel }) {
   );
 }
 
-/** One peer's NAT type, and the other peers by when they can reach it. */
+/** Shows a peer's NAT type, and groups the other peers by whether they can connect to it. */
 export function PeerNat({ model, id }: { model: RunModel; id: number }) {
   if (!hasNats(model)) return null;
   const kind = natOf(model, id);

@@ -39,7 +39,7 @@ export function RecentEvents({ model, peer, other }: Props) {
         .log(run, { peer: String(peer), limit, ...before }, stop.signal)
         .then((page) => {
           const found = page.events.filter(about);
-          // `before` excludes the event at the cursor itself.
+          // Add the event at the cursor, which the `before` filter excludes.
           const all = at && about(at) ? [...found, at] : found;
           setLines(all.slice(-LINES));
         })

@@ -69,7 +69,7 @@ function has(changed: ReadonlySet<string>, path: string): boolean {
   return false;
 }
 
-/** Returns whether a node is expanded. By default, changed nodes and small nodes near the root are. */
+/** Returns whether a node is expanded. Changed nodes and small, shallow ones start open. */
 function isOpen(
   of: Tree,
   path: string,

@@ -27,7 +27,7 @@ export interface Lines {
   older: () => void;
 }
 
-/** Returns whether no filter is set. Live frames then keep the log current without polling. */
+/** Returns whether no filter is set, in which case the log needs no polling. */
 export function isEmpty(filter: Filter): boolean {
   return !filter.kind && !filter.text && !filter.peer;
 }

@@ -1,4 +1,4 @@
-// Builds the caption beside a peer: its name or site, followed by its NAT type and role, or else its target progress.
+// Builds a peer's caption: its name or site, then its NAT type and role, or else its progress.
 
 import { hasNats, natOf } from "./nat";
 import { Status, statusLabel } from "./peers";

@@ -5,7 +5,7 @@ const NEAR = 0.01;
 
 type Point = readonly [number, number];
 
-/** Returns whether all peers lie on the unit square's inscribed circle. False for one peer, which may be chance. */
+/** Returns whether there are two or more peers, all on the unit square's inscribed circle. */
 export function areOnCircle(positions: ReadonlyMap<number, Point>): boolean {
   if (positions.size < 2) return false;
   for (const [x, y] of positions.values())

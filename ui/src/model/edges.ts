@@ -33,14 +33,14 @@ export interface Edge {
 
 export class Edges {
   readonly list: Edge[] = [];
-  /** Number of links omitted by the lab or the page. */
+  /** Number of links omitted by the lab or by the browser. */
   hidden = 0;
   private refused = 0;
   private readonly byPair = new Map<number, Edge>();
   private readonly span: number;
 
   constructor(peers: number) {
-    // Runs of external programs start with no peers and grow.
+    // Leave room for more peers, because a run of external programs starts with none.
     this.span = Math.max(peers, GROWTH_MAX) + 1;
   }
 

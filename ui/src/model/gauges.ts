@@ -8,7 +8,7 @@ export class Gauges {
   /** Number of values that the lab dropped because of its limit. */
   leftOut = 0;
   private readonly values = new Map<number, Map<string, number>>();
-  /** Every gauge that each peer has ever reported, so that rows do not disappear on a backward seek. */
+  /** The gauges that each peer has ever reported. Keeps its row visible after a rewind. */
   private readonly ever = new Map<number, Set<string>>();
 
   /** Applies changed values. A null value means that the peer has restarted. */

@@ -6,7 +6,7 @@ import type { RunModel } from "./run";
 import { sitesOf } from "./sites";
 
 export const COLLAPSES = ["none", "community", "place", "side", "connected"] as const;
-/** The criterion by which peers are collapsed into one disc. */
+/** The attribute by which peers are grouped into a single disc. */
 export type Collapse = (typeof COLLAPSES)[number];
 
 export interface Grouping {

@@ -1,4 +1,4 @@
-// Above about 20,000 peers, the lab sends aggregates for groups of consecutive peers instead of each peer.
+// Groups of consecutive peers. Above about 20,000 peers, the lab sends only per-group totals.
 
 import type { GroupRow } from "../api/types";
 

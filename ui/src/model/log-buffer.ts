@@ -1,4 +1,4 @@
-// Buffer of the most recent log events that the page has received, with markers for gaps.
+// Buffer of the most recently received log events, with markers for gaps.
 
 import type { LogLine } from "../api/types";
 import { propertyLabel } from "../text/property-label";

@@ -1,6 +1,6 @@
 // Recognizes recorded Maelstrom tests.
 
-/** A Maelstrom test's peers include clients and services, so its title counts the nodes instead. */
+/** Detects a Maelstrom test. Its title counts nodes, as peers include clients and services. */
 export function isMaelstrom({ mode, experiment }: { mode: string; experiment: string }): boolean {
   return mode === "reporter" && experiment.startsWith("maelstrom-");
 }

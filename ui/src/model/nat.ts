@@ -1,4 +1,4 @@
-// Derives each peer's NAT type from a run's plan, and which senders can pass it. The rules match the simulator.
+// Derives NAT types and reachability from a run's plan, by the same rules as the simulator.
 
 import type { Timed } from "../api/faults";
 import { secondsOf } from "../api/faults";
@@ -47,7 +47,7 @@ export function natLabel(model: RunModel, peer: number): string {
   return kind === PUBLIC ? kind : `${kind} NAT`;
 }
 
-/** When a receiver's NAT lets a message in. */
+/** The condition under which a receiver's NAT admits a message. */
 export const Reach = {
   Always: "always",
   AfterAnySend: "after it contacts any peer",
@@ -55,11 +55,11 @@ export const Reach = {
   Never: "never",
 } as const;
 
-/** Returns when a peer behind a NAT of type `to` is reachable from one behind a NAT of type `from`. */
+/** Returns the condition for a peer with NAT type `from` to contact one with type `to`. */
 export function reachOf(from: string, to: string): (typeof Reach)[keyof typeof Reach] {
   if (to === PUBLIC) return Reach.Always;
   if (to === "full-cone") return Reach.AfterAnySend;
-  // A symmetric NAT uses a new port for each destination, which a NAT that filters by port has not opened.
+  // A symmetric NAT uses a new port per destination, which a port-filtering NAT has not opened.
   const filtersByPort = (kind: string) => kind === "port-restricted" || kind === "symmetric";
   const ends = [from, to];
   return ends.includes("symmetric") && ends.every(filtersByPort)

@@ -22,7 +22,7 @@ export interface NetworkState {
 
 /** The state of one direction of a link. */
 export interface LinkState {
-  /** Whether its ends are on different sides of a partition. */
+  /** Whether a partition separates the link's endpoints. */
   apart: boolean;
   cut: boolean;
   /** The link's own conditions, if any. */
@@ -83,7 +83,7 @@ export class NetworkHistory {
   /** Number of faults at or before the cursor. */
   private past = -1;
 
-  /** Moves to time `t` and returns whether the state changed. A `size` of 0 skips the per-peer data. */
+  /** Moves to time `t` and returns whether the state changed. `size` 0 omits per-peer data. */
   seek(plan: unknown, t: number, size: number): boolean {
     if (plan !== this.plan || size !== this.size) {
       const faults = (plan as { faults?: Timed[] } | null | undefined)?.faults ?? [];

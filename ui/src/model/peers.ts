@@ -81,7 +81,7 @@ export class Peers {
     return this.communityLists[id] ?? NONE;
   }
 
-  /** Sets a label to show instead of a peer's number, such as a legacy reporter's port. */
+  /** Sets a label to show instead of a peer's number, such as an external program's port. */
   setLabel(id: number, label: string): void {
     this.labels.set(id, label);
   }

@@ -28,7 +28,7 @@ export interface Operation {
   text: string;
   /** Ring position of the operation's key, from 0 to 1. */
   key: number | null;
-  /** The number that a violation quotes as `#id`. */
+  /** The operation's number, which violation messages cite as `#id`. */
   id: string;
   invoked: [event: string, t: number];
   completed: [event: string, t: number] | null;
@@ -112,7 +112,7 @@ export class Published {
     return this.operations.find((it) => it.invoked[0] === event || it.completed?.[0] === event);
   }
 
-  /** Returns the requests that a peer accepts. Peers numbered above the last publishing peer reuse that peer's list. */
+  /** Returns the requests that a peer accepts. High-numbered peers reuse the last list. */
   requestsAt(peer: number): readonly Request[] {
     const last = Math.max(...this.requests.keys());
     return this.requests.get(Math.min(peer, last)) ?? [];
@@ -140,7 +140,7 @@ function logOf([, first, committed, ...fields]: readonly string[]): Log {
   };
 }
 
-/** Sorts logs, tables or matrices by title, because they arrive in the order of their last change. */
+/** Sorts logs, tables or matrices by title, so that updates do not reorder them. */
 export function byTitle<T>(all: ReadonlyMap<string, T>): [title: string, T][] {
   return [...all].sort(([a], [b]) => a.localeCompare(b));
 }

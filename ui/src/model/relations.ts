@@ -14,7 +14,7 @@ export class Relations {
   names: string[] = [];
   /** Per relation: the number of peers with neighbors, and the total number of neighbors. */
   totals: readonly RelatedTotal[] = [];
-  /** Number of links received individually. In large runs this is less than the totals. */
+  /** Number of neighbor links received. For large runs, the lab sends only some of them. */
   links = 0;
   private readonly known = new Map<number, Map<number, readonly number[]>>();
   private readonly ranges = new Map<number, readonly Range[]>();

@@ -1,4 +1,4 @@
-// The page's model of one run, built from the messages on its WebSocket.
+// The client-side model of one run, built from the messages on its WebSocket.
 
 import type {
   CursorRow,
@@ -55,12 +55,12 @@ export class RunModel {
   readonly gauges = new Gauges();
   readonly relations = new Relations();
   published = new Published();
-  /** For a very large run: the peers reached at each hop count. */
+  /** Dissemination statistics per hop count. Only very large runs have them. */
   spread: HopRow[] = [];
   /** Whether the reported positions form a circle. */
   isCircle = false;
   logBuffer = new LogBuffer();
-  /** Number of frames applied since the page opened this run. */
+  /** Number of frames applied since this run was opened. */
   frames = 0;
   /** Number of events dropped from the trace because peers could not report them in time. */
   traceDropped = 0;
@@ -68,10 +68,10 @@ export class RunModel {
   cursor: CursorRow | null = null;
   /** Fraction of the recording that the lab has loaded, or null once it is complete. */
   loading: number | null = null;
-  /** Whether the hello has arrived. Until then, the run's size is unknown. */
+  /** Whether the `Hello` message has arrived. Until then, the run's size is unknown. */
   hasHello = false;
   private catchingUp = true;
-  /** Whether the last hello started a replay of the past. */
+  /** Whether the frames since the last `Hello` replay the past. */
   private past = false;
   private readonly listeners = new Set<FrameListener>();
 
@@ -89,7 +89,7 @@ export class RunModel {
     else if (message.type === "frame") this.applyFrame(message);
   }
 
-  /** Resets the model. The frames that follow a hello rebuild the whole state. */
+  /** Resets the model. The frames that follow a `Hello` rebuild the whole state. */
   private applyHello(hello: Hello): void {
     this.hasHello = true;
     this.run = { ...this.run, ...hello.run, id: this.run.id };
@@ -133,7 +133,7 @@ export class RunModel {
     }
     this.updateCursor(frame);
     this.updateNames(frame);
-    // External programs and remote statecharts join one at a time.
+    // The peer count grows as external programs and remote statecharts join.
     if (!this.aggregated) this.peers.grow(frame.run?.peers ?? 0);
     for (const row of frame.peers ?? []) this.peers.apply(row);
     for (const [id, label] of Object.entries(frame.labels ?? {}))
@@ -162,7 +162,7 @@ export class RunModel {
     return at ? !at.live : this.past;
   }
 
-  /** Updates the cursor. The lab sends only explicit changes, so a live cursor is advanced from the frame's events. */
+  /** Updates the cursor. Live frames usually omit it, so it is advanced from their events. */
   private updateCursor(frame: Frame): void {
     if (frame.cursor) this.cursor = frame.cursor;
     else if (this.cursor?.live) {
@@ -197,7 +197,7 @@ export class RunModel {
     if (frame.dict?.measures) this.measures = frame.dict.measures;
   }
 
-  /** Calls `listener` after every hello and frame, until the returned function is called. */
+  /** Calls `listener` after every server message, until the returned function is called. */
   listen(listener: FrameListener): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
@@ -213,7 +213,7 @@ export class RunModel {
     return this.aggregated ? this.members.has(id) : id <= this.peers.size;
   }
 
-  /** Whether deliveries are counted per link. External programs do not report them. */
+  /** Whether deliveries are counted per link, which excludes aggregated and send-only runs. */
   get countsDeliveries(): boolean {
     return !this.aggregated && this.run.messages.delivered > 0;
   }

@@ -15,7 +15,7 @@ interface Props {
   yName: string;
 }
 
-/** Returns roughly `about` ticks, thinning them out if a logarithmic scale produces too many. */
+/** Returns approximately `about` ticks, dropping some if a log scale produces too many. */
 function ticks(scale: Scale, about: number): number[] {
   const all = scale.ticks(about);
   if (all.length <= about * 1.6) return all;

@@ -149,7 +149,7 @@ function PlotLegend({ data }: { data: PlotData }) {
   );
 }
 
-/** The caption of a table that shows only one row in `every`. */
+/** Returns the caption of a sampled table, which shows one row out of each `every` rows. */
 export function sampleSentence(every: number, rows: number): string {
   return every > 1 ? `Showing 1 row in ${every}; the CSV file has all ${rows}.` : "";
 }

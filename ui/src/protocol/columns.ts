@@ -3,7 +3,7 @@
 
 import type { Log } from "../model/published";
 
-/** Maximum length of an index range that still gets one column per entry. */
+/** Maximum length of an index range that is not collapsed into a single column. */
 const SINGLE_MAX = 3;
 /** Maximum number of columns. The oldest are dropped. */
 const COLUMNS_MAX = 120;

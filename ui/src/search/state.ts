@@ -12,7 +12,7 @@ export const PAGE = 500;
 /** Maximum number of results loaded. */
 export const RESULTS_MAX = 10_000;
 
-/** An event, or a pair for a pattern. The second event is null if none followed. */
+/** A matching event or, for a two-event pattern, a pair. `second` is null if none matched. */
 export type Result = readonly [first: LogLine, second: LogLine | null];
 
 export interface Search {

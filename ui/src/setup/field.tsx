@@ -109,6 +109,6 @@ function Input({ param, id, bad }: { param: Param; id: string; bad: boolean }) {
 export function asNumber(text: string): Value {
   const trimmed = text.trim();
   const number = Number(trimmed);
-  // Convert only if the text round-trips, because "1." is still being typed.
+  // Convert only if the text round-trips, so that partial input such as "1." is preserved.
   return trimmed !== "" && String(number) === trimmed ? number : text;
 }

@@ -1,4 +1,4 @@
-// The top of the landing page: what Rumormill does, a search to try, and how to start a protocol.
+// The top of the landing page: an introduction, a demo bug search, and how to write a protocol.
 
 import { useState } from "preact/hooks";
 import { LabError } from "../api/client";
@@ -37,7 +37,7 @@ export function Welcome() {
 
 function FindBug() {
   const [isStarting, setStarting] = useState(false);
-  // A user's own experiment may have the same name.
+  // Check the parameters too, because a user's own experiment may have the same name.
   const raft = experiments.value?.find((of) => of.name === EXPERIMENT);
   if (!raft?.parameters.some((of) => of.name === "bug" && of.choices?.includes(BUG))) return null;
   const start = async () => {

@@ -104,7 +104,7 @@ export function CausalChain({ model, chosen, error, showPath, onlyPath }: Props)
   );
 }
 
-/** Formats a title such as `Peer 3: timer "Again".` Some event kinds are nouns, so they cannot serve as the verb. */
+/** Formats an event's title, such as `Peer 3: timer "Again".` */
 export function eventTitle({ peer, kind, name }: EventCones["event"], label: string): string {
   return `${peer > 0 ? `Peer ${label}` : "Run"}: ${kind}${name ? ` ${quoted(name)}` : ""}.`;
 }

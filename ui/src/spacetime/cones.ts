@@ -21,7 +21,7 @@ export interface Cones {
   times: ReadonlyMap<string, number>;
 }
 
-/** Indexes the lab's response for membership tests. */
+/** Converts the lab's response into maps that show quickly whether an event is in a cone. */
 export function conesOf(answer: Cone): Cones {
   return {
     ...{ event: answer.event.id, t: answer.event.t, path: answer.path },
@@ -56,7 +56,7 @@ export function unknownFrontier(cones: Cones, scene: Scene): string[] {
   return ids.slice(0, LOOKED_UP_MAX);
 }
 
-/** The times at which the past cone ends and the future cone begins on a row. Null if the row is outside that cone. */
+/** Where a row's causal past ends and its causal future begins. Null if it has none. */
 export interface Reach {
   past: number | null;
   future: number | null;

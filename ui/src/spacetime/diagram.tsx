@@ -196,7 +196,7 @@ function useViewport({
       }),
     [selected],
   );
-  // A live cursor is at the end of the run.
+  // While following a live run, draw the cursor at the end.
   const now = cursor.value?.live ? runEnd.value : (cursor.value?.t ?? null);
   const at = seekTarget.value ?? now;
   useEffect(() => viewport.current?.setOverlay({ cursor: at }), [at, model]);

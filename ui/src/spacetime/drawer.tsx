@@ -13,7 +13,7 @@ export function useDrawer(event: string | null): void {
     else if (drawer.peek() === "found") drawer.value = event ? "why" : null;
   }, [searching]);
   useEffect(() => {
-    // Do not switch away from a tab in which the user is stepping through events.
+    // Open the causal chain only if no tab is open: the user may be stepping through a list.
     if (event && drawer.peek() === null) drawer.value = "why";
     if (!event && drawer.peek() === "why") drawer.value = null;
   }, [event]);

@@ -99,7 +99,7 @@ function nearestArrow(
 
 export type Line = readonly [x0: number, y0: number, x1: number, y1: number];
 
-/** Length, in rows, of the stub for a message to or from a peer that has no row. */
+/** Length, in rows, of the short arrow for a message to or from a hidden peer. */
 const STUB_ROWS = 0.42;
 
 /** Returns an arrow's line, or null if neither end has a row. */

@@ -1,10 +1,10 @@
-// Loads the landmarks of the whole run: faults, violations, and the intervals when peers were down or paused.
+// Loads a run's notable events: faults, violations, and the times when peers were down or paused.
 
 import { trace } from "../api/trace";
 import type { LogLine } from "../api/types";
 import type { Span } from "./geometry";
 
-/** Maximum number of landmarks of each kind. The diagram says so if there are more. */
+/** Maximum number of events loaded per kind. The diagram shows a notice if there are more. */
 const LANDMARKS_MAX = 500;
 
 export interface Landmarks {

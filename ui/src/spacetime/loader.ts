@@ -6,7 +6,7 @@ import { type SpacetimeQuery, trace } from "../api/trace";
 import type { Span } from "./geometry";
 import { type Scene, sceneOf } from "./scene";
 
-/** Above this count, the visible events are aggregated into histograms. */
+/** Number of visible events above which they are aggregated into histograms. */
 export const EVENTS_MAX = 4000;
 /** Debounce delay for requests during panning and zooming. */
 const DEBOUNCE_MS = 70;
@@ -82,7 +82,7 @@ export class SceneLoader {
       if (flight.signal.aborted) return;
       this.scene = sceneOf(answer, this.kinds());
       this.listener.loaded(this.scene, wanted);
-      // Re-evaluate with the event count now known: dropping the prefetch margin may avoid aggregation.
+      // Now that the event count is known, a request without prefetching may avoid aggregation.
       this.request(this.latest);
     } catch (error) {
       if (flight.signal.aborted) return;
@@ -113,7 +113,7 @@ export class SceneLoader {
   }
 }
 
-/** Maximum number of counts per response. This many take about 250 kB. */
+/** Maximum number of histogram values per response, which amounts to about 250 kB. */
 const COUNTS_MAX = 80_000;
 
 /** Returns the column count: one per pixel, capped to keep the response small. */
@@ -121,14 +121,14 @@ function columnsFor(width: number, rows: number): number {
   return Math.max(100, Math.min(2000, Math.round(width), Math.floor(COUNTS_MAX / rows)));
 }
 
-/** Returns whether the loaded scene has the wanted rows. An explicit list can match rows that the lab selected. */
+/** Returns whether the loaded scene already shows the requested peers. */
 function sameRows(requested: SceneRequest, wanted: SceneRequest, scene: Scene): boolean {
   if (requested.fold !== wanted.fold || requested.rows !== wanted.rows) return false;
   if (wanted.peers === null) return requested.peers === null;
   return !wanted.fold && String(scene.peers) === String(wanted.peers);
 }
 
-/** Returns whether aggregated data is adequate: its columns are narrow enough and aggregation is still needed. */
+/** Returns whether the loaded histograms are still needed and fine enough for this range. */
 function isFine(scene: Scene, span: Span, width: number): boolean {
   // The loaded range is no wider than the visible one, so reloading cannot improve it.
   if (scene.to - scene.from <= (span[1] - span[0]) * 1.01) return true;

@@ -18,7 +18,7 @@ export interface Arrow {
   /** The message kind's name and its index in the run. */
   name: string;
   kind: number;
-  /** The outcome, which is unknown if only the sender has a row. */
+  /** The message's outcome. It can be "unknown" if the receiver is not shown. */
   outcome: "delivered" | "lost" | "in flight" | "unknown";
   bytes: number;
 }
@@ -52,7 +52,7 @@ export interface Scene {
   byId: ReadonlyMap<string, Mark>;
   density: Density | null;
   total: number;
-  /** Number of messages drawn between rows. `of` is the total. */
+  /** Number of messages drawn between rows, out of `of` in total. */
   shown: number;
   of: number;
   /** Number of messages drawn as stubs because one end has no row. */
@@ -130,7 +130,7 @@ function arrowsOf(
   });
 }
 
-/** Builds stubs for messages to or from a peer without a row. The lab reports these only as events. */
+/** Builds short arrows for messages to or from hidden peers, from their events. */
 function stubsOf(
   events: readonly TraceEvent[],
   rowOf: ReadonlyMap<number, number>,

@@ -8,5 +8,5 @@ export const hideIdle = signal(false);
 /** The open drawer tab, or null if the drawer is closed. */
 export const drawer = signal<"why" | "found" | "events" | null>(null);
 
-/** Maximum number of rows that the lab selects. The user can raise it. */
+/** Maximum number of peers that the lab picks for the diagram. The user can raise it. */
 export const rowLimit = signal(40);

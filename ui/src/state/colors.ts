@@ -1,5 +1,5 @@
-// Keeps the colours of message kinds and roles stable across a protocol's runs. Names appear in a different order in
-// each run, so the browser stores the first order that it sees.
+// Keeps the colours of message kinds and roles stable across a protocol's runs. Their order of
+// appearance varies between runs, so the first order seen is saved in the browser.
 
 import type { RunModel } from "../model/run";
 import { loadPreference, savePreference } from "./preferences";
@@ -20,7 +20,7 @@ const STATUS_SLOTS = new Map(
     left: NAMES_MAX,
   }),
 );
-/** The slots that cannot be mistaken for a status. */
+/** Palette indices whose colours cannot be mistaken for a status. */
 const NEUTRAL_SLOTS = [0, 3, 4, 7, 8, 10];
 
 const statusSlot = (name: string) => STATUS_SLOTS.get(name.toLowerCase());
@@ -39,24 +39,24 @@ function slotOf(sort: string, model: RunModel, name: string): number {
   return names.includes(name) ? names.indexOf(name) : NAMES_MAX;
 }
 
-/** Returns the palette slot of each of the run's message kinds. */
+/** Returns the palette index of each of the run's message kinds. */
 export function kindSlots(model: RunModel): number[] {
   return model.kinds.map((name) => slotOf("kinds", model, name));
 }
 
-/** Returns the palette slot of each role that a peer currently has. */
+/** Returns the palette index of each role that a peer currently has. */
 export function roleSlots(model: RunModel): [role: string, slot: number][] {
   const names = new Set([...model.published.roles.values()].map((role) => role.name));
   names.delete("");
   return [...names].map((name) => [name, slotOf("roles", model, name)]);
 }
 
-/** Returns the palette slot of a matrix value. */
+/** Returns the palette index of a matrix value. */
 export function matrixSlot(model: RunModel, value: string): number {
   return slotOf("values", model, value);
 }
 
-/** Returns the run's message kinds, indexed by palette slot. */
+/** Returns the run's message kinds, each at its palette index. */
 export function kindsBySlot(model: RunModel): string[] {
   const names: string[] = [];
   for (const name of model.kinds) names[slotOf("kinds", model, name)] = name;

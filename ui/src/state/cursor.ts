@@ -77,7 +77,7 @@ export function goLive(): void {
   sendRequest({ type: "live" });
 }
 
-/** Returns the cursor time for the URL, or null at the latest event. */
+/** Returns the cursor time to store in the URL, or null if it is at the latest event. */
 function urlTimeOf(at: CursorRow): number | null {
   return at.live || at.n >= at.of ? null : at.t;
 }

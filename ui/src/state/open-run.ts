@@ -8,7 +8,6 @@ import { showError } from "../frame/toast";
 import { RunModel } from "../model/run";
 import { updateRoute } from "./route";
 
-/** The open run, if any. */
 export const openModel = signal<RunModel | null>(null);
 const tick = signal(0);
 /** The state of the open run's connection. */

@@ -50,7 +50,7 @@ prefersReducedMotion.addEventListener("change", (event) => {
 
 isNarrow.addEventListener("change", ({ matches }) => {
   const isFolded = (key: string) => matches || loadPreference(key) === "folded";
-  // Batched, so that collapsing for lack of space is not saved as a preference.
+  // Set `narrow` in the same batch, so that this collapse is not saved as a preference.
   batch(() => {
     narrow.value = matches;
     leftFolded.value = isFolded("rumormill-left");

@@ -24,7 +24,7 @@ export type Route =
       at: "run";
       run: string;
       view: View;
-      /** Whether `view` is a placeholder for the run's default view, because none was chosen. */
+      /** Whether the URL names no view, so that `view` should become the run's default. */
       automatic?: boolean;
       peer: number | null;
       /** The selected link, from sender to receiver. */

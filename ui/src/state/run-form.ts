@@ -219,7 +219,7 @@ async function submit(requested: RunRequest): Promise<void> {
 /** The experiment whose seed was last copied to the form. */
 let seeded: string | undefined;
 
-/** A saved failure only reproduces with its own seed, so opening one copies that seed to the form. */
+/** Copies an experiment's seed to the form, because a saved failure needs it to reproduce. */
 function adoptSeed(of: Experiment | undefined): void {
   if (!of || of.name === seeded) return;
   seeded = of.name;

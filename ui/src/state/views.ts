@@ -4,7 +4,7 @@ import type { RunModel } from "../model/run";
 import { hasReplicas } from "../systems/replicas/model";
 import type { View } from "./route";
 
-/** The failure view needs a failed run and the replicas view needs replica gauges. The others are always available. */
+/** Returns whether a view applies to a run. Only "failure" and "replicas" are conditional. */
 export function isOffered(view: View, of: RunModel | null): boolean {
   if (view === "failure") {
     const run = of?.present;

@@ -130,7 +130,7 @@ function pathOf(edge: RoutedEdge, from: string, to: string, boxes: ReadonlyMap<s
 
 function loopOf(name: string, box: Box | undefined): Path {
   const { x = 0, y = 0, width = 0, height = 0 } = box ?? {};
-  // Keep to the right, clear of other arrows that leave downward.
+  // Keep the loop on the right, away from arrows that leave the bottom of the box.
   const [left, right, bottom] = [x + width * 0.7, x + width * 0.9, y + height];
   const points: [number, number][] = [
     [right, bottom],

@@ -63,7 +63,7 @@ export function useCharts(model: RunModel): ChartsAt {
   return now;
 }
 
-/** Copies the counts in `at` onto `whole`. States not yet reached are kept, so seeking does not change the layout. */
+/** Copies the counts in `at` onto `whole`, keeping all states so the layout stays stable. */
 export function merged(whole: Charts, at: Charts): Charts {
   const charts = whole.charts.map((chart) => {
     const then = at.charts.find((c) => c.name === chart.name);

@@ -7,7 +7,7 @@ import { type Entry, isGap } from "../model/log-buffer";
 export function advanced(charts: Charts, entries: readonly Entry[]): Charts {
   const peers = { ...charts.peers };
   const moved = new Set<string>();
-  // Events before a gap may have been superseded by the skipped ones.
+  // Ignore events before the last gap in the log, because the skipped ones may supersede them.
   for (const entry of entries.slice(entries.findLastIndex(isGap) + 1)) {
     if (isGap(entry)) continue;
     const peer = String(entry.peer);

@@ -1,9 +1,9 @@
-// SVG paths behind the scrubber: columns for messages, and an area for met targets or finished peers.
+// SVG paths for the timeline's background: message counts, and met targets or finished peers.
 
 /** Width in viewBox units, which are stretched to the available space. */
 export const WIDE = 600;
 
-/** Returns an SVG path with one bar per value, scaled so that `most` has height `high`. */
+/** Returns an SVG path with one bar per value. The value `most` is `high` units tall. */
 export function columns(values: readonly number[], most: number, high: number): string {
   const wide = WIDE / Math.max(1, values.length);
   let path = "";

@@ -15,7 +15,7 @@ export const MARK_KINDS: readonly MarkKind[] = [
   "note",
 ];
 
-/** The name of each kind of mark, singular and plural. */
+/** The singular and plural name of each marker kind. */
 const MARK_LABELS: Record<MarkKind, [one: string, many: string]> = {
   violated: ["violation", "violations"],
   fault: ["fault", "faults"],
@@ -80,7 +80,7 @@ function beside(groups: MarkGroup[], wide: number): MarkGroup[] {
     group.aside = to - at;
     end = to;
   }
-  // Push back the groups that went past the right edge.
+  // Move groups that overflow the right edge back to the left.
   let least = wide + MARK_WIDTH;
   for (const group of sorted.reverse()) {
     const to = Math.min(group.position * wide + group.aside, least - MARK_WIDTH);

@@ -6,7 +6,7 @@ import { openModel } from "../state/open-run";
 import { runEnd } from "../state/timeline";
 import { shifted, speedFor } from "./speeds";
 
-/** The chosen speed applies to one run only, because run lengths differ by orders of magnitude. */
+/** The chosen speed. It is kept per run, because run lengths vary by orders of magnitude. */
 const chosen = signal<{ run: string; speed: number } | null>(null);
 
 /** The playback speed: the chosen one, or a default that suits the run's length. */

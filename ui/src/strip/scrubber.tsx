@@ -90,7 +90,7 @@ export function Scrubber({ of }: { of: RunModel }) {
 
 function Lanes({ data, of, end }: { data: Timeline; of: RunModel; end: number }) {
   watchRun();
-  // The last column may extend past the end, and the run may have advanced since the timeline was loaded.
+  // Scale the graph to the run's current length, which can differ from the loaded timeline's.
   const reach = end > 0 ? ((data.dt * data.sent.length) / end) * 100 : 100;
   const targets = Object.values(of.run.targets);
   const goals = targets.reduce((sum, target) => sum + target.peers, 0);

@@ -3,7 +3,7 @@
 import type { MetricStats, Sweep } from "../api/analysis";
 import type { Curve, PlotData } from "../plot/model";
 
-/** Values that span at least this factor get a logarithmic axis. */
+/** Minimum ratio of the largest to the smallest value for a logarithmic axis. */
 const DECADES = 10;
 
 /** Suffixes with which protocols indicate a metric's unit. */

@@ -60,7 +60,7 @@ function sumsOf(model: RunModel): Map<string, Sum> {
     sums.set(name, sum);
   };
   if (model.aggregated) {
-    // Groups report one sum over all targets, which is only usable if there is a single target.
+    // Groups report only a sum over all targets, so it can be used only if there is one target.
     if (model.targets.length === 1)
       for (const group of model.groups.list)
         if (group) add(model.targets[0], group.current, group.goal);

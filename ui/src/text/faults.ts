@@ -7,7 +7,7 @@ import { exact, plural } from "./format";
 
 /** Maximum number of peers listed individually. */
 const SHOWN = 8;
-/** The largest run whose partitions are resolved to find out whether any peer is in no group. */
+/** Maximum peer count for which a partition's groups are expanded into individual peers. */
 const RESOLVED_MAX = 2000;
 
 /** Converts seconds to the plan's duration format. */
@@ -123,7 +123,7 @@ function clause(peers: Peers, [several, one]: [string, string], rest = ""): stri
 
 const HALVES = "peers from 0 to 50 % | peers from 50 to 100 %";
 
-/** Lists the sides of a partition. Like the lab's `Fault::describe`, it names the remaining peers of a small run. */
+/** Lists a partition's sides like `Fault::describe`, naming every peer of a small run. */
 function describePartition(groups: Peers[], size: number): string {
   const named = groups.map(describePeers).join(" | ");
   if (named === HALVES) return "partition into two halves";

@@ -20,7 +20,7 @@ export function formatDebugText(text: string): string {
   for (const [token] of line.matchAll(TOKEN)) {
     const [, name, opens] = /^(\w+)( \{ |\()$/.exec(token) ?? [];
     if (name && opens) {
-      // The outermost names need no brackets.
+      // Omit brackets around the outermost type names.
       const isOuter = closers.every((closer) => closer === "") && !/[,:]/.test(out);
       const isWrapper = name === "Some" || name === "Ok";
       const plain = opens === "(" ? `${name} ` : `${name}: `;

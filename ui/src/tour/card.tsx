@@ -8,7 +8,7 @@ const WIDE = 280;
 const GAP = 14;
 /** Height of the graph's toolbar. */
 const TOOLS = 46;
-/** The position is polled, because panels collapse and runs open during the tour. */
+/** How often the card is repositioned, because the layout changes during the tour. */
 const POLL_INTERVAL_MS = 250;
 
 interface Place {
@@ -16,7 +16,7 @@ interface Place {
   card: { left: number; top: number | null; bottom: number | null };
 }
 
-/** Positions the ring and the card for a step's element. Returns null if the element is not visible. */
+/** Positions the highlight and card for a tour step. Returns null if its element is hidden. */
 function placeOf(step: Step): Place | null {
   const target = step.at
     .map((selector) => document.querySelector(selector))

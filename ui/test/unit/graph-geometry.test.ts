@@ -120,7 +120,7 @@ describe("links", () => {
     const links = linksOf(model);
     expect(links.list).toHaveLength(3);
     expect(links.latest(3, 2, -1).map((l) => l.edges[0]?.from)).toEqual([3, 2]);
-    // The focused disc's links are exempt from the limit and drawn on top.
+    // The highlighted disc's links are exempt from the limit and drawn on top.
     expect(links.latest(3, 1, 0).map((l) => l.edges[0]?.from)).toEqual([2, 1]);
   });
 

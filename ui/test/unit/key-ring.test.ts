@@ -8,7 +8,7 @@ import { areOnCircle, pointAt, turnOf } from "../../src/model/circle";
 import { restore, snapshot } from "../../src/model/snapshot";
 import { modelOf } from "./run-model";
 
-/** Returns the position that a protocol reports for a peer at this angle, in turns. */
+/** Returns the position that a protocol reports for a peer at this fraction of a full turn. */
 function positionOf(turn: number): [number, number] {
   const [x, y] = pointAt(turn);
   return [(x + 1) / 2, (y + 1) / 2];

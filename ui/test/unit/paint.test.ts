@@ -85,7 +85,7 @@ it("adapts the link budget to the frame time", () => {
 });
 
 describe("cells", () => {
-  /** A grid of 1,000 cells of size `cell`, 40 per row, starting at the top left corner. */
+  /** Mocks a viewport of 1,000 cells, `cell` pixels wide, in rows of 40 from the top left. */
   function viewportOf(cell: number): Viewport {
     const viewport = {
       ...{ cell, size: { width: 800, height: 600 }, model: { groups: { count: 1000 } } },

@@ -86,7 +86,7 @@ describe("a store's status", () => {
     const history = new StoreHistory();
     history.record(1000, [replica(1, { gossip_sent: 100, queries: 5 }), replica(2)]);
     expect(row(history, 1).now?.gossip_sent).toBeNull();
-    // The poll waits for the unreachable replica, which must not distort the others' rates.
+    // An unreachable replica delays the poll, which must not distort the other replicas' rates.
     history.record(2000, [replica(1, { gossip_sent: 140, queries: 5, after_ms: 1000 }), lost(2)]);
     expect(row(history, 1).now).toEqual({
       ...{ gossip_sent: 20, gossip_received: 0, executed: 0, queries: 0 },

@@ -4,10 +4,10 @@ import { pointAt } from "../../model/circle";
 
 /** Maximum space per disc, as a fraction of the circle's radius. */
 const SPACE_MAX = 0.135;
-/** Discs shrink so that evenly spread peers need at most this many rows. */
+/** Maximum number of concentric rows for evenly spread peers. Discs shrink to fit. */
 const ROWS = 3;
 
-/** Returns the space for each of `count` discs, as a fraction of the circle's radius. */
+/** Returns the width available to each of `count` discs, relative to the circle's radius. */
 export function spaceFor(count: number): number {
   return Math.min(SPACE_MAX, (ROWS * 2 * Math.PI) / Math.max(1, count));
 }

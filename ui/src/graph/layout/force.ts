@@ -1,9 +1,9 @@
 // Client of the force layout worker: sends peers and links, and receives positions.
 
 export interface ToForce {
-  /** Initial positions (x, y, ...). */
+  /** Initial positions, as a flat array of (x, y) pairs. */
   points?: Float32Array;
-  /** Links (from, to, weight, ...), by peer index. */
+  /** A flat array of (from, to, weight) triples, where `from` and `to` are peer indices. */
   links?: Float32Array;
   /** A peer that is being dragged. */
   pin?: { index: number; x: number; y: number; held: boolean };

@@ -56,7 +56,7 @@ function setPositions(points: Float32Array): void {
   }
 }
 
-/** Sets the links (from, to, weight, ...), by peer index. */
+/** Sets the links from a flat array of (from index, to index, weight) triples. */
 function link(links: Float32Array): void {
   edges = new Float32Array(links.length);
   for (let at = 0; at < nodes.length; at += PER_NODE) nodes[at + MASS] = 1;

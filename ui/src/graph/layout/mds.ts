@@ -4,7 +4,7 @@
 /** Number of power iterations. The two largest eigenvalues of a latency matrix are well separated. */
 const ITERATIONS = 200;
 
-/** Returns positions (x, y, ...) within the unit circle for an `n` by `n` row-major distance matrix. */
+/** Maps an `n` by `n` row-major distance matrix to (x, y) pairs within the unit circle. */
 export function scale(distances: Float64Array, n: number): Float32Array {
   const out = new Float32Array(2 * n);
   if (n < 2) return out;

@@ -55,7 +55,7 @@ export function grid(count: number): Float32Array {
 /** Number of points sampled to estimate the nearest-neighbor distance. */
 const SAMPLES = 96;
 
-/** Quantile of nearest-neighbor distances used as spacing. It is lower for small graphs, so fewer discs touch. */
+/** Spacing, as a quantile of neighbor distances. Lower in small graphs, so fewer discs touch. */
 const CROWDED = 0.8;
 const CROWDED_FEW = 0.6;
 const FEW = 120;

@@ -1,4 +1,4 @@
-// Radial layout of the tree of first deliveries: the origin is at the centre, and each ring is one hop further.
+// Radial layout of the dissemination tree: the origin is at the centre, with one ring per hop.
 
 /** A tree edge: `peer` received its first message from `parent` at time `t`. */
 export interface Branch {
@@ -54,7 +54,7 @@ export function pathTo(branches: readonly Branch[], peer: number): number[] {
   return out;
 }
 
-/** Width of a crowded ring's band, as a fraction of the gap to the next inner ring. */
+/** How far peers on a crowded ring may move inward, as a fraction of the gap between rings. */
 const BAND = 0.7;
 
 interface Node {
@@ -98,7 +98,7 @@ export function radial(branches: readonly Branch[], peers: ArrayLike<number>): F
   return out;
 }
 
-/** Spreads crowded rings into bands. Returns each peer's inward offset, measured in rings. */
+/** Staggers the peers on crowded rings. Returns each peer's inward offset, in ring gaps. */
 function staggered(
   nodes: Map<number, Node>,
   angles: Map<number, number>,

@@ -14,9 +14,9 @@ import type { Scene } from "./scene";
 
 /** The force layout is updated when the number of links has grown by this factor. */
 const RESTART_GROWTH = 1.1;
-/** Spacing multiplier that enlarges the discs on a key ring until they nearly touch. */
+/** Scales up the discs on a key ring so that they nearly touch. */
 const DENSE = 1.45;
-/** Upper bound on the enforced distance between collapsed groups, as a fraction of the circle's radius. */
+/** Cap on the minimum distance between collapsed groups, relative to the circle's radius. */
 const GROUPS_APART = 0.5;
 
 export class Arrangement {
@@ -50,7 +50,7 @@ export class Arrangement {
     return other;
   }
 
-  /** Sets the tree of first deliveries. Returns whether the discs moved as a result. */
+  /** Sets the dissemination tree. Returns whether the discs moved as a result. */
   setTree(branches: Branch[]): boolean {
     this.branches = branches;
     if (this.layout !== "tree" || !this.scene) return false;

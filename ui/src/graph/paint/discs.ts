@@ -13,7 +13,7 @@ const STEPS = 48;
 const TICK_RADIUS = 11;
 /** Minimum radius for the progress ring. Smaller discs show progress by colour alone. */
 const GAUGE_RADIUS = 5;
-/** How far the empty ring's colour is blended from `line` to `quiet`, to stay visible on partition backgrounds. */
+/** Contrast of the unfilled progress ring (0 to 1), enough to show on partition backgrounds. */
 const TRACK = 0.4;
 const SIZES_MAX = 24;
 
@@ -42,7 +42,6 @@ export class Discs {
     g.drawImage(bitmap, x - this.half, y - this.half, this.half * 2, this.half * 2);
   }
 
-  /** Draws a disc into the raster. */
   raster(into: Raster, appearance: Appearance, x: number, y: number, alpha: number): void {
     into.blit(this.of(appearance).sprite, x * this.ratio, y * this.ratio, alpha);
   }

@@ -9,9 +9,9 @@ import { type Context2D, controlPoint } from "./strokes";
 
 /** Maximum number of markers, as more would hide the links. The report still counts all faults. */
 const MARKERS_MAX = 600;
-/** Minimum on-screen length of a link, from rim to rim, for a marker to fit. */
+/** Minimum visible length of a link, in pixels, for a marker to fit. */
 const ROOM_PX = 16;
-/** Markers on straight links are offset to the right, because both directions share one line. */
+/** Sideways offset of a marker on a straight link, whose two directions share one line. */
 const ASIDE_PX = 4;
 
 export interface FaultMarker {

@@ -4,7 +4,7 @@ import type { Scene } from "./scene";
 
 const LINKS_MAX = 40_000;
 
-/** Returns links as (from, to, weight, ...) by disc index, merging those between the same two discs. */
+/** Returns a flat array of (disc index, disc index, weight) triples, one per linked pair. */
 export function linksOf(scene: Scene): Float32Array {
   const weights = new Map<number, number>();
   const { count } = scene;

@@ -11,7 +11,7 @@ const REACH_PX = 5;
 
 type Point = [number, number];
 
-/** Returns the nearest link within reach. On a tie, the one drawn last wins. */
+/** Returns the nearest link within `REACH_PX` of a point. Ties go to the one drawn last. */
 export function hitLink(
   links: readonly Link[],
   scene: Scene,

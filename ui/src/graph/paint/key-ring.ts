@@ -50,7 +50,7 @@ export function drawCircle(g: Context2D, ring: Ring): void {
   }
 }
 
-/** Connects discs that were moved outward to their true positions on the ring. */
+/** Draws a line from each displaced disc to its true position on the ring. */
 function stems(g: Context2D, { scene, camera, size }: Ring): void {
   if (scene.count > STEMS_MAX) return;
   g.lineWidth = 1;

@@ -7,7 +7,7 @@ import type { Context2D } from "./strokes";
 
 /** Minimum radius in pixels for a number to fit inside a disc. */
 const NUMBER_RADIUS = 9;
-/** Strength of the role's colour in the middle of a disc. */
+/** Opacity of the role colour that fills the middle of a disc. */
 const ROLE_TINT = 0.55;
 const FONT = "system-ui, sans-serif";
 

@@ -2,7 +2,7 @@
 
 const LINKS_MIN = 400;
 const LINKS_MAX = 60_000;
-/** Maximum number of links drawn between groups. Few are needed, as they only show where the traffic is. */
+/** Maximum number of links drawn between groups. A few suffice to show the traffic pattern. */
 const GROUP_LINKS_MAX = 800;
 
 export class LinkBudget {

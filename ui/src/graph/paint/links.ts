@@ -13,7 +13,6 @@ const FADED_S = 4;
 /** Number of age buckets used to select the most recent links. */
 const STEPS = 512;
 
-/** A drawn link between two discs. */
 export interface Link {
   from: number;
   to: number;
@@ -97,7 +96,7 @@ export class Links {
   }
 }
 
-/** Returns the bucket for an age. Buckets are finer for recent links. */
+/** Returns the bucket for a link of this age. Buckets are narrower for recent links. */
 function step(age_s: number): number {
   const share = 1 - 2 ** -Math.max(0, age_s);
   return Math.min(STEPS - 1, Math.floor(share * STEPS));
@@ -127,7 +126,7 @@ export function opacity(age_s: number): number {
   return OPACITY_MIN + (OPACITY_MAX - OPACITY_MIN) * 2 ** -Math.max(0, age_s);
 }
 
-/** Number of bytes that widen a link as much as one message does. */
+/** Converts bytes to an equivalent message count when link width is based on bytes. */
 const BYTES_PER_MESSAGE = 128;
 
 /** Returns the width at the sender's end in pixels, logarithmic in the message or byte count. */

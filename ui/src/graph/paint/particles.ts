@@ -19,7 +19,7 @@ const FLIGHT_MS = 420;
 const STAGGER_MS = 110;
 /** Tail length, as a fraction of the link. */
 const TAIL = 0.09;
-/** Maximum number of cached head sprites, over all colours and sizes. */
+/** Maximum number of cached particle sprites, over all colours and sizes. */
 const HEADS_MAX = 64;
 
 interface Particle {
@@ -38,7 +38,7 @@ export interface ParticleContext {
   paper: string;
   /** Radius of a peer's disc. */
   radius: number;
-  /** Returns the radius of a disc, which may be a group. */
+  /** Returns the radius of a peer's or group's disc. */
   reach: (index: number) => number;
   /** Device pixels per CSS pixel. */
   ratio: number;
@@ -122,7 +122,7 @@ function drawOne(
 ): void {
   const { radius, ratio } = context;
   const [a, b] = [context.at(particle.from), context.at(particle.to)];
-  // Particles travel from rim to rim. A lost one decelerates and stops halfway.
+  // Particles travel between the discs' edges. A lost message slows down and stops halfway.
   const length = Math.max(1, Math.hypot(b[0] - a[0], b[1] - a[1]));
   const rim = Math.min(0.45, context.reach(particle.from) / length);
   const end = Math.min(0.45, context.reach(particle.to) / length);
@@ -144,7 +144,7 @@ function headRadius(radius: number): number {
   return Math.max(1.2, Math.min(3.2, radius * 0.3));
 }
 
-/** Cache of head sprites: a coloured dot, outlined in the background colour to stand out from its link. */
+/** Caches the particles' dots, outlined in the background colour to stand out from links. */
 class Heads {
   private readonly cache = new Map<string, Sprite>();
 

@@ -8,9 +8,9 @@ import { REPLICA_RELATION } from "./key-ring";
 import type { Scene } from "./scene";
 import type { Context2D } from "./strokes";
 
-/** With more lines than this, only those of the highlighted peer are drawn. */
+/** Maximum number of lines. Above it, only the highlighted peer's lines are drawn. */
 const LINES_MAX = 700;
-/** Above this count, lines get fainter as their number grows. */
+/** Number of lines above which they are drawn progressively fainter. */
 const SPARSE = 60;
 const STRONG = 0.75;
 const FAINT = 0.08;
@@ -36,7 +36,7 @@ export function drawRelations(g: Context2D, context: RelationContext): RelationR
   const { scene, style, highlighted } = context;
   const { relations } = scene.model;
   const hidden = new Set(style.hiddenRelations);
-  // On a key ring, replicas are shown as arcs of the ring instead.
+  // On a key ring, replicas are shown as arcs of the ring instead of as lines.
   if (context.isCircle) hidden.add(relations.named(REPLICA_RELATION));
   const shown = relations.totals.reduce(
     (sum, [, links], name) => sum + (hidden.has(name) ? 0 : links),

@@ -32,7 +32,7 @@ const HOLD_MS = 200;
 const FREEZE_MS_MAX = 400;
 /** After this idle time, a complete frame with all links is rendered. */
 const IDLE_MS = 200;
-/** Time slice for rendering the complete frame. */
+/** Maximum time spent rendering that complete frame before yielding to other work. */
 const STEP_MS = 10;
 /** Number of links drawn between checks of the clock. */
 const BATCH = 250;
@@ -48,7 +48,7 @@ export class RenderLoop {
   private readonly networkHistory = new NetworkHistory();
   /** Cache of the cut and degraded links. */
   private faults: LinkFaults | null = null;
-  /** Frames have a smaller time budget during user interaction, to keep up with the display. */
+  /** Rendering budgets. The one for user interaction is smaller, to keep up with the display. */
   private readonly budgets = { moving: new LinkBudget(12), still: new LinkBudget(28) };
   private moving = false;
   private paint_ms = 0;
@@ -65,7 +65,7 @@ export class RenderLoop {
   /** Whether the main thread has yet to display the last frame. */
   private waiting = false;
   private holdUntil = 0;
-  /** Peer state received since the last seek. Until it is complete, `before` holds the state from before the seek. */
+  /** The peer states received since the last seek. `before` is shown until all have arrived. */
   private peers: Peers;
   private before: Peers | null = null;
   private peersReceived = 0;

@@ -23,7 +23,7 @@ import { type Context2D, drawCurves, LineRaster } from "./strokes";
 const CURVED_MAX = 300;
 const CANVAS_DISCS_MAX = 120;
 
-/** An edge of the tree of first deliveries, as disc indices. */
+/** An edge of the dissemination tree, as disc indices. */
 export interface ViewBranch {
   from: number;
   to: number;
@@ -50,7 +50,7 @@ export interface View {
   lit: ReadonlySet<number> | null;
   /** Discs with a highlight ring, and the ring's colour. */
   rings: readonly [number, string][];
-  /** The tree of first deliveries, drawn over the links. */
+  /** The dissemination tree, drawn over the links. */
   branches: readonly ViewBranch[];
   captions: boolean;
   style: Style;
@@ -148,7 +148,7 @@ export class Renderer {
     const visible = this.visibleDiscs(view);
     const isCurved = this.curved(view, links);
     const hasOverlay = view.isCircle || view.scene.model.relations.links > 0;
-    // The overlay lies under the discs and can only be drawn on the canvas.
+    // Relations and the key ring need the canvas API, and must be drawn before the discs.
     if (hasOverlay && !isCurved) this.flush();
     if (hasOverlay) this.overlay(view);
     if (isCurved || hasOverlay) {

@@ -17,7 +17,7 @@ import {
 
 export interface Appearance {
   status: number;
-  /** From 0 to 1, or -1 if there is no target. */
+  /** Progress toward the targets, from 0 to 1, or -1 if there are none. */
   progress: number;
   done: boolean;
 }
@@ -34,7 +34,7 @@ export class Scene {
   coords: Float32Array;
   /** The disc spacing if the layout defines it. Otherwise it is estimated from the positions. */
   gap: number | null = null;
-  /** The peers' previous state, kept while a seek is loading. */
+  /** The peer states from before a seek, kept until the new ones have loaded. */
   before: Peers | null = null;
   slots: Style["slots"];
   private readonly indexByPeer: Int32Array;
@@ -90,7 +90,7 @@ export class Scene {
     return layout === "own" && this.model.isCircle && !this.grouping && !this.model.aggregated;
   }
 
-  /** Returns the index of a unit's disc, or -1 if it is not shown. */
+  /** Returns the disc index of a peer or group, or -1 if it is not shown. */
   indexOfUnit(unit: Unit): number {
     if (unit > 0) {
       const index = this.indexByPeer[unit] ?? -1;
@@ -162,7 +162,7 @@ export class Scene {
     return captionOf(this.model, unit);
   }
 
-  /** Returns the palette slot of a peer's role. */
+  /** Returns the palette index of a peer's role. */
   roleSlot(index: number): number | undefined {
     const unit = this.units[index] ?? 0;
     if (unit < 0 || isDown(this.model, unit)) return undefined;
@@ -170,7 +170,7 @@ export class Scene {
     return this.slots?.roles.find(([name]) => name === role)?.[1];
   }
 
-  /** Returns the palette slot of a message kind. */
+  /** Returns the palette index of a message kind. */
   kindSlot(kind: number): number {
     return this.slots?.kinds[kind] ?? kind;
   }
@@ -203,7 +203,7 @@ function groupAppearance(group: Group | undefined): Appearance {
   };
 }
 
-/** Returns the units to show. Expanded groups and groups of one appear as individual peers. */
+/** Returns the groups and peers to draw. Expanded groups and groups of one become peers. */
 export function unitsOf(
   model: RunModel,
   community: number | null,

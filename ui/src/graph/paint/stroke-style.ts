@@ -6,7 +6,7 @@ import type { Measure } from "../worker-messages";
 import { type Link, OPACITY_MAX, OPACITY_MIN, opacity, touches, width } from "./links";
 import type { Scene } from "./scene";
 
-/** With more links than this, all are drawn fainter so that they do not hide each other. */
+/** Number of links above which all are drawn fainter, so they do not hide each other. */
 const SPARSE = 160;
 
 /** Minimum opacity of the selected peer's links. */
@@ -32,7 +32,7 @@ export interface StrokeContext {
   radius: number;
 }
 
-/** A link in screen coordinates, from rim to rim. A single instance is reused for all links. */
+/** A link's visible segment in screen coordinates. One instance is reused for all links. */
 export interface Stroke {
   start: [number, number];
   end: [number, number];

@@ -1,7 +1,7 @@
 // Animates discs to their positions in a new layout, so that the user can follow them.
 
 const DURATION_MS = 150;
-/** With more discs, the animation would be too slow to render and impossible to follow. */
+/** Maximum number of discs to animate. More would be slow to render and hard to follow. */
 const DISCS_MAX = 3000;
 
 export class LayoutTransition {

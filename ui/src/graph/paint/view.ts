@@ -15,15 +15,15 @@ import type { StrokeContext } from "./stroke-style";
 
 /** Maximum number of sites for which labels are drawn. More labels would overlap. */
 const NAMES_MAX = 60;
-/** Captions also appear once zooming has spread the discs this far apart. */
+/** Disc spacing at which captions appear when the user zooms in. */
 const CAPTION_SPACING_PX = 64;
 /** Maximum neighbor count for drawing highlight rings. With more rings, none would stand out. */
 const RINGS_MAX = 400;
 /** Opacity factor for links in the tree layout, where the tree edges matter most. */
 const TREE_DIM = 0.25;
-/** Opacity factor for links when peers report neighbor relations, which take precedence. */
+/** Opacity factor for traffic links while neighbor relations are drawn. */
 const OVERLAY_DIM = 0.15;
-/** Opacity factor for links over cells, which must stay readable. */
+/** Opacity factor for links drawn over group cells, so that the cells stay readable. */
 const CELLS_DIM = 0.5;
 
 /** The links to draw, and the emphasised ones among them. */
@@ -33,7 +33,7 @@ export interface LinkSelection {
   hover: number;
 }
 
-/** Selects up to `max` links to draw, plus those that must always be visible. */
+/** Selects up to `max` links to draw, plus any that are highlighted. */
 export function selectLinks(
   links: Links,
   scene: Scene,
@@ -54,7 +54,7 @@ export function selectLinks(
   return { links: [...drawn, ...more], chosen, hover };
 }
 
-/** Returns the disc pairs whose links are emphasised: those on the path, and the selected link. */
+/** Returns the disc pairs to emphasise: the selected link and the selected path's links. */
 function wantedPairs(scene: Scene, { link }: Style, path: Path | null): Set<number> {
   const out = new Set<number>();
   const add = (from: number, to: number) => {
@@ -125,7 +125,7 @@ function dimOf(scene: Scene, tree: boolean): number {
   return tree ? TREE_DIM : 1;
 }
 
-/** Returns the hovered disc, its neighbors and the peers on the path, or null if nothing is dimmed. */
+/** Returns the discs that stay bright during a hover, or null if nothing is dimmed. */
 function lit({ scene, style, chosen, path }: Parts): Set<number> | null {
   const onCell = scene.model.aggregated && (scene.units[chosen.hover] ?? 0) < 0;
   if (chosen.hover < 0 || onCell) return null;
@@ -159,7 +159,7 @@ function neighborhoodOf(
   return out;
 }
 
-/** Returns rings for the selected peer's neighbors, the lassoed peers and the peers on the path. */
+/** Returns highlight rings for the selected peer's neighbors, the lasso and the path. */
 function rings({ scene, style, chosen, path }: Parts): [number, string][] {
   const { accent, quiet } = style.palette;
   const out = new Map<number, string>();

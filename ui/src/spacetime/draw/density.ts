@@ -34,7 +34,7 @@ export function drawDensity(
   g.fill();
 }
 
-/** Returns the event count and time range of a row's column at `t`, or null if out of range. */
+/** Returns the count and time range of a row's histogram bar at `t`, or null if none. */
 export function countAt(
   scene: Scene,
   row: number,

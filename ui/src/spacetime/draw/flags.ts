@@ -76,7 +76,7 @@ function labelOf({ kind, name, text }: LogLine): string {
   return nameAndText(propertyLabel(name), text, ": ");
 }
 
-/** Draws the triangle that also marks faults on the timeline. */
+/** Draws a fault's triangle, the same symbol as on the timeline. */
 function triangle(g: CanvasRenderingContext2D, x: number, y: number, color: string) {
   g.fillStyle = color;
   g.beginPath();

@@ -115,7 +115,7 @@ function* visible(
   const marks = scene.byRow[row] ?? [];
   const margin = secondsPerPixel(frame) * 8;
   const lastAt = new Map<Shape, number>();
-  // Omit arrow endpoints if the rows are too thin.
+  // Omit the markers for sends and deliveries if the rows are too thin.
   const ends = frame.row >= 14;
   for (let i = firstFrom(marks, frame.span[0] - margin); i < marks.length; i++) {
     const mark = marks[i];
@@ -185,7 +185,7 @@ function drawShape(
   }
 }
 
-/** Draws a state entry as a flag, labelled with the state's name if it fits. */
+/** Draws the event of entering a state as a flag, with the state's name if it fits. */
 function state(
   g: CanvasRenderingContext2D,
   mark: Mark,

@@ -4,7 +4,7 @@ import { kindColor, type Palette, readPalette } from "../../graph/colors";
 import type { Cones } from "../cones";
 import type { Landmarks } from "../landmarks";
 
-/** The page's palette plus the cone colours, a blue and an orange that are safe for colour-blind users. */
+/** The UI palette plus the causal cones' colours, a colour-blind-safe blue and orange. */
 export interface Theme extends Palette {
   violation: string;
   past: string;
@@ -32,7 +32,7 @@ export interface DrawOptions {
   label: (peer: number) => string;
   /** Returns the index of a message kind. */
   kindOf: (name: string) => number;
-  /** Returns the palette slot of a message kind. */
+  /** Returns the palette index of a message kind. */
   slotOf?: (kind: number) => number | undefined;
   /** The rows that the user has chosen explicitly. */
   pinned: ReadonlySet<number>;

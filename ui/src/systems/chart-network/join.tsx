@@ -9,7 +9,7 @@ import { go, runRoute } from "../../state/route";
 import { joinNetwork, type Subscription } from "./api";
 
 const isOpen = signal(false);
-/** The last address is remembered, because charts are often restarted. */
+/** The last address entered, kept because users often rejoin after restarting a chart. */
 const address = signal("");
 
 const SUBSCRIPTIONS: [Subscription, string, string][] = [

@@ -45,7 +45,7 @@ export interface Replicas {
 const HELD = "replica timestamp ";
 const EXECUTED = "value timestamp ";
 const FORCED = "F";
-/** The entry that counts retired streams instead of updates. */
+/** The vector-clock entry that counts retired streams instead of updates. */
 const RETIRED = "E";
 
 function isReplica(names: ReadonlySet<string>): boolean {
@@ -80,7 +80,7 @@ export function replicasOf(gauges: Gauges): Replicas {
   return { streams, rows: peers.map(([peer]) => rowOf(peer, gauges.of(peer), streams)) };
 }
 
-/** Counts otherwise only grow, so zero marks a retired stream. A replica that is down may keep a stale count. */
+/** A retired stream's count is reset to zero, though a replica that is down may be stale. */
 const isRetired = (values: ReadonlyMap<string, number>, slot: string) =>
   values.get(HELD + slot) === 0;
 
@@ -108,7 +108,7 @@ export function compareStreams(a: UpdateStream, b: UpdateStream): number {
 
 function cellOf(values: ReadonlyMap<string, number>, slot: string): Cell {
   const executed = values.get(EXECUTED + slot) ?? 0;
-  // An executed update has also been received. A snapshot reports both counts at once.
+  // Count executed updates as received, because a snapshot advances both counts at once.
   return { held: Math.max(values.get(HELD + slot) ?? 0, executed), executed };
 }
 

@@ -31,7 +31,7 @@ export function useResponses(model: RunModel): readonly LogLine[] {
         ),
       )
         .then((pages) => {
-          // `before` excludes the event at the cursor itself.
+          // Add the event at the cursor, which the `before` filter excludes.
           const here = at && isRequestOrResponse(at) ? [at] : [];
           const all = [...pages.flatMap((page) => page.events), ...here];
           setLines(newestFirst(all).slice(0, LINES));
@@ -62,7 +62,7 @@ export function newestFirst(lines: readonly LogLine[]): LogLine[] {
 /** Wrapper variants that are stripped from the applications' responses. */
 const WRAPPED = /^(?:Ok|Some|Kv|Ratings)\((.*)\)$/;
 
-/** Extracts the result from a response. The ticket and token remain visible in the event itself. */
+/** Extracts the result from a response, omitting its request id and session token. */
 export function responseText({ text, name }: Pick<LogLine, "text" | "name">): string {
   let result = /\bresult: (.*?)(?:, token: .*| \}\]\))?$/.exec(text)?.[1] ?? (text || name);
   for (let inner = WRAPPED.exec(result); inner?.[1]; inner = WRAPPED.exec(result))

@@ -5,7 +5,7 @@ import { ReplicaBar } from "./bar";
 import type { Cell, Row, UpdateStream } from "./model";
 import { cellSentence, streamName, streamTitle } from "./text";
 
-/** Maximum number of stream columns that leaves room for the bars. Disk losses and membership changes add streams. */
+/** Maximum number of per-stream columns. More would leave no room for the bars. */
 const COLUMNS_MAX = 5;
 
 /** Returns the number of table columns that the streams occupy. */

@@ -6,10 +6,10 @@ export type ServiceKind = "store" | "tracker";
 
 export interface ServiceInfo {
   kind: ServiceKind;
-  /** The first address, as host:port. */
+  /** The service's first listening address, as host:port. */
   address: string;
   addresses: string[];
-  /** Process id. Like `folder` and `about`, it is reported by the service, and null for a manually added one. */
+  /** The process id. Like `folder` and `about`, it is null for a manually added service. */
   pid: number | null;
   folder: string | null;
   about: string | null;

@@ -11,7 +11,7 @@ const SPAN_MIN_MS = 30_000;
 const SAMPLES_MAX = 200;
 /** Polls closer together than this update the progress but not the rates. */
 const APART_MS = 500;
-/** Barriers are usually brief, so a replica is shown as blocked only after this many consecutive polls. */
+/** Consecutive polls at a barrier before a replica shows as blocked. Most barriers are brief. */
 const STOPS_SHOWN = 2;
 /** How long the restart notice stays on a replica's row. */
 const FRESH_MS = 60_000;
@@ -71,14 +71,14 @@ interface ReplicaHistory {
   status: ReplicaStatus | null;
   at: number | null;
   reached: boolean;
-  /** The last known membership. */
+  /** Whether the replica was a member when last known. */
   member: boolean;
   /** Number of consecutive polls at which the replica was blocked at a barrier. */
   stops: number;
-  /** The timestamped status used as the baseline for the next rate computation. */
+  /** The previous status and its time, from which the next rates are computed. */
   counted: { status: ReplicaStatus; at: number } | null;
   restartedAt: number | null;
-  /** The catch-up target per stream: the other replicas' position at the time this replica returned. */
+  /** The updates per stream that the other replicas had when this replica came back. */
   goal: Map<string, number> | null;
   samples: RateSample[];
 }
@@ -108,7 +108,7 @@ export class StoreHistory {
     const at = sentAt + (status.after_ms ?? 0);
     const history = this.histories.get(status.replica) ?? newHistory();
     this.histories.set(status.replica, history);
-    // A membership change invalidates the replica's history.
+    // Reset the history of a replica that has been added or removed.
     const isMember = status.member ?? history.member;
     if (isMember !== history.member) Object.assign(history, newHistory(), { member: isMember });
     if (!status.reached) {
@@ -178,7 +178,7 @@ function streamKey({ replica, forced, incarnation }: StreamStatus): string {
   return `${replica ?? "gone"}${suffix}`;
 }
 
-/** Identifies the entry that counts retired streams instead of updates. */
+/** Returns whether a vector-clock entry counts retired streams instead of updates. */
 const isRetiredCounter = ({ replica, forced, incarnation }: StreamStatus) =>
   replica === null && !forced && incarnation === 1;
 

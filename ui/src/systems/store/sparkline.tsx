@@ -5,7 +5,7 @@ import type { Counter, RateSample } from "./model";
 
 const WIDTH = 120;
 const HEIGHT = 26;
-/** Keeps the line from being clipped at the edges. */
+/** Padding that keeps the line from being clipped at the edges. */
 const MARGIN = 1.5;
 /** Samples further apart than this are not joined, because polling was paused between them. */
 const GAP_MS = 8000;

@@ -12,7 +12,7 @@ const LABELS: Partial<Record<StoreRow["state"], string>> = {
   stopped: "blocked",
 };
 
-/** Returns a replica's status label. An online replica is "up", because its switch already says "Online". */
+/** Returns a replica's status label. "up" avoids repeating the "Online" switch beside it. */
 export function statusText({ state }: StoreRow): string {
   return state === "online" ? "up" : (LABELS[state] ?? state);
 }

@@ -29,7 +29,7 @@ export interface MembershipEvent {
   ago_s: number;
   node: string;
   event: NodeEvent;
-  /** The reporter, unless the event came from the node itself. */
+  /** The node that reported the event, or null if the affected node did so itself. */
   by: string | null;
 }
 

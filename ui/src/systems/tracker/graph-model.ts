@@ -6,7 +6,7 @@ import { RunModel } from "../../model/run";
 import { overlayLayout } from "./layout";
 import { type OverlayState, timeoutRemaining } from "./model";
 
-/** Links up to this cost have the maximum width. Above it, width falls with the logarithm of the cost. */
+/** Cost up to which links are drawn at full width. Width then falls logarithmically. */
 const WIDE_MS = 0.2;
 const WIDEST = 400;
 

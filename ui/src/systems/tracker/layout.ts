@@ -8,12 +8,12 @@ import { circle } from "../../graph/layout/ring";
 const NODES_MAX = 160;
 /** Distance to an unreachable node, as a multiple of the longest shortest path. */
 const UNREACHED = 1.5;
-/** Minimum ratio of height to width, and the maximum vertical stretch used to reach it. */
+/** Target ratio of height to width. Flatter layouts are stretched by up to `STRETCH_MAX`. */
 const SLIM = 0.7;
 const STRETCH_MAX = 6;
 /** Extent of the layout, as a fraction of the available half-width. */
 const REACH = 0.9;
-/** Nodes are kept `min(APART, APART_MANY / sqrt(count))` apart. */
+/** The minimum distance between nodes is `min(APART, APART_MANY / sqrt(count))`. */
 const APART = 0.25;
 const APART_MANY = 1.2;
 

@@ -1,4 +1,4 @@
-// The page's model of a tracker's overlay.
+// The client-side model of a tracker's overlay.
 
 import type { StatusHistory } from "../services/polling";
 import type { NodeStatus, OverlayStatus } from "./api";
@@ -10,7 +10,7 @@ export interface NodeLink {
 }
 
 export interface OverlayNode extends NodeStatus {
-  /** The address without the parts that all nodes share. */
+  /** The node's address, without the host or port if all nodes share it. */
   short: string;
   /** The outgoing links, cheapest first. */
   links: NodeLink[];
