@@ -8,7 +8,7 @@ use crate::support::{CommandOutput, folder, run};
 
 const CLIENTS: &str = "faults = [at('0s', clients(2, '1s'))]";
 
-/// A register on one peer, without its `on_request`.
+/// A single-peer Python register that lacks an `on_request` handler.
 const REGISTER: &str = "workload = 'register'\nvalue = None\ndef on_start(self, cx): cx.done()\n";
 
 const SERVE: &str = "\

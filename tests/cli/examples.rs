@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use crate::support::{folder, run};
 
-/// Checks that a search passes. Its seeds alternate among the experiment's variants.
+/// Asserts that a search over `seeds` seeds passes. Different seeds run different variants of the experiment.
 fn holds(name: &str, seeds: u32) {
     let seeds = format!("1..{}", if is_full() { 100 * seeds } else { seeds });
     let output = run(folder().path(), ["explore", name, "--seeds", &seeds]).expect(0);

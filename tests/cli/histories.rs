@@ -11,14 +11,14 @@ fn check_verdicts(histories: &Path) -> usize {
     let (folder, expected) = (folder(), fs::read_to_string(histories.join("expected.csv")).unwrap());
     for row in expected.lines().skip(1) {
         let [file, model, valid] = row.split(',').collect::<Vec<_>>()[..] else { panic!("{row}") };
-        // This history reads a value that was never written, which Elle does not count as an anomaly.
+        // Elle accepts this history, but we reject it because it reads a value that was never written.
         let valid = if file == "elle-cli/elle-rw-register.edn" { "false" } else { valid };
         let path = histories.join(file);
         let arguments = ["check", "--json", path.to_str().unwrap(), "--model"].into_iter().chain(model.split(' '));
         let output = run(folder.path(), arguments).expect((valid == "false").into()).json();
         assert_eq!(output["valid"].to_string(), valid, "{row}");
         let witness = output["anomalies"][0]["operations"].as_array().map_or(0, Vec::len);
-        // The mutex witness is long, because blocked acquisitions carry a surplus through the whole history.
+        // Mutex witnesses are exempt from the size limit, because blocked acquisitions can make them very long.
         assert!(valid == "true" || model == "mutex" || (1..=12).contains(&witness), "{row}: {witness} operations");
     }
     expected.lines().count() - 1

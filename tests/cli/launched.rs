@@ -42,7 +42,7 @@ fn the_udp_flood_completes() {
 #[test]
 fn launcher_passes_arguments_and_captures_peer_output() {
     let folder = folder();
-    // Peer 1 refers to peer 2 before peer 2 has reported, and can exit only after peer 2 has ended.
+    // Peer 1 mentions peer 2 before peer 2 has reported any event, and exits only after peer 2 has ended.
     let code = "\
 print(sys.argv[1:-1])
 if me == 1: report('CON101,A;COM101,102,A;nonsense;'); open('sent', 'w')

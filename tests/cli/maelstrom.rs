@@ -25,7 +25,7 @@ fn anomalies(results: &Value) -> Vec<&str> {
     results["anomalies"].as_array().unwrap().iter().map(|anomaly| anomaly["name"].as_str().unwrap()).collect()
 }
 
-/// Asserts that the report draws the first witness's last operation under its index in the history, with its node.
+/// Asserts that the HTML report shows the first anomaly's last operation, with its history index and its node.
 fn assert_witness_is_drawn(folder: &Path, results: &Value) {
     let read = |name| fs::read_to_string(folder.join(results["run"].as_str().unwrap()).join(name)).unwrap();
     let last = results["anomalies"][0]["operations"].as_array().unwrap().last().unwrap();
@@ -102,7 +102,8 @@ init = json.loads(input())
 me, nodes, seen = init['dest'], init['body']['node_ids'], []
 ";
 
-/// Returns a node that handles `init` and `topology`, and runs `code` for any other message `m` (body `b`, index `n`).
+/// Returns a Python node that handles `init` and `topology`, and runs `code` for every other message. `code` can use
+/// the message `m`, its body `b` and its index `n`.
 fn script(code: &str) -> String {
     let head = "reply(init)\nfor n, m in enumerate(map(json.loads, sys.stdin)):\n b = m['body']";
     format!("{PRELUDE}{head}\n if b['type'] == 'topology': reply(m); continue\n {}", code.replace('\n', "\n "))

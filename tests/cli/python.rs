@@ -203,7 +203,7 @@ fn batching_does_not_change_a_run() {
     let folder = folder();
     let faults = "[at('55ms', crash(share(0, 0.2))), at('100ms', restart(share(0, 0.2))), at('30ms', pause(3)), at('90ms', resume(3))]";
     write(folder.path(), COUNTER, &format!("network = latency(constant = '5ms'), faults = {faults}"));
-    // A global invariant disables batching.
+    // The `watched` property is a global invariant, which disables batching.
     let [batched, single] = ["none", "watched"].map(|check| {
         run(folder.path(), ["run", "e", "--peers", "60", "--check", check, "--json"]).expect(0).json()["digest"].take()
     });

@@ -67,7 +67,7 @@ fn lazy_replication_reproduction_deviates_only_for_ordered_updates() {
     let formula = column(&found, "Messages per operation", "formula");
     assert_eq!(costs.len(), formula.len());
     assert!((costs[0] - 2.0).abs() < 0.05, "a query is two messages: {costs:?}");
-    // With Raft, an ordered update costs two or three rounds to all other replicas.
+    // With Raft, an ordered update costs two or three round trips to every other replica.
     for (first_row, rounds) in [(6, 2.0), (12, 3.0)] {
         for (cost, others) in costs[first_row..].iter().zip([2.0, 4.0, 6.0]) {
             assert!((cost / (2.0 + 2.0 * rounds * others) - 1.0).abs() <= 0.05, "{costs:?}");
@@ -119,7 +119,7 @@ fn chord_load_balance_and_path_length_match_paper() {
     let found = reproduced("chord", "balance");
     let tops = column(&found, "Keys per node", "99th percentile");
     assert!(tops[0] > 3.5 && tops[4] < 2.0, "{tops:?}");
-    // Only in full runs: the Kademlia test already measures Chord's path length, for fewer ring sizes.
+    // The default suite skips this, because the Kademlia test also measures Chord's path length.
     if is_full() {
         let paths = column(&found, "Path length", "ours");
         assert!(

@@ -28,7 +28,7 @@ class Fragile(Protocol):
         return self.heard < 1
 "#;
 
-/// Writes an edited copy of a counterexample that does not name its protocol.
+/// Writes an edited copy of an old-format counterexample, which does not name its protocol.
 fn write_old(folder: &Path, edit: impl FnOnce(&mut Value)) {
     let text = fs::read_to_string(root().join("tests/compat/fixtures/counterexample.json")).unwrap();
     let mut case = serde_json::from_str(&text).unwrap();
@@ -47,7 +47,7 @@ fn old_counterexample_finds_builtin_protocol() {
     replayed.expect_stdout(&["peer 1  lost push from peer 2", "identical", "Final states"]);
     run(folder.path(), ["run", "old.json", "--anti-entropy", "yes"]).expect(0);
 
-    // The protocol `election` has the same property.
+    // The property alone does not identify the protocol, because `election` has one of the same name.
     let raft = root().join("benches/bugs/counterexamples/raft-forgets-votes.json");
     let report = run(folder.path(), ["replay", raft.to_str().unwrap(), "--json"]).expect(1).json();
     assert_eq!(report["violations"][0]["property"], "two_leaders_in_a_term");

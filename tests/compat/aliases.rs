@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::support::{folder, only_entry, run};
 
-/// For each protocol: a short run, and its renamed parameters as `former>current=value`. No value is a default.
+/// Each protocol, flags that shorten its run, and its renamed parameters as `former>current=non_default_value`.
 const RENAMED: [(&str, &str, &str); 6] = [
     ("raft", "", "lines>entries=3 founders>bootstrap_peers=3 flaw>bug=forgets-votes"),
     (

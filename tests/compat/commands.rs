@@ -13,7 +13,7 @@ use crate::fixture;
 use crate::server::Server;
 use crate::support::{finish, folder, rumormill, run};
 
-/// Expands `a|b|c` words into command lines. Line n takes each word's nth alternative, falling back to the first.
+/// Expands words of the form `a|b|c`. The nth command line uses each word's nth alternative, or else its first.
 fn alternatives(row: &[String]) -> Vec<Vec<&str>> {
     let words: Vec<Vec<&str>> = row.iter().map(|word| word.split('|').collect()).collect();
     let count = words.iter().map(Vec::len).max().unwrap();

@@ -1,4 +1,4 @@
-//! Checks that no released JSON field has disappeared from a command, response or file. `json.txt` lists the steps.
+//! Checks that commands, responses and files keep every released JSON field. `json.txt` lists the test steps.
 
 use std::fs;
 use std::net::TcpStream;
@@ -69,7 +69,7 @@ impl Scenario {
         }
     }
 
-    /// Checks one step. A read-only step is retried until its output has all the `frozen` fields.
+    /// Runs one test step and checks its output. A read-only step is retried until it has all the `frozen` fields.
     fn check(&mut self, step: &[String], status: i32, frozen: &Fields) {
         let step: Vec<String> = step.iter().map(|word| self.expand(word)).collect();
         let step: Vec<&str> = step.iter().map(String::as_str).collect();
@@ -93,7 +93,7 @@ impl Scenario {
     }
 }
 
-/// Sends messages on a WebSocket, and returns the frames as a JSON array once they have the frozen fields.
+/// Sends WebSocket messages, reads frames until all `frozen` fields have appeared, and returns them as a JSON array.
 fn frames(lab: &Server, path: &str, messages: &[&str], frozen: &Fields) -> String {
     let mut request = format!("ws://{}{path}", lab.http).into_client_request().unwrap();
     request.headers_mut().insert("Authorization", format!("Bearer {}", lab.token).parse().unwrap());

@@ -10,7 +10,7 @@ use crate::fixture;
 use crate::server::{Server, TIMEOUT};
 use crate::support::{folder, run, within};
 
-/// The digest of `run child --seed 7` in 6e0076a.
+/// The digest of `run child --seed 7` in release 6e0076a.
 const DIGEST: &str = "04ded385d081c9aaa6728e80bc88fc76";
 
 /// Creates a project with two experiments that run the child: `child`, and `batches` with batching enabled.
@@ -61,7 +61,7 @@ fn v1_child_reproduces_pinned_digest_and_effects() {
 #[test]
 fn search_reports_v1_child_verdicts_and_errors() {
     let project = project();
-    // The child's one client makes too few calls for a verdict on its register.
+    // The search is inconclusive, because the child's only client makes too few calls.
     let found = output(&project, "explore child --seeds 1..2 --threads 1", 3);
     assert_eq!((&found["held"], &found["inconclusive"]["gap"]), (&json!(2), &json!("no-success")));
     let failure = &output(&project, "explore batches --seeds 1..2 --threads 1 --pings-max 1", 1)["failure"];

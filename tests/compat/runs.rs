@@ -13,7 +13,7 @@ fn read(directory: &Path, name: &str, peers: u32) -> Value {
     let stored = fs::read(directory.join("runs").join(name).join("run.json")).unwrap();
     let stored: Value = serde_json::from_slice(&stored).unwrap();
     let shown = run(directory, ["show", name, "--json"]).expect(0).json();
-    // A run takes the name of its folder, which was renamed for the fixture.
+    // Skip `name`: it comes from the run's folder, which was renamed for the fixture.
     for (field, value) in stored.as_object().unwrap().iter().filter(|(field, _)| *field != "name") {
         assert_eq!(&shown["run"][field], value, "{field} of run.json");
     }

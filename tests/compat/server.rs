@@ -28,7 +28,7 @@ pub struct Server {
 impl Server {
     /// Runs a command line in `directory` and waits until the server is ready.
     pub fn start(directory: &Path, command_line: &str) -> Self {
-        // Services announce themselves in these directories: a lab must not find those of other tests.
+        // Give each test its own service discovery directories, so that its lab does not find other tests' services.
         fs::set_permissions(directory, Permissions::from_mode(0o700)).unwrap();
         let mut command = rumormill(directory);
         command.env("XDG_RUNTIME_DIR", directory).env("TMPDIR", directory);

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::client::Lab;
 
-/// Returns a counter's total: the sum of its rates times the column width.
+/// Returns a counter's total, by summing its rate over all time intervals.
 fn counted(metrics: &Value, id: &str) -> u64 {
     let series = metrics["series"].as_array().unwrap().iter().find(|series| series["id"] == id);
     let values = series.unwrap_or_else(|| panic!("no series {id}"))["values"].as_array().unwrap();

@@ -1,4 +1,4 @@
-//! A naive reference model of a run's state, for comparison with the state that a page builds from its messages.
+//! A naive reference model of a run's state, for comparison with the state that a browser builds from lab messages.
 
 use std::collections::BTreeMap;
 
@@ -71,7 +71,7 @@ impl Model {
     }
 }
 
-/// A page's state, built only from the messages that it receives.
+/// The state that a browser tab would build from its WebSocket messages.
 #[derive(Debug, Default)]
 pub struct PageState {
     pub model: Model,

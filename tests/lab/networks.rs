@@ -71,7 +71,7 @@ async fn joined_network_appears_as_live_run() {
         assert!(begun.elapsed() < crate::client::TIMEOUT, "{}", chart().await.body);
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
-    // A peer in a state is also in its parent state, according to the published chart.
+    // The published chart nests these states in `on`, so the peer is also reported as being in `on`.
     let states = json!([["light", "on"], ["light", "red"], ["light", "green"]]);
     assert_eq!(chart().await.json()["peers"]["1"], states, "{}", chart().await.body);
     let reply = lab.get(&format!("/api/runs/{run}")).await;

@@ -25,7 +25,7 @@ fn events(folder: &str) -> Vec<Event> {
     Run::at(Path::new(folder)).unwrap().events().map(Result::unwrap).collect()
 }
 
-/// A simulated page: its WebSocket and the state built from the messages so far.
+/// A mock browser tab: its WebSocket, and the state built from the messages received so far.
 pub struct Page {
     live: Live,
     pub state: PageState,

@@ -11,7 +11,7 @@ use std::process::Command;
 
 use support::{CommandOutput, finish, folder, root, rumormill, run};
 
-/// Shares one target directory between runs, so that only the first one compiles the SDK.
+/// Makes a command use a target directory that persists across test runs, so that the SDK is compiled only once.
 fn with_cargo(mut command: Command) -> Command {
     command.env("CARGO_TARGET_DIR", Path::new(env!("CARGO_TARGET_TMPDIR")).join("new"));
     command.env_remove("RUSTC_WORKSPACE_WRAPPER").env("CARGO_PROFILE_DEV_DEBUG", "false");
@@ -38,7 +38,7 @@ fn generated_crate_tests_catch_injected_bug() {
     assert!(passed && printed.contains("100 seeds passed"), "{printed}");
     assert!(!printed.contains("warning"), "{printed}");
 
-    // The installed binary builds and starts the crate. A release build would compile the SDK again.
+    // `rumormill explore` builds and runs the crate. Drop `--release`, which would compile the SDK again.
     let experiment = new.join("experiments/hear-say.star");
     fs::write(&experiment, fs::read_to_string(&experiment).unwrap().replace("--release", "--offline")).unwrap();
     let explore = || {
@@ -62,7 +62,7 @@ fn generated_crate_tests_catch_injected_bug() {
 
     follow_the_guide(&new);
 
-    // This protocol exists only in a test, and its state is neither Clone nor Serialize.
+    // Now define the protocol only in a test, with a state that implements neither `Clone` nor `Serialize`.
     fs::remove_dir_all(new.join("experiments")).unwrap();
     fs::create_dir(new.join("tests")).unwrap();
     let opaque = (source.replace("Clone, Debug, Serialize)", "Debug)").replace("hops.is_some()", "hops.is_none()"))
@@ -73,7 +73,7 @@ fn generated_crate_tests_catch_injected_bug() {
     replay_printed_command(&cargo_test(&new).1, &["opaque::Gossip", "everyone_hears", "hops: "]);
 }
 
-/// Replays the file that a failed test names, from another folder.
+/// Replays the counterexample that a failed test printed, from a different working directory.
 fn replay_printed_command(printed: &str, expected: &[&str]) {
     let command = printed.lines().find_map(|line| line.strip_prefix("    rumormill run ")).expect(printed);
     let (file, elsewhere) = (shlex::split(command).unwrap().remove(0), folder());
@@ -82,7 +82,7 @@ fn replay_printed_command(printed: &str, expected: &[&str]) {
     finish(replay.spawn().unwrap()).expect(1).expect_stdout(expected);
 }
 
-/// Explores over a mock `ssh` that simulates a host without a working `cargo`.
+/// Runs `explore` through a mock `ssh`, on a host without a working `cargo`.
 fn explore_without_cargo(new: &Path) -> CommandOutput {
     let tools = folder();
     let remote = tools.path().join("remote");

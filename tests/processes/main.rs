@@ -18,7 +18,7 @@ use support::{eventually, processes};
 /// A run that lasts long enough for a test to interfere, because its messages are sent at intervals.
 const LONG: [&str; 8] = ["run", "flood", "--as", "processes", "--peers", "10", "--messages", "100"];
 
-/// The request that the lab's page sends to start a run as real processes.
+/// The request that the web UI sends to start a run with real processes.
 fn order() -> serde_json::Value {
     json!({
         "experiment": "flood", "values": {"peers": 10, "messages": "100"}, "as": "processes",

@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use crate::support::lab::Lab;
 use crate::support::{eventually, folder};
 
-/// Peers run anti-entropy ten times a second. They all need the messages of peer 6, whose scheduled join is ten minutes
-/// away, so the run continues until the test injects that join.
+/// Peers run anti-entropy ten times a second. They all need the messages of peer 6, which is not scheduled to join for
+/// ten minutes, so the run continues until the test makes it join early.
 const EXPERIMENT: &str = r#"
 experiment(
     title = "Six peers",
@@ -82,7 +82,7 @@ impl Injector {
     /// Returns the gaps in seconds between a peer's activations, counting both deliveries and timers.
     fn gaps(&self, peer: u32, since: f64) -> Vec<f64> {
         let times = ["delivered", "timer"].map(|kind| self.events(&format!("kind={kind}&peer={peer}&from={since}")));
-        // Each result may be truncated, so use only the time range that both cover.
+        // Either query may be truncated, so use only the time range that both cover.
         let until = times.iter().filter_map(|events| events.last().map(time)).fold(f64::MAX, f64::min);
         let mut times: Vec<f64> = times.iter().flatten().map(time).filter(|&at| at <= until).collect();
         times.sort_by(f64::total_cmp);
@@ -167,7 +167,7 @@ fn disturb_peers(injector: &mut Injector) {
     assert!(injector.gaps(2, 0.0).iter().any(|&gap| gap < by.as_secs_f64()), "fast before");
     let at = injector.inject(slow(by));
     injector.wait("peer 2 is slow", || {
-        // Its timers still fire, although messages arrive faster than it handles them.
+        // The slow peer's timers must still fire, even though messages arrive faster than it handles them.
         injector.intervals(2, at).get(1)?;
         let gaps = injector.gaps(2, at);
         // The fault takes time to reach the peer, so check only the most recent gaps.

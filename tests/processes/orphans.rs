@@ -20,7 +20,7 @@ fn a_paused_peer_exits_when_the_runner_is_killed() {
     let folder = folder();
     let mut runner = Running::spawn(rumormill(folder.path()).args(LONG).arg("--no-record"));
     let peers = peers_of(runner.id(), 10);
-    // A peer sets its parent-death signal before it opens a socket, and the runner pauses only connected peers.
+    // Wait for the peer to open a socket. By then it has set its parent-death signal, and the runner could pause it.
     assert!(within(Duration::from_secs(20), || processes::has_socket(peers[0])));
     processes::signal(peers[0], "STOP");
     runner.kill();

@@ -18,7 +18,7 @@ use crate::support::{eventually, folder, run, within};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The acknowledged members of the set `ledger`.
+/// The members of the Redis set `ledger` whose additions were acknowledged.
 #[derive(Default)]
 struct Ledger(BTreeSet<String>);
 

@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use crate::store::Store;
 use crate::support::{CommandOutput, finish, folder, root, rumormill, run, within};
 
-/// Waits until all reachable replicas have converged. Each command is a new session, so it could otherwise read older
-/// state than the previous command.
+/// Waits until all reachable replicas have converged. Each command starts a new session, so it might otherwise miss the
+/// previous command's writes.
 fn await_convergence(store: &Store) {
     let have_converged = || {
         let reached = store.rows().into_iter().filter(|replica| replica["reached"] == true);

@@ -19,7 +19,7 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 /// A child process that ends when this value is dropped.
 pub struct Running {
     child: Child,
-    /// Lines of standard output, captured from the first read on. The mutex lets a test's threads share a server.
+    /// Lines of standard output, captured from the first read onward. The mutex lets threads share a `Running`.
     lines: Mutex<Option<Receiver<String>>>,
     is_graceful: bool,
 }

@@ -20,7 +20,7 @@ pub fn files(folder: &str, endings: &[&str]) -> Vec<PathBuf> {
         for path in entries.map(|entry| entry.unwrap().path()) {
             let name = path.file_name().unwrap().to_string_lossy().into_owned();
             if path.is_symlink() {
-                continue; // its target is listed
+                continue; // its target is listed separately
             }
             if path.is_dir() {
                 if !NOT_OURS.contains(&name.as_str()) {

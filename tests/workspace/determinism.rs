@@ -36,7 +36,7 @@ const BANNED: [(&str, &str); 29] = [
     ("as *const", "addresses differ from run to run"),
 ];
 
-/// Exceptions that cannot affect a run: a file, and the banned identifier that it may use.
+/// Permitted uses that cannot affect a run's determinism, as pairs of file and banned identifier.
 const ALLOWED: [(&str, &str); 8] = [
     ("crates/sim/src/engine/threads.rs", "std::thread"),
     ("crates/sim/src/explore.rs", "std::thread"),

@@ -12,8 +12,8 @@ use crate::failures::{self, Failure};
 /// The profile in which tests are built; see Cargo.toml.
 pub const PROFILE: &str = "suite";
 
-/// A shell script that runs a command with stderr merged into stdout, then writes its CPU time to stderr. Steps run
-/// concurrently, so xtask's total child CPU time cannot be attributed to one step.
+/// A shell script that runs a command with stderr merged into stdout, then writes its CPU time to stderr. Each command
+/// is timed separately, because steps run concurrently and xtask's own child CPU time covers all of them.
 const TIMED: &str = r#""$@" 2>&1; status=$?; times >&2; exit $status"#;
 
 /// The root of the checkout.
@@ -47,7 +47,7 @@ pub fn find(program: &str) -> Option<PathBuf> {
 /// Runs the programs of one step.
 #[derive(Default)]
 pub struct Runner {
-    /// A background step's output, buffered to avoid interleaving with the compiler's. If `None`, output is printed.
+    /// Buffers a background step's output, so that it does not interleave with other output. If `None`, it is printed.
     pub buffer: Option<String>,
     /// Total user and system CPU time of the programs run so far, including their reaped descendants.
     pub cpu: Duration,

@@ -31,8 +31,8 @@ pub fn build(runner: &mut Runner) -> Result<()> {
     Ok(())
 }
 
-/// Builds the wheel. maturin warns that it is not the package's build backend; this is deliberate, so that installing
-/// from source needs no Rust.
+/// Builds the wheel. maturin's warning that it is not the package's build backend is expected: the package uses another
+/// backend so that installing it from source needs no Rust.
 fn wheel(runner: &mut Runner, out: &Path) -> Result<PathBuf> {
     let python = virtual_environment(runner, "tools/maturin")?;
     runner.run(Command::new(&python).args(PIP_INSTALL).arg(MATURIN))?;
@@ -60,7 +60,7 @@ fn archive(runner: &mut Runner, binary: &Path, out: &Path) -> Result<PathBuf> {
     Ok(archive)
 }
 
-/// Lists the binary's third-party crates with their licences and repositories. MPL-2.0 requires naming the source.
+/// Lists the binary's third-party crates with their licences and, as MPL-2.0 requires, their source repositories.
 fn dependencies() -> Result<String> {
     let mut tree = cargo();
     tree.args(["tree", "--locked", "--package=rumormill", "--edges=normal,no-proc-macro", "--prefix=none"]);

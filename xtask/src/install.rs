@@ -32,7 +32,7 @@ const SERVICES: [(&str, &str); 6] = [
 pub struct Needs {
     /// The Rust tests.
     pub rust: bool,
-    /// Anything that uses the page's npm packages.
+    /// Any check that uses the web UI's npm packages.
     pub node: bool,
     /// The checks and tests of the Python package.
     pub python: bool,
@@ -132,7 +132,7 @@ fn miros(runner: &mut Runner) -> Result<()> {
     Ok(())
 }
 
-/// The folder of the Redis libraries for Python and Node.js that the store is tested with.
+/// Returns the folder of the Python and Node.js Redis clients that the store's tests use.
 pub fn redis_clients_folder() -> PathBuf {
     target().join("redis-clients")
 }
@@ -201,7 +201,7 @@ fn debian(runner: &mut Runner, packages: &[&str]) -> Result<()> {
     }
     let advice = || format!("cannot install {}; install them yourself, then try again", packages.join(", "));
     apt(runner, packages).with_context(advice)?;
-    // Tests start their own servers. Debian's services would keep running, some of them on all interfaces.
+    // Disable Debian's services, some of which listen on all interfaces. Tests start their own servers.
     for (_, service) in SERVICES.iter().filter(|(package, _)| packages.contains(package) && find("systemctl").is_some())
     {
         runner.read(as_root("systemctl")?.args(["disable", "--now", service]), |_| {})?;

@@ -18,8 +18,8 @@ pub fn check(part: &str) -> Result<()> {
     smoke::in_scratch(part, |scratch| install(&mut Runner::default(), scratch))
 }
 
-/// Installs from this clone as the README describes, and builds the wheel and the archive from the same build.
-/// `from_registry` checks that the build needs no uncommitted file.
+/// Installs from this clone as the README describes, and builds the wheel and the archive from the same build. Reliance
+/// on uncommitted files is detected by `from_registry`, not here.
 fn from_git(runner: &mut Runner, scratch: &Path) -> Result<()> {
     let mut install = cargo();
     install.args(["install", "--locked", "--path", "crates/rumormill", "--target-dir"]).arg(target());
@@ -36,7 +36,7 @@ fn from_git(runner: &mut Runner, scratch: &Path) -> Result<()> {
 
 /// Packages and verifies every crate, and installs them from a directory that stands in for the registry.
 fn from_registry(runner: &mut Runner, scratch: &Path) -> Result<()> {
-    // Use a fresh target directory: cargo caches packages by that path and their version, and would verify stale code.
+    // Use a fresh target directory. Cargo caches packages by path and version, and would otherwise verify stale code.
     let (target, packages) = (scratch.join("target"), scratch.join("target/package"));
     let mut package = cargo();
     package.args(["package", "--workspace", "--locked", "--target-dir"]).arg(target);

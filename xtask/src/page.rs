@@ -1,4 +1,4 @@
-//! The steps that test the page: its unit tests, its committed build and its browser tests.
+//! The steps that test the web UI: its unit tests, its committed build and its browser tests.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,15 +10,15 @@ use crate::command::{PROFILE, Runner, npm, root, target};
 use crate::steps::set_full;
 use crate::tally::Tally;
 
-/// The committed build of the page, which the lab embeds.
+/// The committed build of the web UI, which the lab embeds.
 const DIST: &str = "crates/lab/dist";
 
-/// Runs the page's type check, lints and unit tests.
+/// Runs the web UI's type check, lints and unit tests.
 pub fn check(runner: &mut Runner, tally: &mut Tally) -> Result<bool> {
     runner.read(npm().args(["run", "check"]), |line| tally.read(line))
 }
 
-/// Builds the page into the target directory and compares it byte for byte with the committed build.
+/// Builds the web UI into the target directory and compares it byte for byte with the committed build.
 pub fn rebuild(runner: &mut Runner, tally: &mut Tally) -> Result<bool> {
     let fresh = target().join("ui-dist");
     runner.run(npm().args(["run", "build", "--", "--emptyOutDir", "--outDir"]).arg(&fresh))?;

@@ -27,7 +27,7 @@ const SOURCES: [&str; 7] = [
     "crates/cli/src/new/python/protocol.py",
 ];
 
-/// Installs the tools and pyipv8, and installs our Python package as a user would.
+/// Installs the Python development tools and pyipv8, then installs our own package as a user would.
 pub fn install(runner: &mut Runner) -> Result<()> {
     let python = virtual_environment(runner, "python")?;
     runner.run(Command::new(python).args(PIP_INSTALL).args(TOOLS).arg(root().join("python")))

@@ -31,7 +31,7 @@ pub fn tests(runner: &mut Runner, tally: &mut Tally, full: bool) -> Result<bool>
     nextest.args(["nextest", "run", "--color=never", "--cargo-profile", PROFILE]).args(PACKAGES);
     nextest.args(["--profile", if full { "full" } else { "default" }]).env("RUMORMILL_MIROS", miros_python());
     nextest.env("RUMORMILL_REDIS_CLIENTS", redis_clients_folder()).env("PATH", path_with_python()?);
-    // Oversubscribe, as real-process tests mostly wait. nextest's config cannot express a multiple of the core count.
+    // Run more tests than cores, since many mostly wait. nextest's config cannot express a multiple of the core count.
     if std::env::var_os("NEXTEST_TEST_THREADS").is_none() {
         let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
         nextest.arg(format!("--test-threads={}", 2 * cores + 1));

@@ -19,7 +19,7 @@ pub fn in_scratch(source: &str, check: impl FnOnce(&Path) -> Result<()>) -> Resu
     Ok(fs::remove_dir_all(&scratch)?)
 }
 
-/// Smoke-tests the lab, a flood run and a new Python project in `scratch/snake`. `rumormill` creates each command.
+/// Smoke-tests the lab, a flood run and a new Python project. `rumormill` returns a command for the installed binary.
 pub fn workbench(runner: &mut Runner, scratch: &Path, rumormill: impl Fn() -> Command) -> Result<()> {
     open_lab(rumormill().current_dir(scratch))?;
     for (folder, arguments) in [

@@ -79,7 +79,7 @@ impl Step {
         }
     }
 
-    /// Returns the foreground step to run alongside, if both are planned. That step's output is printed first.
+    /// Returns the foreground step during which this step runs in the background, if both are planned.
     fn host(self) -> Option<Self> {
         match self {
             Self::Install | Self::Page | Self::Dist => Some(Self::Build),
@@ -90,7 +90,7 @@ impl Step {
     }
 }
 
-/// Tells a test command whether this is a full run, regardless of the inherited environment.
+/// Sets or clears `RUMORMILL_FULL` for a test command, overriding the inherited environment.
 pub fn set_full(command: &mut Command, full: bool) -> &mut Command {
     if full { command.env("RUMORMILL_FULL", "1") } else { command.env_remove("RUMORMILL_FULL") }
 }

@@ -33,7 +33,7 @@ impl Tally {
         }
     }
 
-    /// Moves tests that returned early from `passed` to `skipped`. Deduplicates the `name<TAB>reason` lines by name.
+    /// Counts the tests in `report`, which has `name<TAB>reason` lines, as skipped rather than passed, once each.
     pub fn reclassify(&mut self, report: &str) {
         let mut tests: Vec<(&str, &str)> = report.lines().filter_map(|line| line.split_once('\t')).collect();
         tests.sort_unstable();

@@ -10,7 +10,7 @@ use std::io::Write as _;
 pub use openapi::assert_openapi;
 pub use ports::reserve_address;
 
-/// Flood experiments for testing the workbench, which has no built-in experiments.
+/// Flood experiments for the tests of the workbench crates, which have no built-in experiments of their own.
 pub const FLOOD_EXPERIMENTS: &[(&str, &str)] = &[
     ("flood", include_str!("../experiments/flood.star")),
     ("flood-faults", include_str!("../experiments/flood-faults.star")),
@@ -32,7 +32,7 @@ pub fn is_full() -> bool {
     std::env::var_os("RUMORMILL_FULL").is_some()
 }
 
-/// The number of seeds or repeats: `usual`, or `full` under `cargo xtask test --full`.
+/// Returns `full` under `cargo xtask test --full`, and `usual` otherwise.
 #[must_use]
 pub fn scaled<T>(usual: T, full: T) -> T {
     if is_full() { full } else { usual }

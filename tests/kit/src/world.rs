@@ -49,7 +49,7 @@ impl World {
         self
     }
 
-    /// Creates a simulation that checks all of the protocol's properties. Every eighth seed also checks the codec.
+    /// Creates a simulation that checks all of the protocol's properties and, for every eighth seed, its message codec.
     pub fn simulation<P: Simulate>(self, seconds: u64, stop: StopRule) -> Simulation<P> {
         let (settings, checks) = (self.settings(seconds, stop), Checks::new(P::properties()));
         Simulation::checked_only(P::config(&settings.parameters).unwrap(), settings, &checks).unwrap()

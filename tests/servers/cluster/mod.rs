@@ -122,7 +122,7 @@ impl Cluster {
         self.until("no job is left", || self.submit("squeue -h -t pending,running").expect(0).out.is_empty());
     }
 
-    /// Checks that a command gives the same JSON on this engine as locally.
+    /// Asserts that a command prints the same JSON with `--on engine` as it does locally.
     #[track_caller]
     fn equals_local(&self, command: &str, engine: &str, code: i32) -> Value {
         let local = self.submit(&format!("{command} --json")).expect(code).json();

@@ -16,7 +16,7 @@ fn slurm_searches_and_sweeps_match_local_results() {
     cluster.submit(&format!("{sweep} --csv local.csv")).expect(0);
     let options = "--partition short --account lab --job-time 5m --slurm-option=--comment=x --shards 2";
     cluster.submit(&format!("{sweep} --csv slurm.csv --on slurm {options}")).expect(0);
-    // The last column is the wall time.
+    // Ignore the last column, which is the wall time.
     let rows =
         |file| cluster.read(file).lines().map(|it| it.rsplit_once(',').unwrap().0.into()).collect::<Vec<String>>();
     assert_eq!((rows("slurm.csv"), 7), (rows("local.csv"), rows("local.csv").len()));
@@ -31,7 +31,7 @@ fn lost_host_shards_are_rerun_without_double_counting() {
     let Some(mut cluster) = Cluster::new() else { return };
     let command = "rumormill explore flood-faults --seeds 1..60 --json";
     let local = cluster.submit(command).expect(0).json();
-    // The wrapper hangs every task on h3.
+    // The wrapper script makes every task on h3 hang.
     let wrapper = "[ $(uname -n) = h3 ] && touch $SLURM_SUBMIT_DIR/started && sleep 1000; exec rumormill \"$@\"";
     cluster.write_script("wrapper", wrapper);
     let search = cluster.spawn(&format!("{command} --on slurm --shards 6 --remote-binary $PWD/bin/wrapper"));

@@ -61,7 +61,7 @@ fn a_mix_of_ipv4_and_ipv6_gets_a_warning() {
 #[test]
 fn shards_fail_over_to_surviving_hosts() {
     let Some(mut cluster) = Cluster::new() else { return };
-    // The protocol hangs every run on h3.
+    // The protocol makes every run on h3 hang.
     cluster.write_python("os.uname()[1] == 'h3' and subprocess.run('touch /run/started; sleep 1000', shell=True)");
     let command = "rumormill explore /run/own/e.star --seeds 1..8 --json";
     let local = cluster.submit(command).expect(0).json();

@@ -14,8 +14,8 @@ use nodes::{Ours, Theirs, send_command};
 /// The time allowed for the ring to repair itself after a node crashes.
 const HEALED_WITHIN: Duration = Duration::from_secs(30);
 
-/// An exclusive claim on a block of 24 peer ports and the matching local ports, which are 10,000 higher. Blocks start
-/// at multiples of 1,000 below the ephemeral range. An eleventh block would overlap the first one's local ports.
+/// Reserves 24 consecutive peer ports and their local ports, which are 10,000 higher. Each block starts at a multiple
+/// of 1,000 below the ephemeral range. There are ten blocks; an eleventh would overlap the first one's local ports.
 struct Ports {
     first: u16,
     _claim: TcpListener,
@@ -128,12 +128,12 @@ fn mixed_ring(source: &Path) {
     assert!(within(HEALED_WITHIN, || is_replicated(&ours[1], &left)), "the next node does not get its copies");
     drop(ours.remove(1));
     await_ring_size(&ours[0], 2);
-    // BitDrizzle keeps using the node through which it joined. Searching for the network again selects a live one.
+    // BitDrizzle keeps contacting the node that it joined through. `FN` (find network) makes it pick a live one.
     assert!(theirs[0].send_line("FN").starts_with("Found network at: 127.0.0.1,"));
     all_read(&mut theirs, &ours, &left);
 }
 
-/// Checks that a long text round-trips through a BitDrizzle node in chunks, and that text it would truncate is refused.
+/// Checks that long text round-trips through BitDrizzle in chunks, and that text containing `|` is refused.
 fn in_pieces(local: u16) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {

@@ -88,7 +88,7 @@ fn symlinks_and_key_changes_do_not_corrupt_a_stored_folder() {
 fn folder_with_many_files_round_trips() {
     let folder = folder();
     let node = Node::start(folder.path(), &[]);
-    // Use more files than there are connections, and one that is too large for concurrent transfer.
+    // Use more files than the uploader has connections, plus one that is too large to upload in parallel.
     let files = (0..130).map(|number| (format!("{}/{number}", number % 3), number.to_string().repeat(number)));
     let files: Vec<_> = files.chain([("1/large".into(), "x".repeat(300_000))]).collect();
     for (name, text) in &files {

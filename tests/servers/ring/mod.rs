@@ -36,7 +36,7 @@ fn values() -> Vec<Vec<u8>> {
     texts.map(|text| text.as_bytes().to_vec()).into_iter().chain([long]).collect()
 }
 
-/// Returns the HTTP address of the node that the prompt uses.
+/// Returns the HTTP address of the node that the interactive prompt is connected to.
 fn http(prompt: &mut Prompt) -> String {
     let (info, _) = prompt.send_line("RI FULL");
     info.lines().find_map(|line| line.strip_prefix("http")).unwrap().trim().to_string()

@@ -83,7 +83,7 @@ fn revoked_or_expired_node_rejects_writes() {
     let start =
         |dir, more: &[&str]| Node::start(folder, &[&["--replication-factor", "1", "--dir", dir], more].concat());
     let expiring = start("expiring", &["--join", short["invitation"].as_str().unwrap()]);
-    // These two still accept each other after their invitation is revoked.
+    // These two nodes share an invitation, and keep accepting each other after it is revoked.
     let [two, three] = ["two", "three"].map(|dir| start(dir, &["--join", long["invitation"].as_str().unwrap()]));
     assert!(eventually(LIMIT, || two.run_json(&["put", "file"]).code.filter(|code| *code == 0)).is_some());
 

@@ -109,7 +109,7 @@ pub struct Answered<A: Application> {
     pub session: SessionId,
     /// The operation's result, or `None` for an update whose result is no longer cached.
     pub result: Result<Option<A::Answer>, Failure>,
-    /// The session's token after the call. It is the last field because traces truncate long texts.
+    /// The session's token after the call. It comes last so that a truncated trace line still shows the result.
     pub token: Token,
 }
 

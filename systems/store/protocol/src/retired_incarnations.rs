@@ -21,7 +21,7 @@ const MAX_RETIRED: usize = 1 << 12;
 pub struct RetiredIncarnation {
     /// The incarnation's vector-clock entry.
     pub slot: Slot,
-    /// The final length of its update stream. A dependency beyond it is a dependency on a lost update.
+    /// The final length of its update stream. Any later update of that stream is permanently lost.
     pub last: u64,
     /// 1-based position in the order of retired incarnations, on which all members agree.
     pub nth: u64,
@@ -81,19 +81,19 @@ impl RetiredIncarnations {
         }
     }
 
-    /// Returns whether `timestamp` covers a stream up to `count`, capped at the final length of a retired stream.
+    /// Returns whether `timestamp` covers the first `count` updates of a stream, ignoring any that are lost.
     pub(super) fn covers_entry(&self, timestamp: &Timestamp, slot: Slot, count: u64) -> bool {
         let named = timestamp.get(slot);
         named >= count
             || self.get(slot).is_some_and(|ended| named >= ended.last || timestamp.get(Slot::RETIRED) >= ended.nth)
     }
 
-    /// Returns whether `have` covers `need`, ignoring lost updates. Either timestamp may be pruned.
+    /// Returns whether `have` covers `need`, ignoring permanently lost updates. Either timestamp may be pruned.
     pub(super) fn covers(&self, have: &Timestamp, need: &Timestamp) -> bool {
         have.covers(need) || !self.is_empty() && need.parts().all(|(slot, count)| self.covers_entry(have, slot, count))
     }
 
-    /// Restores the explicit entries for `slots` that were pruned into the `Slot::RETIRED` count.
+    /// Undoes pruning for `slots`: adds an explicit entry for each one that the `Slot::RETIRED` count covers.
     pub(super) fn expand(&self, timestamp: &mut Timestamp, slots: impl IntoIterator<Item = Slot>) {
         let passed = timestamp.get(Slot::RETIRED);
         for ended in slots.into_iter().filter_map(|slot| self.get(slot)).filter(|ended| ended.nth <= passed) {
@@ -107,8 +107,8 @@ impl RetiredIncarnations {
         self.remove(timestamp, |ended, count| ended.nth <= passed && count <= ended.last);
     }
 
-    /// Replaces a dependency's entries for the first `passed` retired incarnations with a count. The dependency may
-    /// grow, which is harmless because all of these updates are available.
+    /// Replaces the entries in `need` for the first `passed` retired incarnations with a `Slot::RETIRED` count. `need`
+    /// may then cover more updates than before, which is harmless because all of them are available.
     pub(super) fn shorten_dependency(&self, need: &mut Timestamp, passed: u64) {
         if self.is_empty() {
             return;
@@ -117,7 +117,7 @@ impl RetiredIncarnations {
         need.raise(Slot::RETIRED, removed);
     }
 
-    /// Caps each entry that includes lost updates at its stream's final length, and raises `Slot::RETIRED` to match.
+    /// Removes permanently lost updates from `timestamp`, and raises `Slot::RETIRED` to cover their incarnations.
     pub(super) fn without_lost(&self, timestamp: &mut Timestamp) {
         if self.is_empty() {
             return;

@@ -56,7 +56,7 @@ pub enum Content<A: Application> {
 pub struct Head {
     /// The sender's value timestamp.
     pub value: Timestamp,
-    /// The executed prefix of each update stream, which the snapshot's records omit.
+    /// The updates that the sender has executed. The snapshot includes no log records for these.
     pub executed: Timestamp,
     /// The sender's replica timestamp.
     pub held: Timestamp,

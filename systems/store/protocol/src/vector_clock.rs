@@ -32,8 +32,8 @@ impl Slot {
     pub const FORCED: Self = Self { replica: PeerId(0), incarnation: 0 };
 
     /// The vector-clock entry that counts retired incarnations, in the order that the consensus group agreed on. A
-    /// count of n stands for all updates of the first n. If a decision was made without some lost updates, this entry
-    /// tells dependent operations that those updates are lost.
+    /// count of n stands for all updates of the first n incarnations to retire. When an operation proceeds without a
+    /// dependency that was lost, this entry passes that fact on to the operation's dependents.
     pub const RETIRED: Self = Self { replica: PeerId(0), incarnation: 1 };
 }
 

@@ -23,7 +23,7 @@ fn rounds() -> u64 {
 /// Interval between rounds.
 const ROUND: Duration = Duration::from_millis(20);
 
-/// Causal updates per replica and round, each from a different session. One forced update brings a round to 100.
+/// Causal updates per replica per round, one per session. With one forced update, a round has 100 updates.
 const UPDATES: u64 = 33;
 
 /// Number of rounds after which new sessions replace the old ones.
@@ -185,7 +185,7 @@ impl Cluster {
 /// Three groups of sessions that move between replicas, and one session that makes forced updates.
 struct Callers {
     round: u64,
-    /// Each group's label. The last belongs to the forced updates.
+    /// Each group's session label. The last is that of the session that makes forced updates.
     seen: [Timestamp; 4],
     /// Numbers of calls made and answered.
     made: u64,

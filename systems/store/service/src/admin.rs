@@ -27,7 +27,7 @@ type Node = NodeHandle<Store<Bundle>>;
 
 #[derive(Serialize, Deserialize)]
 enum Request {
-    /// Requests `Contents`. If `digest_at` is set, they include the digest as of that time, in Unix nanoseconds.
+    /// Requests a `Contents` summary. If `digest_at` is set, it includes the digest at that time (Unix nanoseconds).
     Contents { digest_at: Option<u64> },
     /// Requests a backup that covers the timestamp `including`.
     Backup { including: Timestamp },
@@ -42,7 +42,7 @@ pub(crate) struct Contents {
     pub digest: Option<u64>,
 }
 
-/// The value of a backup's first record. The application's parts follow.
+/// The first record of a backup file. The remaining records hold the application's state.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct BackupHeader {
     pub replicas: u32,

@@ -15,7 +15,7 @@ const MAX_BACKOFF: u32 = 255;
 pub(crate) struct BusyPoll {
     /// Maximum duration of a poll.
     limit: Duration,
-    /// Number of polls to skip after the last one.
+    /// Number of polls to skip before polling again.
     backoff: u32,
     /// Number of polls skipped so far.
     skipped: u32,

@@ -24,8 +24,8 @@ pub const MAX_PLACES: usize = 64;
 /// Upper limit for [`Settings::busy_poll_us`]. Wake-up latency is negligible compared with a longer idle period.
 pub const MAX_BUSY_POLL_US: u64 = 1_000;
 
-/// Number of updates that triggers gossip before the next round: enough to amortize the cost of a message, and few
-/// enough that executing them does not delay the receiver's calls for long.
+/// Number of new updates that triggers gossip ahead of the next round. It is large enough to amortize the cost of a
+/// message, and small enough that executing the updates does not delay the receiver's calls for long.
 const GOSSIP_AFTER: usize = 512;
 
 /// Bytes of updates between checkpoints. This matches Redis's default, and a restart replays them in a second.
@@ -115,7 +115,7 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Returns the shortest lease that connected replicas always renew in time, in milliseconds.
+    /// Returns the minimum lease duration in milliseconds. A shorter lease could expire between renewals.
     #[must_use]
     pub fn lease_least_ms(&self) -> u64 {
         self.council_ms.max(self.gossip_ms).saturating_mul(2)

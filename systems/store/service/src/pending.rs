@@ -20,8 +20,8 @@ pub(crate) const MAX_WAITING: usize = 1 << 16;
 /// Maximum number of calls in one request to the front end.
 const MAX_BATCH: usize = 4_096;
 
-/// Maximum time that a batch for remote replicas waits for a response to the previous batch. Waiting coalesces the
-/// calls of many clients; the limit keeps one slow call from delaying the rest.
+/// Maximum time to delay a batch for remote replicas while the previous batch is unanswered. The delay coalesces the
+/// calls of many clients, and the limit keeps one slow call from holding up the rest.
 const BATCH_DELAY: Duration = Duration::from_millis(1);
 
 /// Maximum number of administrative requests in flight. At the limit, the oldest is abandoned.
@@ -132,7 +132,7 @@ impl<A: Application> PendingCalls<A> {
     /// Closes a session that will make no more calls.
     pub fn close(&self, session: SessionId) {
         let mut closed = self.closed.borrow_mut();
-        // Dropping the request is safe, because a front end evicts idle sessions when it has too many.
+        // Skipping the close is safe, because a front end evicts idle sessions when it has too many.
         if closed.len() < MAX_WAITING {
             closed.push(session);
             self.queued.notify_one();

@@ -142,8 +142,8 @@ pub(crate) enum OnDamage {
     Refuse,
 }
 
-/// Starts a replica's node, and waits until it has read its disk and its first writes are durable. After a crash before
-/// those writes, the replica would mistake its empty disk for data loss.
+/// Starts a replica's node, and waits until it has read its disk and its first writes are durable. If it crashed before
+/// those writes, it would restart with an empty disk and assume that it had lost its data.
 async fn boot(
     settings: &NodeSettings,
     config: Config,

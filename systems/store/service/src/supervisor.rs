@@ -105,7 +105,7 @@ impl Supervisor {
         let spec = Arc::new(spec);
         let mut started = Vec::new();
         for nodes in cluster.processes(spec.apart) {
-            // Start all processes at once, but leave damaged databases alone until one replica is known to be intact.
+            // Start all processes at once, but let none discard a damaged database until one is known to be intact.
             let child = spawn(&spec, cluster, &nodes, OnDamage::Refuse)?;
             started.push((nodes, child));
         }

@@ -184,7 +184,7 @@ fn sync_detects_mmap_writes() {
     let setup = Setup::new();
     setup.write("a/db", [0; 4096]);
     fs::set_permissions(setup.at("a/db"), fs::Permissions::from_mode(0o644)).unwrap();
-    // The second write goes to a page that is still dirty, unless the scan has written it back.
+    // The second write hits a memory page that is still dirty, unless sync has flushed it to disk.
     let script = "import mmap, subprocess, sys, time\n\
                   with open('a/db', 'r+b') as file, mmap.mmap(file.fileno(), 0) as memory:\n \
                   memory[:5] = b'first'; time.sleep(0.05); subprocess.run(sys.argv[1:], check=True); memory[:5] = b'final'";

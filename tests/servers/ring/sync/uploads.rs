@@ -15,7 +15,7 @@ use crate::support::{CommandOutput, eventually, run};
 /// A fault that the proxy injects once its clients have sent a given number of bytes.
 #[derive(Clone, Copy, PartialEq)]
 enum Fault {
-    /// Collects garbage just before the next verification.
+    /// Runs garbage collection just before the client next checks for missing blocks.
     Collects,
     /// Like `Collects`, but also hides the missing blocks, to imitate an older client that publishes without verifying.
     HidesCollection,
@@ -114,7 +114,7 @@ fn an_index_missing_from_the_ring_is_republished() {
 fn sync_repairs_missing_blocks_of_published_file() {
     for is_upgrade in [false, true] {
         let setup = Setup::new();
-        // Garbage is collected at the checkpoint after 16 MiB, so the index stays intact.
+        // Garbage collection runs at the first upload checkpoint after 16 MiB, so the folder's index stays intact.
         setup.write("a/large", random(17 << 20));
         setup.through(&proxy(&setup.node, Fault::HidesCollection, 16 << 20), "sync a --name=shared --once").expect(0);
         if is_upgrade {

@@ -1,4 +1,4 @@
-//! Parked calls: chains blocked on a query's dependencies, and updates whose answers are deferred.
+//! Parked calls: queries that wait for their dependencies, with the calls behind them, and deferred answers to updates.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -20,23 +20,23 @@ pub(super) struct Parked<A: Application> {
     next: u64,
     /// Total number of calls in the chains.
     calls: usize,
-    /// Deferred answers, by the record that they wait for.
+    /// Deferred answers, keyed by the stream and update number of the log record that they wait for.
     #[serde(rename = "owed")]
     deferred: BTreeMap<(Slot, u64), SmallVec<[DeferredAnswer; 1]>>,
 }
 
-/// Calls of one session, the first of which is a query with missing dependencies.
+/// A session's queued calls, blocked behind a query whose dependencies have not been executed yet.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct Chain<A: Application> {
     pub(super) front: PeerId,
-    /// Dependencies of the calls, in addition to their own labels.
+    /// The updates that all of these calls depend on, in addition to each call's own label.
     pub(super) seen: Timestamp,
     /// The calls, each with its own label.
     pub(super) calls: VecDeque<(Timestamp, Call<A>)>,
 }
 
-/// A deferred answer, which waits for a record.
+/// An answer that is withheld until a log record is executed or stable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct DeferredAnswer {
     pub(super) front: PeerId,
@@ -53,7 +53,6 @@ impl<A: Application> Default for Parked<A> {
 }
 
 impl<A: Application> Parked<A> {
-    /// Returns the number of waiting calls.
     pub(super) fn len(&self) -> usize {
         self.calls + self.deferred.len()
     }
@@ -95,7 +94,7 @@ impl<A: Application> Parked<A> {
         Some(chain)
     }
 
-    /// Returns the chains whose first call is older than `time`. Their front ends have stopped waiting.
+    /// Returns the keys of the chains whose first call was made before `time`, and whose front ends have timed out.
     pub(super) fn older_than(&self, time: u64) -> Vec<u64> {
         let old = |chain: &Chain<A>| chain.calls.front().is_none_or(|(_, call)| call.time < time);
         self.chains.iter().filter(|(_, chain)| old(chain)).map(|(&number, _)| number).collect()

@@ -56,7 +56,6 @@ impl RangeSet {
         self.0.insert(0, (1, last));
     }
 
-    /// Returns the greatest number, or 0 if the set is empty.
     pub(super) fn last(&self) -> u64 {
         self.0.last().map_or(0, |&(_, last)| last)
     }

@@ -14,7 +14,7 @@ use super::timestamp_table::Members;
 use super::{Replica, Timer};
 use crate::{Ack, Application, ExecutionHistory, InjectedBug, Slot, Store, numbers};
 
-/// Interval between disk writes when answers do not wait for them ([`Ack::Memory`]).
+/// Interval between disk writes with [`Ack::Memory`], where updates are acknowledged before they are written.
 pub(super) const FLUSH_EVERY: Duration = Duration::from_secs(1);
 
 impl<A: Application> Replica<A> {
@@ -43,12 +43,12 @@ impl<A: Application> Replica<A> {
                 if cx.is_rolled_back() && self.members.replicas.members.len() > 1 {
                     cx.warn("the disk is a copy or has lost commits; this replica catches up from the others");
                 }
-                // A store that was restored from a backup has a state before it has a consensus group.
+                // A replica restored from a backup has application state but no consensus group yet.
                 if is_founder && consensus.is_none() {
                     mode = BootMode::Bootstrap(founders);
                 }
             }
-            // A single replica has no peer to recover from. Injected bug: any replica starts afresh after disk loss.
+            // The only replica of a store has no peer to recover from. The injected bug skips recovery on any replica.
             Ok(None)
                 if is_founder
                     || self.members.replicas.members == [cx.me]
@@ -103,7 +103,7 @@ impl<A: Application> Replica<A> {
         self.announce(cx);
     }
 
-    /// Asks for a snapshot while the state is tainted.
+    /// Requests a snapshot if the local state includes updates that the members have agreed are lost.
     pub(super) fn replace_tainted_state(&mut self, cx: &mut Context<'_, Store<A>>) {
         if self.is_tainted
             && !self.is_receiving()
@@ -113,7 +113,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Restarts empty after disk loss. No state is written until a snapshot arrives, so a reboot restarts recovery.
+    /// Starts recovery with an empty state. Nothing is saved until a snapshot arrives, so a reboot recovers again.
     pub(super) fn start_over(&mut self, cx: &mut Context<'_, Store<A>>) {
         disk::wipe(cx);
         disk::wipe_consensus(cx);
@@ -164,7 +164,7 @@ impl<A: Application> Replica<A> {
         Ok(())
     }
 
-    /// Writes the records accepted in this activation, before any message reports them as held.
+    /// Persists the newly accepted records. Call this before sending any message that reports them as held.
     pub(super) fn write(&mut self, cx: &mut Context<'_, Store<A>>) {
         if cx.config.ack != Ack::Memory {
             self.disk.write(cx);
@@ -173,7 +173,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Flushes buffered records for a barrier. If a crash lost any of a barrier's updates, no member could resume.
+    /// Flushes buffered records. Members wait for every update reported to a barrier, so a crash must not lose one.
     pub(super) fn write_for_barrier(&mut self, cx: &mut Context<'_, Store<A>>) {
         if cx.config.ack == Ack::Memory {
             self.disk.write(cx);

@@ -33,7 +33,7 @@ pub(super) struct Recovery<A: Application> {
     /// The snapshot being received, if any.
     #[serde(rename = "taking")]
     incoming: Option<Box<IncomingSnapshot<A>>>,
-    /// Whether the replica has a state.
+    /// False after disk loss, until a snapshot has been installed.
     installed: bool,
     /// The members that it has caught up with since installing that state.
     #[serde(rename = "met")]
@@ -48,7 +48,7 @@ pub(super) struct Recovery<A: Application> {
 struct IncomingSnapshot<A: Application> {
     from: PeerId,
     snapshot: u64,
-    /// The last requested position. The next two fields say when and how often it was requested.
+    /// Position of the last requested chunk. The next two fields record when and how often it was requested.
     place: Place,
     asked_at: Instant,
     asked: u32,
@@ -63,7 +63,6 @@ struct IncomingSnapshot<A: Application> {
 
 #[cfg(test)]
 impl<A: Application> Recovery<A> {
-    /// Returns the replica from which the snapshot is requested.
     pub(super) fn source(&self) -> Option<PeerId> {
         self.incoming.as_ref().map(|incoming| incoming.from)
     }
@@ -87,7 +86,6 @@ impl<A: Application> Replica<A> {
         self.recovery.as_ref().is_some_and(|recovery| recovery.incoming.is_some())
     }
 
-    /// Returns whether this replica must catch up before it accepts calls.
     pub(super) fn is_fenced(&self) -> bool {
         self.recovery.as_ref().is_some_and(|recovery| recovery.fenced)
     }
@@ -170,7 +168,7 @@ impl<A: Application> Replica<A> {
             return;
         }
         let (held, collected) = (&incoming.head.held, self.log.collected());
-        // Raft delivers each ordered update only once, so the snapshot must include all that were truncated here.
+        // Raft delivers an ordered update only once, so the snapshot must include any that this log has truncated.
         let is_outdated = held.get(Slot::FORCED) < collected.get(Slot::FORCED)
             || recovery.attempts < MAX_REJECTED_SNAPSHOTS && !self.members.ended.covers(held, collected);
         if is_outdated && incoming.place == Place::Head {
@@ -182,7 +180,7 @@ impl<A: Application> Replica<A> {
         if incoming.place == Place::End {
             self.request_chunk(cx);
             if is_outdated {
-                // The snapshot lacks records truncated during the transfer. Gossip triggers a retry if one is needed.
+                // This replica has since truncated records that the snapshot lacks. Gossip triggers a retry if needed.
                 self.recovery.take_if(|recovery| !recovery.fenced);
                 self.recovery.iter_mut().for_each(|recovery| recovery.incoming = None);
             } else {
@@ -225,7 +223,7 @@ impl<A: Application> Replica<A> {
         }
         self.advance_retired();
         if self.log.held().get(self.own_slot) < old.held().get(self.own_slot) {
-            // The new log lacks sequence numbers that this replica has used, so it must start a new stream.
+            // The new log lacks update numbers that this replica has already used, so it must not continue its stream.
             self.begin_incarnation(cx);
         }
         self.answer_ready(cx);
@@ -252,7 +250,7 @@ impl<A: Application> Replica<A> {
         let is_admitted = is_in_group && self.is_member();
         let Some(recovery) = self.recovery.as_ref().filter(|recovery| !recovery.fenced || is_admitted) else { return };
         let others = self.members.others().len();
-        // A write quorum with this replica contains `quorum - 1` others, so any `needed` members intersect it.
+        // A write quorum that includes this replica has `quorum - 1` other members. Any `needed` peers include one.
         let needed = match write_quorum(cx.config.ack) {
             1 => 1,
             quorum => (others + 2).saturating_sub(quorum),

@@ -86,7 +86,6 @@ impl<A: Application> Replica<A> {
         self.outgoing_snapshot.take_if(|outgoing| now.since(outgoing.asked_at) >= KEPT_FOR);
     }
 
-    /// Takes a snapshot of the current state for replica `to`.
     fn take_snapshot(&self, to: PeerId, snapshot: u64, now: Instant) -> OutgoingSnapshot<A> {
         let head = Head {
             value: self.value_timestamp.clone(),

@@ -28,15 +28,15 @@ pub(super) struct Measured {
     calls: Option<usize>,
     /// Whether the replica was last reported as a non-member.
     outside: bool,
-    /// Number of activations that have reported changes since the last gossip round.
+    /// Number of metric reports since the last gossip round.
     #[serde(rename = "told")]
     reports: u32,
-    /// The last reported progress: done and total.
+    /// The last reported progress, as (completed, total) updates.
     spread: Option<(u64, u64)>,
 }
 
-/// Number of activations per gossip round that report their changes at once. Later changes are reported with the next
-/// round, so a quiet store is traced exactly and a busy one does not flood its trace.
+/// Maximum number of immediate metric reports per gossip round. Further changes are reported with the next round, so an
+/// idle store is traced exactly and a busy one does not flood its trace.
 const MAX_REPORTS_PER_ROUND: u32 = 16;
 
 /// The name of the progress target, which counts the updates that are executed here and held by all members.
@@ -51,7 +51,7 @@ fn by_number<A: Application>(cx: &Context<'_, Store<A>>, seat: Seat, slot: Slot)
     }
 }
 
-/// Returns a timestamp's entries without the count of retired incarnations.
+/// Returns a timestamp's per-stream update counts, omitting the `Slot::RETIRED` entry.
 fn counted(timestamp: &Timestamp) -> impl Iterator<Item = (Slot, u64)> {
     timestamp.parts().filter(|&(slot, _)| slot != Slot::RETIRED)
 }
@@ -85,7 +85,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Reports progress. A run may end once all replicas hold all updates.
+    /// Reports progress toward `TARGET`, which lets a run end once all replicas hold all updates.
     pub(super) fn report(&mut self, cx: &mut Context<'_, Store<A>>) {
         let held: u64 = counted(self.log.held()).map(|(_, count)| count).sum();
         let catches_up = u64::from(self.recovery.is_some() && self.is_member());
@@ -95,7 +95,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Traces changed metrics at the end of an activation, up to the limit per gossip round.
+    /// Traces any changed metrics, unless this gossip round has reached `MAX_REPORTS_PER_ROUND`.
     pub(super) fn measure_change(&mut self, cx: &mut Context<'_, Store<A>>) {
         if self.measured.reports < MAX_REPORTS_PER_ROUND && self.measure(cx) {
             self.measured.reports += 1;

@@ -16,7 +16,7 @@ const MAX_PAST_INCARNATIONS: usize = 16;
 /// The members of the store, and what this replica knows of the others.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Members {
-    /// The membership as of the last change.
+    /// The current membership.
     pub(super) replicas: Replicas,
     /// The timestamp table, with a row for each other member.
     pub(super) rows: BTreeMap<PeerId, Row>,
@@ -34,7 +34,7 @@ pub(super) struct Row {
     pub(super) holds: Timestamp,
     /// The value timestamp that the member last reported.
     pub(super) value: Timestamp,
-    /// The updates sent to the member since its last report.
+    /// The updates sent to the member since it last reported its timestamp.
     pub(super) sent: Timestamp,
     /// When the updates in `sent` were sent. Meaningful only if `sent` exceeds `holds`.
     pub(super) sent_at: Instant,
@@ -43,7 +43,7 @@ pub(super) struct Row {
     /// Bytes of records sent since the last acknowledgement request.
     #[serde(rename = "unasked")]
     pub(super) bytes_since_ack_request: usize,
-    /// Whether the last message left records unsent.
+    /// Whether some records did not fit into the last message to the member.
     pub(super) more: bool,
     /// This replica's timestamp in the last message to the member.
     #[serde(rename = "told")]
@@ -112,7 +112,7 @@ impl Members {
         self.rows.values().map(|row| row.held_of(slot, ended)).max().unwrap_or(0)
     }
 
-    /// Prunes retired incarnations from each row's vector clocks, where `Slot::RETIRED` already covers them.
+    /// Removes from each row's vector clocks the entries that its `Slot::RETIRED` count already covers.
     pub(super) fn shorten(&mut self) {
         for row in self.rows.values_mut() {
             row.sent.raise(Slot::RETIRED, row.holds.get(Slot::RETIRED));

@@ -74,7 +74,7 @@ impl RequestChannel {
                     Job::Call { op, options, answer } => {
                         let session = options.session;
                         pending.ask(*op, *options, Waiter::Once(answer));
-                        // Each request has its own session. The token carries what the client has seen.
+                        // A session lasts for one HTTP request. The client's token carries its dependencies.
                         pending.close(session);
                     }
                     Job::Admin { replica, command, answer } => {

@@ -18,7 +18,7 @@ use super::replicas::{Answered, Replica, ask, ask_all, newest_members, number, s
 use crate::cluster::Settings;
 use rumormill_service::problem::Problem;
 
-/// Base timeout of a membership change. `timeout` adds the wait for a lease to expire.
+/// Timeout of a membership change, excluding the wait for a lease to expire.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// How long a newly started spare may take to send its join request to the primary.
@@ -72,7 +72,7 @@ pub(super) async fn change(
         }
     };
     let all = ask_all(&channel).await;
-    // A consensus group that adds an unresponsive member could lose its quorum.
+    // Adding an unresponsive member could cost the consensus group its quorum.
     if wanted.member && all.iter().any(|one| one.number == number && one.report.is_none()) {
         return Err(super::failure::not_changed(&format!("replica {number} does not respond; is it running?")));
     }

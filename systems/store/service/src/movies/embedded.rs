@@ -14,10 +14,9 @@ use serde::Serialize;
 
 use super::servers::{Servers, ServersError};
 
-/// Number of replicas, as in the system that these commands are modelled on.
+/// Number of embedded replicas.
 const SERVERS: u32 = 3;
 
-/// The front end's number.
 const FRONT_END: u32 = SERVERS + 1;
 
 /// The step by which simulated time advances while a call is in flight.
@@ -29,7 +28,7 @@ const LIFETIME: Duration = Duration::from_secs(365 * 86_400);
 /// The timeout of a call, in simulated time.
 const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Maximum real time that is replayed in the simulation between two calls.
+/// Maximum time by which the simulation advances to catch up with the wall clock before a call.
 const CATCH_UP_MAX: Duration = Duration::from_secs(10);
 
 /// Three servers in this process.
@@ -140,7 +139,7 @@ impl Servers for Embedded {
     }
 }
 
-/// Wraps a store peer and buffers its answers for the caller until the next request.
+/// A store peer that keeps its answers until the next request, so that the caller can read them.
 #[derive(Clone, Debug, Serialize)]
 struct RecordingPeer {
     store: Store<Bundle>,

@@ -118,7 +118,7 @@ impl Servers for Remote {
     fn services(&mut self) -> Result<Vec<Service>, ServersError> {
         let answer = self.call(Method::GET, "/v1/replicas", None)?.unwrap_or(Value::Null);
         let replicas = answer["replicas"].as_array().cloned().unwrap_or_default();
-        // Stop before the spares, which are numbered after the front ends.
+        // Skip the spares. They are numbered after the front ends, so they begin at the first gap in the numbers.
         let in_order = replicas.iter().zip(1_u64..).take_while(|(replica, number)| replica["replica"] == *number);
         Ok(in_order.map(|(replica, _)| service(&replica["service"])).collect())
     }

@@ -24,11 +24,11 @@ pub(super) enum Format {
     Each(Box<[Queued]>),
 }
 
-/// A command of a transaction.
+/// A command queued in a transaction.
 pub(super) enum Queued {
-    /// The command's reply is known without the store.
+    /// The reply was computed locally, without calling the store.
     Known(Reply),
-    /// The command's reply is the store's next answer.
+    /// The reply is built from the command's result in the store's answer.
     Asked(Format),
 }
 

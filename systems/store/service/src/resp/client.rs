@@ -14,7 +14,7 @@ use crate::pending::CallOptions;
 /// The timeout of a command, retries included; after it, the outcome is unknown.
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// One client. Its connection is its session.
+/// A connected Redis client. Each connection has its own session.
 pub(super) struct Client {
     pub server: Rc<Server>,
     /// 1-based number of the connection.
@@ -30,7 +30,7 @@ pub(super) struct Client {
     pub session: SessionId,
     /// The ordering of subsequent commands: causal, forced or immediate.
     pub order: Order,
-    /// Tokens from `SESSION SET`, which are sent with the next command.
+    /// The tokens received through `SESSION SET`, merged. They are sent with the next call to the store.
     pub seen: Token,
     /// The session's token as of the latest answer.
     pub token: Token,
@@ -57,7 +57,7 @@ impl Client {
         }
     }
 
-    /// Returns the options for the next call. The forced order applies only to updates; queries stay causal.
+    /// Returns the options for the next call. `Order::Forced` applies only to updates; queries stay causal.
     pub fn options(&mut self, is_update: bool, wait: bool) -> CallOptions {
         let seen = std::mem::take(&mut self.seen).into_seen();
         let order = if self.order == Order::Forced && !is_update { Order::Causal } else { self.order };

@@ -179,7 +179,7 @@ fn try_effect(words: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
         return Err("NOAUTH Authentication required.".into());
     }
     let is_queued = client.transaction.is_some() && !matches!(command.name, "multi" | "exec" | "discard" | "quit");
-    // Other server commands change connection state, which DISCARD could not undo.
+    // Reject most server commands in a transaction, because DISCARD could not undo their effects.
     if is_queued && command.flags == SERVER && !matches!(command.name, "ping" | "echo" | "select") {
         return Err(transaction::NOT_ALLOWED.into());
     }

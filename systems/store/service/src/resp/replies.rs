@@ -17,7 +17,7 @@ use super::reply::{Reply, Version};
 use super::weight;
 use crate::pending::Answer;
 
-/// Maximum number of pending commands: enough for one chain of calls in flight and one queued.
+/// Maximum number of pending commands: enough for one full batch of 256 calls in flight and another queued.
 const MAX_WAITING: usize = 512;
 
 /// Maximum estimated memory of the pending commands. If maximum-size answers (2 MiB) follow short ones, the estimate is
@@ -32,7 +32,7 @@ pub(super) struct Replies {
     /// Sequence number of the first pending reply.
     first: Cell<u64>,
     waiting: RefCell<VecDeque<Slot>>,
-    /// Length of the prefix that is ready to be written.
+    /// Number of replies at the front of the queue that are ready to be written.
     known: Cell<usize>,
     /// Estimated memory use of the pending replies.
     bytes: Cell<usize>,
@@ -153,7 +153,7 @@ impl Replies {
         self.advance(&mut self.waiting.borrow_mut(), client);
     }
 
-    /// Appends a slot for the store's answer to a command of `command` bytes, and returns its number.
+    /// Reserves a slot for the reply to a command that is `command` bytes long, and returns its sequence number.
     pub fn open(&self, version: Version, format: Format, command: usize) -> u64 {
         self.push(version, State::Open(format), weight::OVERHEAD + command + self.estimate.get())
     }

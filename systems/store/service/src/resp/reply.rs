@@ -46,8 +46,8 @@ impl Reply {
         };
         // Encoding fails only for frame types that are never built here.
         debug_assert!(written.is_ok(), "{written:?}");
-        // The library sizes the buffer with a logarithm, which overcounts the digits of 999,999,999,999,999. No reply
-        // ends with a zero byte, so any trailing zero bytes are padding.
+        // The library computes an integer's length with a logarithm, and reserves too many bytes for numbers such as
+        // 999,999,999,999,999. No reply ends with a zero byte, so trailing zero bytes are padding.
         while buffer.last() == Some(&0) {
             buffer.truncate(buffer.len() - 1);
         }

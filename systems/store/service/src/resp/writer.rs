@@ -1,5 +1,5 @@
-//! Writes a client's replies. The task that delivers a result also writes it, because waking the connection's own task
-//! would take as long as the write.
+//! Writes a client's replies. The task that receives a result writes it directly, because waking the connection's task
+//! would take as long as the write itself.
 
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
@@ -26,7 +26,7 @@ pub(super) struct Writer {
     /// Encoded replies that the socket has not accepted yet.
     out: RefCell<BytesMut>,
     stream: OwnedWriteHalf,
-    /// The connection's task.
+    /// Wakes the connection's task.
     task: RefCell<Option<Waker>>,
     /// Whether the connection's task is waiting for replies to be written.
     is_waiting: Cell<bool>,
@@ -93,7 +93,7 @@ impl Connection<Bundle> for Writer {
     }
 
     fn write(&self) {
-        // On an error, the task retries the write, fails too, and closes the connection.
+        // On an error, wake the connection's task, which retries the write and then closes the connection.
         let is_written = matches!(Self::write(self), Ok(true));
         if (!is_written || self.is_waiting.get())
             && !self.is_woken.replace(true)

@@ -90,7 +90,7 @@ fn a_barrier_keeps_blocking_calls_after_a_restart() {
     assert!(matches!(query.unwrap().0.result, Ok(Some(Answer::Entries(entries))) if entries.len() == 1));
 }
 
-/// The next barrier may be aborted before this one's updates have arrived.
+/// A replica that still awaits one barrier's updates must stay paused when the next barrier is aborted.
 #[test]
 fn barrier_abort_does_not_resume_a_lagging_replica() {
     let mut replicas = three(Ack::Fsync);
@@ -199,7 +199,7 @@ fn write(replica: &mut Replica, number: u64) -> Effects {
     replica.message(FRONT, calls(&Timestamp::new(), vec![update(id(50, number), 100)]))
 }
 
-/// Raft has no room for the barrier's result, so its calls are refused and no replica stays stopped.
+/// If the Raft log cannot accept a barrier's result, the barrier's calls are refused and all replicas resume.
 #[test]
 fn a_barrier_is_aborted_if_raft_refuses_its_result() {
     for (room, batch) in [(0, 1 << 20), (10, 6)] {
@@ -300,7 +300,7 @@ fn a_repeated_removal_is_applied_once() {
     assert_eq!(inner(&replicas[1]).status().version, 1);
 }
 
-/// Without the refusal, the front end would have to treat the outcome as unknown.
+/// An explicit refusal tells the front end that the call was not executed. Otherwise its outcome would be unknown.
 #[test]
 fn a_deposed_primary_refuses_pending_immediate_calls() {
     let mut replicas = three(Ack::Fsync);
@@ -335,7 +335,7 @@ fn the_status_reports_an_expired_lease() {
     assert_eq!(status(Duration::from_secs(1)), Some((false, true)));
 }
 
-/// The first barrier retires only the incarnation that the update waits for, so a second one must follow.
+/// The first barrier retires only one of the two lost incarnations, so a second barrier must retire the other.
 #[test]
 fn dependencies_on_two_lost_incarnations_do_not_deadlock() {
     let (mut replicas, mut label) = (three(Ack::Memory), Timestamp::new());

@@ -106,7 +106,7 @@ fn recovery_replays_incarnations_beyond_the_vector_clock_limit() {
     for number in 1..=crate::MAX_SLOTS as u64 + 5 {
         reboot(&mut replica);
         write(&mut replica, number);
-        // Hide each batch from the next reboot, as though its incarnation had retired.
+        // Take the log batches off the disk, so that the next reboot does not see this incarnation's updates.
         let batches =
             replica.host.disk.borrow_mut().extract_if(.., |(_, key), _| key.starts_with(b"log/")).collect::<Vec<_>>();
         for (_, batch) in batches {
@@ -224,7 +224,7 @@ fn an_undecodable_disk_puts_the_replica_into_recovery() {
     }
 }
 
-/// Until the new incarnation is committed, a barrier could be decided without this replica.
+/// The replica must refuse calls until its new incarnation is committed, because a barrier could exclude it.
 #[test]
 fn a_wiped_replica_stays_in_recovery_until_readmission_commits() {
     let mut replicas = three(Ack::Fsync);

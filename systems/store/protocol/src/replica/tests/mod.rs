@@ -135,7 +135,7 @@ fn label_of(effects: &Effects) -> Timestamp {
     label.clone()
 }
 
-/// Returns the number of entries in the only answer.
+/// Returns the number of ledger entries in the answer to a read. Panics unless there is exactly one answer.
 fn shown(effects: &Effects) -> usize {
     match &answers(effects)[..] {
         [(Reply { result: Ok(Some(Answer::Entries(entries))), .. }, _)] => entries.len(),

@@ -150,7 +150,7 @@ fn labels_with_nonexistent_updates_are_refused() {
     assert_eq!(said, [Err(Refusal::Unknown)], "no replica learned of that update within the window");
 }
 
-/// Builds a gossip message from a replica that holds only `since` and these records.
+/// Builds a gossip message from a replica that holds only the updates covered by `since`, plus `records`.
 pub(super) fn gossip(from: u64, since: &Timestamp, records: Vec<Record<Ledger>>) -> Message<Ledger> {
     let mut upto = since.clone();
     records.iter().for_each(|record| upto.raise(record.slot, record.number));

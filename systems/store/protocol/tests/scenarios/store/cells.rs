@@ -128,7 +128,7 @@ impl Workload for Cells {
             }
             Op::Query(_) => None,
         };
-        // An increment's result is recorded as a read that follows it.
+        // Record an increment as two operations: the addition, then a read of its result.
         let (Op::Query(at) | Op::Update(Change::Write(at, _) | Change::Add(at, _) | Change::Insert(at, _))) = op;
         let read = answer.map(|answer| match answer.clone() {
             Answer::Value(value) => Kind::Read { key: key(at), value: value.map(Into::into), from: None },

@@ -74,7 +74,7 @@ fn crash(simulation: &mut Simulation<Store<Cells>>, seed: u64, disk: DiskFate) -
     most
 }
 
-/// Finishes the run and returns its violations. The number of pruned incarnations must exceed `incarnations`.
+/// Finishes the run and returns its violations. Asserts that more than `incarnations` incarnations have retired.
 fn end(simulation: &mut Simulation<Store<Cells>>, seed: u64, incarnations: usize) -> Vec<String> {
     let report = simulation.run();
     for peer in 1..=REPLICAS {

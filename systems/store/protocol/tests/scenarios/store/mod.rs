@@ -94,9 +94,9 @@ fn checker_detects_incarnation_reuse_after_disk_loss() {
     are_caught(&[("reused-incarnation", &["nothing_lost", "convergence", "read_your_writes", "answered"])], world);
 }
 
-/// One front end reaches only replica 1, which receives updates that it cannot execute because their dependencies are
-/// at the partitioned replica 3. That front end's clients have seen none of these and must not wait for them, even
-/// after a late duplicate of a call is answered.
+/// One front end can reach only replica 1, which holds updates that it cannot execute because their dependencies are on
+/// the partitioned replica 3. That front end's clients have never seen those updates, so their calls must not block on
+/// them, even after replica 1 answers a delayed duplicate of a call.
 #[test]
 fn checker_detects_replies_labeled_with_replica_timestamp() {
     let late = Conditions { duplication: 0.3, reordering: 0.2, reordering_by: seconds(3), ..Conditions::default() };
@@ -131,7 +131,7 @@ fn with_sets(seed: u64) -> World {
 #[test]
 fn checker_detects_set_removal_bugs() {
     check_with::<KeyValue>(up_to(60), &with_sets);
-    // The bugs must show in the clients' histories, and not only in the replicas' states.
+    // Check only client-visible properties: comparing the replicas' states is not enough.
     let by = ["causal", "read_your_writes", "monotonic_reads", "exactly_once"];
     let clients_see = || (1..=60).any(|seed| with_sets(seed).violates::<Buggy>(seed, &by));
     assert!(clients_see(), "a late removal that overrides newer additions");
@@ -139,7 +139,7 @@ fn checker_detects_set_removal_bugs() {
     assert!(clients_see(), "a removal that is lost");
 }
 
-/// The bundle is the application that real servers run.
+/// Real servers run the `Bundle` application.
 #[test]
 fn properties_hold_for_production_application() {
     check_with::<Bundle>(up_to(40), &|seed| World::new().with_unreliable_network().with_random_faults(seed));

@@ -18,7 +18,7 @@ use rumormill_test_kit::world::one;
 pub struct World {
     pub parameters: Parameters,
     pub plan: Plan,
-    /// A front end, and the maximum latency of its calls.
+    /// If set, a front end's number and the latency that none of its calls may exceed.
     pub prompt: Option<(u32, Duration)>,
 }
 
@@ -73,7 +73,7 @@ impl World {
         self
     }
 
-    /// Adds a nemesis and permanent clock skew at replicas. Front ends keep exact clocks to timestamp the history.
+    /// Adds a nemesis and skews the replicas' clocks. Front ends timestamp the history, so their clocks stay exact.
     pub fn with_random_faults(mut self, seed: u64) -> Self {
         let mut rng = Rng::new(seed ^ 0x0073_746f_7265);
         let ms = 1_000_000_i64;

@@ -14,7 +14,7 @@ pub struct Ledger {
     pub twice: u64,
     /// Dependencies that were missing when an update was executed.
     missed: Vec<HlcTimestamp>,
-    /// The greatest low watermark passed to `settle`.
+    /// The highest low watermark that the replica has passed to the application.
     #[serde(rename = "floor")]
     pub low_watermark: u64,
     /// Number of updates executed below that watermark.

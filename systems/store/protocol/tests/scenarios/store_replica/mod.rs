@@ -186,8 +186,8 @@ fn plan(case: &Case) -> Plan {
             );
         }
     }
-    // Except with memory acks, keep outages shorter than δ minus the skew, so that no call is refused: after δ, a
-    // replica cannot tell an unreachable update from a nonexistent one.
+    // Keep outages shorter than the deduplication window minus the clock skew, except with memory acks. After that
+    // window a replica cannot tell an unreachable update from a nonexistent one, and refuses the call.
     let (starts, length): (&[f64], _) = if case.ack == Ack::Memory { (&[1.0], 15) } else { (&[1.0, 7.0, 13.0], 4) };
     let mut nemesis = Nemesis::new(Duration::from_secs(length));
     nemesis.peers = Peers::Numbers((1..=case.replicas).collect());
@@ -263,7 +263,7 @@ impl Run {
             if value.digest() != first.value().digest() {
                 return Err(format!("replica {peer} has {} updates, replica 1 {}", value.len(), first.value().len()));
             }
-            // A delayed retry can bring back a lost update after its dependents were executed without it.
+            // A delayed retry can resubmit an update that a crash lost, after its dependents were executed without it.
             let was_lost = |hlc| may_lose && self.clients().any(|client| client.lost.contains(hlc));
             let too_early = value.too_early().filter(|&hlc| !was_lost(hlc)).count();
             if (value.twice, too_early, value.below_low_watermark) != (0, 0, 0) {
@@ -272,7 +272,7 @@ impl Run {
                     "replica {peer}: {twice} twice, {too_early} too early, {below_low_watermark} too late"
                 ));
             }
-            // An update with lost dependencies waits only until the members agree that they are lost.
+            // The log must drain even if dependencies were lost, because the members eventually agree to skip them.
             if (replica.log_len(), replica.sessions()) != (0, 0) {
                 return Err(format!("replica {peer}: {} in the log, {} calls", replica.log_len(), replica.sessions()));
             }

@@ -52,7 +52,7 @@ enum PromptError {
 pub(super) struct Shell {
     servers: Shared,
     editor: Editor<Completion, MemHistory>,
-    /// Input histories. The editor's own history is used for numbers and stays empty.
+    /// The history of the action prompt. Number prompts use the editor's own history, which stays empty.
     words: MemHistory,
     movies: MemHistory,
 }

@@ -13,10 +13,8 @@ use rumormill_store_protocol::Ack;
 use super::args::{Lease, UpArgs};
 use super::ports::Ports;
 
-/// The default number of replicas.
 const REPLICAS: u32 = 3;
 
-/// The default number of front ends.
 const FRONT_ENDS: u32 = 1;
 
 /// Maximum lease duration. It is bounded because an eviction waits for the lease to expire.
@@ -63,8 +61,8 @@ fn reassign_node_ports(cluster: &mut Cluster, ports: &mut Ports) -> anyhow::Resu
     Ok(())
 }
 
-/// Applies `--http` and `--redis` to the first front end, and checks that all client addresses are free. The check
-/// fails if the store is already running.
+/// Applies `--http` and `--redis` to the first front end. Fails if any client address is in use, as it is when the
+/// store is already running.
 fn apply_client_addresses(cluster: &mut Cluster, args: &UpArgs) -> anyhow::Result<()> {
     if let Some(first) = cluster.front_ends.first_mut() {
         for (place, wanted) in [(&mut first.http, args.http), (&mut first.redis, args.redis)] {

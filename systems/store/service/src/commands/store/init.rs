@@ -25,7 +25,7 @@ pub(super) fn init(args: &InitArgs) -> CommandResult {
     let count = args.hosts.len();
     let describe = |(index, (name, ip)): (usize, &Host<'_>)| {
         let address = |port| (index < count).then_some(SocketAddr::new(*ip, port));
-        // Front ends are numbered between replicas and spares.
+        // Replicas are numbered first, then front ends, then spares.
         let number = index + 1 + if index < count { 0 } else { count };
         (args.dir.join(name), number, address(args.http_port), address(args.redis_port))
     };

@@ -82,7 +82,7 @@ pub(super) fn status(args: &StatusArgs) -> CommandResult {
     let Some(rows) = response["replicas"].as_array().cloned() else {
         return Err(Failure::Run(anyhow!("{} is not a store's front end", server.url())));
     };
-    // Older front ends lack this route.
+    // Ignore errors, because older front ends do not serve this route.
     response["contents"] = server.get("/v1/contents").unwrap_or_default();
     if args.json.json {
         output::json(&response);

@@ -20,7 +20,7 @@ pub(super) struct Ports {
 }
 
 impl Ports {
-    /// Starts the search at a random port, so that it rarely takes the ports of a stopped store.
+    /// Picks a random starting point in the range, which makes it unlikely to take the ports of a stopped store.
     pub(super) fn new() -> Self {
         let offset = RandomState::new().hash_one(()) % RANGE.len() as u64;
         Self { first: RANGE.start + offset as u16, claims: Vec::new() }
@@ -32,7 +32,7 @@ impl Ports {
             return Ok(wanted);
         }
         let free = (self.first..RANGE.end).chain(RANGE.start..self.first).find_map(|port| {
-            // Claim before probing: a probe would briefly take the port from the store that owns it.
+            // Reserve the port before test-binding it, which would otherwise disturb a store that owns it.
             let (claim, address) = (claim(port)?, SocketAddr::new(wanted.ip(), port));
             (TcpListener::bind(address).is_ok() && UdpSocket::bind(address).is_ok()).then_some((claim, address))
         });

@@ -35,7 +35,6 @@ pub(super) fn replica(args: &ReplicaArgs) -> CommandResult {
     run(&args.one, (Some(args.one.number), &args.front_end), &|_| Ok(()))
 }
 
-/// Runs one front end until it is stopped.
 pub(super) fn front_end(args: &OneArgs) -> CommandResult {
     run(args, (None, &[args.number]), &|_| Ok(()))
 }
@@ -49,13 +48,13 @@ fn run(args: &OneArgs, node_numbers: (Option<u32>, &[u32]), on_start: OnStart<'_
     }
     let cluster = Cluster::read(&args.cluster).map_err(Failure::input)?;
     let folder = args.cluster.parent().map_or_else(|| PathBuf::from("."), Path::to_path_buf);
-    // For a child process, `store up` has already saved the token and printed the warning.
+    // If `store up` started this process, it has already saved the token and warned about exposed ports.
     if args.parent.is_none() {
         token::protect(&folder)?;
         super::up::warn_if_exposed(cluster.front_ends.iter().filter(|place| node_numbers.1.contains(&place.number)));
     }
-    // Use a single thread: two would only pass the same work back and forth. Avoid `LocalSet`, because its tasks wake
-    // each other through the operating system.
+    // Use a single thread, because a second would only add hand-offs. Avoid `LocalSet`, whose tasks need a system call
+    // to wake each other.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build_local(LocalOptions::default());
     let done = runtime.map_err(Failure::run)?.block_on(run_nodes(&cluster, &folder, node_numbers, args, on_start));
     match done {

@@ -83,7 +83,7 @@ async fn supervise(args: &UpArgs, mut cluster: Cluster, folder: &Path, import: O
         cluster.founded = true;
         cluster.write(&file).map_err(Failure::run)?;
     }
-    // Announce the store before the import, so that the lab can show it.
+    // Make the store discoverable before the import starts, so that the lab can show it meanwhile.
     let announcement = announce(&supervisor.ready(), replicas, folder);
     if let Some(import) = import {
         let ready = supervisor.ready();
