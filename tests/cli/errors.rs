@@ -37,7 +37,7 @@ fn error_names_unknown_parameter() {
 }
 
 #[test]
-fn suggestions_fit_the_command() {
+fn unknown_flag_suggestions_depend_on_the_subcommand() {
     for (line, advice) in [
         ("run raft --theads 2", "did you mean --threads?"),
         ("run raft --peeds 2", "did you mean peers?"),
@@ -52,7 +52,7 @@ fn suggestions_fit_the_command() {
 }
 
 #[test]
-fn operators_of_other_languages_are_blamed() {
+fn operators_from_other_languages_get_a_syntax_hint() {
     let folder = folder();
     let file = |source: &str| {
         fs::write(folder.path().join("e.star"), source).unwrap();

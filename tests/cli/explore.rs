@@ -38,7 +38,7 @@ fn search_without_finished_runs_is_inconclusive() {
 }
 
 #[test]
-fn latest_selects_newest_run_within_same_second() {
+fn latest_distinguishes_runs_started_in_the_same_second() {
     let folder = folder();
     for seed in ["30", "2", "1"] {
         run(folder.path(), ["run", "flood", "--peers", "2", "--seed", seed]).expect(0);

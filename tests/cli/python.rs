@@ -135,7 +135,7 @@ def total(peers):
 }
 
 #[test]
-fn check_without_message_shows_condition_and_values() {
+fn failed_property_without_message_shows_condition_and_values() {
     let folder = folder();
     for (check, text) in [
         ("for p in peers.values(): assert p.me < 3", "`p.me < 3` is false at p.py:8, where p = peer 3, p.me = 3"),
@@ -168,7 +168,7 @@ fn explanation_shows_python_values() {
 }
 
 #[test]
-fn explore_takes_one_seed_unless_it_is_a_parameter() {
+fn seed_flag_selects_one_seed_unless_a_parameter_shadows_it() {
     let folder = folder();
     write(folder.path(), "def on_start(self, cx): raise ValueError(cx.config.get('seed'))", "");
     let explore = || run(folder.path(), ["explore", "e", "--seed", "5"]).expect(1);

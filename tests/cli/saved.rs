@@ -104,7 +104,7 @@ fn saved_failure_runs_from_any_folder() {
 }
 
 #[test]
-fn replay_lists_whole_messages() {
+fn replay_prints_messages_without_truncation() {
     let folder = folder();
     fs::write(folder.path().join("fragile.py"), FRAGILE).unwrap();
     run(folder.path(), ["run", "fragile.py:Fragile", "--nemesis=0s"]).expect(1).expect_stdout(&["heard: 0 → 1"]);
@@ -115,7 +115,7 @@ fn replay_lists_whole_messages() {
 }
 
 #[test]
-fn python_defaults_follow_the_protocol() {
+fn default_experiment_is_derived_from_the_python_protocol() {
     let folder = folder();
     let explore = |source: &str| {
         fs::write(folder.path().join("p.py"), source).unwrap();

@@ -69,7 +69,7 @@ fn merge_rejects_shards_of_modified_experiment() {
 }
 
 #[test]
-fn a_missing_engine_is_reported() {
+fn missing_slurm_or_ssh_client_is_reported() {
     let folder = folder();
     for (engine, cause) in [("slurm", "Slurm login node"), ("ssh://a,b", "install the OpenSSH client")] {
         for command in ["explore flood", "run flood --as cluster --hosts 2 --no-record"] {

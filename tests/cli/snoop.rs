@@ -46,7 +46,7 @@ fn snoop_exits_when_its_output_pipe_closes() {
 }
 
 #[test]
-fn lan_redacts_broker_passwords() {
+fn lan_command_redacts_broker_passwords() {
     let folder = folder();
     let known = r#"{"addresses": ["127.0.0.2"], "amqp_urls": [], "time_out_in_minutes": 30}"#;
     std::fs::write(folder.path().join(".miros_rabbitmq_lan_cache.json"), known).unwrap();

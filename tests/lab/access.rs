@@ -3,7 +3,7 @@
 use crate::client::Lab;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn page_exchanges_token_for_auth_cookie() {
+async fn token_in_url_is_exchanged_for_auth_cookie() {
     let lab = Lab::new().await;
     let (host, token) = (lab.host(), lab.token.clone());
     let get = |path: &str, more: &str| format!("GET {path} HTTP/1.1\r\nHost: {host}{more}");

@@ -46,7 +46,7 @@ async fn an_unwritable_runs_folder_fails_only_recorded_runs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn shutdown_ends_runs_before_disconnecting_pages() {
+async fn shutdown_ends_runs_before_closing_websockets() {
     let lab = Lab::new().await;
     let run = lab.start(json!({ "speed": "0.00001" })).await;
     let mut live = lab.watch(&run, None).await.unwrap();

@@ -17,7 +17,7 @@ fn numbers(list: &Value) -> Vec<u64> {
 }
 
 #[test]
-fn the_ready_line_lists_all_processes_and_addresses() {
+fn readiness_report_lists_all_processes_and_addresses() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--replicas", "3", "--front-ends", "2", "--spares", "2"]);
     let line = &store.line;

@@ -9,7 +9,7 @@ use super::Node;
 use crate::support::{folder, within};
 
 #[test]
-fn node_seeds_downloaded_content() {
+fn node_shares_content_that_it_downloaded() {
     let folder = folder();
     let mut rng = Rng::new(7);
     let film: Vec<u8> = (0..6 << 20).map(|_| rng.next_u64() as u8).collect();

@@ -85,7 +85,7 @@ describe("the site layout", () => {
   });
 });
 
-describe("the tree of first deliveries", () => {
+describe("the dissemination tree", () => {
   const branches: Branch[] = [
     { peer: 2, parent: 1, t: 0.1 },
     { peer: 3, parent: 1, t: 0.2 },

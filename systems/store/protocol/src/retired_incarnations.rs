@@ -194,7 +194,7 @@ mod tests {
         }
 
         #[test]
-        fn expanding_and_shortening_preserve_the_set_of_updates(timestamp in timestamps()) {
+        fn expanding_and_pruning_preserve_the_set_of_updates(timestamp in timestamps()) {
             let (mut long, mut short) = (timestamp.clone(), timestamp.clone());
             retirements().expand(&mut long, all());
             retirements().shorten(&mut short);
@@ -205,7 +205,7 @@ mod tests {
         }
 
         #[test]
-        fn a_shortened_dependency_covers_the_original(need in timestamps(), passed in 0..=3_u64) {
+        fn a_pruned_dependency_covers_the_original(need in timestamps(), passed in 0..=3_u64) {
             let mut short = need.clone();
             retirements().shorten_dependency(&mut short, passed);
             prop_assert!(retirements().covers(&short, &need));
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn shortening_a_dependency_keeps_lost_updates() {
+    fn pruning_keeps_dependencies_on_lost_updates() {
         let mut need: Timestamp = [(slot(1), 3)].into_iter().collect();
         retirements().shorten_dependency(&mut need, 3);
         assert_eq!(need.get(slot(1)), 3);

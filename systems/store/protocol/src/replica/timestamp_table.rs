@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn known_prefix_is_minimum_across_members() {
+    fn fully_replicated_prefix_is_the_minimum_across_members() {
         let mut members = three();
         assert_eq!((members.known(slot(1)), members.known(slot(2))), (5, 0));
         assert_eq!([1, 2, 3, 4].map(|quorum| members.held_by(quorum, slot(1), 11)), [11, 9, 5, 0]);

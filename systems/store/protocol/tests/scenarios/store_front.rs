@@ -77,7 +77,7 @@ fn settle(peers: &mut [TestPeer<Peer>], first: Vec<EffectOf<Peer>>) -> Vec<Answe
 
 /// A client tries each of three servers once, and each is overloaded one time in five.
 #[test]
-fn busy_rate_matches_joint_overload_probability() {
+fn calls_fail_as_often_as_all_replicas_are_overloaded() {
     let config = Config { overload: 0.2, ..config() };
     let mut peers: Vec<_> = (1..=4).map(|number| peer(&config, number)).collect();
     let (mut calls, mut busy) = (0, 0);
