@@ -1,6 +1,6 @@
 // API for results computed from runs: metrics, comparisons, seed explorations and sweeps.
 
-import { withoutUnmeasured } from "../model/measured";
+import { withoutUnmeasured } from "../model/message-metrics";
 import type { Histogram } from "../plot/histogram";
 import { post, request } from "./client";
 import type { LogLine, Mode, Outcome, Run, Value } from "./types";

@@ -1,7 +1,7 @@
 // Legend of message kinds and neighbor relations, with colours and counts. A click toggles an entry.
 
 import { useState } from "preact/hooks";
-import { measuresBytes } from "../model/measured";
+import { measuresBytes } from "../model/message-metrics";
 import type { RunModel } from "../model/run";
 import { kindSlots } from "../state/colors";
 import { watchRun } from "../state/open-run";

@@ -1,7 +1,7 @@
 // Tooltips of the graph.
 
 import { roleLabel } from "../model/caption";
-import { measuredBytes } from "../model/measured";
+import { measuredBytes } from "../model/message-metrics";
 import { natLabel } from "../model/nat";
 import type { RunModel } from "../model/run";
 import { exact, outOf, plural, span } from "../text/format";

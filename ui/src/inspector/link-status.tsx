@@ -1,7 +1,7 @@
 // Describes a link's conditions and latency at the cursor.
 
 import type { LinkStats } from "../api/recording";
-import { measuresLoss } from "../model/measured";
+import { measuresLoss } from "../model/message-metrics";
 import { natOf, Reach, reachOf } from "../model/nat";
 import { linkStateOf, type NetworkState } from "../model/network-state";
 import type { RunModel } from "../model/run";

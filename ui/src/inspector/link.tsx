@@ -4,7 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useMemo } from "preact/hooks";
 import { followPlan } from "../graph/plan";
 import type { Edge } from "../model/edges";
-import { measuredBytes } from "../model/measured";
+import { measuredBytes } from "../model/message-metrics";
 import { NetworkHistory } from "../model/network-state";
 import type { RunModel } from "../model/run";
 import { watchRun } from "../state/open-run";

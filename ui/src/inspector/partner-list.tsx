@@ -1,6 +1,6 @@
 // Lists the peers with which the selected peer exchanged the most messages.
 
-import { measuredBytes } from "../model/measured";
+import { measuredBytes } from "../model/message-metrics";
 import type { RunModel } from "../model/run";
 import { updateRoute } from "../state/route";
 import { exact } from "../text/format";

@@ -1,7 +1,7 @@
 // Tooltip text for the space-time diagram.
 
 import { describe } from "../log/format";
-import { measuresLoss } from "../model/measured";
+import { measuresLoss } from "../model/message-metrics";
 import type { RunModel } from "../model/run";
 import { openModel } from "../state/open-run";
 import { bytes, plural, span } from "../text/format";

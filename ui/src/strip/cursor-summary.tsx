@@ -1,7 +1,7 @@
 // The cursor's position as text, and the message totals up to it.
 
 import { describe } from "../log/format";
-import { measuresBytes, measuresLoss } from "../model/measured";
+import { measuresBytes, measuresLoss } from "../model/message-metrics";
 import type { RunModel } from "../model/run";
 import { cursor, inPast, seekTarget } from "../state/cursor";
 import { watchRun } from "../state/open-run";

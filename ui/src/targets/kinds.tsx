@@ -1,7 +1,7 @@
 // The table of message and byte counts by kind.
 
 import { kindColor } from "../graph/colors";
-import { measuredBytes, measuresLoss } from "../model/measured";
+import { measuredBytes, measuresLoss } from "../model/message-metrics";
 import type { RunModel } from "../model/run";
 import { kindSlots } from "../state/colors";
 import { watchRun } from "../state/open-run";
