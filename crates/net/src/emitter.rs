@@ -20,7 +20,7 @@ pub(crate) const MAX_WAITING_EVENTS: usize = 65_536;
 /// Maximum size of an event's text, in bytes. Recordings have the same limit.
 const MAX_TEXT_BYTES: usize = 8 << 10;
 
-/// The size at which a batch of events is closed. It is well below the size limit of a control message.
+/// The target size of a batch of events, in bytes. It is well below the size limit of a control message.
 const BATCH_BYTES: usize = 2 << 20;
 
 /// Width of the per-incarnation counter in an event's sequence number. The upper ten bits hold the incarnation.
@@ -29,8 +29,8 @@ const INCARNATION_BITS: u32 = 30;
 /// Maximum size of the `Debug` form of a message or an indication in the trace, in bytes.
 const MAX_TEXT: usize = 160;
 
-/// Returns the id for an event that the supervisor records on behalf of an incarnation. This is the last event id
-/// reserved for that incarnation, so the peer itself never uses it.
+/// Returns the id for an event that the supervisor records on behalf of a peer's incarnation, such as its crash. This
+/// is the last id in that incarnation's range, so the peer itself never uses it.
 pub(crate) fn closing_event(peerid: u32, incarnation: u32) -> EventId {
     EventId::new(peerid, (u64::from(incarnation + 1) << INCARNATION_BITS) - 1)
 }

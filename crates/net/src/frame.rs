@@ -10,8 +10,8 @@
 //! ```
 //!
 //! A stream starts with a hello, so messages need not repeat the protocol id. In a closed network a capability chain
-//! (the `Pass` frame) follows. All numbers are big-endian. Decoding copies only records, and makes no allocation whose
-//! size the sender controls.
+//! (the `Pass` frame) follows. All numbers are big-endian. Decoding copies only peer records, and makes no allocation
+//! whose size the sender controls.
 
 use rumormill_core::trace::EventId;
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use rumormill_core::plan::{Conditions, Fault, Latency, Network, Peers};
 use rumormill_core::{Instant, Rng};
 
-/// The drop reason for a message that crosses a partition or a cut.
+/// The drop reason for a message that crosses a partition or a cut link.
 const CUT: &str = "partitioned";
 
 const LOST: &str = "random loss";

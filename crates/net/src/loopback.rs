@@ -58,7 +58,7 @@ impl<P: Protocol> fmt::Debug for Loopback<P> {
 }
 
 impl<P: Protocol> Port<P> {
-    /// Registers a node, so that the others can send to it.
+    /// Registers a node in the loopback group, so that the other nodes can send to it.
     pub fn open(me: PeerId, all: Loopback<P>) -> Self {
         let inbox = Queue::new(MAX_INBOX);
         all.0.borrow_mut().insert(me, inbox.clone());

@@ -19,7 +19,7 @@ struct Table {
 }
 
 impl Members {
-    /// Creates a table with these keys, numbered from 1.
+    /// Creates a membership table from these keys, numbering the members from 1.
     #[must_use]
     pub fn new(keys: Vec<PeerKey>) -> Self {
         let members = Self::default();

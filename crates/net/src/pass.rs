@@ -1,6 +1,6 @@
 //! The former name of [`capability`](crate::capability).
 
-// A type alias would break `use PassError::Malformed`.
+// A re-export, because a type alias would break `use PassError::Malformed`.
 #[doc(hidden)]
 pub use crate::capability::CapabilityError as PassError;
 use crate::capability::{CapabilityChain, MAX_CHAIN_BYTES};

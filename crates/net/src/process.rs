@@ -138,7 +138,7 @@ impl Process {
         let mut process = Self::new(assignment, configure, outbox, reports)?;
         tokio::select! {
             prepared = process.prepare_all() => prepared?,
-            // The supervisor sends nothing before the peers are ready, so this read ends only when the connection does.
+            // The supervisor sends nothing before the peers are ready, so this read ends only on a disconnect.
             _ = read::<Down>(&mut commands_in, MAX_DOCUMENT_BYTES) => return Err(PeerError::Orphaned),
         }
         process.report(Up::Ready).await;
@@ -227,7 +227,7 @@ impl Process {
         }
     }
 
-    /// Replays past faults and boots the peers. The run may already be in progress.
+    /// Applies the faults that predate this process, and boots its peers. The run may already be in progress.
     fn go(&mut self, clock: RunClock, past: Vec<TimedFault>) {
         self.clock = clock;
         for timed in past {
@@ -344,7 +344,7 @@ pub(crate) fn panic_message(panic: &(dyn Any + Send)) -> &str {
     text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no message")
 }
 
-/// Writes reports as they arrive, and events and statuses every [`REPORT_EVERY`], until `reports` is closed.
+/// Sends reports as they arrive, and trace events and statuses every [`REPORT_EVERY`], until `reports` is closed.
 async fn report(mut control: OwnedWriteHalf, outbox: Rc<RefCell<Outbox>>, mut reports: mpsc::Receiver<Up>) {
     let mut ticks = interval(REPORT_EVERY);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);

@@ -17,7 +17,7 @@ struct Inner<T> {
     limit: usize,
     /// The consumer's waker.
     consumer: RefCell<Option<Waker>>,
-    /// Notified when there is room again.
+    /// Notified when a full queue has free capacity again.
     not_full: Notify,
     full: Cell<bool>,
     closed: Cell<bool>,
@@ -79,7 +79,7 @@ impl<T> Queue<T> {
         }
     }
 
-    /// Marks the consumer as gone, and wakes the producers that wait for room.
+    /// Marks the consumer as dropped, and wakes the producers that are blocked on the full queue.
     pub fn close(&self) {
         self.0.closed.set(true);
         self.0.not_full.notify_waiters();
@@ -95,7 +95,7 @@ impl<T> Queue<T> {
     pub fn take(&self) -> Option<T> {
         let mut items = self.0.items.borrow_mut();
         let item = items.pop_front();
-        // Producers are woken only at half capacity, so that they refill in batches.
+        // Producers are woken only once the queue is half empty, so that they refill it in batches.
         if self.0.full.get() && items.len() <= self.0.limit / 2 {
             self.0.full.set(false);
             self.0.not_full.notify_waiters();

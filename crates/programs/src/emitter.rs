@@ -13,7 +13,7 @@ pub(crate) struct Emitter<'a> {
     began: std::time::Instant,
     /// The time at the last [`Emitter::tick`].
     pub(crate) now: Instant,
-    /// The number of events of each peer.
+    /// The number of events emitted so far for each peer.
     counts: Vec<u64>,
 }
 
@@ -22,7 +22,7 @@ impl<'a> Emitter<'a> {
         Self { sink, community, began: std::time::Instant::now(), now: Instant::ZERO, counts: Vec::new() }
     }
 
-    /// Reads the clock.
+    /// Updates `now` from the wall clock, and returns it.
     pub(crate) fn tick(&mut self) -> Instant {
         self.now = Instant::ZERO + self.began.elapsed();
         self.now

@@ -20,9 +20,9 @@ use rumormill_experiment::{Experiment, Kind, Parameter, Problem, Problems, Setup
 pub struct Branched {
     /// The parent, as recorded in the new run's file.
     pub parent: Parent,
-    /// The branch time. The new run goes at full speed until then.
+    /// The time of the branch point. The new run executes at full speed until then.
     pub at: Duration,
-    /// The number of manual faults in the new run's plan.
+    /// The number of manually injected faults in the new run's plan.
     pub by_hand: u32,
 }
 
@@ -38,8 +38,8 @@ pub struct Change {
 }
 
 impl Workbench {
-    /// Returns a run that equals `parent` until `at` and then applies `change`. It runs at full speed until `at`.
-    /// Only the parent's run file is needed, so its experiment may have been edited or deleted. An empty change
+    /// Returns a run that is identical to `parent` until `at`, and then applies `change`. It runs at full speed until
+    /// `at`. Only the parent's run file is needed, so its experiment may have been edited or deleted. An empty change
     /// reproduces the parent and its digest.
     ///
     /// # Errors
@@ -82,7 +82,7 @@ impl Workbench {
         Ok(resolved)
     }
 
-    /// Returns the earliest fault time that is ordered after every event up to `after`: `after` itself, or 1 ns later.
+    /// Returns the earliest time at which a fault would follow all events up to `after`: `after` itself, or 1 ns later.
     ///
     /// # Errors
     /// When the run is not a simulation, or ended before `after`.
@@ -209,7 +209,7 @@ fn of_type(name: &str, value: &Value) -> Parameter {
     }
 }
 
-/// Attributes an error in the added faults to the input field that caused it.
+/// Maps a validation error in the faults that a branch adds to the input field that caused it.
 fn fault_problem(error: &SettingsError, planned: usize) -> Problem {
     let text = error.to_string();
     let why = text.strip_prefix(&format!("{}: ", error.field())).unwrap_or(&text).to_string();

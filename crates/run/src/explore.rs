@@ -93,7 +93,7 @@ pub struct Failure {
     pub outcome: Outcome,
     /// The violation in the shrunk run, if that is why it failed.
     pub violation: Option<Violation>,
-    /// The error of the shrunk run if its outcome is `failed`, or what it was waiting for at its time limit.
+    /// The shrunk run's error if its outcome is `failed` or, if it timed out, what it was still waiting for.
     pub error: Option<String>,
     /// If the failure was found by branching from a passing run, the time of the branch point in seconds.
     pub branched_at_s: Option<f64>,
@@ -103,9 +103,9 @@ pub struct Failure {
     pub peers: u32,
     /// The number of faults in the shrunk run.
     pub faults: usize,
-    /// The size before shrinking.
+    /// The size of the failing run before shrinking.
     pub was: Size,
-    /// The size after shrinking.
+    /// The size of the failing run after shrinking.
     pub now: Size,
     /// The number of runs tried while shrinking.
     pub tries: u32,
@@ -134,7 +134,7 @@ pub enum Step {
         seed: u64,
         /// The number of runs tried.
         tries: u32,
-        /// The size before shrinking.
+        /// The size of the failing run before shrinking.
         was: Size,
         /// The size of the smallest run found that fails in the same way.
         now: Size,
@@ -206,7 +206,7 @@ impl Workbench {
         Ok(Prepared { variants, protocol, checked })
     }
 
-    /// Executes the search with `run`, and saves the counterexample that it finds.
+    /// Builds the search, calls `run` to execute it, and saves any counterexample that it finds.
     pub(crate) fn explore_by(
         &self,
         order: &Order,

@@ -51,7 +51,7 @@ impl RunHandle {
         self.control.lock().progress.clone()
     }
 
-    /// Returns the initial run file, which holds the name, the request and its resolved values.
+    /// Returns the run file as of the start, which holds the run's name, its request and the resolved parameters.
     #[must_use]
     pub fn file(&self) -> &RunFile {
         &self.file
@@ -109,7 +109,7 @@ pub enum InjectError {
         /// The reason.
         why: String,
     },
-    /// Real peers cannot change parameters.
+    /// The fault changes parameters, which real peers do not support.
     #[error("real peers cannot change parameters while they run")]
     Fixed,
 }

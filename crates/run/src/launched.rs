@@ -1,4 +1,4 @@
-//! Executes a run whose peers are programs with their own sockets.
+//! Executes a run whose peers are external programs that manage their own sockets.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -19,7 +19,7 @@ const TICK: Duration = Duration::from_millis(40);
 
 const SUPPORTED: &str = "a program with its own sockets can only crash, restart, pause, resume, join and shut down";
 
-/// Rejects settings and faults that are unsupported for programs with their own sockets.
+/// Rejects settings and faults that are unsupported for external programs that manage their own sockets.
 pub(super) fn check(resolved: &Resolved, is_on_cluster: bool) -> Result<(), Problem> {
     if is_on_cluster {
         let message = "programs with their own sockets find each other on one machine, so they cannot span hosts";

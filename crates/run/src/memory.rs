@@ -6,7 +6,7 @@ use std::path::Path;
 /// A simulation stops when less than `1 / RESERVE_PART` of the machine's or a cgroup's memory is available.
 const RESERVE_PART: u64 = 16;
 
-/// A pool of memory, in bytes: the machine, or a control group.
+/// The available and total memory of the machine or of a cgroup, in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Memory {
     /// Free memory plus the page cache, which the kernel reclaims on demand.
@@ -40,7 +40,7 @@ const CONTROLLERS: [Controller; 2] = [
     },
 ];
 
-/// Returns the pools that limit this process. Empty if the system does not report them.
+/// Returns the machine and cgroup memory limits that apply to this process. Empty if the system does not report them.
 pub(crate) fn pools() -> Vec<Memory> {
     pools_below(Path::new("/"))
 }
@@ -75,7 +75,7 @@ fn pools_below(root: &Path) -> Vec<Memory> {
 }
 
 impl Controller {
-    /// Reads the pool of the cgroup in this folder. Returns `None` if the cgroup has no limit.
+    /// Reads the memory limit and usage of the cgroup in this folder. Returns `None` if it has no limit.
     fn read(&self, group: &Path) -> Option<Memory> {
         let number = |file| fs::read_to_string(group.join(file)).ok()?.trim().parse::<u64>().ok();
         // Without a limit, version 2 writes "max" and version 1 a number just below 2^63.

@@ -47,17 +47,17 @@ pub struct Progress {
     pub virtual_seconds: f64,
     /// Elapsed wall-clock time in seconds.
     pub wall_seconds: f64,
-    /// The number of activations: boots, messages and timers.
+    /// The number of handler invocations: boots, messages and timers.
     pub events: u64,
     /// Message counts, summed over all peers.
     pub messages: Messages,
-    /// Targets by name.
+    /// The peers' progress towards each target, by target name.
     pub targets: BTreeMap<String, Target>,
     /// Number of peers.
     pub peers: u32,
-    /// Peers that are up.
+    /// The number of peers that are up.
     pub up: u32,
-    /// Peers that are up and done.
+    /// The number of peers that are up and done.
     pub done: u32,
     /// The ids of the peer processes. Empty in a simulation.
     pub pids: Vec<u32>,

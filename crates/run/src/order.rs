@@ -102,7 +102,7 @@ pub struct Resolved {
     pub order: Order,
     /// The parsed experiment.
     pub experiment: Experiment,
-    /// Its parameters, topology and plan.
+    /// The experiment's resolved parameters, topology and plan.
     pub setup: Setup,
 }
 
@@ -228,7 +228,7 @@ pub(super) fn parameter_problem(error: &rumormill_core::ParameterError) -> Probl
     }
 }
 
-/// Maps a settings path to the input field to blame. Plan errors map to `experiment`, as no field edits the plan.
+/// Maps a settings path to the request field to report. Plan errors map to `experiment`, which defines the plan.
 fn settings_field(path: &str) -> &str {
     if path.starts_with("plan") { "experiment" } else { path }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use rumormill_core::Instant;
 use rumormill_core::trace::Event;
 
-/// How long an event is held back for earlier ones. A process sends its trace in batches, about every 20 ms.
+/// How long an event is buffered in case earlier ones arrive. A process sends its trace about every 20 ms.
 pub const REORDER_WINDOW: Duration = Duration::from_millis(200);
 
 /// The buffer's capacity. Beyond it, the earliest event is released at once.

@@ -13,13 +13,13 @@ use super::handle::{FaultRequest, InjectError};
 use super::start::{End, Running};
 use super::{Progress, Speed, limits};
 
-/// The target wall-clock duration of one step at full speed, which bounds the delay of a stop request.
+/// The target wall-clock duration of one simulation step at full speed. It bounds the delay of a stop request.
 const SLICE: Duration = Duration::from_millis(40);
 
 /// The interval between the steps of a paced run.
 const TICK: Duration = Duration::from_millis(20);
 
-/// Runs that exceed this activation count or wall-clock time are not explained, because that takes dozens of reruns.
+/// A failure is not explained if its run exceeds this activation count or wall time, as that takes dozens of reruns.
 const EXPLAINED_EVENTS_MAX: u64 = 100_000;
 const EXPLAINED_BUSY_MAX: Duration = Duration::from_secs(5);
 
@@ -124,7 +124,7 @@ fn messages(messages: rumormill_sim::Messages) -> Messages {
     Messages { sent, delivered, dropped, bytes }
 }
 
-/// Chooses the virtual time up to which each step runs.
+/// Paces a simulation by choosing the virtual time that each step advances to.
 struct Pace {
     speed: Speed,
     /// The run goes at full speed until this time.

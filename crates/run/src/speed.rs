@@ -9,7 +9,7 @@ use super::{Mode, Resolved, Speed, Workbench};
 /// The maximum playback time in seconds. Speeds follow a 1-2-5 series, so playback lasts at least 10 seconds.
 const WATCH_SECONDS: f64 = 25.0;
 
-/// Limits on the trial run. A simulation that exceeds them plays in real time.
+/// Limits on the trial run that measures a simulation's length. A simulation that exceeds them plays in real time.
 const PEERS_MAX: u32 = 2_000;
 const TRIAL_MAX: Duration = Duration::from_millis(1_500);
 

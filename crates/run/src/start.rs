@@ -75,11 +75,11 @@ pub(super) struct Running {
     pub(super) wants_events: bool,
     pub(super) sinks: EventSinks,
     pub(super) began: Wall,
-    /// The wall-clock time spent simulating, without the sleeps of a paced run.
+    /// The wall-clock time spent simulating, excluding the time slept for pacing.
     pub(super) busy: Duration,
 }
 
-/// The result of a run, which goes into its run file with the final progress.
+/// The result of a run, which is stored in its run file along with the final progress.
 #[derive(Debug)]
 pub(super) struct End {
     pub(super) outcome: Outcome,
@@ -144,7 +144,7 @@ impl Running {
         }
     }
 
-    /// Adds a manual fault to the run's plan and recording, and notifies the observer before it sees the fault's event.
+    /// Adds a manual fault to the run's plan and recording. The observer is notified before the fault's trace event.
     pub(super) fn note_fault(&mut self, timed: &Timed) {
         self.file.plan.faults.push(timed.clone());
         self.file.by_hand += 1;
@@ -173,7 +173,7 @@ pub(super) struct EventSinks(Arc<Mutex<Consumers>>);
 pub(super) struct Consumers {
     pub(super) recorder: Option<Recorder>,
     pub(super) observer: Box<dyn Observer>,
-    /// Set only when properties of real peers are checked.
+    /// The online trace checker. Set only when properties of real peers are checked.
     pub(super) trace_checker: Option<OnlineChecker>,
 }
 

@@ -13,7 +13,7 @@ use super::trial::Trial;
 use super::{Mode, Order, Resolved, Workbench};
 use rumormill_experiment::{Problem, Problems};
 
-/// The maximum number of runs in a sweep: points times seeds.
+/// The maximum number of runs in a sweep: parameter values times seeds.
 pub const RUNS_MAX: u64 = 20_000;
 
 /// Gauges are not collected if any run has more peers than this, because they would slow the sweep severalfold.
@@ -74,7 +74,7 @@ pub struct Point {
     pub measures: BTreeMap<String, Measure>,
 }
 
-/// The statistics of one metric over the seeds of a point.
+/// The statistics of one metric across all seeds, for one value of the swept parameter.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Measure {
@@ -133,7 +133,7 @@ impl Workbench {
                     message: format!("at {} = {}: {}", sweep.parameter, shown(value), problem.message),
                     ..problem
                 };
-                // An unknown parameter is not specific to one point.
+                // An unknown parameter is an error for every swept value, so do not attribute it to this one.
                 let unknown = problems.iter().any(|problem| problem.message.ends_with("has no such parameter"));
                 if unknown { Problems(problems) } else { Problems(problems.into_iter().map(at).collect()) }
             })

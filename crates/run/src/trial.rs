@@ -1,4 +1,4 @@
-//! A single unobserved run, the building block of sweeps.
+//! Executes a single run without a recording or an observer. Sweeps are built from such runs.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -19,7 +19,7 @@ pub const TRIES_MAX: u32 = rumormill_sim::search::SHRINK_TRIES_MAX;
 /// The maximum number of saved files whose names differ only in a numeric suffix.
 const NAME_SUFFIX_MAX: u32 = 1_000;
 
-/// The maximum size of the comment in a saved experiment. Bounded because experiment files have a size limit.
+/// The maximum size of the header comment in a saved experiment. Bounded because experiment files have a size limit.
 const COMMENT_BYTES_MAX: usize = 12 << 10;
 
 /// The size of a run, as reported during shrinking.

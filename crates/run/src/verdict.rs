@@ -17,7 +17,7 @@ use crate::checks::recorded;
 const SLICE: Duration = Duration::from_millis(100);
 
 impl Running {
-    /// Returns a simulation's violations. If global properties were only sampled, replays it to find the exact event.
+    /// Returns a simulation's violations. If global invariants were checked periodically, reruns it to find the event.
     pub(super) fn violations(&self, report: &Report) -> Vec<Violation> {
         let coarse = || report.violations.iter().map(recorded).collect();
         let Some(well_at) = report.well_at else { return coarse() };
@@ -48,7 +48,7 @@ impl Running {
         }
     }
 
-    /// Updates the outcome of a real run with the checker's verdict. A trace with gaps counts as unchecked.
+    /// Updates the outcome of a run of real peers with the checker's verdict. An incomplete trace counts as unchecked.
     pub(super) fn finish_checking(&mut self, end: End) -> End {
         let Some(mut trace_checker) = self.sinks.lock().trace_checker.take() else { return end };
         if self.control.lock().progress.trace_dropped > 0 {
@@ -115,7 +115,7 @@ mod tests {
 
     use super::*;
 
-    /// Requires that no timer fires and that some peer finishes.
+    /// A test monitor that requires that no timer fires and that some peer finishes.
     #[derive(Default)]
     struct Rules {
         is_done: bool,

@@ -6,7 +6,7 @@ use std::path::Path;
 use rumormill_core::ParameterError;
 use rumormill_net::{Contact, Member, NodeSettings, book};
 
-/// Returns the settings of an open node. The node is member 1; its contacts, deduplicated by key, are numbered from 2.
+/// Returns settings for open membership. The node is member 1; its contacts, deduplicated by key, are numbered from 2.
 #[must_use]
 pub fn settings(
     protocol: &str,
@@ -37,7 +37,7 @@ pub fn contact(entry: Option<book::Contact>) -> Option<Contact> {
     Some(Contact { key: entry.key, address: *entry.addresses.first()? })
 }
 
-/// Validates a count setting.
+/// Checks that the setting `name` is between 1 and `max`.
 ///
 /// # Errors
 /// When `value` is not in `1..=max`.

@@ -21,9 +21,9 @@ pub(crate) const BUCKET_BITS: u32 = 16;
 const EPOCH_BUCKET_BITS: u32 = 10;
 const EPOCH_BITS: u32 = BUCKET_BITS + EPOCH_BUCKET_BITS;
 const OFFSET_MASK: u64 = (1 << EPOCH_BITS) - 1;
-/// The number of buckets in the ring, which covers two epochs.
+/// The number of buckets in the ring buffer, which covers the current and the next epoch.
 const NEAR: usize = 2 << EPOCH_BUCKET_BITS;
-/// The number of epochs that have a list in `far`.
+/// The number of future epochs that have their own list in `far`.
 const FAR: usize = 1024;
 
 pub(crate) trait Entry {
@@ -55,9 +55,9 @@ pub(crate) struct Calendar<E> {
 /// The location of the next entry.
 #[derive(Clone, Copy)]
 pub(crate) enum Next {
-    /// Among the entries that were sorted when the bucket was opened.
+    /// The entry is one of those that were sorted when the bucket was opened.
     Sorted(Place),
-    /// Among the entries pushed after it was opened.
+    /// The entry was pushed after the bucket was opened.
     Late,
 }
 
@@ -190,7 +190,7 @@ impl<E: Entry> Calendar<E> {
         self.sorted.ahead(count).filter_map(|place| self.pool.get(place).map(|(_, entry)| entry))
     }
 
-    /// Returns the rest of the open bucket in order, with times. Empty while `late` has entries.
+    /// Returns the open bucket's remaining entries in order, with their times. Empty while `late` has entries.
     pub(crate) fn upcoming(&self) -> impl Iterator<Item = (u64, &E)> {
         let base = self.open.filter(|_| self.late.is_empty()).map(|bucket| bucket << BUCKET_BITS);
         self.sorted.rest().map_while(move |(within, place)| Some((base? + within, self.pool.get(place)?.1)))

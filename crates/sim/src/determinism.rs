@@ -9,10 +9,10 @@ pub const RERUN_EVERY: u64 = 16;
 /// The maximum number of run pairs to compare. Two runs of a nondeterministic protocol can be equal by chance.
 const PAIRS: usize = 8;
 
-/// Steps a recorded run: advances it to the given time, appends its events, and returns whether it has ended.
+/// A closure that advances a recorded run to the given time, appends its events, and returns whether it has ended.
 pub type Stepper<'a> = Box<dyn FnMut(Instant, &mut Vec<Event>) -> bool + 'a>;
 
-/// Describes why two runs of one seed had different digests. Reruns `start` to find the first differing event.
+/// Describes why two runs of one seed had different digests. Calls `start` to rerun them and find the first difference.
 pub fn describe<'a>(start: &dyn Fn() -> Option<Stepper<'a>>) -> String {
     let difference = (0..PAIRS).find_map(|_| first_difference([start()?, start()?]));
     let difference =

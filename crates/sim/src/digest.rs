@@ -17,7 +17,7 @@ pub struct Digest(pub [u64; 2]);
 #[error("a digest has 32 hexadecimal digits")]
 pub struct DigestError;
 
-/// The kind of a digest term, which keeps different kinds of events from hashing to the same value.
+/// A tag that is hashed with each event, so that events of different kinds do not hash to the same value.
 #[derive(Clone, Copy)]
 #[repr(u64)]
 pub(crate) enum Entry {

@@ -84,7 +84,7 @@ impl<V: Clone + Send> Hold<V> for Boxed<V> {
 /// A scheduled event.
 #[derive(Clone)]
 pub(crate) struct Event<M, T, C> {
-    /// The peer's number; 0 for the run as a whole.
+    /// The destination peer's number, or 0 for a run-wide event.
     pub(crate) to: u32,
     /// The sender of a message, or the peer's incarnation for an event that it scheduled itself.
     pub(crate) from: u32,
@@ -112,7 +112,7 @@ pub(crate) enum Input<M, T> {
     Begin,
     /// Applies the fault at this timeline index. If the event is addressed to a peer, delivers a request fault to it.
     Fault(u32),
-    /// Wakes the director.
+    /// Wakes the director, which generates adaptive faults.
     Direct,
 }
 
@@ -155,14 +155,14 @@ impl<M, T, C> Event<M, T, C> {
 }
 
 impl<M, T, C> Entry for Event<M, T, C> {
-    /// Events for the whole run have source 0, so they precede peer events of the same time.
+    /// Run-wide events have source 0, so they precede peer events with the same timestamp.
     #[inline]
     fn source(&self) -> u32 {
         if matches!(self.input, Input::Message(_)) { self.from } else { self.to }
     }
 }
 
-/// Returns whether an event with these message and timer types is small enough for the queue.
+/// Returns whether an event with these message and timer types is small enough to store them inline.
 pub(crate) const fn fits<M, T>() -> bool {
     size_of::<Option<Event<M, T, ()>>>() <= EVENT_BYTES
 }

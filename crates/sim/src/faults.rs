@@ -17,7 +17,7 @@ pub(crate) struct ScheduledFault {
     sets: OnceLock<Sets>,
 }
 
-/// The resolved peer selections of a fault.
+/// The sets of peers that a fault's selectors resolve to.
 #[derive(Debug)]
 pub(crate) struct Sets {
     all: Vec<PeerSet>,
@@ -34,7 +34,7 @@ impl ScheduledFault {
         Self { at, fault, seed, peers, sets: OnceLock::new() }
     }
 
-    /// Returns the fault's peer selections in their declared order, resolving them on first use.
+    /// Returns the peer set of each of the fault's selectors, in declaration order. They are resolved on first use.
     pub(crate) fn sets(&self) -> &Sets {
         self.sets.get_or_init(|| {
             let set = |peers: &Peers| PeerSet::new(&peers.resolve(self.seed, self.peers), self.peers);
@@ -64,7 +64,7 @@ impl ScheduledFault {
         )
     }
 
-    /// Returns whether the fault's first peer selection contains this peer.
+    /// Returns whether the fault's first peer selector matches this peer.
     pub(crate) fn names(&self, number: u32) -> bool {
         self.sets().all.first().is_some_and(|set| set.contains(number))
     }

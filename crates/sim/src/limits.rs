@@ -1,7 +1,7 @@
 //! The bounds of every queue in a run, and the behaviour at each bound.
 
-/// The maximum number of messages queued for one paused or slow peer. Further messages are dropped. Timers are always
-/// queued, because their number is bounded by the timers that the peer has already set.
+/// The maximum number of messages queued for one paused or slow peer. Further messages are dropped. Expired timers are
+/// always queued, because the peer cannot have more of them than it has set.
 pub const WAITING_PER_PEER: usize = 1 << 16;
 
 /// The maximum number of effects that one peer holds until its earlier writes are durable. A peer that exceeds it

@@ -26,7 +26,7 @@ impl<P: Hosted<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static
 pub(crate) trait Control: Send {
     /// Advances as far as possible without passing `until`. Returns the outcome if the run has ended.
     fn advance(&mut self, until: Instant, sink: &mut dyn FnMut(&TraceEvent)) -> Option<Outcome>;
-    /// Counts trace events from now on instead of recording them.
+    /// Switches the recorder to counting trace events without recording them.
     fn count_only(&mut self);
     /// Applies a fault now and returns its time.
     fn inject(&mut self, fault: Fault) -> Result<Duration, SettingsError>;
@@ -38,7 +38,7 @@ pub(crate) trait Control: Send {
     fn now(&self) -> Instant;
     /// The time at which a fault injected now would apply.
     fn next_fault_at(&self) -> Instant;
-    /// Advances by about `activations`, but not beyond `until`.
+    /// Runs about `activations` more activations, but not beyond `until`.
     fn advance_activations(&mut self, until: Instant, activations: u64) -> Option<Outcome>;
     /// The number of activations so far.
     fn events(&self) -> u64;
@@ -53,9 +53,9 @@ pub(crate) trait Control: Send {
 }
 
 pub(crate) struct FaultCounts {
-    /// Timeline entries, plus targeted faults that never entered the timeline.
+    /// The number of faults in the timeline, plus role-targeted and triggered faults that never entered it.
     pub(crate) planned: u64,
-    /// Entries of the timeline that were applied.
+    /// The number of faults in the timeline that were applied.
     pub(crate) applied: u64,
     /// Crashes of peers, whatever their cause.
     pub(crate) crashes: u64,
@@ -72,11 +72,11 @@ pub(crate) trait Machine<P: Protocol>: Control {
     /// The watched peer's state just after the seek's target event, if the peer has been activated again since.
     fn state_after_event(&self, peerid: u32) -> Option<&P>;
     fn duplicate(&self, clone: fn(&P) -> P) -> Box<dyn Machine<P>>;
-    /// Returns the head and body of a snapshot, or `None` if the plan is adaptive.
+    /// Returns the protocol-independent and protocol-specific parts of a snapshot, or `None` if the plan is adaptive.
     fn save(&self) -> Option<(Head, BodyOf<'_, P>)>;
 }
 
-/// The event layout of the erased engine. Erased messages and timers are already boxed, so they are stored inline.
+/// The event layout of the type-erased engine. Its messages and timers are already boxed, so they are stored inline.
 pub(crate) type ErasedLayout<R> = Shape<Inline<dynamic::Message>, Inline<dynamic::Timer>, R>;
 
 const _: () = assert!(fits::<Inline<dynamic::Message>, Inline<dynamic::Timer>>());
@@ -87,7 +87,7 @@ pub(crate) fn unrecorded(config: dynamic::Config, settings: Settings) -> Box<dyn
     if !settings.plan.is_adaptive() {
         return Box::new(Engine::<Dynamic, ErasedLayout<Silent>>::new(config, settings));
     }
-    // A director needs the protocol's observations.
+    // An adaptive plan needs the protocol's observations, which only a recording engine collects.
     let mut engine = CheckedEngine::new(config, settings);
     engine.build_checked_events_only();
     Box::new(engine)
@@ -99,7 +99,7 @@ pub(crate) fn recorded(config: dynamic::Config, settings: Settings) -> Box<dyn M
     Box::new(Engine::<Dynamic, ErasedLayout<Tracing>>::new(config, settings))
 }
 
-/// The erased engine that can record and check.
+/// The type-erased engine that can record a trace and check properties.
 pub(crate) type CheckedEngine = Engine<Dynamic, ErasedLayout<Tracing>>;
 
 /// Creates an erased engine that checks properties. Unless `record` is set, it builds only the trace events that the

@@ -68,7 +68,7 @@ impl<P: Protocol> Checks<P> {
 pub(crate) struct InvariantMonitor<P: Protocol> {
     properties: Vec<Property<P>>,
     invariants: Vec<(&'static str, Box<dyn Invariant<P>>)>,
-    /// Empty except in the first shard, which reads the trace.
+    /// The monitors of trace properties. Empty except in the first shard, which checks the whole trace.
     trace_monitors: Vec<(&'static str, Box<dyn Monitor + Send>)>,
     /// A bit set of the event kinds passed to the trace monitors so far.
     kinds_read: u32,
@@ -82,7 +82,7 @@ pub(crate) struct InvariantMonitor<P: Protocol> {
     found_at: Option<u64>,
     /// The violation that ended the run, or all violations found at its end. Only the first shard sets this.
     pub(crate) violations: Vec<Violation>,
-    /// The time of the last event that was read.
+    /// The time of the last trace event that was checked.
     read_to: Instant,
     is_end_checked: bool,
 }
@@ -170,7 +170,7 @@ impl<P: Protocol> InvariantMonitor<P> {
         self.found_at.is_some()
     }
 
-    /// Queues a violation as a trace event. It gets the time and id of the event that exposed it, as its sort key.
+    /// Queues a violation as a trace event, which sorts by the time and id of the event that exposed it.
     pub(crate) fn note(&mut self, time: u64, event: Option<EventId>, peer: u32, property: &'static str, text: String) {
         let id = event.unwrap_or_default();
         let mut found = TraceEvent::new(id, Instant::from_nanos(time), PeerId(0), Kind::Violated);

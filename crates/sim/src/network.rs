@@ -69,7 +69,7 @@ pub(crate) enum Loss {
     Waiting,
     /// An intercept dropped the message.
     Intercepted,
-    /// The receiver's NAT has no mapping for it.
+    /// The receiver's NAT has no mapping for the message.
     Nat,
 }
 
@@ -197,7 +197,7 @@ impl Network {
         packet.time + self.latency(packet).0
     }
 
-    /// Returns a message's latency, and the generator for its remaining random choices.
+    /// Returns a message's latency, and the RNG for the remaining random decisions about that message.
     #[inline]
     fn latency(&self, packet: Packet) -> (u64, Rng) {
         let mut draw = Rng::new(self.seed ^ (u64::from(packet.from) << 32 | u64::from(packet.sequence)));

@@ -12,8 +12,8 @@ thread_local! {
 
 /// Calls `run` and describes its panic, if any. After a panic, the state that `run` was mutating may be inconsistent.
 ///
-/// A search repeats a panic many times, so the previous panic hook sees it only if `RUST_BACKTRACE` asks for backtraces,
-/// and only once for each location.
+/// A search reproduces the same panic many times, so it is forwarded to the previous panic hook only if
+/// `RUST_BACKTRACE` enables backtraces, and only once per location.
 ///
 /// # Errors
 /// The location and message of the panic.
@@ -25,7 +25,7 @@ pub fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, String> {
     result.map_err(|panic| {
         let text = panic.downcast_ref::<&str>().copied().or_else(|| Some(panic.downcast_ref::<String>()?));
         let text = text.unwrap_or("no message");
-        // `resume_unwind` has no location. It relays an out-of-process protocol's failure, whose text is complete.
+        // A panic from `resume_unwind` has no location. It carries an external program's complete error message.
         LOCATION.take().map_or_else(|| text.into(), |location| format!("panicked at {location}: {text}"))
     })
 }

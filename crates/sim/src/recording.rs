@@ -35,7 +35,7 @@ pub(crate) trait Recording: Clone + Send + 'static {
     /// A queued event's reference to the trace event that caused it.
     type Cause: Copy + Default + Send + 'static;
 
-    /// Creates a recorder for `peers` peers starting at `first`. `community` is their default community.
+    /// Creates a recorder for `peers` peers starting at `first`. `community` is the default for their events.
     fn new(first: u32, peers: u32, community: &'static str) -> Self;
 
     /// Records an event at a peer, or a run-wide event for peer 0. `fill` sets its remaining fields.
@@ -59,12 +59,12 @@ pub(crate) trait Recording: Clone + Send + 'static {
         let _ = events;
     }
 
-    /// Takes back an emptied vector to reuse its allocation.
+    /// Accepts an emptied event buffer, so that its allocation can be reused.
     fn reuse(&mut self, empty: Vec<Event>) {
         let _ = empty;
     }
 
-    /// From now on, builds only events of these kinds and the seek target. All others are only counted.
+    /// From now on, builds only events of these kinds and the event that a seek stops at. Others are only counted.
     fn build_only(&mut self, kinds: Kinds) {
         let _ = kinds;
     }
@@ -79,7 +79,7 @@ pub(crate) trait Recording: Clone + Send + 'static {
         let _ = event;
     }
 
-    /// Returns the sought event once it has occurred.
+    /// Returns the event that the current seek stops at, once it has occurred.
     fn found(&self) -> Option<&Event> {
         None
     }
@@ -122,8 +122,8 @@ pub(crate) struct Tracing {
     counts: Counts,
     community: &'static str,
     kinds: Kinds,
-    /// Whether a seek may follow. If so, effects must keep their text, because an effect that waits for the disk can
-    /// become the target of a later seek.
+    /// Whether a seek may follow. If so, effects must keep their text, because a later seek may stop at an effect that
+    /// is still waiting for the disk.
     is_seekable: bool,
     sought: Option<EventId>,
     events: Vec<Event>,
@@ -175,7 +175,7 @@ fn blank(id: EventId, time: u64, peer: u32, kind: Kind, cause: Caused, community
     event
 }
 
-/// The sentinel for no cause. It is not a valid id, because counts start at 1.
+/// The sentinel for an event without a cause. It is not a valid id, because sequence numbers start at 1.
 pub(crate) const NO_CAUSE: EventId = EventId(0);
 
 impl Recording for Tracing {

@@ -93,7 +93,7 @@ impl<P: ?Sized> Retrace<P> {
         self.machine.advance(until, &mut |_| {})
     }
 
-    /// Runs about `activations` more activations, stopping at a window boundary or at `until`.
+    /// Runs about `activations` more activations, stopping at a time window boundary or at `until`.
     pub fn run_some(&mut self, until: Instant, activations: u64) -> Option<Outcome> {
         self.machine.advance_activations(until, activations)
     }
@@ -174,7 +174,7 @@ impl<P: ?Sized> Retrace<P> {
 }
 
 impl<P: ?Sized> Clone for Retrace<P> {
-    /// Copies the replay at its current time. The copy watches no peer.
+    /// Copies the replay at its current time. The watched peer is not carried over to the copy.
     fn clone(&self) -> Self {
         let mut clone = Self { machine: self.machine.duplicate(self.clone), watched: 0, ..*self };
         clone.watch(0);

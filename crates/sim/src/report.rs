@@ -18,7 +18,7 @@ pub struct Report {
     /// Why the run failed. Also explains a timeout in which peers met their targets but did not call
     /// [`done`](rumormill_core::Context::done).
     pub failure: Option<String>,
-    /// The virtual time at which the last peer was done or the time limit was reached, or the current time.
+    /// The virtual time at which the last peer finished or the time limit was reached, or else the current time.
     pub virtual_time: Duration,
     /// The number of activations: starts, messages, timers and requests.
     pub events: u64,

@@ -69,7 +69,7 @@ pub struct Summary {
     pub seeds: u64,
     /// Branches that passed.
     pub branches: u64,
-    /// Activations in seeds and branches: starts, messages, timers and requests.
+    /// Activations in all runs, including branches: starts, messages, timers and requests.
     pub events: u64,
     /// Messages sent.
     pub sent: u64,
@@ -81,7 +81,7 @@ pub struct Summary {
     pub faults_planned: u64,
     /// Faults that were applied. A run that completes early does not reach its later faults.
     pub faults_applied: u64,
-    /// The handlers, operations and faults that the seeds exercised.
+    /// The handlers, operations and faults that the passing runs exercised.
     pub activity: Activity,
     /// The names of the properties that were checked.
     pub properties: Vec<&'static str>,
@@ -113,7 +113,7 @@ impl Summary {
         text + &format!("{}\n{} events; {}", self.activity, self.events, self.coverage())
     }
 
-    /// Describes the coverage: one line, and a second one if an assertion was never satisfied.
+    /// Summarizes the coverage in one line, followed by a line with any assertions that were never satisfied.
     #[must_use]
     pub fn coverage(&self) -> String {
         let mut text = format!("coverage: {} message orders", self.message_orders);

@@ -52,7 +52,7 @@ fn print_summary(answer: &Spacetime) {
     println!("    {} of {} events at {} peers; {shown}", answer.total, answer.total_all, answer.peers.len());
 }
 
-/// Returns the first event at or after `at`, in nanoseconds.
+/// Returns the first event at or after `at` nanoseconds.
 fn some_event(run: &Run, at: u64) -> EventId {
     let query =
         SearchQuery { from: Some(Instant::from_nanos(at)), limit: 1, ..SearchQuery::new(Pattern::of(Part::default())) };

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use rumormill_core::trace::{BODY_BYTES_MAX, Event, EventId, Kind};
 use rumormill_core::{Instant, PeerId};
 
-/// Longer texts and names are truncated to this many bytes.
+/// Event texts and names are truncated to this many bytes.
 pub(crate) const TEXT_MAX: usize = 8 << 10;
 
 /// Maximum total size of the names that a reader keeps from one batch to the next.
@@ -137,7 +137,7 @@ impl Batch {
         });
     }
 
-    /// Stores a text and returns its range.
+    /// Appends a text to the batch's string buffer, and returns its byte range.
     pub(crate) fn keep(&mut self, text: &str) -> (u32, u32) {
         let start = self.text.len();
         self.text.push_str(cut(text));
@@ -228,7 +228,7 @@ fn cut(text: &str) -> &str {
 pub(crate) struct Names {
     all: Vec<Box<str>>,
     numbers: HashMap<Box<str>, u32>,
-    /// A cache of (address, length, number) for `'static` names, which can be compared by address instead of contents.
+    /// A cache of (pointer, length, interned id) for `'static` names, which can be compared by pointer.
     addresses: Vec<(usize, usize, u32)>,
     bytes: usize,
     epoch: u64,
@@ -276,7 +276,7 @@ impl Names {
         &self.all
     }
 
-    /// Returns a counter that changes whenever the names' numbers are invalidated.
+    /// Returns a counter that changes whenever the interned ids are invalidated.
     pub(crate) fn epoch(&self) -> u64 {
         self.epoch
     }

@@ -18,7 +18,7 @@ const OPEN_MAX: usize = 16;
 pub struct Events {
     segments: Arc<[Segment]>,
     projection: Projection,
-    /// Earlier events are skipped.
+    /// Events before this time are skipped.
     since: Instant,
     /// The first segment that has not been opened yet.
     waiting: usize,

@@ -1,4 +1,4 @@
-//! `explanation.json`: why a simulation failed. It is separate from `run.json`, which every listing of runs reads.
+//! `explanation.json`, which stores why a simulation failed. It is separate so that listing runs need not read it.
 
 use rumormill_core::explanation::Explanation;
 

@@ -40,7 +40,7 @@ pub(crate) struct Links {
     links_max: usize,
     /// Whether each peer is the sender of a tracked link. In a very large run most are not, which saves a map lookup.
     senders: PeerTable<bool>,
-    /// The number of messages sent on links beyond the limit.
+    /// The number of messages sent on links that are not tracked because the limit was reached.
     pub(crate) uncounted: u64,
 }
 

@@ -22,7 +22,7 @@ pub struct Operation {
     pub id: u64,
     /// A description of the request.
     pub text: String,
-    /// The position of the operation's key on the ring, from 0 to 1.
+    /// The position of the operation's key on the hash ring, from 0 to 1.
     pub key: Option<f32>,
     /// The id and time of the invocation event.
     pub invoked: (EventId, Instant),
@@ -37,12 +37,12 @@ pub struct Operation {
 }
 
 impl Operation {
-    /// Splits a description such as `key 3: write 7` into `key 3` and the rest. The first part is empty without a key.
+    /// Splits a description such as `key 3: write 7` into `key 3` and the rest. With no key, the first part is empty.
     pub(crate) fn split_key(&self) -> (&str, &str) {
         self.text.split_once(": ").filter(|(key, _)| key.starts_with("key ")).unwrap_or(("", &self.text))
     }
 
-    /// Returns the completion, or else the invocation.
+    /// Returns the id and time of the completion event or, if there is none, of the invocation.
     pub(crate) fn last_event(&self) -> (EventId, Instant) {
         self.completed.unwrap_or(self.invoked)
     }

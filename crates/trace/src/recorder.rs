@@ -21,7 +21,7 @@ use crate::{Build, Machine, Mode, Run, RunFile, State, name};
 /// Maximum time that a segment stays open after its first event. Bounds the delay until readers see an event.
 const AGE_MAX: Duration = Duration::from_secs(1);
 
-/// The maximum age once a run has `SEGMENTS_MANY` segments.
+/// Replaces `AGE_MAX` once a run has `SEGMENTS_MANY` segments.
 const AGE_MAX_LONG: Duration = Duration::from_secs(10);
 
 const SEGMENTS_MANY: u32 = 1000;
@@ -166,7 +166,7 @@ impl Recorder {
         let _ = write_run_file(&self.folder, &self.file);
     }
 
-    /// Returns the number of events that were not recorded.
+    /// Returns the number of events that the recorder dropped.
     #[must_use]
     pub fn dropped(&self) -> u64 {
         self.queue.lock().dropped
@@ -236,7 +236,7 @@ struct EventQueue {
     open: Mutex<Open>,
     /// Notified when there is something to write.
     work: Condvar,
-    /// Notified when there is room for events, or the writer has failed.
+    /// Notified when the queue has free capacity, or the writer has failed.
     room: Condvar,
     /// Whether the producer waits for room instead of dropping events.
     waits: bool,
@@ -282,7 +282,7 @@ impl EventQueue {
         }
     }
 
-    /// Waits until a segment is due, and swaps it with the empty `batch`. Returns false once closed and drained.
+    /// Waits until the queued events are due and swaps them into `batch`. Returns false once closed and drained.
     fn take(&self, batch: &mut Batch, age_max: Duration) -> bool {
         let mut open = self.lock();
         loop {
@@ -322,7 +322,7 @@ impl Open {
 #[derive(Default)]
 struct Written {
     aggregates: Aggregates,
-    /// The number of events that retention removed.
+    /// The number of events that were deleted to stay within the trace size limit.
     evicted_events: u64,
 }
 

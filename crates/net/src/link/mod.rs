@@ -148,12 +148,12 @@ struct Inner {
     closed: Cell<bool>,
     /// Whether this peer piggybacks its own peer record on the first message of each connection.
     introduces: Cell<bool>,
-    /// The number of queued messages at the last measurement.
+    /// The total length of all link queues when it was last traced.
     waiting: Cell<usize>,
     /// When a version mismatch was last logged.
     warned_at: Cell<Option<tokio::time::Instant>>,
     refused: RefusalLog,
-    /// The channel for incoming calls, if the application accepts any.
+    /// The channel for application-level calls from other nodes, if the application accepts them.
     calls: RefCell<Option<mpsc::Sender<Call>>>,
 }
 
@@ -239,7 +239,7 @@ impl Links {
         self.0.introduces.set(true);
     }
 
-    /// Keeps a connection to `peer` open: dials at once, redials after a loss, and never closes it as idle.
+    /// Keeps a connection to `peer` open: dials at once, redials after a disconnect, and never closes it as idle.
     pub fn keep(&self, peer: PeerId) {
         if let Some(slot) = Inner::slot_or_new(&self.0, peer) {
             slot.kept.set(true);

@@ -74,7 +74,7 @@ enum End {
     Finished,
     /// The connection was closed or lost.
     Lost,
-    /// The other side is in a closed network, and this one has no capability chain.
+    /// The remote peer is in a closed network, and the local peer has no capability chain.
     NotInvited,
     /// An invalid frame arrived.
     Bad(FrameError),
@@ -107,8 +107,8 @@ pub(super) async fn accept(inner: Rc<Inner>) {
     }
 }
 
-/// Exchanges hellos on a new connection, offers it to its link, and starts reading. `dialled` is the peer that this
-/// side dialled, or `None` for an incoming connection.
+/// Performs the hello exchange on a new connection, offers the connection to the link's slot, and starts reading.
+/// `dialled` is the peer that this side dialled, or `None` for an incoming connection.
 pub(super) async fn establish(
     inner: &Rc<Inner>,
     connection: Connection,

@@ -31,7 +31,7 @@ pub(super) struct Slot {
     current: RefCell<Option<Rc<Established>>>,
     /// Notified when the connection is replaced or lost.
     pub changed: Notify,
-    /// Whether the link must always have a connection.
+    /// Whether the link is persistent: it is redialled after a disconnect and never closed as idle.
     pub kept: Cell<bool>,
     /// Why the last connection was refused. Cleared when a message arrives.
     pub refusal: Cell<Option<super::Refusal>>,
@@ -48,7 +48,7 @@ impl Slot {
         self.current.borrow().as_ref().is_some_and(|current| Rc::ptr_eq(current, candidate))
     }
 
-    /// Offers a connection and returns whether it became the current one. Both peers make the same choice.
+    /// Offers a new connection to the link, and returns whether it was adopted. Both peers make the same choice.
     pub fn offer(&self, offered: &Rc<Established>, me: PeerId, remote: PeerId) -> bool {
         let keeps = self.current().is_some_and(|current| {
             let boots = (current.boot, offered.boot);

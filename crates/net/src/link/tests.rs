@@ -35,7 +35,7 @@ fn identity(seed: u8) -> Identity {
     Identity::from_seed(&[seed; 32])
 }
 
-/// Trusts the identities with seeds 1 to 4, and 9 as the tracker.
+/// Trusts the keys generated from seeds 1 to 4 as members, and the key from seed 9 as the tracker.
 fn trust() -> (Trust, Arc<Members>) {
     let members = Arc::new(Members::new((1..=4).map(|seed| identity(seed).key()).collect()));
     (Trust::Members { members: Arc::clone(&members), tracker: Some(identity(9).key()) }, members)

@@ -65,7 +65,7 @@ pub struct DatagramSettings {
     pub folder: PathBuf,
     /// The address to listen on.
     pub listen: SocketAddrV4,
-    /// The version of the folder's format. A folder of a later version is refused.
+    /// The on-disk format version. A folder with a newer format is refused.
     pub format: u32,
 }
 
@@ -97,7 +97,7 @@ impl<P: Protocol> Clone for DatagramNode<P> {
 }
 
 impl<P: Protocol<Config: Send, Indication: Send> + Send + 'static> DatagramNode<P> {
-    /// Starts a node on its own thread. It blocks while [`MAX_INDICATIONS`] indications are unread: read or drop them.
+    /// Starts a node on its own thread. Read or drop the indications: the node blocks at [`MAX_INDICATIONS`] unread.
     ///
     /// # Errors
     /// When the folder cannot be used or is in use, or the socket cannot be opened.
@@ -227,7 +227,7 @@ struct Driver<P: Protocol, C> {
     clock: RunClock,
     peer_clock: PeerClock,
     timers: DeadlineQueue<P::Timer>,
-    /// The effects and replies of the current batch.
+    /// The buffered effects of the current batch of activations.
     effects: EffectBuffer<P>,
     replies: Vec<Reply>,
     indications: mpsc::Sender<P::Indication>,

@@ -1,4 +1,4 @@
-//! A node's directory: a lock, the version of its format, and a counter that increases with each start.
+//! A node's directory, with its lock file, on-disk format version and boot counter.
 
 use std::cmp::Ordering;
 use std::fs::{self, File, OpenOptions, TryLockError};

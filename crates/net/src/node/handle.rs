@@ -22,7 +22,7 @@ pub const MAX_INDICATIONS: usize = 4_096;
 /// The receiver of a protocol's indications. After it is dropped, indications are discarded.
 pub type Indications<P> = mpsc::Receiver<<P as Protocol>::Indication>;
 
-/// A node's result, or `None` while it runs.
+/// A node's exit result, or `None` while it is running.
 pub(super) type End = Option<Result<(), Arc<NodeError>>>;
 
 /// A cloneable handle to a running node. It can be used from other threads if the protocol's requests are `Send`.
@@ -191,7 +191,7 @@ impl<P: Protocol> NodeHandle<P> {
         end.ok().flatten().unwrap_or_else(|| Err(Arc::new(NodeError::Stopped)))
     }
 
-    /// Subscribes to the node's result without keeping the node alive.
+    /// Subscribes to the node's exit result without keeping the node alive.
     pub(super) fn watch(&self) -> watch::Receiver<End> {
         self.ended.clone()
     }

@@ -42,7 +42,7 @@ pub struct NodeSettings {
     pub protocol: String,
     /// The folder for the node's key, database and boot number. It is created if missing and locked while in use.
     pub folder: PathBuf,
-    /// The node's own number.
+    /// This node's member number.
     pub number: u32,
     /// The address to listen on. Port 0 selects a free port.
     pub listen: SocketAddr,
@@ -52,9 +52,9 @@ pub struct NodeSettings {
     pub members: Vec<Member>,
     /// Whether the node accepts any authenticated peer. If so, `members` only lists the peers to keep dialling.
     pub open: bool,
-    /// The allow list of an open node: it accepts only peers with these keys.
+    /// For a node with open membership, the only keys that may connect.
     pub allow: Option<BTreeSet<PeerKey>>,
-    /// The admission policy of an open node. If set, peers must present a valid capability chain for the network.
+    /// The admission policy, if `open` is set. Peers must then present a valid capability chain for the network.
     #[doc(alias = "admission_policy")]
     pub gate: Option<AdmissionPolicy>,
     /// The seed of the protocol's random numbers. If `None`, the operating system provides one.
@@ -67,8 +67,8 @@ pub struct NodeSettings {
     /// The on-disk format version, starting at 1. A folder with a newer format is refused. An older folder is
     /// relabelled without conversion, so the protocol must be able to read all earlier formats.
     pub format: u32,
-    /// Whether the node starts when its disk has lost durable commits. Set this only if other nodes hold copies and the
-    /// protocol handles [`Context::is_rolled_back`](rumormill_core::Context::is_rolled_back).
+    /// Whether the node may start after its disk has lost durable commits. Set this only if other nodes hold copies and
+    /// the protocol handles [`Context::is_rolled_back`](rumormill_core::Context::is_rolled_back).
     pub accepts_lost_commits: bool,
     /// The size of the database's read cache, and of its write buffer, in bytes.
     pub cache_bytes: usize,

@@ -22,7 +22,7 @@ pub struct NodeStatus {
     pub misbehaved: u64,
     /// Protocol handler invocations.
     pub activations: u64,
-    /// Commits to the disk. Each includes all writes that arrived during the previous one.
+    /// Group commits to the disk. Each includes all writes that arrived during the previous commit.
     pub commits: u64,
     /// Writes in these commits.
     pub writes: u64,
@@ -40,7 +40,7 @@ pub struct LinkStatus {
     pub peer: PeerId,
     /// The peer's number, if it is a member.
     pub number: Option<u32>,
-    /// Whether there is a connection. A silent machine is detected only after several seconds.
+    /// Whether the link is connected. An unresponsive peer is detected only after several seconds.
     pub connected: bool,
     /// The number of messages queued for the link.
     pub waiting: usize,

@@ -66,7 +66,7 @@ pub(super) struct Driver<P: Hosted> {
     pub(super) delayed: DeadlineQueue<Outgoing>,
     /// Fires when the next delayed message is due.
     departures: PreciseTimer,
-    /// The latest scheduled departure per destination, used to keep delayed messages in FIFO order.
+    /// The latest scheduled send time per destination, used to keep delayed messages in FIFO order.
     pub(super) last_departure: BTreeMap<PeerId, Instant>,
     pub(super) held: Held<(Option<EventId>, Vec<Effect<P>>)>,
     /// Indications waiting for room in the application's channel. Input is paused meanwhile, which bounds this queue.
@@ -83,7 +83,7 @@ pub(super) struct Driver<P: Hosted> {
     pub(super) mentions: Vec<PeerId>,
 }
 
-/// An input that activates the protocol after its boot.
+/// An input for the protocol: a message, link event, timer or request.
 enum Work<P: Hosted> {
     Input(Input),
     LocalMessage(LocalMessage<P>),
@@ -97,7 +97,7 @@ enum Wake<P: Hosted> {
     Durable(u64),
     Departure,
     Worked,
-    /// The application has room for an indication, or has dropped its receiver.
+    /// The indication channel has free capacity, or the application has dropped its receiver.
     Room,
     /// There are messages or link events.
     Inbox,
@@ -140,7 +140,7 @@ impl<P: Hosted + 'static> Driver<P> {
         }
     }
 
-    /// Waits for the start of the run, boots, and runs until told to stop.
+    /// Waits for the run to start, boots the peer, and runs its event loop until it is told to stop.
     pub async fn run(mut self) -> Result<(), PeerFailure> {
         loop {
             match self.parts.command_queue.recv().await {
@@ -290,7 +290,7 @@ impl<P: Hosted + 'static> Driver<P> {
         Ok(())
     }
 
-    /// Handles an input now or, on a slow peer, after its delay.
+    /// Handles an input immediately or, if a fault has slowed the peer, after the injected processing delay.
     fn begin(&mut self, work: Work<P>) -> Result<(), PeerFailure> {
         if self.slow_by.is_zero() {
             return self.handle(work);

@@ -18,7 +18,7 @@ use crate::queue::{Queue, yield_to_tasks};
 const KEPT_BYTES: usize = 64 << 10;
 
 impl<P: Hosted + 'static> Driver<P> {
-    /// Applies the held effects whose writes have become durable. Yields between batches so that link queues can drain.
+    /// Applies the deferred effects whose writes are now durable. Yields between batches so that link queues can drain.
     pub(super) async fn release(&mut self, durable: u64) {
         let now = self.clock.now();
         for count in 1.. {
@@ -232,7 +232,7 @@ impl<P: Hosted + 'static> Driver<P> {
         }
     }
 
-    /// Sends the delayed messages that are due.
+    /// Sends the messages whose injected delay has elapsed.
     pub(super) fn depart(&mut self) {
         let now = self.clock.now();
         while let Some(message) = self.delayed.due(now) {

@@ -1,4 +1,4 @@
-//! The host of a real peer: signatures with real keys, and disk reads.
+//! The `Host` services of a real peer: signing, signature verification and disk reads.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -20,7 +20,7 @@ pub(crate) struct NodeHost {
     storage: StorageEngine,
     /// A deferred read error. Handlers cannot receive I/O errors, so the driver checks this after each activation.
     failure: RefCell<Option<DiskError>>,
-    /// The signatures of the last batch, if all were valid.
+    /// The signatures from the last batch verification, if all of them were valid.
     verified: Vec<(PeerKey, Vec<u8>, Signature)>,
     is_server: bool,
 }

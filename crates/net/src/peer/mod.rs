@@ -160,7 +160,7 @@ pub(crate) struct RequestChannel<P: Protocol> {
     pub indications: mpsc::Sender<P::Indication>,
 }
 
-/// The setup of a peer, either in a run or as a standalone node.
+/// The inputs for building a peer, either in a supervised run or as a standalone node.
 pub(crate) struct PeerSetup<P: Hosted> {
     pub world: Rc<World<P>>,
     pub identity: Identity,
@@ -180,7 +180,7 @@ pub(crate) struct PeerSetup<P: Hosted> {
 }
 
 impl<P: Hosted + 'static> Peer<P> {
-    /// Opens the folder and the socket of a run's peer, and registers it with the tracker.
+    /// Opens a supervised peer's folder and socket, and registers the peer with the tracker.
     pub async fn prepare(shared: Rc<Shared<P>>, seat: &AssignedSeat) -> Result<(Self, Handle), PeerFailure> {
         let (world, tracker) = (&shared.world, &shared.assignment.tracker);
         let identity = Identity::load_or_create(&seat.folder)?;
@@ -286,7 +286,7 @@ fn neighbors<P: Hosted>(shared: &Shared<P>, peerid: u32) -> Vec<PeerId> {
 }
 
 impl Command {
-    /// Returns the command for a fault, if the fault affects peer number `peerid`.
+    /// Converts a fault to a peer command, if the fault affects peer number `peerid`.
     pub fn of_fault(fault: &Fault, at: Instant, peerid: u32, seed: u64, peers: u32) -> Option<Self> {
         let concerns = |chosen: &rumormill_core::plan::Peers| chosen.resolve(seed, peers).contains(&peerid);
         match fault {

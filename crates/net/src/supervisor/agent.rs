@@ -1,7 +1,7 @@
 //! The agent of a cluster run: it runs its host's share of the processes for the coordinator.
 //!
-//! Each agent has a tracker for its own peers, and the coordinator passes their records on to the other agents. So
-//! peers need to reach each other, but not the coordinator.
+//! Each agent runs a tracker for its own peers, and the coordinator relays their peer records to the other agents.
+//! Peers therefore need to reach each other, but not the coordinator.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -25,23 +25,23 @@ use crate::cluster::{Channel, Receiver, Sender};
 use crate::control::{Down, Up};
 use crate::{PeerKey, PeerRecord};
 
-/// Maximum number of queued reports. At the limit, processes buffer their events and eventually drop them.
+/// Maximum number of reports queued for the coordinator. Beyond it, processes buffer events and eventually drop them.
 const MAX_WAITING: usize = 32;
 
 /// A message from the coordinator to an agent.
 #[derive(Serialize, Deserialize)]
 pub(super) enum ToAgent {
-    /// The first message: create the keys of these peers, which listen on this address.
+    /// The first message: generate keys for these peers, which will listen on this address.
     Provision(Vec<u32>, IpAddr),
     /// The second message: the run's configuration.
     Run(Box<RunSpec>),
-    /// Start a process with these peers and incarnations.
+    /// Start a process that runs these (peer, incarnation) pairs.
     Spawn(ProcessIncarnation, Vec<(u32, u32)>),
     Signal(ProcessIncarnation, i32),
     Command(ProcessIncarnation, Down),
     /// Erase a peer's disk.
     Wipe(u32),
-    /// The record of a peer on another host.
+    /// The signed address record of a peer on another host.
     Record(Vec<u8>),
     /// A clock offset probe with the coordinator's current time.
     Ping(u64),

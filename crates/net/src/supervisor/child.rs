@@ -158,7 +158,7 @@ pub(crate) async fn tail_with(from: impl AsyncRead + Unpin, mut on_line: impl Fn
     }
 }
 
-/// Reads a line and keeps its first [`MAX_LINE_BYTES`]. Returns false at the end of the input.
+/// Reads a line, truncated to [`MAX_LINE_BYTES`]. Returns false at the end of the input.
 pub(crate) async fn read_line(from: &mut (impl tokio::io::AsyncBufRead + Unpin), line: &mut Vec<u8>) -> bool {
     loop {
         let Ok(bytes) = from.fill_buf().await else { return false };

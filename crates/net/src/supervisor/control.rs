@@ -44,13 +44,13 @@ pub(super) enum Notification {
     Closed,
     /// The process has exited.
     Exited(super::child::Exit),
-    /// An agent has measured its processes.
+    /// An agent has sampled the resource usage of its processes.
     Measured(Vec<Sample>),
     /// An agent's connection has ended.
     HostLost { host: usize, why: String },
 }
 
-/// The destination of a run's events.
+/// The channel that carries a run's trace events to their consumer.
 #[derive(Clone, Debug)]
 pub(super) struct TraceSink {
     pub events: mpsc::Sender<Vec<Event>>,

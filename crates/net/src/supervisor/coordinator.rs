@@ -154,7 +154,7 @@ impl Coordinator {
         report
     }
 
-    /// Returns the outcome and an error message, if the run is over.
+    /// Returns the run's outcome and its error message, if any, or `None` while the run is in progress.
     fn verdict(&self, limit: Instant) -> Option<(Outcome, Option<String>)> {
         if let Some(failure) = &self.failure {
             return Some((Outcome::Failed, Some(failure.clone())));
@@ -333,7 +333,7 @@ impl Unit {
     }
 }
 
-/// Describes a set of peers for a message to the user.
+/// Formats a set of peers for use in a user-facing message.
 pub(super) fn named(peers: &[u32]) -> String {
     match peers {
         [one] => format!("peer {one}"),

@@ -19,7 +19,7 @@ const PREFIX: &str = "rumormill-";
 /// The file in a temporary folder that its supervisor keeps locked while it runs.
 const LOCK_FILE: &str = "lock";
 
-/// Minimum age of a folder before it can be swept. A newer one may not have been locked by its supervisor yet.
+/// Minimum age of an abandoned folder before removal. A newer one may not have been locked by its supervisor yet.
 const SWEPT_AFTER: Duration = Duration::from_secs(60);
 
 /// The parent of all peers' folders. A temporary one is removed when this is dropped.
@@ -70,7 +70,7 @@ impl PeersFolder {
 pub struct ScratchFolder(PeersFolder);
 
 impl ScratchFolder {
-    /// Creates the folder.
+    /// Creates the temporary folder.
     ///
     /// # Errors
     /// When the temporary directory is not writable.

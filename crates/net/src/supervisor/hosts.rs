@@ -25,7 +25,7 @@ use crate::control::{Down, Up};
 const FIRST_PINGS: usize = 8;
 const PING_EVERY: Duration = Duration::from_millis(500);
 
-/// The number of queued batches at which reads from agents pause, leaving room for the coordinator's own events.
+/// Reads from agents pause at this many queued event batches, to reserve capacity for the coordinator's own events.
 const BACK_PRESSURE_BATCHES: usize = 64;
 
 /// The queue of messages to one agent. It is unbounded, so the coordinator never waits.
@@ -218,7 +218,7 @@ impl Link {
 }
 
 impl Coordinator {
-    /// Whether a unit's host was lost. Peers on a lost host are never restarted.
+    /// Whether the host of the process at index `unit` was lost. Peers on a lost host are never restarted.
     pub(super) fn is_lost(&self, unit: usize) -> bool {
         matches!(&self.placement, Placement::Cluster(hosts) if hosts.all[self.units[unit].host].is_lost)
     }

@@ -30,7 +30,7 @@ pub(super) struct RunSpec {
     pub topology: Topology,
     pub network: Network,
     pub recording: bool,
-    /// The keys of all peers, from peer 1.
+    /// The public keys of all peers, indexed by peer number minus 1.
     pub members: Vec<PeerKey>,
 }
 
@@ -109,7 +109,7 @@ impl Machine {
         Ok(running)
     }
 
-    /// Kills the processes that are left.
+    /// Kills all remaining peer processes.
     pub async fn shut_down(&mut self) {
         self.tasks.shutdown().await;
     }

@@ -64,7 +64,7 @@ impl Meter {
 }
 
 impl Coordinator {
-    /// Samples the local processes, if a sample is due.
+    /// Samples the resource usage of the local processes, if a sample is due.
     pub(super) fn measure(&mut self) {
         if self.launch.recording && matches!(self.placement, Placement::Local(_)) {
             let running = self.units.iter().filter_map(|unit| Some((unit.running.as_ref()?.pid, &unit.peers[..])));

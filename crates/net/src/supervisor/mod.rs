@@ -222,7 +222,7 @@ pub struct Messages {
     pub bytes: u64,
 }
 
-/// The progress towards a target.
+/// The peers' progress towards one of the protocol's progress targets.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct TargetReport {
     /// The number of peers that have met the target.

@@ -8,7 +8,7 @@ const DRIFT_PPM: u64 = 100;
 pub(super) struct ClockOffset {
     /// The best sample, as (remote minus local time, error bound, time of measurement).
     best: Option<(i64, u64, u64)>,
-    /// The offset estimate used to set the host's run clock.
+    /// The offset estimate that was used to convert the run's start time to the remote clock.
     base: Option<i64>,
 }
 

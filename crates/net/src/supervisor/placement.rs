@@ -13,7 +13,7 @@ pub const MAX_PROCESSES: usize = 1_024;
 /// Maximum number of dedicated processes for peers that the plan's faults target.
 pub const MAX_LONE: usize = 128;
 
-/// Returns the block of consecutive peer numbers on a host. Hosts are numbered from 0.
+/// Returns the range of peer numbers that is assigned to a host. Hosts are numbered from 0.
 pub(super) fn of_host(peers: u32, host: usize, hosts: usize) -> RangeInclusive<u32> {
     let [before, last] = [host, host + 1].map(|host| (u64::from(peers) * host as u64).div_ceil(hosts as u64) as u32);
     before + 1..=last

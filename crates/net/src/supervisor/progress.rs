@@ -1,4 +1,4 @@
-//! Aggregates the progress of all peers, by incarnation.
+//! Aggregates the status reports of all peers across their incarnations.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +29,7 @@ impl Tally {
         self.peers.get_mut((peerid as usize).checked_sub(1)?)
     }
 
-    /// Begins a new incarnation, which is not done and has no targets yet.
+    /// Starts tracking a peer's new incarnation: resets its progress and carries over its counters.
     pub fn begin(&mut self, peerid: u32, incarnation: u32) {
         if let Some(reported) = self.of(peerid) {
             add(&mut reported.earlier_counts, &reported.status.counts);

@@ -18,7 +18,7 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(2);
 const KILL_TIMEOUT_CLUSTER: Duration = Duration::from_secs(20);
 
 impl Coordinator {
-    /// Stops all processes, and kills any that remain once none has exited for a whole timeout. If a process does not
+    /// Stops all processes, and kills the remaining ones if a timeout passes without any exit. If a process does not
     /// exit cleanly, its peers are recorded as crashed, because their last events may be lost.
     pub(super) async fn finish(&mut self) {
         let mut unclean = Vec::new();

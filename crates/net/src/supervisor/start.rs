@@ -19,7 +19,7 @@ use crate::clock::{RunClock, monotonic_ns};
 use crate::cluster::Agent;
 use crate::control::Up;
 
-/// Maximum number of notifications queued for the coordinator. At the limit, processes wait.
+/// Maximum number of notifications queued for the coordinator. At the limit, senders block.
 const MAX_NOTIFICATIONS: usize = 1_024;
 
 impl Coordinator {

@@ -71,7 +71,7 @@ pub(super) fn of(plan: &Plan, seed: u64, peers: u32) -> DeadlineQueue<Action> {
     timeline
 }
 
-/// Draws an exponentially distributed duration.
+/// Samples an exponentially distributed duration.
 fn exponential(rng: &mut Rng, mean: Duration) -> Duration {
     let factor = -(1.0 - rng.unit()).ln();
     Duration::try_from_secs_f64(mean.as_secs_f64() * factor).unwrap_or(Duration::MAX)

@@ -27,10 +27,10 @@ const RULES: Rules = Rules {
 /// The interval between sweeps for dead peers.
 pub(super) const SWEEP_EVERY: Duration = Duration::from_secs(2);
 
-/// The name under which the tracker reports a peer as suspect. It accepts no such reports from peers.
+/// The reporter name that the tracker uses to mark a peer as suspect. Peers cannot report each other.
 const REPORTER: &str = "the tracker, because its connection broke";
 
-/// The tracker's data about a member.
+/// The tracker's per-member state.
 #[derive(Clone, Debug, Default)]
 struct Entry {
     /// The key of the member's record in `Registry::records`.

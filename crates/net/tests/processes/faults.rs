@@ -13,7 +13,7 @@ use crate::harness::{assert_completed, finish, finish_after, flood, launch, of, 
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Configures three probes, each with a target of `pongs` pongs.
+/// Configures three peers that run the probe protocol, each of which must receive `pongs` pongs.
 fn probes(pongs: u64, adjust: impl FnOnce(&mut LaunchConfig)) -> LaunchConfig {
     let parameters = [
         ("pongs", Value::Count(pongs)),
@@ -115,7 +115,7 @@ async fn a_run_completes_after_a_peer_is_killed() {
     assert_eq!(crashed[0].text, "signal 9");
     let restarted = of(&trace, Kind::Restarted);
     assert!(restarted[0].time >= crashed[0].time + SECOND);
-    // The progress that the peer reported before the kill was durable.
+    // The progress that the peer reported before it was killed must survive the restart.
     let again =
         by(&trace, number.0).find(|event| event.kind == Kind::Progress && event.time >= restarted[0].time).unwrap();
     assert!(again.value >= 20, "after the restart it holds {} of {}", again.value, again.goal);

@@ -22,7 +22,7 @@ pub fn launch(protocol: &str, parameters: Parameters, peers: u32) -> LaunchConfi
     launch
 }
 
-/// Configures a flood in which peer 1 creates all `messages`.
+/// Configures a run of the flood protocol in which peer 1 originates all `messages`.
 pub fn flood(peers: u32, messages: u64, adjust: impl FnOnce(&mut LaunchConfig)) -> LaunchConfig {
     let shares: Arc<[u64]> = (1..=peers).map(|peer| if peer == 1 { messages } else { 0 }).collect();
     let parameters =

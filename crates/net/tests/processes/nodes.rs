@@ -35,7 +35,7 @@ fn three_nodes_exchange_messages_pairwise() {
             }
         };
         let status = timeout(Duration::from_secs(30), connected).await.expect("a link stays down");
-        // Two pings and two pongs each way.
+        // The node has sent two pings and two pongs, and received as many.
         assert_eq!((status.sent, status.delivered, status.dropped, status.writes), (4, 4, 0, 2));
         assert!((1..=2).contains(&status.commits) && status.sent_bytes > 4, "{status:?}");
         let mut numbers: Vec<_> = status.links.iter().map(|link| link.number).collect();

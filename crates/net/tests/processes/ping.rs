@@ -60,7 +60,7 @@ pub enum Indication {
         answered: u64,
     },
     Link(PeerId, Link),
-    /// One indication of a burst.
+    /// One indication from a burst requested with `Request::Chatter`.
     Chatter(u64),
     Neighbors(Vec<PeerId>),
 }

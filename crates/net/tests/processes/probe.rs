@@ -17,7 +17,7 @@ const BOOTS: &[u8] = b"boots";
 pub struct Config {
     /// The number of pongs that each peer must receive after booting.
     pub pongs: u64,
-    /// Bytes that each of the first [`BALLAST_PINGS`] pings carries.
+    /// The padding of each of the first [`BALLAST_PINGS`] pings, in bytes.
     pub ballast: usize,
     /// Whether pings and pongs may be lost.
     pub lossy: bool,

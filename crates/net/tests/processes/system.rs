@@ -119,7 +119,7 @@ impl TestNode {
         for number in first..first + 100 {
             self.node.request(Request::Ping(to, number)).await.unwrap();
             let pong = self.wait_for(|indications| match indications {
-                // A pong to any of these pings counts.
+                // Accept a pong for any ping sent by this loop, not only for the latest one.
                 Indication::Pong { from, number, answered } if from == to && number >= first => Some(answered),
                 _ => None,
             });

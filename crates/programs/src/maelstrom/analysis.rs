@@ -1,4 +1,4 @@
-//! The verdict and the statistics of a test.
+//! Computes the verdict and the statistics of a Maelstrom test.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ use super::{Counts, FaultKind, Options, Report, Results, Step, Traffic, Workload
 /// The quantiles of stable latencies that Maelstrom reports.
 const QUANTILES: [f64; 5] = [0.0, 0.5, 0.95, 0.99, 1.0];
 
-/// The raw observations of a test.
+/// The data collected during a test, before analysis.
 pub(super) struct Observed {
     pub(super) history: History,
     /// The index of the first operation in the final phase, if the test reached that phase.

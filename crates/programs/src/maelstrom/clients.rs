@@ -22,7 +22,7 @@ const KEY_DOES_NOT_EXIST: i64 = 20;
 /// The mean lifetime of a `kafka` client.
 const KAFKA_LIFETIME: Duration = Duration::from_secs(30);
 
-/// The maximum number of operations in the witness of a node's failure.
+/// The maximum number of in-flight operations that are reported with a node failure.
 const IN_FLIGHT_MAX: usize = 3;
 
 struct Worker {
@@ -43,7 +43,7 @@ struct Pending {
     /// The type of the request in flight.
     request: String,
     deadline: Instant,
-    /// The operation's result, while a follow-up request is in flight.
+    /// The operation's result, held until its follow-up request completes.
     result: Option<Datum>,
 }
 
@@ -55,7 +55,7 @@ pub(super) struct Clients<'a> {
     pub(super) history: History,
     /// The latest trace event of each operation.
     pub(super) marks: Vec<Mark>,
-    /// When the next operation is due, or `None` while none are generated.
+    /// When the next operation is due, or `None` while load generation is stopped.
     pub(super) next: Option<Instant>,
     rng: Rng,
 }
@@ -94,7 +94,7 @@ impl<'a> Clients<'a> {
         self.workers[worker].pending.as_ref().map(|_| self.workers[worker].operation)
     }
 
-    /// Returns the indexes of the oldest operations that a node has not answered.
+    /// Returns the history indexes of the oldest operations that are still awaiting a node's reply.
     pub(super) fn in_flight_at(&self, node: usize) -> Vec<usize> {
         let workers =
             (0..self.workers.len()).filter(|&worker| self.options.node_of(self.workers[worker].process) == node);

@@ -38,7 +38,7 @@ pub(super) fn has_unseen(history: &History) -> bool {
     unseen(history).next().is_some()
 }
 
-/// The observed mappings between offsets and messages, each with the first operation that observed it.
+/// Each key's observed offset-to-message mapping and its inverse, with the operation that first observed each pair.
 #[derive(Default)]
 struct Logs<'a> {
     messages: BTreeMap<(&'a Datum, i64), (&'a Datum, usize)>,

@@ -10,7 +10,7 @@ use super::{FaultKind, Options};
 pub(super) struct Action {
     pub(super) kind: FaultKind,
     pub(super) is_start: bool,
-    /// The indexes of the affected nodes. For a partition, these are one side of it, or all nodes in ring order.
+    /// The indexes of the affected nodes. For a partition: one of its sides, or all nodes for a majorities ring.
     pub(super) targets: Vec<usize>,
     pub(super) faults: Vec<Fault>,
 }
@@ -21,7 +21,7 @@ struct Schedule {
     next: Instant,
     /// The action that ends the active fault, if any.
     recovery: Option<Action>,
-    /// One generator per kind, so that a seed gives the same faults regardless of the order in which kinds become due.
+    /// One RNG per fault kind, so that a seed gives the same faults regardless of the order in which kinds become due.
     rng: Rng,
 }
 
@@ -85,7 +85,7 @@ impl Schedule {
                 (vec![Fault::Crash { peers: peers.clone() }], Fault::Restart { peers, disk: DiskFate::Kept })
             }
             FaultKind::Pause => (vec![Fault::Pause { peers: peers.clone() }], Fault::Resume { peers }),
-            // A ring in which each node reaches a different majority.
+            // Majorities ring: each node can reach a majority, but no two nodes reach the same one.
             FaultKind::Partition if rest.is_empty() => {
                 let reach = (count / 2).div_ceil(2);
                 let far = |index: usize| &order[(index + reach + 1).min(count)..(index + count - reach).min(count)];

@@ -19,9 +19,9 @@ const IN_FLIGHT_BYTES_MAX: usize = 1 << 30;
 pub(super) enum Owner {
     Node(usize),
     Service(&'static str),
-    /// The client of a worker.
+    /// The client of the worker with this index.
     Worker(usize),
-    /// The client that initializes a node.
+    /// The client that sends the setup requests to the node with this index.
     Setup(usize),
 }
 
@@ -70,7 +70,7 @@ pub struct Traffic {
 pub(super) struct Network<'a> {
     pub(super) emitter: Emitter<'a>,
     pub(super) traffic: Traffic,
-    /// Pairs of nodes, in both orders, that a partition separates.
+    /// The node pairs that a partition separates. Each pair is stored in both directions.
     pub(super) cut: BTreeSet<(usize, usize)>,
     /// The number of peers in the trace: the nodes, then services and clients in the order of their first use.
     pub(super) peers: u32,
@@ -166,7 +166,7 @@ impl<'a> Network<'a> {
         *self.addresses[address].peer.insert(peer)
     }
 
-    /// Returns the name of a peer in the trace, which is that of its first address.
+    /// Returns the display name of a trace peer: the name of the first address with that peer number.
     pub(super) fn peer_name(&self, peer: u32) -> &str {
         self.addresses.iter().position(|it| it.peer == Some(peer)).map_or("", |address| self.name(address))
     }
@@ -189,7 +189,7 @@ impl<'a> Network<'a> {
         self.send_after(None, from, to, body)
     }
 
-    /// Like [`Network::send`], with the event that caused the message.
+    /// Like [`Network::send`], but also records the trace event that caused the message.
     pub(super) fn send_after(
         &mut self,
         cause: Option<EventId>,

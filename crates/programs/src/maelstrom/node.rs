@@ -22,7 +22,7 @@ pub(super) struct Node {
     stdout: Option<ChildStdout>,
     /// Buffered input, and the offset of the first byte not yet written to the pipe.
     input: (Vec<u8>, usize),
-    /// The start of an incomplete line.
+    /// The bytes read so far of an incomplete output line.
     partial: Vec<u8>,
     /// The number of lines read.
     lines: u64,

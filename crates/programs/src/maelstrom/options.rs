@@ -31,7 +31,7 @@ macro_rules! named {
 }
 
 named! {
-    /// The clients' operations and their checker.
+    /// A Maelstrom workload: the operations that clients issue, and the checker for their history.
     Workload {
         Echo = "echo", UniqueIds = "unique-ids", Broadcast = "broadcast", GSet = "g-set", GCounter = "g-counter",
         PnCounter = "pn-counter", LinKv = "lin-kv", ListAppend = "txn-list-append", RwRegister = "txn-rw-register",
@@ -50,7 +50,7 @@ named! {
 }
 
 named! {
-    /// The neighbors that the broadcast workload suggests.
+    /// The topology that the broadcast workload suggests to the nodes.
     Topology { Grid = "grid", Line = "line", Tree = "tree", Tree2 = "tree2", Tree3 = "tree3", Tree4 = "tree4", Total = "total" }
 }
 

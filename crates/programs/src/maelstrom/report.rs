@@ -66,7 +66,7 @@ pub struct Report {
     pub nemesis: Vec<Step>,
     /// Warnings, which do not affect the verdict.
     pub warnings: Vec<String>,
-    /// Whether the rate was 0 and the nodes ran to the end without an anomaly. The workload then has no verdict.
+    /// Whether the request rate was 0 and the test ended without an anomaly. The workload then has no verdict.
     pub idle: bool,
     /// The anomalies, each with the trace event that exposes it.
     #[serde(skip)]
@@ -91,7 +91,7 @@ pub struct Step {
 }
 
 impl Step {
-    /// Creates the step for an action and reserves its history indexes. `cut` is the resulting set of blocked links.
+    /// Records a nemesis action and reserves its history indexes. `cut` is the resulting set of blocked links.
     pub(super) fn record(
         action: Action,
         now: Instant,
@@ -125,7 +125,7 @@ impl Step {
             FaultKind::Partition => (Datum::Nil, String::new()),
             _ => (list(&mut side(true)), words(&mut side(true))),
         };
-        // As in Jepsen, a step takes two indexes. It is not a client operation, so the checkers must not see it.
+        // As in Jepsen, a nemesis step takes two history indexes. It is not a client operation, so checkers skip it.
         let index = history.invoke(-1, f, Datum::Nil, time).invoked;
         history.complete(-1, Outcome::Info, Datum::Nil, time);
         history.operations.pop();

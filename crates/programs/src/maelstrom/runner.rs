@@ -50,7 +50,7 @@ struct Test<'a> {
     invocation: Invocation,
     logs: &'a Path,
     nodes: Vec<Option<Node>>,
-    /// For each node, the type of the setup request that it has not answered.
+    /// For each node, the type of the setup request that is awaiting its reply.
     setups: Vec<Option<&'static str>>,
     /// Whether all nodes have answered their first `init`.
     is_initialized: bool,
@@ -61,7 +61,7 @@ struct Test<'a> {
     steps: Vec<Step>,
     found: Failures,
     warnings: BTreeSet<String>,
-    /// The index of the first operation in the final phase, once that phase has begun.
+    /// The index of the first operation in the final read phase, once that phase has begun.
     final_start: Option<usize>,
     rng: Rng,
     chunk: Vec<u8>,

@@ -27,7 +27,7 @@ pub(super) struct Failures {
 }
 
 impl Failures {
-    /// Reports an anomaly, whose witness is the operations that were in flight.
+    /// Reports a node failure as an anomaly. `operations` are the operations that were in flight at the time.
     pub(super) fn report(&mut self, name: &'static str, mark: Mark, operations: Vec<usize>, text: String) {
         self.marks.entry(name).or_insert(mark);
         self.analysis.report(name, operations, || text);
@@ -39,7 +39,7 @@ pub(super) fn note(emitter: &mut Emitter<'_>, peer: u32, kind: Kind, text: &str)
     (emitter.now, event)
 }
 
-/// Records an operation's completion if it has one, or else its invocation.
+/// Emits a trace event for an operation's completion or, if it is still pending, for its invocation.
 pub(super) fn record(network: &mut Network<'_>, client: usize, workload: Workload, operation: &Operation) -> Mark {
     let (name, text) = match operation.outcome {
         _ if operation.completed.is_none() => (INVOKED, request(workload, operation)),
@@ -69,7 +69,7 @@ fn result(workload: Workload, Operation { f, argument, result, outcome, .. }: &O
     }
 }
 
-/// Converts each anomaly to a violation, located at the node failure or else at the last event of its witness.
+/// Converts each anomaly to a violation, timed at the node failure or else at the last operation involved.
 pub(super) fn violations(
     options: &Options,
     results: &Results,

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::{Options, Workload};
 
-/// A `lin-kv` key is retired after this many processes or operations, which bounds the checker's search.
+/// A `lin-kv` key is retired after this many processes or operations, to bound the linearizability checker's search.
 const PROCESSES_PER_KEY: usize = 20;
 const OPERATIONS_PER_KEY: u32 = 1_000;
 
@@ -18,13 +18,13 @@ pub(super) type Call = (&'static str, Datum);
 pub(super) struct Generator<'a> {
     options: &'a Options,
     rng: Rng,
-    /// The next unique element or key.
+    /// The counter from which unique elements and keys are allocated.
     next: i64,
     /// The active keys with their write counts. For `lin-kv`, there is one key per group of workers.
     keys: Vec<(i64, u32)>,
     /// For `lin-kv`: the number of indeterminate operations per key.
     crashes: BTreeMap<i64, usize>,
-    /// For `kafka`: the next offsets of each worker's assigned keys.
+    /// For `kafka`: the next offset to poll, by worker and assigned key.
     offsets: Vec<BTreeMap<Datum, i64>>,
 }
 
@@ -54,7 +54,7 @@ impl<'a> Generator<'a> {
         self.next - 1
     }
 
-    /// Draws an index into `keys`. Each index is twice as likely as the next.
+    /// Samples an index into `keys` from a geometric distribution: each index is twice as likely as the next.
     fn slot(&mut self) -> usize {
         self.rng.next_u64().trailing_zeros() as usize % self.keys.len()
     }
@@ -104,7 +104,7 @@ impl<'a> Generator<'a> {
         }
     }
 
-    /// Generates a `lin-kv` operation. Groups of `2 * nodes` workers share a key. In a complete group, half only read.
+    /// Generates a `lin-kv` operation. Groups of `2 * nodes` workers share a key; half of a full group are read-only.
     fn access(&mut self, worker: usize) -> Call {
         let size = 2 * self.options.nodes.len();
         let (group, rank) = (worker / size, worker % size);

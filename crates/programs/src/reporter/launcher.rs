@@ -1,4 +1,4 @@
-//! Starts one process for each peer, traces their reports, and releases them together.
+//! Starts one process per peer, converts their reports to a trace, and tells them all to exit when the run ends.
 //!
 //! A program chooses the peer ids in its reports, usually its port numbers. Each process reports to a different port,
 //! so the launcher knows which process an id belongs to.
@@ -21,7 +21,7 @@ use crate::Invocation;
 use crate::emitter::Emitter;
 use crate::process::{log_file, ready, tail_of};
 
-/// Limits on connections per peer, IDs per run, notes about bad records, and messages to unresolved IDs.
+/// Limits on connections per peer, peer IDs per run, warnings about bad records, and messages to unknown IDs.
 const CONNECTIONS_MAX: usize = 16;
 const IDS_MAX: usize = 10_000;
 const NOTES_MAX: u32 = 100;
@@ -44,7 +44,7 @@ struct Peer {
     has_ended: bool,
     /// When to kill the process if it ignores a shutdown request.
     deadline: Option<Instant>,
-    /// Whether each target is met.
+    /// Whether the peer has met each of its progress targets.
     targets: BTreeMap<String, bool>,
 }
 
@@ -55,7 +55,7 @@ pub struct Totals {
     pub records: u64,
     /// The number of reported messages.
     pub messages: u64,
-    /// For each target: (running peers that have met it, running peers that have it).
+    /// For each progress target: the numbers of running peers that have met it, and that have reported it.
     pub targets: BTreeMap<String, (u64, u64)>,
     /// The number of peers that have reported `END`.
     pub done: u32,
@@ -76,7 +76,7 @@ pub struct Launcher<'a> {
 }
 
 impl<'a> Launcher<'a> {
-    /// Prepares the peers, given each one's message count in `messages`. Output goes to `logs/peer-N.log`.
+    /// Prepares the peers. `messages` is how many messages each one originates. Output goes to `logs/peer-N.log`.
     ///
     /// # Errors
     /// When no port can be opened.

@@ -24,14 +24,14 @@ use crate::registry::{INTERPRETER_PARAMETER, PROGRAM_PARAMETER};
 pub(crate) enum Task {
     /// Run shards of the JSON-encoded `job`. Later messages carry the shard numbers. `threads` defaults to all cores.
     Shards { job: String, threads: Option<u32>, bundle: Bundle, remote_python: Option<String> },
-    /// Run real peers.
+    /// Run real peer processes for the coordinator.
     Peers { bundle: Bundle, python: Option<Interpreter>, remote_python: Option<String> },
 }
 
-/// An agent's messages about its current shard.
+/// An agent's report to the coordinator about the shard that it is running.
 #[derive(Serialize, Deserialize)]
 pub(super) enum Report {
-    /// The number of runs so far.
+    /// The number of runs completed so far.
     Progress(u64),
     Done(Result<Payload, String>),
 }

@@ -43,7 +43,7 @@ pub struct Array {
 /// Why [`Array::follow`] returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Followed {
-    /// No shard is missing.
+    /// All required shard results have arrived.
     Complete,
     /// All tasks have ended, but some results are missing.
     Ended,
@@ -174,7 +174,7 @@ impl Array {
             .map_or(true, |mut entries| entries.any(|it| it.map_or(true, is_result)))
     }
 
-    /// The last lines that a shard's task printed.
+    /// Returns the tail of a shard's log.
     #[must_use]
     pub fn log(&self, number: u32) -> String {
         let log = fs::read(self.shard_file(number, "log")).unwrap_or_default();

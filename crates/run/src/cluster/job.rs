@@ -57,7 +57,7 @@ pub struct Job {
     pub(super) shards: u32,
 }
 
-/// This machine's interpreter, if the experiment is in Python.
+/// Returns this machine's Python interpreter, if the experiment's protocol is written in Python.
 pub(crate) fn interpreter_of(experiment: &Experiment) -> Option<Interpreter> {
     experiment.program().filter(|program| program.kind == ProgramKind::Python).and_then(|_| Interpreter::current())
 }
@@ -142,7 +142,7 @@ impl Job {
         (self.seeds.end() - self.seeds.start()).saturating_add(1).saturating_mul(points)
     }
 
-    /// The wall time after which each shard of a search ends.
+    /// The wall-clock time limit of each shard of a search.
     #[must_use]
     pub fn time_budget(&self) -> Option<Duration> {
         if let Work::Explore { time_budget, .. } = self.work { time_budget } else { None }

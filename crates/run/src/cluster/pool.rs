@@ -30,8 +30,8 @@ pub enum JobEvent<'a> {
 }
 
 impl Workbench {
-    /// Runs the missing shards with one agent per host, until all are complete or `cancel` is set. Waits for the agents
-    /// to exit. See [`Workbench::merge`] for `copy`.
+    /// Runs the shards that have no result yet, with one agent per host, until all are complete or `cancel` is set.
+    /// Waits for the agents to exit. See [`Workbench::merge`] for `copy`.
     ///
     /// # Errors
     /// When an agent cannot be started, a shard cannot run, or all hosts are lost.

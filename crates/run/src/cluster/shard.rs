@@ -165,8 +165,8 @@ impl Results {
         (1..).zip(needed).filter(|(_, shard)| shard.is_none()).map(|(number, _)| number).collect()
     }
 
-    /// The number of completed runs, given the progress of each unfinished shard. With a time budget, finished shards
-    /// are not counted.
+    /// Returns the number of completed runs. `running` gives the count for each unfinished shard. With a time budget,
+    /// finished shards are not counted.
     pub(super) fn progress(&self, running: impl Fn(u32) -> u64) -> u64 {
         let (missing, shards) = (self.missing(), u128::from(self.job.shards));
         let finished = u128::from(self.job.runs()) * (shards - missing.len() as u128) / shards;

@@ -11,7 +11,7 @@ use serde::Deserialize;
 use super::*;
 use crate::{PeerCommand, Registry};
 
-/// Every peer greets all others. The configuration selects the bug to inject.
+/// A test protocol in which every peer greets all others. The configuration selects the bug to inject.
 struct Greeter(u32);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -26,7 +26,7 @@ pub struct Checked<'a> {
     pub exactly_from: Option<u64>,
 }
 
-/// Appends the generic properties to a protocol's own. If names collide, the protocol's property wins.
+/// Appends the built-in properties to a protocol's own. If names collide, the protocol's property wins.
 pub(crate) fn all<P: Simulate>(mut all: Vec<Property<P>>) -> Vec<Property<P>> {
     let general = general().into_iter().filter(|one| all.iter().all(|own: &Property<P>| own.name != one.name));
     let general: Vec<Property<P>> = general.collect();

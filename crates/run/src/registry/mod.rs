@@ -64,7 +64,7 @@ impl Registry {
         self
     }
 
-    /// Like [`Registry::protocol`], for a state that is not `Clone` or not `Serialize`. It is shown through its
+    /// Like [`Registry::protocol`], for a peer state that is not `Clone` or not `Serialize`. It is shown through its
     /// [view](rumormill_core::Launch::debug_view). Rewinding and branching run the simulation again from its start.
     #[must_use]
     pub fn opaque_protocol<P: Simulate>(mut self, name: &'static str) -> Self {

@@ -29,7 +29,7 @@ const STATE_BYTES: usize = 1_000;
 
 struct External {
     program: Program,
-    /// `None` for a program with its own sockets.
+    /// The lock-step host, or `None` for a program that manages its own sockets.
     host: Option<Arc<Host>>,
 }
 

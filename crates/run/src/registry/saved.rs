@@ -79,7 +79,7 @@ impl Workbench {
         Ok((experiment.protocol.clone(), self.registry.protocol_of(experiment)?))
     }
 
-    /// Runs the Cargo test that saved the counterexample as a lock-step child, which then serves the protocol.
+    /// Reruns the Cargo test that saved the counterexample. The test then serves its protocol as a lock-step child.
     fn serve_from_test(&self, case: &Case, test: &CargoTest, file: &Path) -> Result<Named, Problem> {
         let (command, package) = (test.command(case).map_err(Problem::new)?, &test.package);
         let here = std::env::current_dir().unwrap_or_default();
@@ -119,7 +119,7 @@ impl Workbench {
                 return found;
             }
         }
-        // A named protocol was already compared with the linked ones. Without a property, too many of those would fit.
+        // If the file names a protocol, the linked-in ones were checked above. With no property, too many would match.
         let linked = self.linked().filter(|_| case.protocol.is_none() && case.property().is_some());
         let may_be_program = case.protocol.as_ref().is_none_or(|name| name.contains("::"));
         let programs = programs.filter(|_| may_be_program).filter_map(|it| self.protocol_with_name(it).ok());

@@ -1,4 +1,4 @@
-//! A replayable run with checkpoints of its past.
+//! A replayable run with periodic checkpoints.
 
 use std::any::Any;
 use std::marker::PhantomData;
@@ -18,8 +18,8 @@ const CHECKPOINTS_MAX: usize = 64;
 /// The limit on the estimated size of a run's checkpoints. Actual use is usually lower, as states may share `Arc`s.
 const BYTES_MAX: u64 = 256 << 20;
 
-/// The initial number of activations between checkpoints. When either limit above is reached, every other checkpoint is
-/// dropped and the interval doubles.
+/// The initial number of activations between checkpoints. At `CHECKPOINTS_MAX` or `BYTES_MAX`, every other checkpoint
+/// is dropped and the interval doubles.
 const INITIAL_INTERVAL: u64 = 2_048;
 
 /// The number of peers whose encoded states are sampled to estimate a checkpoint's size.
@@ -31,7 +31,7 @@ pub struct Rewinder<P: Simulate> {
     protocol: PhantomData<fn() -> P>,
 }
 
-/// A replayable run of any protocol.
+/// A type-erased replay of a run.
 type Run = Retrace<dyn Any>;
 
 /// The checkpoints of a run. Not generic, so that it is compiled once.
@@ -263,7 +263,7 @@ impl Rewind for Cache {
     fn fault_time(&mut self, at: At, latest: Instant) -> Result<Instant, RewindError> {
         let (mut run, found) = self.seek(0, at, latest)?;
         if let Some(found) = found {
-            // The fault must follow all other events with the same timestamp.
+            // An injected fault must come after all other events with the same timestamp.
             run.run_until(found.event.time);
         }
         Ok(run.next_fault_at())

@@ -50,7 +50,7 @@ pub enum RewindError {
         /// The requested event.
         event: EventId,
     },
-    /// The protocol's program did not start again.
+    /// The protocol's external program could not be restarted.
     #[error("the run cannot be repeated; if its program has changed, start a new run")]
     Restart,
 }

@@ -28,7 +28,7 @@ pub(crate) fn rerunning<P: Simulate>(
     Ok(Box::new(cache))
 }
 
-/// A rendered state that is saved in place of a clone. It implements `Protocol` only to fit into a `Dynamic`.
+/// A display tree of a peer's state, saved in place of a clone. It implements `Protocol` only to fit into a `Dynamic`.
 struct Viewed(Option<Tree>);
 
 impl Protocol for Viewed {

@@ -12,7 +12,7 @@ pub struct Seen {
     peer: u32,
     /// Virtual time in seconds.
     t: f64,
-    /// The id of the event that this view follows, in decimal.
+    /// The id of the event after which this view was taken, as a decimal string.
     event: Option<String>,
     up: bool,
     status: &'static str,

@@ -14,7 +14,7 @@ use serde_json::json;
 use super::*;
 use rumormill_sim::tree::tree;
 
-/// A flood with message loss, a partition, and crashes followed by restarts.
+/// Returns the setup of a flood protocol run with message loss, a partition, and crashes followed by restarts.
 fn flood(peers: u32, messages: u64, seed: u64) -> (Parameters, Settings) {
     let values = [
         ("peers", Value::Count(peers.into())),

@@ -3,7 +3,7 @@
 use super::pool::{ChunkAt, List, Place, Pool};
 use super::{BUCKET_BITS, Entry};
 
-/// The number of key bits for an entry's position in the bucket. Larger buckets use `fill_wide`.
+/// The number of sort key bits that hold an entry's position in its bucket. Larger buckets use `fill_wide`.
 const PLACE_BITS: u32 = 24;
 const SOURCE_BITS: u32 = 24;
 const PLACE_MASK: u64 = (1 << PLACE_BITS) - 1;
@@ -12,9 +12,9 @@ const SLOT_BITS: u32 = 5;
 /// The sort order of the open bucket. The entries stay in the pool until they are taken.
 #[derive(Clone, Default)]
 pub(super) struct Sorted {
-    /// (time within the bucket, source, position), ascending.
+    /// The sort keys in ascending order. Each packs (time within the bucket, source, position).
     keys: Vec<u64>,
-    /// The positions, if they do not fit in the keys.
+    /// The entries' positions, if the bucket is too large for them to fit in the sort keys.
     wide: Vec<u32>,
     chunks: Vec<ChunkAt>,
     next: usize,
@@ -90,7 +90,7 @@ impl Sorted {
         (self.next..self.keys.len()).filter_map(|index| self.at(index))
     }
 
-    /// Returns the chunks to the pool.
+    /// Releases the open bucket's chunks back to the pool.
     pub(super) fn release<E>(&mut self, pool: &mut Pool<E>) {
         self.chunks.drain(..).rev().for_each(|chunk| pool.free(chunk.id));
     }

@@ -21,7 +21,7 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
         }
     }
 
-    /// From now on, builds only the trace events that a property reads.
+    /// Switches the recorders to building only the trace events that a property reads.
     pub(crate) fn build_checked_events_only(&mut self) {
         let kinds = self.shards[0].monitor.as_ref().map_or(Kinds::NONE, |monitor| monitor.kinds());
         self.shards.iter_mut().for_each(|shard| shard.recorder.build_only(kinds));

@@ -22,7 +22,7 @@ struct Side<E> {
     records: Vec<Mutex<Vec<TraceEvent>>>,
 }
 
-/// Another thread of the run panicked.
+/// The error for a barrier that is broken because another thread of the run panicked.
 #[derive(Debug)]
 pub(super) struct Broken;
 
@@ -36,7 +36,7 @@ impl<E> Exchange<E> {
         Self { shards, sides: [side(), side()], barrier: Barrier::new(shards) }
     }
 
-    /// Posts a shard's output for a window. The vectors in `outgoing` are swapped for empty ones.
+    /// Publishes a shard's status and events for a window. The vectors in `outgoing` are swapped for empty ones.
     pub(super) fn post(
         &self,
         window: usize,
@@ -58,7 +58,7 @@ impl<E> Exchange<E> {
         *lock(&self.sides[window % 2].statuses[shard]) = shard_status;
     }
 
-    /// Waits until every shard has posted.
+    /// Waits at the barrier until every shard has published its output for the window.
     pub(super) fn wait_for_all(&self) -> Result<(), Broken> {
         self.barrier.wait()
     }
@@ -144,7 +144,7 @@ impl Barrier {
         if self.round.load(Ordering::Acquire) == round { Err(Broken) } else { Ok(()) }
     }
 
-    /// Wakes all sleeping threads. They check the round under the lock, so taking it here prevents lost wakeups.
+    /// Wakes all sleeping threads. They check the barrier's round under the lock, so locking prevents lost wakeups.
     fn wake_all(&self) {
         if *lock(&self.sleepers) > 0 {
             self.wake.notify_all();

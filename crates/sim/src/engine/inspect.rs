@@ -109,7 +109,7 @@ fn disk<P: Simulable, F: Layout<P>>(shard: &Shard<P, F>, index: usize, limit: us
     };
     DiskView {
         bytes: durable.iter().map(|(key, value)| (key.len() + value.len()) as u64).sum(),
-        // List pending writes first, so that truncation drops durable entries instead.
+        // List pending writes first, so that they are kept if the list is truncated.
         entries: Listed::of(in_flight.flatten().chain(durable.iter().map(entry)), limit),
     }
 }

@@ -30,9 +30,9 @@ pub(crate) struct Scheduler {
 /// The next step of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
-    /// Process the buckets before `end`, up to `time_max`.
+    /// Process the calendar buckets before `end`, but no event after `time_max`.
     Window { end: u64, time_max: u64 },
-    /// Like `Window`, then pause: the rest of the window is after the requested time.
+    /// Like `Window`, but then pause, because the rest of the window lies beyond the requested time.
     Part { end: u64, time_max: u64 },
     /// Pause: the next event is after the requested time.
     Pause,

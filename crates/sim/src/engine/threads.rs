@@ -75,7 +75,7 @@ fn run_shard<P: Simulable, F: Layout<P>>(
             exchange.update_status(window, index, shard.shard_status());
             let Ok(()) = exchange.wait_for_all() else { break };
         }
-        // Exit here rather than below, so that the messages of a partial window are exchanged first.
+        // Exit only at this point, so that the messages of a partial window are exchanged first.
         if is_last_window {
             break;
         }

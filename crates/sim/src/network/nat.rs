@@ -12,19 +12,19 @@ use rumormill_core::time::nanos;
 use crate::faults::ScheduledFault;
 use crate::peers::Sparse;
 
-/// Flag bits in an entry's key, above the 24-bit peer number. They also tell NAT entries from link queues in snapshots.
+/// Flag bits in a NAT table key, above the 24-bit peer number. In snapshots they distinguish it from link queue keys.
 const SENT: u64 = 1 << 31;
 const RECEIVED: u64 = 1 << 30;
 
 /// The wildcard destination.
 const ANY: u32 = 0;
 
-/// The NATs of all peers, and the mappings of one shard's peers.
+/// The NAT configuration of all peers, and the NAT mappings of this shard's peers.
 #[derive(Clone, Default)]
 pub(crate) struct Nats {
     /// The NAT faults in effect. The last one that names a peer applies to it.
     pub(super) faults: Vec<Arc<ScheduledFault>>,
-    /// When each entry expires.
+    /// The expiry time of each NAT table entry.
     pub(super) entries: Sparse<u64>,
 }
 

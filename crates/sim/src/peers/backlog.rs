@@ -48,7 +48,7 @@ impl<E> Backlog<E> {
         !self.paused && self.by == 0 && self.waiting.is_empty()
     }
 
-    /// Takes the queued input after a crash. A crash ends a pause, but a slow machine stays slow.
+    /// Takes the queued input after a crash. A crash clears a pause fault, but not a slowdown.
     pub(crate) fn crash(&mut self) -> VecDeque<E> {
         (self.paused, self.waking, self.messages) = (false, false, 0);
         std::mem::take(&mut self.waiting)

@@ -18,7 +18,7 @@ pub(crate) type Behind = VecDeque<(u64, Vec<Write>)>;
 #[derive(Clone)]
 pub(crate) struct Disk<W> {
     durable: BTreeMap<Vec<u8>, Vec<u8>>,
-    /// Awaited writes and the effects queued behind them, in order.
+    /// Writes that block later effects until they are durable, and the effects queued behind them, in order.
     outbox: VecDeque<Held<W>>,
     /// Write-behind batches, which block no effects. They are newer than all writes in the outbox.
     pub(crate) behind: Behind,
@@ -28,7 +28,7 @@ pub(crate) struct Disk<W> {
 /// The state needed to simulate disk faults.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(crate) struct FaultState {
-    /// The contents that a rollback restores.
+    /// The saved copy of the disk's contents that a rollback fault restores.
     copy: BTreeMap<Vec<u8>, Vec<u8>>,
     /// The undo log: the values that each recent commit replaced, oldest commit first.
     undo: VecDeque<Vec<Write>>,
@@ -43,7 +43,7 @@ pub(crate) enum Held<W> {
     /// The writes of one activation.
     Writes {
         durable_at: u64,
-        /// In the order in which they were issued.
+        /// The writes, in the order in which they were issued.
         writes: Vec<Write>,
     },
     /// An effect that is released once all earlier writes are durable.
@@ -239,7 +239,7 @@ mod tests {
             assert!(disk.is_idle());
             kept_some += u32::from(kept > 0);
         }
-        // Half of the crashes keep one of the nine prefixes, eight of which are not empty.
+        // Half of the crashes keep a random prefix of the pending writes. Eight of the nine prefixes are non-empty.
         assert!((180..270).contains(&kept_some), "{kept_some}");
     }
 

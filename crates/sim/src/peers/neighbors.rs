@@ -9,20 +9,20 @@ use super::PeerMeta;
 /// The neighbors of the peers of a shard.
 #[derive(Clone)]
 pub(crate) enum Neighbors {
-    /// Concatenated lists, which branches of a run share. Each peer's [`PeerMeta`] has the position of its list.
+    /// All neighbor lists, concatenated and shared between branches. A peer's [`PeerMeta`] locates its list.
     Rows(Arc<Vec<PeerId>>),
     /// A complete graph, stored as one shared list of all peers except the one that was last activated.
     Complete {
         /// The first peer of the shard.
         first: u32,
-        /// The peer that is currently omitted.
+        /// The peer that is currently omitted from `ids`.
         without: u32,
         /// All other peers in ascending order.
         ids: Vec<PeerId>,
     },
 }
 
-/// A complete graph uses the shared list only above this number of peers.
+/// Above this number of peers, a complete graph is stored as one shared list instead of one list per peer.
 const ROWS_MAX: u32 = 1_024;
 
 impl Neighbors {
@@ -57,7 +57,7 @@ impl Neighbors {
         Self::Rows(Arc::new(ids))
     }
 
-    /// Prefetches a peer's list by reading both of its ends.
+    /// Prefetches a peer's neighbor list by reading its first and last element.
     #[inline]
     pub(crate) fn touch(&self, meta: PeerMeta) -> u32 {
         let Self::Rows(ids) = self else { return 0 };

@@ -1,4 +1,4 @@
-//! The targets that peers report, and which peers meet them.
+//! Tracks the progress targets that peers report, and which peers meet them.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -24,7 +24,7 @@ struct Target {
     reported: u32,
 }
 
-/// One peer's status for one target.
+/// One peer's status for one progress target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum TargetState {
     /// Never reported.
@@ -84,7 +84,7 @@ impl Targets {
         before
     }
 
-    /// Invalidates the reports of a peer that has crashed.
+    /// Marks the target reports of a crashed peer as stale.
     pub(crate) fn forget(&mut self, index: usize) {
         for target in &mut self.all {
             let target_state = &mut target.target_states[index];

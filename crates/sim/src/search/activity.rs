@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 /// The maximum number of distinct operation kinds. Further kinds count as `other`.
 const KINDS_MAX: usize = 16;
 
-/// The activity of the passing seeds, excluding their branches.
+/// What the passing runs of a search exercised, excluding runs that branched from them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Activity {
@@ -33,13 +33,13 @@ pub struct Activity {
 pub struct Handlers {
     /// Calls to `on_start`, including restarts.
     pub start: u64,
-    /// `on_message`.
+    /// Calls to `on_message`.
     pub message: u64,
-    /// `on_timer`.
+    /// Calls to `on_timer`.
     pub timer: u64,
-    /// `on_request`.
+    /// Calls to `on_request`.
     pub request: u64,
-    /// `on_stop`.
+    /// Calls to `on_stop`.
     pub stop: u64,
 }
 

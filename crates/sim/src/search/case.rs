@@ -68,7 +68,7 @@ impl Case {
         case.to_json()
     }
 
-    /// Returns the text of the file.
+    /// Serializes the counterexample as JSON.
     #[must_use]
     pub fn to_json(&self) -> String {
         // Put each fault on its own line. The pattern cannot match inside a string, where quotes are escaped.
@@ -79,7 +79,7 @@ impl Case {
         Self::parse(&fs::read_to_string(file).map_err(|error| error.to_string())?)
     }
 
-    /// Parses the text of a file.
+    /// Parses a counterexample from JSON.
     ///
     /// # Errors
     /// When it is not a counterexample, or has a newer format.
@@ -114,7 +114,7 @@ impl Case {
         self.property.as_deref().filter(|name| !GUARDS.contains(name))
     }
 
-    /// Whether the file names the subject's Rust type.
+    /// Whether this counterexample was saved for the same Rust protocol type as `subject`.
     #[must_use]
     pub fn names_type_of(&self, subject: &Subject) -> bool {
         self.protocol.as_deref() == Some(subject.type_name)
@@ -157,7 +157,7 @@ impl Case {
         })
     }
 
-    /// Saves the case with the current test's name, by default in Cargo's target folder. Returns a user-facing message.
+    /// Saves the counterexample and the current test's name, by default under `target`. Returns a user-facing message.
     pub(super) fn save(self, folder: Option<&Path>, subject: &Subject) -> String {
         let Some(place) = folder.map(PathBuf::from).or_else(CargoTest::scratch_folder) else { return String::new() };
         let name = subject.type_name.split('<').next().and_then(|path| path.rsplit("::").next()).unwrap_or_default();

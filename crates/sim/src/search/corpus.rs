@@ -12,19 +12,19 @@ use rumormill_core::Rng;
 use crate::peers::Sparse;
 use crate::shard::coverage::Hit;
 
-/// The maximum number of values kept for each coverage item.
+/// The maximum number of distinct values kept for each coverage item.
 const CELLS_MAX: usize = 1 << 18;
 
-/// The maximum number of paths kept for one value.
+/// The maximum number of paths kept for one coverage value.
 const PATHS_MAX: usize = 16;
 
-/// The maximum sample size when choosing a rare value.
+/// The maximum number of coverage values that are sampled when choosing a rare one.
 const CANDIDATES_MAX: u64 = 12;
 
-/// When values are ranked by rarity, each time that a value was chosen as a branch point counts as this many runs.
+/// When ranking coverage values by rarity, each past use of a value as a branch point counts as this many runs.
 const CHOICE_WEIGHT: u64 = 16;
 
-/// A way to reproduce a run: its seed, and the points at which its director was reseeded.
+/// A recipe for reproducing a run: its seed, and the points at which its fault generator (the director) was reseeded.
 #[derive(Clone)]
 pub(super) struct Path {
     pub(super) seed: u64,
@@ -37,16 +37,16 @@ pub(super) struct Path {
 pub(super) struct Reseeding {
     pub(super) time: u64,
     pub(super) seed: u64,
-    /// The peer that was activated last.
+    /// The peer that was activated just before the reseeding. The first new faults favor it.
     pub(super) focus: Option<u32>,
 }
 
 struct Cell {
-    /// The number of runs that reached the value.
+    /// The number of runs that reached this coverage value.
     runs: u64,
-    /// The number of times that the value was chosen as a branch point.
+    /// The number of times that this coverage value was chosen as a branch point.
     chosen: u64,
-    /// Paths that reach the value before the nemesis stops injecting faults. Each is from a different seed.
+    /// Paths that reach this coverage value while the nemesis is still active. Each is from a different seed.
     paths: Vec<(Arc<Path>, Hit)>,
 }
 
@@ -83,7 +83,7 @@ pub(super) struct Corpus {
 }
 
 impl Corpus {
-    /// Adds a run's coverage. Hits within `window` become branch points.
+    /// Adds a run's coverage. Hits whose time is within `window` become candidate branch points.
     pub(super) fn add(&mut self, path: &Arc<Path>, hits: &[Hit], window: &Range<u64>, rng: &mut Rng) {
         let items = self.sizes.entry(path.peers).or_default();
         for hit in hits {
@@ -105,10 +105,10 @@ impl Corpus {
         }
     }
 
-    /// Chooses a branch point for this cluster size: picks a random item, samples its values and takes the rarest.
+    /// Chooses a branch point for this cluster size: the rarest in a sample of one random coverage item's values.
     pub(super) fn choose(&mut self, peers: u32, rng: &mut Rng) -> Option<(Arc<Path>, Hit)> {
         let items = self.sizes.get_mut(&peers)?;
-        // Weight items by their number of values. Message orders (item 0) matter less than the protocol's states.
+        // Weight each coverage item by its number of distinct values, capped lower for message orderings (item 0).
         let weight = |position: usize, item: &Item| (item.cells.len() as u64).min(if position == 0 { 1 } else { 32 });
         let mut draw = rng.below((0..).zip(&*items).map(|(position, item)| weight(position, item)).sum::<u64>().max(1));
         let mut items = (0..).zip(items);
@@ -126,7 +126,7 @@ impl Corpus {
         self.sizes.iter().map(|(&peers, items)| (peers, items.iter().map(Item::covered).collect())).collect()
     }
 
-    /// Adds the coverage of another search, without its paths.
+    /// Merges the coverage counts of another search. Its branch points are not imported.
     pub(super) fn absorb(&mut self, covered: Covered) {
         for (peers, theirs) in covered {
             let items = self.sizes.entry(peers).or_default();
@@ -139,7 +139,7 @@ impl Corpus {
         }
     }
 
-    /// The number of distinct values of an item.
+    /// The number of distinct values seen for a coverage item.
     pub(super) fn values(&self, item: usize) -> u64 {
         self.item(item).flat_map(|item| item.index.keys()).collect::<BTreeSet<_>>().len() as u64
     }

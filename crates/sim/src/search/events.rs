@@ -1,4 +1,4 @@
-//! Lists the events of a run with whole messages, which a trace truncates.
+//! Lists a run's events with the full text of each message, which a recorded trace truncates.
 
 use std::collections::BTreeMap;
 use std::sync::mpsc::{Sender, channel};
@@ -25,7 +25,7 @@ impl Observer<Dynamic> for Texts {
 }
 
 impl Subject {
-    /// Runs the settings and passes every event to `sink`. The text of a send or a delivery is its whole message.
+    /// Simulates a run and passes every event to `sink`. Send and delivery events carry the untruncated message text.
     ///
     /// # Errors
     /// When the settings are invalid, or the protocol panics outside of its handlers.

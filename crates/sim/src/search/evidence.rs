@@ -29,7 +29,7 @@ impl fmt::Display for Inconclusive {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Witnessed(BTreeMap<String, Best>);
 
-/// An owned [`Evidence`], ordered from weakest to strongest.
+/// An owned [`Evidence`]. The variants are ordered from weakest to strongest.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 enum Best {
     Absent,
@@ -116,7 +116,7 @@ pub(super) fn find_gap(search: &Search<'_>, summary: &Summary, witnessed: &Witne
             "no run gave {names} anything to check. Add the faults or requests that they are about, or other properties"
         )
     });
-    // If operations are missing or the runs were idle, report only that gap, so that allowing it is sufficient.
+    // Missing operations or idle runs explain the lack of evidence, so report only that gap. Allowing it then suffices.
     let unchecked = unchecked.filter(|_| operations.is_none() && idle.is_none()).map(|text| (Gap::NoEvidence, text));
     let mut gaps = [operations, idle.map(|text| (Gap::Idle, text)), unchecked].into_iter().flatten();
     gaps.find(|(gap, _)| !search.allowed.contains(gap)).map(|(gap, text)| {

@@ -37,7 +37,7 @@ const STEPS_MAX: usize = 40;
 /// The maximum number of peers whose final states are shown.
 const PEERS_MAX: usize = 7;
 
-/// Only runs of up to this many activations are reduced.
+/// Only runs of up to this many activations are reduced to their necessary steps.
 const REDUCED_MAX: u64 = 50_000;
 
 /// The maximum number of consecutive steps that are described and ranked.
@@ -96,7 +96,7 @@ fn with_explainer<T>(
     })
 }
 
-/// Explains one failing run. The plan is concrete and sorted by time, so its indices match the simulator's timeline.
+/// Explains one failing run. Its plan is concrete and sorted by time, so plan and timeline indices are the same.
 struct Explainer<'a> {
     subject: &'a Subject,
     settings: &'a Settings,
@@ -122,12 +122,12 @@ impl Explainer<'_> {
     fn explain(&self) -> Result<(Explanation, Recorded), String> {
         let (report, violation) = (&self.report, self.report.violations.first());
         let is_at_end = violation.map_or(report.outcome == Outcome::TimeLimit, |violation| violation.event.is_none());
-        // A run that fails at its end usually went wrong early, and then idled until its time limit.
+        // A run that fails an end-of-run check usually went wrong early, and then idled until its time limit.
         let first =
             if is_at_end { 0 } else { ((report.events + report.faults) as usize).saturating_sub(DESCRIBED_MAX) };
         let whole = self.record(self.settings, first..first + DESCRIBED_MAX, self.end(), true)?;
         let text = failure_text(report);
-        // Do not reduce a hang, because every replay would wait for the timeout.
+        // Do not reduce a run whose program hung, because every replay would wait for the timeout.
         let needed = match violation.is_some()
             && !text.contains(HUNG)
             && report.events.max(report.messages.sent) <= REDUCED_MAX
@@ -225,7 +225,7 @@ impl Explainer<'_> {
         Some(&self.settings.plan.faults.get(index)?.fault)
     }
 
-    /// Simulates the run normally, and records the steps in `window` up to the time `until`.
+    /// Simulates the run normally up to the time `until`, and records the steps whose indices are in `window`.
     fn record(
         &self,
         settings: &Settings,

@@ -20,12 +20,12 @@ pub(super) enum ActiveFault {
     Hold(String),
 }
 
-/// Returns whether a plan entry is workload rather than an adversarial fault.
+/// Returns whether a plan entry is part of the workload rather than an adversarial fault.
 pub(super) fn is_input(fault: &Fault) -> bool {
     matches!(fault, Fault::Request { .. } | Fault::Join { .. } | Fault::Set { .. } | Fault::Wait)
 }
 
-/// Returns whether a fault only ends other faults.
+/// Returns whether a plan entry is a recovery, such as a heal or a restart, which only undoes earlier faults.
 pub(super) fn is_recovery(fault: &Fault) -> bool {
     match fault {
         Fault::Heal | Fault::Restart { .. } | Fault::Resume { .. } | Fault::Link { conditions: None, .. } => true,

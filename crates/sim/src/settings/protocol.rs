@@ -15,7 +15,7 @@ impl Settings {
         self.validate_with(Validators {
             is_request: &|text| P::request(text).is_some(),
             check_parameters: &|parameters| P::config(parameters).map(drop),
-            // If the parameters yield no configuration, skip this check. An error then surfaces at the first call.
+            // If the parameters are invalid, skip this check. The error then surfaces at the first client call.
             operation: &|| P::config(&self.parameters).ok().map(|config| P::operation(&config, &mut Rng::new(1), 1)),
         })
     }
@@ -42,7 +42,7 @@ impl Settings {
 pub(crate) struct Validators<'a> {
     pub(crate) is_request: &'a dyn Fn(&str) -> bool,
     pub(crate) check_parameters: &'a dyn Fn(&Parameters) -> Result<(), ParameterError>,
-    /// Draws an operation. Returns `None` if no configuration is available.
+    /// Generates a sample client operation. Returns `None` if no configuration is available.
     pub(crate) operation: &'a dyn Fn() -> Option<Option<String>>,
 }
 

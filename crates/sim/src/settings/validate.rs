@@ -157,7 +157,7 @@ impl Settings {
         }
     }
 
-    /// Rejects a time limit that expires before the nemesis has settled, which would fail even a correct protocol.
+    /// Rejects a time limit that ends before the nemesis's settling period does, as even a correct protocol would fail.
     fn fits_time_limit(&self, field: &str, Timed { at, fault }: &Timed) -> Result<(), SettingsError> {
         let end = match fault {
             Fault::Nemesis(nemesis) => *at + nemesis.duration + nemesis.settle,

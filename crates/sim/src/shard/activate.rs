@@ -23,7 +23,7 @@ pub(crate) struct Trigger<C> {
 }
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
-    /// Calls a handler on a live peer. `content` is hashed into the digest, and `input` labels the step for coverage.
+    /// Calls a handler on a live peer. `content` is hashed into the digest, and `input` names the input for coverage.
     #[inline]
     pub(super) fn activate(
         &mut self,
@@ -187,7 +187,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         self.activate(trigger, Entry::Request, (0, "request"), |state, cx| state.on_request(cx, request));
     }
 
-    /// Packs the peer number and its activation count, for the digest.
+    /// Packs the peer number and its activation count into one word, for hashing into the digest.
     pub(super) fn place(&self, index: usize) -> u64 {
         u64::from(self.first + index as u32) << 32 | u64::from(self.cells[index].meta.activations)
     }

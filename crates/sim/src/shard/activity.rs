@@ -22,7 +22,7 @@ const KIND_CHARS_MAX: usize = 40;
 pub(crate) struct ActivityRecorder {
     handlers: Handlers,
     calls: Table,
-    /// The operations that peers began themselves.
+    /// The operations that peers initiated themselves, as opposed to client calls.
     begun: Table,
 }
 
@@ -48,7 +48,7 @@ impl Table {
 }
 
 impl ActivityRecorder {
-    /// Counts a handler call, identified by its digest `entry` and `content`.
+    /// Counts a handler call. The digest's `entry` and `content` values identify the handler.
     #[inline]
     pub(super) fn activated(&mut self, entry: Entry, content: u64) {
         let Handlers { start, message, timer, request, stop } = &mut self.handlers;
@@ -86,10 +86,10 @@ impl ActivityRecorder {
 }
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
-    /// Returns the activity of a run that has ended at `end`.
+    /// Takes the activity statistics of a run that ended at time `end`.
     pub(crate) fn take_activity(&mut self, end: Duration) -> Activity {
         let ActivityRecorder { handlers, calls, begun } = *self.activity.take().unwrap_or_default();
-        // Prefer client calls if there are any, because peer operations are then only steps of those calls.
+        // Prefer client calls if there are any, because peer-initiated operations are then only parts of those calls.
         let table = if calls.activity.operations.is_empty() { begun } else { calls };
         let mut activity = Activity { virtual_time: end, handlers, ..table.activity };
         for (scheduled, _) in self.timeline.iter().zip(&self.happened).filter(|(_, happened)| **happened) {

@@ -22,7 +22,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         P::takes_announcements(&self.config) && self.observer.is_none()
     }
 
-    /// Announces the next messages and timers. Returns the number of events covered, at least 1.
+    /// Sends the next messages and timers to the protocol in advance. Returns how many events that covers (at least 1).
     pub(super) fn announce(&mut self, time_max: u64) -> usize {
         // Do not batch, because the director may inject a fault after any activation.
         if self.director.is_some() {
@@ -50,7 +50,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         count.max(1)
     }
 
-    /// Announces the initial `on_start` for a batch of peers with empty disks.
+    /// Sends the first `on_start` calls to the protocol in advance, for a batch of peers with empty disks.
     pub(super) fn announce_starts(&mut self, time: u64, first: usize) {
         for index in (first..self.cells.len()).take(BATCH) {
             let meta = self.cells[index].meta;

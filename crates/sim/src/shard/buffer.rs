@@ -30,12 +30,12 @@ pub(crate) enum Effect<P: Protocol> {
         current: u64,
         goal: u64,
     },
-    /// A write, and whether later effects wait for it.
+    /// A disk write, and whether later effects must wait until it is durable.
     Persist(Box<Write>, bool),
     Done,
     /// An observation for the trace. Only [`Kind::Crashed`] also has an effect: it halts the peer.
     Observe(Box<Observed>),
-    /// An unrecorded observation, which still consumes an event id.
+    /// An observation that is not recorded, but still consumes an event id.
     Skipped(Kind),
 }
 
@@ -45,7 +45,7 @@ pub(crate) struct Observed {
     pub(crate) kind: Kind,
     pub(crate) name: String,
     pub(crate) text: String,
-    /// The measured value, or the number of related peers.
+    /// The value of a measurement, or the number of peers in a `Related` event.
     pub(crate) value: u64,
     /// A community that the peer joined.
     pub(crate) community: &'static str,

@@ -30,7 +30,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
     }
 
-    /// Crashes a peer that leaves, and schedules its next churn event.
+    /// Crashes a peer that leaves through churn, and schedules its next churn event.
     pub(super) fn leave(&mut self, time: u64, index: usize) {
         let number = self.first + index as u32;
         let was_up = self.cells[index].meta.is(UP);
@@ -68,7 +68,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
     }
 
-    /// Samples an exponential duration by inversion. `which` is 0 for a session and 1 for an absence.
+    /// Samples an exponential duration by inverse transform. `which` is 0 for an uptime and 1 for a downtime.
     fn exponential(&self, mean: Duration, number: u32, which: u64) -> u64 {
         let meta = self.cells[(number - self.first) as usize].meta;
         let incarnation = u64::from(number) << 32 | u64::from(meta.activations);

@@ -1,4 +1,4 @@
-//! Records what one run covers: assertions, abstract states, and the orders of messages at a peer.
+//! Records the coverage of one run: assertions, abstract states, and message orderings at each peer.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ const HITS_MAX: usize = 1 << 16;
 /// The first time that a run reached a given value of a coverage item.
 #[derive(Clone, Copy)]
 pub(crate) struct Hit {
-    /// The item's 1-based position in the protocol's coverage list, or 0 for message orders.
+    /// The coverage item's 1-based position in the protocol's list, or 0 for message orderings.
     pub(crate) item: usize,
     /// A hash of the item and its value.
     pub(crate) key: u64,
@@ -45,7 +45,7 @@ impl<P: Protocol> CoverageRecorder<P> {
         Self { items, last: vec![(0, 0); peers as usize], seen: Sparse::default(), hits: Vec::new() }
     }
 
-    /// Returns a recorder for a branch, with no hits yet.
+    /// Returns a coverage recorder for a branch of this run, with no hits recorded yet.
     pub(crate) fn fork(&self) -> Self {
         Self { last: self.last.clone(), ..Self::new(Arc::clone(&self.items), 0) }
     }

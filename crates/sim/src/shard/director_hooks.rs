@@ -52,7 +52,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
     }
 
-    /// Signals the current activation's writes, state changes and reached points to the director.
+    /// Reports the current activation's disk writes, state changes and trigger points to the director.
     pub(super) fn signal_activation(&mut self, time: u64, peer: u32, wrote: bool) {
         if !wrote && !self.effects.iter().any(|effect| matches!(effect, Effect::Observe(_))) {
             return;

@@ -162,7 +162,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         self.recount(time, index);
     }
 
-    /// Recomputes whether a peer counts as done.
+    /// Recomputes whether a peer is finished: up, done, and meeting all its targets.
     #[inline]
     pub(crate) fn recount(&mut self, time: u64, index: usize) {
         let meta = &mut self.cells[index].meta;

@@ -23,7 +23,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let scheduled = Arc::clone(&self.timeline[place]);
         self.happened[place] = true;
         if self.is_first() {
-            // Hash the count of applied faults rather than the index, which differs for injected and planned faults.
+            // Hash the number of faults applied so far. The timeline index depends on whether a fault was injected.
             self.tally.digest.add(Entry::Fault, time, self.faults, content(&scheduled.fault));
         }
         self.faults += 1;

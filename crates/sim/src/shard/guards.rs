@@ -62,7 +62,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         is_flooded
     }
 
-    /// Ends a checked run with a violation of this built-in property, and any other run as failed.
+    /// Ends the run: with a violation of the built-in `property` if the run is checked, and as failed otherwise.
     #[cold]
     fn abort(&mut self, trigger: &Trigger<CauseOf<P, F>>, property: &'static str, why: impl FnOnce() -> String) {
         let peer = self.first + trigger.index as u32;

@@ -19,7 +19,7 @@ use crate::recording::Recording;
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Boots all peers that are present from the start.
     pub(super) fn begin(&mut self, time: u64) {
-        // Each start records a few events. Unused capacity is never touched, so it costs nothing.
+        // Each peer's boot records a few events. Unused capacity is never touched, so it costs nothing.
         self.recorder.reserve(4 * self.cells.len());
         for index in 0..self.cells.len() {
             if index % BATCH == 0 && self.may_announce() {
@@ -32,13 +32,13 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         self.begun = true;
     }
 
-    /// Returns whether the plan defers this peer's start with a join.
+    /// Returns whether the peer joins late, because a `Join` fault in the plan defers its start.
     pub(crate) fn joins_later(&self, index: usize) -> bool {
         let number = self.first + index as u32;
         self.timeline.iter().any(|scheduled| matches!(scheduled.fault, Fault::Join { .. }) && scheduled.names(number))
     }
 
-    /// Boots a peer that is down and has a fresh state.
+    /// Boots a peer. It must be down, and its protocol state must be newly initialized.
     pub(super) fn boot(&mut self, time: u64, index: usize, kind: Kind) {
         let number = self.first + index as u32;
         let meta = &mut self.cells[index].meta;

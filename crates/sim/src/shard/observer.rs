@@ -1,4 +1,4 @@
-//! The hooks through which an explanation follows a run step by step, and takes over its scheduling.
+//! Observer hooks, with which the failure explainer follows a run step by step and takes over its scheduling.
 
 use std::any::Any;
 
@@ -18,13 +18,13 @@ pub(crate) enum Hook<'a, P: Protocol> {
     Fault(usize),
     /// The next activation handles the request at this timeline index. `event` is the request.
     Request(usize),
-    /// The next activation handles a message from this peer. `event` is the send.
+    /// The next activation handles a message from this peer. `event` is its send event.
     Message(u32, &'a P::Message),
-    /// The next activation handles a timer. `event` started the activation that set the timer.
+    /// The next activation handles a timer. `event` is the event whose handler set the timer.
     Timer(&'a P::Timer),
     /// The next activation is `on_stop`. `event` is the shutdown.
     Stop,
-    /// `event` is starting an activation. Changing the peer's activation count changes the handler's random numbers.
+    /// The handler for `event` is about to run. Changing the peer's activation count changes its random numbers.
     Before(&'a P, &'a mut u32),
     /// The handler for `event` has returned or panicked, and requested these effects.
     After(&'a P, &'a [Effect<P>]),

@@ -12,11 +12,11 @@ pub(crate) struct Probe<P> {
     /// The watched peer's index, or `None` if this shard has no watched peer.
     pub(crate) index: Option<usize>,
     pub(crate) clone: fn(&P) -> P,
-    /// The peer's state before its latest activation. No longer updated after the sought event.
+    /// The peer's state before its latest activation. No longer updated once the seek has reached its target event.
     pub(crate) before: Option<P>,
     /// The peer's state just after the seek's target event. Set only if another activation followed immediately.
     pub(crate) after: Option<P>,
-    /// The sought event's message, if it has one.
+    /// The message of the seek's target event, if it has one.
     pub(crate) message: Option<Body>,
 }
 
@@ -38,7 +38,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
         let Some(probe) = self.probe.as_deref_mut().filter(|probe| probe.index == Some(index)) else { return };
         let state = (probe.clone)(&self.cells[index].state);
-        // An activation's first event is recorded before its handler runs, so the seek may already have found it.
+        // An activation's first event is recorded before its handler runs, so it may already be the seek's result.
         let opening = F::Recorder::id(cause);
         let opens = |event: &Event| opening == Some(event.id) || opening.is_some() && opening == event.cause;
         if self.recorder.found().is_some_and(|event| !opens(event)) {
@@ -48,7 +48,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
     }
 
-    /// Captures the message if the sought event has just been recorded.
+    /// Captures the message if the seek's target event has just been recorded.
     #[inline]
     pub(super) fn probe_message(&mut self, message: &P::Message) {
         let is_about_one = |event: &Event| matches!(event.kind, Kind::Sent | Kind::Delivered | Kind::Dropped);

@@ -110,7 +110,7 @@ fn parameters(head: &Head, protocol: Validators<'_>) -> Result<Parameters, LoadE
     Ok(protocol.check(&head.settings.parameters, past.map(|(_, fault, _)| ("timeline".to_string(), fault)))?)
 }
 
-/// Checks that the parts are consistent, so that the run can continue without a panic.
+/// Checks that the parts of a saved run are consistent, so that it can continue without a panic.
 fn check<P: Simulable>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> Result<(), LoadError> {
     let ensure = |holds: bool, why| if holds { Ok(()) } else { Err(LoadError::Inconsistent(why)) };
     let peers = head.settings.peers;

@@ -26,10 +26,10 @@ pub(super) const VERSION: u8 = 4;
 /// The last format version without disk fault states.
 pub(super) const WITHOUT_DISK_FAULTS: u8 = 2;
 
-/// The last format version without [`Pending`].
+/// The last format version without the [`Pending`] section.
 pub(super) const WITHOUT_PENDING: u8 = 3;
 
-/// The sentinel time that marks a held message in the saved event list.
+/// The sentinel time that marks a message held by an intercept rule in the saved event list.
 pub(super) const HELD_UNTIL_RELEASE: u64 = u64::MAX;
 
 /// A run could not be saved.
@@ -146,7 +146,7 @@ pub(super) enum StoredEffect<M> {
 
 /// The durable contents of a disk.
 pub(crate) type Durable = BTreeMap<Vec<u8>, Vec<u8>>;
-/// A body that borrows from a run.
+/// The body of a saved run, borrowing its contents from the live run.
 pub(crate) type BodyOf<'a, P> = Body<&'a P, &'a <P as Protocol>::Message, &'a <P as Protocol>::Timer, &'a Durable>;
 pub(super) type BodyRead<P> = Body<P, <P as Protocol>::Message, <P as Protocol>::Timer, Durable>;
 
@@ -194,7 +194,7 @@ pub(crate) fn parts<P: Simulable, F: Layout<P>>(engine: &Engine<P, F>) -> (Head,
     let mut body = BodyOf::<P> { states: Vec::new(), events: Vec::new(), disks: Vec::new(), backlogs: Vec::new() };
     for shard in &engine.shards {
         body.states.extend(shard.cells.iter().map(|cell| &cell.state));
-        // Events for the whole run are in every shard's queue, but are saved only once.
+        // Run-wide events are in every shard's queue, but are saved only once.
         let own = shard.calendar.entries().into_iter().filter(|(_, event)| event.to > 0 || shard.is_first());
         body.events.extend(own.map(|(time, event)| (time, stored::<P, F>(event))));
         let held = shard.intercepts.values().flat_map(|intercepts| &intercepts.held);

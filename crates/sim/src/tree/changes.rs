@@ -49,7 +49,7 @@ impl Tree {
         matches!(self, Self::Struct { fields, .. } if fields.first().is_some_and(|(name, _)| name == "0"))
     }
 
-    /// Returns the path of a field of this tree, which is at `path`. The only field of a newtype adds no segment.
+    /// Returns the path of `field`, given this tree's `path`. The only field of a newtype adds no segment.
     pub(crate) fn path_of(&self, path: &str, field: &str) -> String {
         match path {
             _ if self.is_tuple() && self.fields().len() == 1 => path.into(),

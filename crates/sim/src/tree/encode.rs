@@ -43,7 +43,7 @@ struct Encoder<'a> {
 #[derive(Default)]
 struct Seen {
     nodes: usize,
-    /// The last value, if it was a byte.
+    /// The last serialized value, if it was a byte.
     byte: Option<u8>,
 }
 
@@ -61,7 +61,7 @@ impl<T: Serialize + ?Sized> Show for &T {
 /// Builds the tree of a compound value.
 struct Compound<'a> {
     seen: &'a mut Seen,
-    /// The number of nodes before this value.
+    /// The number of tree nodes that were created before this value.
     nodes_before: usize,
     depth: usize,
     shape: Shape,
@@ -96,7 +96,7 @@ impl<'a> Encoder<'a> {
 }
 
 impl Compound<'_> {
-    /// Adds a value under `name`, or under its index if it has no name. Beyond the limits, only counts it.
+    /// Adds a child under `name`, or under its index if it has none. Children beyond the size limits are only counted.
     fn add(&mut self, name: Option<&str>, value: &dyn Show) -> Result<(), EncodeError> {
         let is_room = self.entries.len() < ITEMS_MAX && self.seen.nodes < NODES_MAX && self.depth < DEPTH_MAX;
         let tree = if is_room || self.bytes.is_some() {

@@ -80,7 +80,7 @@ pub fn settings() -> Settings {
     settings
 }
 
-/// The default settings with these faults, at times in milliseconds.
+/// Returns the default settings plus these faults, each with its time in milliseconds.
 pub fn with<const N: usize>(faults: [(u64, Fault); N]) -> Settings {
     let mut settings = settings();
     let timed = |(millis, fault)| Timed { at: Duration::from_millis(millis), fault };

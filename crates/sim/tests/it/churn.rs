@@ -23,7 +23,7 @@ fn peers_leave_and_rejoin_at_their_scheduled_times() {
     assert_eq!(simulation.state(3).unwrap().beats_from(1), [1, 2, 1, 2, 3, 4, 5]);
 }
 
-/// Returns the lengths of all sessions and absences in seconds, in a run of 200 peers.
+/// Returns the lengths of all uptimes and downtimes in seconds, in a run of 200 peers.
 fn spans(mean_up: u64, mean_down: u64) -> (Vec<f64>, Vec<f64>) {
     let mut settings = Settings { stop: StopRule::TimeLimit, ..Settings::new(5, 200) };
     settings.time_limit = Duration::from_secs(200);

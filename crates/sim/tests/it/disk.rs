@@ -12,7 +12,7 @@ fn server() -> Peers {
     Peers::Numbers(vec![1])
 }
 
-/// One client, and a server that crashes after 50 to 60 ms and restarts.
+/// Returns settings with one client, and a server that crashes after 50 to 60 ms and restarts.
 fn settings(seed: u64, disk: Disk, fate: DiskFate) -> Settings {
     let mut settings = Settings { topology: Topology::Full, stop: StopRule::TimeLimit, ..Settings::new(seed, 2) };
     settings.plan.network.latency = Latency::Uniform { min: Duration::from_millis(1), max: Duration::from_millis(3) };

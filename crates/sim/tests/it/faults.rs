@@ -13,7 +13,7 @@ fn millis(millis: u64) -> Instant {
     Instant::from_nanos(millis * 1_000_000)
 }
 
-/// Returns the beats that peer `to` received from peer `from`.
+/// Returns the sequence numbers of the heartbeats that peer `to` received from peer `from`.
 fn heard(simulation: &rumormill_sim::Simulation<Beacon>, to: u32, from: u64) -> Vec<u32> {
     simulation.state(to).unwrap().beats_from(from)
 }
@@ -68,7 +68,7 @@ fn link_conditions_override_network_conditions() {
     let lossy = Conditions { loss: 1.0, ..Conditions::default() };
     let link = |conditions| Fault::Link { from: peers([1]), to: peers([2]), conditions };
     let simulation = run(with([(50, link(Some(slow))), (250, Fault::Conditions(lossy)), (450, link(None))]));
-    // Beats 1 to 4 go over the slow link; after that it is as lossy as all others.
+    // Heartbeats 1 to 4 use the slow link's override. After that, the link is as lossy as all others.
     assert_eq!(heard(&simulation, 2, 1), [1, 2, 3, 4]);
     assert_eq!(simulation.state(2).unwrap().heard.iter().find(|heard| heard.1 == 1).unwrap().0, millis(610));
     assert_eq!(heard(&simulation, 1, 2), [1, 2]);
@@ -137,10 +137,10 @@ fn clock_skew_affects_timers_until_reset() {
     let clock = |offset_ns, drift_ppm| Fault::Clock { peers: peers([1]), offset_ns, drift_ppm };
     let simulation = run(with([(150, clock(1_000_000_000, 250_000)), (750, clock(0, 0))]));
     let ticks = &simulation.state(1).unwrap().ticks;
-    // At 200 ms the clock shows 150 + 1,000 + 50 * 1.25 ms. From then on, 100 local ms take 80 real ms.
+    // At 200 ms the skewed clock reads 150 + 1,000 + 50 * 1.25 ms. From then on, 100 local ms take 80 simulated ms.
     assert_eq!(ticks[1], Instant::from_nanos(1_212_500_000));
     assert_eq!(ticks[2], Instant::from_nanos(1_312_500_000));
-    // The real tick times are 280, 360 and so on up to 760 ms, when the clock is correct again.
+    // In simulated time, the ticks are at 280, 360 and so on up to 760 ms, when the clock is correct again.
     assert_eq!(ticks[8], millis(760));
     assert_eq!(heard(&simulation, 2, 1).len(), 11);
 }

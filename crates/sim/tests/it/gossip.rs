@@ -39,7 +39,7 @@ pub enum Timer {
     Again { round: u32 },
 }
 
-/// A request to pull from all neighbors.
+/// A request that makes the peer pull from all its neighbors.
 #[derive(Debug)]
 pub struct AskAll;
 

@@ -153,7 +153,7 @@ fn request_fault_triggers_sends_on_live_peers() {
             .filter(|event| event.kind == Kind::Sent && event.cause == Some(cause.id))
             .map(|event| (event.peer.0, event.time.as_nanos() / 1_000_000))
             .collect();
-        // Each sends to seven neighbors: peer 3 immediately, and peer 5 when it resumes.
+        // Both peers send to seven neighbors: peer 3 immediately, and peer 5 when it resumes.
         assert_eq!(asked, [[(3, 300); 7], [(5, 400); 7]].concat());
     }
 }

@@ -28,7 +28,7 @@ fn run_until_stops_exactly_at_the_given_time() {
     let end = whole.run().virtual_time.as_nanos() as u64;
     let events: Vec<Event> = whole.into_sink();
     let mut rng = Rng::new(1);
-    // Also pause exactly at events, and one nanosecond before them.
+    // Also pause exactly at event timestamps, and one nanosecond before them.
     let on = |rng: &mut Rng| events[rng.below(events.len() as u64) as usize].time.as_nanos();
     let samples = rumormill_test_kit::scaled(6, 25);
     let mut times: Vec<u64> = (0..samples).map(|_| rng.below(end)).collect();

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::beacon::Beacon;
 
-/// Stands in for the wall clock.
+/// A global counter that stands in for the wall clock, as a source of nondeterminism.
 static TICKS: AtomicU64 = AtomicU64::new(0);
 
 /// Peer 1 starts a rumor, and every peer that has heard it repeats it. The parameter `bug` injects a bug.

@@ -16,7 +16,7 @@ fn intercept(action: Intercept) -> Fault {
     Fault::Intercept { messages: Messages { from: peers([1]), to: peers([2]), kind: None }, action }
 }
 
-/// The beats that peer 2 receives from peer 1, with their times in milliseconds.
+/// Returns the heartbeats that peer 2 receives from peer 1, with their arrival times in milliseconds.
 fn arrivals<const N: usize>(faults: [(u64, Fault); N]) -> Vec<(u32, u64)> {
     let simulation = run(Settings { time_limit: ms(550), ..with(faults) });
     let heard = simulation.state(2).unwrap().heard.iter().filter(|(_, from, _)| *from == 1);
@@ -104,7 +104,7 @@ impl Launch for Scripted {
     }
 }
 
-/// Runs scripted peers, and checks that the concrete plan gives the same run.
+/// Runs the `Scripted` protocol with these faults, and checks that its concrete plan reproduces the run.
 fn script<const N: usize>(faults: [(u64, Fault); N]) -> Simulation<Scripted> {
     let mut settings = with(faults);
     settings.plan.disk.keeps_unsynced = 0.0;
@@ -132,7 +132,7 @@ fn down(simulation: &Simulation<Scripted>) -> Vec<u32> {
     (1..=4).filter(|peer| !simulation.is_up(*peer)).collect()
 }
 
-/// Whether peer 1 kept its record, and whether peer 3 received its message.
+/// Returns whether peer 1's disk write survived, and whether peer 3 received peer 1's message.
 fn kept_and_acknowledged(simulation: &Simulation<Scripted>) -> (bool, bool) {
     (simulation.state(1).unwrap().has_record, simulation.state(3).unwrap().received > 0)
 }

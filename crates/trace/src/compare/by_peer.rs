@@ -25,7 +25,7 @@ struct Step {
 }
 
 impl Step {
-    /// Returns the step for an event of a peer, or `None` for the kinds of events that depend on timing.
+    /// Extracts the compared fields of a peer's event. Returns `None` for event kinds that depend on timing.
     fn of(event: &EventRef<'_>, names: &mut Names) -> Option<Self> {
         let of_network = matches!(
             event.kind,
@@ -45,20 +45,20 @@ impl Step {
     }
 }
 
-/// The comparison of one peer across both runs.
+/// The state of the comparison of one peer's events in the two runs.
 #[derive(Default)]
 struct Pair {
-    /// Steps of one run that the other has not reached yet.
+    /// The events of one run that await their counterparts from the other run.
     left: VecDeque<Step>,
     right: VecDeque<Step>,
     same: u64,
-    /// The most recent matching steps.
+    /// The ids of the most recent matching events.
     before: VecDeque<EventId>,
     differs: Option<(Option<Step>, Option<Step>)>,
 }
 
 impl Pair {
-    /// Compares the steps that both runs have reached. Returns the number of steps removed from the buffers.
+    /// Compares the events that are buffered for both runs. Returns the number of events removed from the buffers.
     fn compare_pending(&mut self) -> usize {
         let mut removed = 0;
         while self.differs.is_none() && !self.left.is_empty() && !self.right.is_empty() {
@@ -124,7 +124,7 @@ struct Table {
 }
 
 impl Table {
-    /// Adds an event, and returns whether there is room for more.
+    /// Buffers an event for comparison, and returns whether the buffers are still within their limit.
     fn take(&mut self, event: &EventRef<'_>, side: Side) -> bool {
         let Some(step) = Step::of(event, &mut self.names) else { return true };
         let pair = self.peers.entry(event.peer).or_default();

@@ -17,7 +17,7 @@ const BEFORE_MAX: usize = 5;
 pub struct Comparison {
     /// How the events were aligned.
     pub aligned: Aligned,
-    /// The number of matching events: before the difference, or summed over all peers.
+    /// The number of matching events before the difference. In a per-peer comparison, it is summed over all peers.
     pub same: u64,
     /// The first difference, if there is one.
     pub difference: Option<Difference>,

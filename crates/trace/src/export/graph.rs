@@ -22,7 +22,7 @@ pub(super) struct Peer {
     pub(super) received: u64,
     /// The time of the peer's last `Done` event, in seconds.
     pub(super) done_s: Option<f64>,
-    /// Its last lifecycle event: started, crashed, restarted or stopped.
+    /// The peer's last lifecycle event: started, crashed, restarted or stopped.
     pub(super) status: &'static str,
 }
 

@@ -66,7 +66,7 @@ struct Diagram {
 
 enum Step {
     Message(String),
-    /// A note over one peer or, for `None`, over all.
+    /// A diagram note that spans one peer, or all peers for `None`.
     Note(Option<u64>, String),
 }
 

@@ -14,7 +14,7 @@ use crate::scan::Scan;
 /// Maximum number of events. ShiViz cannot draw more.
 const EVENTS_MAX: u64 = 100_000;
 
-/// Maximum total number of entries in the clocks of peers and messages.
+/// Maximum total number of entries in the vector clocks of peers and messages.
 const ENTRIES_MAX: usize = 5_000_000;
 
 /// A vector clock, keyed by peer number.

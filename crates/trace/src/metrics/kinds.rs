@@ -8,7 +8,7 @@ const KINDS_MAX: usize = 32;
 
 const OTHERS: &str = "others";
 
-/// The kind of a message event.
+/// Whether a message event is a send, a delivery or a loss.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Direction {
     Sent,
@@ -53,7 +53,7 @@ impl MessageKind {
         tracks.add(self.bytes(direction), column, bytes as f64);
     }
 
-    /// Records the latency of a message that arrived in this column.
+    /// Records the latency of a message that arrived in the time bucket `column`.
     pub(super) fn time(&mut self, tracks: &mut Tracks, column: usize, nanos: u64) {
         self.latencies.add(nanos);
         tracks.add(self.latency_sum, column, nanos as f64 / 1e9);
@@ -73,7 +73,7 @@ impl MessageKind {
 pub(super) struct MessageKinds(Vec<MessageKind>);
 
 impl MessageKinds {
-    /// Returns the entry for this name, or the shared entry if there are too many kinds.
+    /// Returns the statistics of this message kind, or those of the overflow kind if there are too many kinds.
     pub(super) fn of(&mut self, tracks: &mut Tracks, name: &str) -> &mut MessageKind {
         // A linear search beats a map: there are few names, and their lengths are compared first.
         let known = |kinds: &[MessageKind], name| kinds.iter().position(|kind| kind.name == name);

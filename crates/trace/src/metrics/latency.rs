@@ -28,7 +28,7 @@ const WIDE: f64 = 50.0;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct InFlight {
-    /// Each sender's latest group of simultaneous sends. In a large run this covers most messages, without hashing.
+    /// Each sender's latest burst of simultaneous sends. In a large run these hold most messages and avoid hashing.
     bursts: PeerTable<Burst>,
     /// The send times of messages that are not part of a burst.
     sent: FastMap<EventId, Instant>,
@@ -86,7 +86,7 @@ impl InFlight {
         let left = self.sent.remove(&sent);
         if left.is_none() {
             if self.early.len() == EARLY_MAX {
-                // Most entries are duplicate deliveries whose send was already matched, so little is lost.
+                // Most entries are duplicate deliveries whose send was already matched, so clearing them loses little.
                 self.early.clear();
             }
             self.early.entry(sent).or_insert(at);
@@ -98,7 +98,7 @@ impl InFlight {
         self.bursts.touch(PeerId(sent.peerid().into()));
     }
 
-    /// Frees the tables after the last message.
+    /// Frees the tables of in-flight messages once the run has ended.
     pub(super) fn close(&mut self) {
         *self = Self { evicted: self.evicted, ..Self::default() };
     }
@@ -176,7 +176,7 @@ impl Latencies {
     fn bars(&self) -> Vec<(f64, f64, u64)> {
         let (least, most) = (self.least.max(1) as f64, self.most.max(self.least.max(1) + 1) as f64);
         let even = most / least <= WIDE;
-        // The number of bars grows with the square root of the sample size, so that small samples leave no gaps.
+        // The bar count grows with the square root of the sample size, so that small samples leave no empty bars.
         let is_one = most / least < 1.001;
         let bars =
             if is_one { 1 } else { ((self.recorded.len() as f64).sqrt() * 2.0).ceil().min(BARS as f64) as usize };

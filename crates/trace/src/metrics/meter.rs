@@ -33,7 +33,7 @@ pub struct Meter {
     pub(super) events: u64,
     pub(super) kinds: MessageKinds,
     pub(super) messages_in_flight: InFlight,
-    /// Per-column deltas of the number of messages in flight.
+    /// The change in the number of in-flight messages, per time bucket.
     pub(super) in_flight: TrackId,
     pub(super) peers: Peers,
     pub(super) targets: Vec<Target>,
@@ -50,7 +50,7 @@ pub struct Meter {
 #[derive(Clone, Debug)]
 pub(super) struct Gauge {
     pub(super) name: String,
-    /// The latest reading of each process, keyed by the peer under which the process reports.
+    /// The latest reading of each process, keyed by the peer that its readings are attributed to.
     readings: HashMap<PeerId, u64>,
     pub(super) sum: TrackId,
     pub(super) most: TrackId,
@@ -236,7 +236,7 @@ impl Meter {
         self.gauges[index].write(&mut self.tracks, column);
     }
 
-    /// Removes the readings of a peer that has crashed or stopped.
+    /// Removes the gauge readings of a peer that has crashed or stopped.
     fn forget_readings(&mut self, time: Instant, peer: PeerId) {
         let column = self.tracks.column(time);
         for gauge in &mut self.gauges {

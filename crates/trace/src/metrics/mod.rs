@@ -16,7 +16,7 @@ pub use meter::Meter;
 use crate::Run;
 use crate::scan::Scan;
 
-/// The default number of columns of [`Metrics`]: about one for each pixel of a plot.
+/// The default number of time buckets in [`Metrics`]: about one for each pixel of a plot.
 pub const COLUMNS_USUAL: usize = 600;
 
 /// The time series of a run. Each series has one value per column, which is a fixed-width time bucket.
@@ -47,7 +47,7 @@ pub struct Series {
     pub id: String,
     /// A human-readable name.
     pub name: String,
-    /// The unit of the values, such as `messages/s`, `B/s` or `peers`. It is empty for the values of a target.
+    /// The unit of the values, such as `messages/s`, `B/s` or `peers`. Empty for progress towards a target.
     pub unit: &'static str,
     /// The group: `messages`, `bytes`, `latency`, `peers`, `progress`, `indications` or `processes`.
     pub group: &'static str,

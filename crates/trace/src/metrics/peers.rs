@@ -17,10 +17,10 @@ pub(super) struct Peers {
     tracked: usize,
     up: u64,
     done: u64,
-    /// Per-column deltas of the number of peers that are up.
+    /// The change in the number of peers that are up, per time bucket.
     pub(super) up_track: TrackId,
     pub(super) done_track: TrackId,
-    /// The number of peers beyond the limit.
+    /// The number of peers that are not tracked because `PEERS_MAX` was reached.
     pub(super) untracked: u64,
 }
 

@@ -34,7 +34,7 @@ impl Meter {
         }
     }
 
-    /// Returns the histogram of all messages, followed by one for each kind.
+    /// Returns the latency histogram of all messages, followed by one for each message kind.
     fn histograms(&self) -> Vec<Histogram> {
         let all = self.kinds.latencies().histogram("");
         let kinds = self.kinds.all().iter().map(|kind| kind.latencies.histogram(&kind.name));
@@ -55,7 +55,7 @@ impl Meter {
     }
 }
 
-/// A view of the meter's tracks at the requested resolution.
+/// A view of the meter's time series at the requested resolution.
 struct View<'a> {
     meter: &'a Meter,
     factor: usize,
@@ -169,7 +169,7 @@ impl View<'_> {
         self.meter.tracks.columns(track, self.factor, self.count)
     }
 
-    /// Sums a track over all kinds of message.
+    /// Sums one of the per-kind time series over all message kinds.
     fn all(&self, track: impl Fn(&MessageKind) -> TrackId) -> Vec<f64> {
         let mut all = vec![0.0; self.count];
         for kind in self.meter.kinds.all() {
@@ -178,7 +178,7 @@ impl View<'_> {
         all
     }
 
-    /// Converts each column's count to a rate per second.
+    /// Converts each time bucket's count to a rate per second.
     fn rate(&self, track: TrackId) -> Vec<Option<f64>> {
         self.per_second(self.raw(track))
     }
@@ -187,7 +187,7 @@ impl View<'_> {
         counts.into_iter().map(|count| Some(count / self.dt)).collect()
     }
 
-    /// Returns the running total of a track of deltas.
+    /// Returns the running total of a time series of deltas.
     fn level(&self, track: TrackId) -> Vec<Option<f64>> {
         let mut level = 0.0;
         let changes = self.raw(track).into_iter();
@@ -199,7 +199,7 @@ impl View<'_> {
             .collect()
     }
 
-    /// Returns the latest reading as of the end of each column.
+    /// Returns the latest reading as of the end of each time bucket, carrying readings forward over gaps.
     fn held(&self, track: TrackId) -> Vec<Option<f64>> {
         let mut held = None;
         let readings = self.raw(track).into_iter();

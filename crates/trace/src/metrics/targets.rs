@@ -21,9 +21,9 @@ pub(super) struct Target {
     pub(super) least: TrackId,
     pub(super) median: TrackId,
     pub(super) most: TrackId,
-    /// Per-column deltas of the sum of all values.
+    /// The change in the sum of all peers' values, per time bucket.
     pub(super) sum: TrackId,
-    /// Per-column deltas of the number of peers that have met the target.
+    /// The change in the number of peers that have met the target, per time bucket.
     pub(super) met: TrackId,
 }
 
@@ -33,7 +33,7 @@ struct Progress {
     is_met: bool,
 }
 
-/// The result of updating a peer's value.
+/// The result of updating a peer's progress value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Moved {
     /// The peer was already tracked.

@@ -2,25 +2,25 @@
 
 use rumormill_core::Instant;
 
-/// Maximum number of stored columns. A long run uses between half and all of them.
+/// Maximum number of stored time buckets. A long run uses between half and all of them.
 pub(super) const COLUMNS_MAX: usize = 2_400;
 
-/// The initial width of a column.
+/// The initial width of a time bucket.
 const STEP_NS: u64 = 1_000;
 
-/// How adjacent columns are merged.
+/// How adjacent time buckets are merged.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Fold {
     /// Counts are added.
     Sum,
-    /// The latest reading wins. A column without a reading is NaN.
+    /// The latest reading wins. A time bucket without a reading is NaN.
     Last,
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct Track {
     fold: Fold,
-    /// One value for each column. Counts below 2⁵³ are exact.
+    /// One value for each time bucket. Counts below 2⁵³ are exact.
     cells: Vec<f64>,
 }
 
@@ -28,7 +28,7 @@ pub(super) struct Track {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct TrackId(usize);
 
-/// All time series of a run, which share their columns.
+/// All time series of a run. They share the same time buckets.
 #[derive(Clone, Debug)]
 pub(super) struct Tracks {
     step_ns: u64,
@@ -51,7 +51,7 @@ impl Tracks {
         self.step_ns
     }
 
-    /// Returns the column for a time, widening the columns until they cover it.
+    /// Returns the index of the bucket that contains `time`, first widening all buckets if it is out of range.
     pub(super) fn column(&mut self, time: Instant) -> usize {
         while time.as_nanos() / self.step_ns >= COLUMNS_MAX as u64 {
             self.step_ns *= 2;
@@ -76,7 +76,7 @@ impl Tracks {
         &mut cells[column]
     }
 
-    /// Returns exactly `count` values of a track, each merged from `factor` stored columns.
+    /// Returns exactly `count` values of a time series, each merged from `factor` stored time buckets.
     pub(super) fn columns(&self, track: TrackId, factor: usize, count: usize) -> Vec<f64> {
         let track = &self.all[track.0];
         let mut columns = track.folded(factor);

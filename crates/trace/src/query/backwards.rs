@@ -8,15 +8,15 @@ use crate::batch::Batch;
 use crate::run::Segment;
 use crate::segment::{Projection, SegmentReader};
 
-/// Maximum number of steps buffered while merging segments. A live run's segments overlap by seconds. If the overlap
-/// exceeds the limit, steps are returned in segment order.
+/// Maximum number of events buffered while merging segments. A live run's segments overlap by seconds. If the overlap
+/// exceeds the limit, events are returned in segment order.
 const WAITING_MAX: usize = 4 << 20;
 
 /// An event's time, location, id and cause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Step {
     pub(super) time: Instant,
-    /// The index of its segment in the run, and its row there.
+    /// The index of the event's segment in the run, and its row in that segment.
     pub(super) location: (u32, u32),
     pub(super) id: EventId,
     pub(super) cause: Option<EventId>,
@@ -26,7 +26,7 @@ pub(super) struct Backwards<'a> {
     until: Instant,
     /// The unread segments, sorted by the time of their last event.
     waiting: Vec<(u32, &'a Segment)>,
-    /// The buffered steps, in time order.
+    /// The buffered events, in time order.
     steps: Vec<Step>,
 }
 
@@ -39,7 +39,7 @@ impl<'a> Backwards<'a> {
         Self { until, waiting, steps: Vec::new() }
     }
 
-    /// Reads a segment's steps, up to any corruption.
+    /// Buffers a segment's events, stopping at the first corrupt batch.
     fn read(&mut self, segment_index: u32, segment: &Segment) {
         let Ok(mut reader) = SegmentReader::open(&segment.path, Projection::CAUSES) else { return };
         let (mut batch, mut row) = (Batch::default(), 0);

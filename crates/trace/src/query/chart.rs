@@ -20,8 +20,8 @@ const STATES_MAX: usize = 1_000;
 /// Maximum number of transitions over all charts of a run.
 const TRANSITIONS_MAX: usize = 10_000;
 
-/// Number of a peer's recent events that are kept as possible triggers. A transition that waits for a disk write is
-/// recorded several events after its trigger.
+/// Number of a peer's recent events that are kept as possible transition triggers. A transition that waits for a disk
+/// write is recorded several events after its trigger.
 const RECENT_MAX: usize = 16;
 
 /// The statecharts of a run at one time.
@@ -40,7 +40,7 @@ pub struct Charts {
 pub struct SeenChart {
     /// The community's name.
     pub name: String,
-    /// The state in which most peers began.
+    /// The state that most peers entered first.
     pub initial: Option<String>,
     /// The states, in order of first appearance.
     pub states: Vec<SeenState>,
@@ -62,7 +62,7 @@ pub struct SeenState {
     pub entered: u64,
 }
 
-/// An observed transition: one activation exited a state and entered a state.
+/// An observed transition: a state exit and a state entry in the same activation.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct SeenTransition {
@@ -118,7 +118,7 @@ impl ChartsSoFar {
 }
 
 impl Charts {
-    /// Merges a published chart and activates the ancestors of each reported state (peers report only leaf states).
+    /// Merges the protocol's published chart, and marks the ancestors of active states as active (peers report leaves).
     pub fn complete(&mut self, published: &chart::Chart) {
         let index = self.charts.iter().position(|seen| seen.name == published.name).unwrap_or_else(|| {
             self.charts.push(SeenChart { name: published.name.to_string(), ..SeenChart::default() });
@@ -175,7 +175,7 @@ impl SeenChart {
     }
 }
 
-/// An interner for states.
+/// An interner that maps (community, state name) to a number.
 #[derive(Default)]
 struct Numbers(BTreeMap<(String, String), u32>);
 
@@ -200,7 +200,7 @@ struct ChartBuilder {
     states: Vec<Tally>,
     transitions: BTreeMap<(u32, u32), BTreeMap<String, u64>>,
     peers: BTreeMap<u32, PeerStates>,
-    /// Recent faults and requests, which belong to no peer.
+    /// Recent run-wide events: faults and requests.
     of_run: VecDeque<(EventId, String)>,
 }
 
@@ -208,7 +208,7 @@ struct ChartBuilder {
 #[derive(Default)]
 struct Tally {
     entered: u64,
-    /// The number of times the state was entered as an initial state: with no preceding exit in the same activation.
+    /// How often the state was entered as an initial state, that is, without an exit in the same activation.
     initial_entries: u64,
     /// The states that were active every time this one was entered, outermost first. `None` if it was never entered.
     ancestors: Option<Vec<u32>>,
@@ -217,7 +217,7 @@ struct Tally {
 #[derive(Default)]
 struct PeerStates {
     active: Vec<u32>,
-    /// The cause of the last exit, and the state that was exited.
+    /// The cause of the peer's last state exit, and the state that it exited.
     left: Option<(Option<EventId>, u32)>,
     recent: VecDeque<(EventId, String)>,
     /// The peer's last indication. Statecharts in external programs report their internal events as indications.

@@ -16,8 +16,8 @@ use crate::{Operations, Run};
 /// Maximum number of events in a causal chain. Longer chains lose their oldest events.
 pub const PATH_MAX: usize = 500;
 
-/// Maximum number of scans. Simultaneous events may be recorded out of causal order, so the scan repeats until it
-/// reaches a fixed point.
+/// Maximum number of passes over the trace. Simultaneous events may be recorded out of causal order, so the scan
+/// repeats until it reaches a fixed point.
 const PASSES_MAX: u32 = 8;
 
 /// An event's causal past and future.
@@ -65,7 +65,7 @@ impl Run {
 
 fn origin(run: &Run, path: &[Event]) -> usize {
     let (Some(first), Some(last)) = (path.first(), path.last()) else { return 0 };
-    // An activation can complete one operation and begin the next, so look for the start of the completed one.
+    // One activation can complete an operation and begin the next. Look for the start of the completed operation.
     let completed = Operations::id_of(last).filter(|_| last.name != INVOKED);
     let mut began = None;
     each(run, Projection::OPERATIONS, first.time, |event| {
@@ -156,12 +156,12 @@ fn frontier(edge: &PerPeer, events: u64) -> Frontier {
     Frontier { peers: peers.collect(), events }
 }
 
-/// The chain of direct causes, collected backwards.
+/// The chain of direct causes, collected from the newest event to the oldest.
 #[derive(Default)]
 struct Path {
-    /// The next event to find.
+    /// The next cause to look for in the scan.
     next: Option<EventId>,
-    /// The locations of the chain's last events, oldest first.
+    /// The (segment, row) locations of the chain's most recent events, oldest first.
     locations: VecDeque<(u32, u32)>,
     found: u64,
     is_cut: bool,

@@ -1,4 +1,4 @@
-//! Summarises a dense range of events: counts per cell, notable events, and a uniform sample of the messages.
+//! Summarises a time range with too many events to draw: counts by peer and time, notable events and sampled messages.
 
 use std::ops::ControlFlow;
 
@@ -14,7 +14,7 @@ use crate::segment::Projection;
 /// Maximum number of sampled messages.
 const SAMPLE_MAX: usize = 2_000;
 
-/// Maximum number of marks. The earliest are kept.
+/// Maximum number of notable events, such as crashes and faults. The earliest are kept.
 const MARKS_MAX: usize = 1_000;
 
 /// Event counts by peer and time.
@@ -27,7 +27,7 @@ pub struct Density {
     pub rows: Vec<Vec<u32>>,
     /// A sample of the messages sent in the range, selected by a hash of their ids.
     pub messages: Vec<Message>,
-    /// The number of messages sent in the range between the peers shown.
+    /// The total number of messages that the displayed peers sent to each other in the time range.
     pub messages_of: u64,
     /// The first 1,000 notable events: crashes, restarts, stops, faults and violations.
     pub marks: Vec<Event>,
@@ -35,7 +35,7 @@ pub struct Density {
     pub marks_of: u64,
 }
 
-/// Counts the events of a time range by row and column.
+/// Counts the events of a time range by peer (row) and time bucket (column).
 pub(super) fn density(run: &Run, scope: Scope, rows: &Rows, row_count: usize, columns: usize, limit: usize) -> Density {
     let mut messages = Messages::new(rows, limit.min(SAMPLE_MAX));
     let mut density = Density {
@@ -76,7 +76,7 @@ pub(super) fn density(run: &Run, scope: Scope, rows: &Rows, row_count: usize, co
     density
 }
 
-/// Returns the column of a time within the range.
+/// Returns the index of the time bucket that contains `time`.
 fn column(scope: Scope, columns: usize, time: Instant) -> usize {
     let span = u128::from((scope.to.as_nanos() - scope.from.as_nanos()).max(1));
     let at = u128::from(time.as_nanos() - scope.from.as_nanos());

@@ -14,8 +14,8 @@ use crate::segment::{Projection, SegmentReader};
 /// Maximum number of ids in one lookup.
 pub const FIND_MAX: usize = 1000;
 
-/// A min/max index of a segment's sequence numbers, per bucket of peers. Sequence numbers grow with time, so most
-/// lookups match only one segment.
+/// A min/max index of a segment's event sequence numbers, for each hash bucket of peers. Sequence numbers grow with
+/// time, so most lookups match only one segment.
 #[derive(Debug)]
 pub(crate) struct SegmentIndex([(u64, u64); BUCKETS]);
 

@@ -23,14 +23,14 @@ const RENAMED: &[(&str, &str)] = &[
     ("Calm", "LeaderStable"),
     ("order", "AppendEntries"),
     ("ordered", "AppendEntriesResponse"),
-    // The store.
+    // The replicated store.
     ("stop", "barrier"),
     ("stopped", "barrier_ack"),
     ("dismissed", "retired"),
     ("alive", "lease"),
     ("roam", "migration"),
     ("manage", "admin"),
-    // The ring, the hash table and the swarm.
+    // The ring overlay, the distributed hash table and the swarm.
     ("ask", "stabilize"),
     ("tell", "successor_list"),
     ("before", "notify"),
@@ -65,7 +65,7 @@ const RENAMED: &[(&str, &str)] = &[
     ("taken", "publish_ack"),
 ];
 
-/// Maps the name in `part`, if it is a former label, to its current labels.
+/// If the name in `part` is a former label, returns the labels that replaced it.
 pub(super) fn renamed(part: &Part) -> Vec<&'static str> {
     RENAMED.iter().filter(|(former, _)| part.name.as_deref() == Some(*former)).map(|&(_, current)| current).collect()
 }

@@ -13,7 +13,7 @@ use crate::batch::EventRef;
 use crate::hash::FastMap;
 use crate::segment::Projection;
 
-/// Maximum number of messages that are timed in each direction. The latest are kept.
+/// Maximum number of latency samples in each direction. The latest are kept.
 pub const LINK_TIMES_MAX: usize = 200_000;
 
 /// The statistics of the messages from one peer to another.
@@ -77,7 +77,7 @@ fn ends(event: &EventRef<'_>) -> Option<(u32, u32)> {
     Some(if is_at_receiver { (other, peer) } else { (peer, other) })
 }
 
-/// The messages in one direction. They are paired at the end, as real processes may report a delivery before its send.
+/// Sends and deliveries in one direction. They are paired at the end, as real peers may report them out of order.
 #[derive(Default)]
 struct Direction {
     counts: LinkTimes,

@@ -8,7 +8,7 @@ use super::spacetime::Rows;
 use crate::batch::EventRef;
 use crate::hash::FastMap;
 
-/// A message between two of the peers shown. A duplicated message appears once for each delivery.
+/// A message between two peers of a diagram. A duplicated message appears once for each delivery.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Message {
@@ -36,10 +36,10 @@ pub struct Message {
 pub(super) struct Messages<'a> {
     rows: &'a Rows,
     sample_max: usize,
-    /// Messages whose hash is above this are left out.
+    /// The sampling threshold. A message is left out if the hash of its send event's id exceeds it.
     threshold: u64,
     all: Vec<Message>,
-    /// The index in `all` for each send.
+    /// Maps each send event to its message's index in `all`.
     indices: FastMap<EventId, usize>,
     /// The number of sampled messages still in flight.
     open: usize,

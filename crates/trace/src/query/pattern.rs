@@ -34,7 +34,7 @@ pub struct Pattern {
     pub second: Option<Follow>,
 }
 
-/// A condition that an event does or does not follow the first one.
+/// A condition that a second event does, or does not, follow the pattern's first event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Follow {
@@ -110,7 +110,7 @@ impl Pattern {
 }
 
 impl Part {
-    /// Whether the event matches. The name also matches any label in `renamed`, and a violated property's label.
+    /// Whether the event matches. Its name may also be one of `renamed`, and a violation matches its property's label.
     pub(super) fn matches(&self, event: &EventRef<'_>, renamed: &[&str]) -> bool {
         let is = |peer: u64, wanted: u32| peer == u64::from(wanted);
         let is_label = |name: &str| event.kind == Kind::Violated && label(event.name) == name;
@@ -178,7 +178,7 @@ fn tokens(text: &str) -> Result<Vec<Token>, PatternError> {
     Ok(tokens)
 }
 
-/// Words that end a part.
+/// The keywords that end the description of one event in a pattern.
 const KEYWORDS: [&str; 4] = ["then", "not", "within", "on"];
 
 struct Parser<'a> {
@@ -244,7 +244,7 @@ impl<'a> Parser<'a> {
         if self.next == start { Err(self.wrong("an event kind, a name or a \"text\"")) } else { Ok(part) }
     }
 
-    /// Returns the error for a part with two names. The first name is most likely a misspelled event kind.
+    /// Returns the error for an event description with two names. The first is most likely a misspelled event kind.
     fn second_name(&self, start: usize) -> PatternError {
         let first = &self.tokens[start];
         if first.is_quoted || Kind::from_name(&first.text).is_some() {

@@ -1,8 +1,8 @@
-//! A map from each peer to a number.
+//! A dense map from peer numbers to `u64` values.
 
 use rumormill_core::MAX_PEERS;
 
-/// A number for each peer, 0 by default. Its memory is proportional to the highest peer number that was set.
+/// A `u64` for each peer, 0 by default. Memory use is proportional to the highest peer number that was set.
 #[derive(Default)]
 pub(super) struct PerPeer(Vec<u64>);
 

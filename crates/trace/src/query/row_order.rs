@@ -14,7 +14,7 @@ pub(super) const ARRANGED_MAX: usize = 512;
 /// The number of messages between two peers in both directions, keyed by (lower, higher) peer number.
 pub(super) type Weights = BTreeMap<(u32, u32), u64>;
 
-/// Orders the peers so that the arrows of their messages are short.
+/// Orders the peers' rows so that the message arrows between them are short.
 pub(super) fn arrange(peers: &[u32], weights: &Weights) -> Vec<u32> {
     let mut sorted = peers.to_vec();
     sorted.sort_unstable();
@@ -75,7 +75,7 @@ fn exchange(mut order: Vec<usize>, links: &Links) -> Vec<usize> {
         let mut is_better = false;
         for at in 0..order.len() - 1 {
             let (left, right) = (order[at], order[at + 1]);
-            // The gain from moving a peer by one row. The link between the swapped peers keeps its length.
+            // How much moving a peer by one row shortens its arrows. Those between the swapped peers are unaffected.
             let gain = |peer: usize, other: usize, is_right: bool| -> i64 {
                 let pulls = links[peer].iter().filter(|&&(linked, _)| linked != other);
                 let pulls =

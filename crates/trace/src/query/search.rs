@@ -19,7 +19,7 @@ pub const RESULTS_MAX: usize = 500;
 /// Maximum number of events that one search scans, which takes a few seconds.
 pub const SCANNED_MAX: u64 = 50_000_000;
 
-/// Maximum number of pending matches. At the limit, the oldest is resolved as not followed.
+/// Maximum number of matches that await a second event. At the limit, the oldest is resolved as not followed.
 const WAITING_MAX: usize = 200_000;
 
 /// A search query.
@@ -115,7 +115,7 @@ impl Run {
     }
 }
 
-/// A result: the first event and the second, each with its time.
+/// A search result: the id and time of the first event, and of the second event if there is one.
 type Hit = ((EventId, Instant), Option<(EventId, Instant)>);
 
 struct Search<'a> {
@@ -128,9 +128,9 @@ struct Search<'a> {
     /// The pagination cursor, until the scan has passed it.
     cursor: Option<EventId>,
     found: Vec<Hit>,
-    /// Matches of the first part, in order, that are unresolved or queued behind an unresolved one.
+    /// Matches of the pattern's first event, in order, that are unresolved or queued behind an unresolved one.
     waiting: VecDeque<Waiting>,
-    /// The number of matches removed from `waiting`, which is the sequence number of its front.
+    /// The number of matches removed from `waiting`, which is also the sequence number of its first element.
     left: u64,
     /// The sequence numbers of unresolved matches, keyed by peer. Patterns with `on any peer` use the single key 0.
     open: HashMap<u64, Vec<u64>>,
@@ -194,7 +194,7 @@ impl<'a> Search<'a> {
         self.waiting.push_back(Waiting { id: event.id, time: event.time, resolution: Resolution::Open });
     }
 
-    /// Resolves the pending matches that this event follows.
+    /// Resolves the pending matches for which this event is the pattern's second event.
     fn follow(&mut self, event: &EventRef<'_>) {
         let Some(follow) = self.follow.filter(|follow| follow.part.matches(event, &self.follow_renamed)) else {
             return;

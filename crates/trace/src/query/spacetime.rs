@@ -43,7 +43,7 @@ pub struct SpacetimeQuery {
     pub peers: Vec<u32>,
     /// The maximum number of automatically chosen peers, from 1 to [`ROWS_MAX`].
     pub rows: usize,
-    /// Whether the automatic choice omits peers without events in the range.
+    /// Whether automatic peer selection omits peers without events in the time range.
     pub fold: bool,
     /// The kinds of events to count and show, or all if empty. Messages are always shown.
     pub kinds: Vec<Kind>,
@@ -66,7 +66,7 @@ pub struct Spacetime {
     pub from: Instant,
     /// The end of the time range, inclusive.
     pub to: Instant,
-    /// The number of selected events in the range that are run-wide or belong to a peer shown.
+    /// The number of events of the selected kinds in the range that are run-wide or belong to a displayed peer.
     pub total: u64,
     /// Like `total`, but including the peers that are not shown.
     pub total_all: u64,
@@ -95,7 +95,7 @@ pub enum Picture {
     Density(Density),
 }
 
-/// The peers that have a row.
+/// The peers that have a row in the diagram.
 pub(super) struct Rows {
     indices: FastMap<u64, usize>,
 }
@@ -259,7 +259,7 @@ impl Counts {
     }
 }
 
-/// Returns the events in the range at the peers shown, and the run-wide ones.
+/// Returns the events in the time range that are run-wide or belong to a displayed peer.
 fn events(run: &Run, scope: Scope, rows: &Rows) -> Vec<Event> {
     let mut events = Vec::new();
     each(run, Projection::ALL, scope.from, |event| {

@@ -18,11 +18,11 @@ const RIGHT: f64 = 12.0;
 const MARKS_MAX: usize = 40;
 
 pub(super) struct Line<'a> {
-    /// Its CSS class.
+    /// The line's CSS class.
     pub class: &'static str,
-    /// Its name in the legend.
+    /// The line's name in the legend.
     pub name: &'a str,
-    /// One value for each column. Missing values are skipped.
+    /// One value for each time bucket. Missing values are skipped.
     pub values: &'a [Option<f64>],
 }
 
@@ -64,7 +64,7 @@ impl Chart<'_> {
         svg
     }
 
-    /// Places each value at the middle of its column, but no later than the end of the run.
+    /// Places each value at the middle of its time bucket, but no later than the end of the run.
     fn points(&self, axes: &Axes, line: &Line<'_>) -> Vec<String> {
         let (dt, to) = (self.metrics.dt, self.metrics.to);
         let known = line.values.iter().enumerate().filter_map(|(column, value)| Some((column, (*value)?)));

@@ -21,7 +21,7 @@ pub use failure::Explanation;
 use formatting::{bytes, count, seconds};
 pub(crate) use rerun::read_embedded;
 
-/// A value longer than this gets its own row.
+/// A value longer than this many bytes gets its own row in the report.
 const LONG: usize = 40;
 
 /// Number of time buckets in the plots.
@@ -85,7 +85,7 @@ impl Display for Page<'_> {
         let title = if self.file.title.is_empty() { &self.file.experiment } else { &self.file.title };
         write!(f, "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n")?;
         writeln!(f, "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">")?;
-        // The policy blocks scripts, because the page includes untrusted message text.
+        // The Content Security Policy blocks scripts, because the page includes untrusted message text.
         let policy = "default-src 'none'; style-src 'unsafe-inline'";
         writeln!(f, "<meta http-equiv=\"Content-Security-Policy\" content=\"{policy}\">")?;
         let style = concat!(include_str!("style.css"), include_str!("failure.css"), include_str!("witness.css"));

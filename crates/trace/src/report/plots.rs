@@ -64,7 +64,7 @@ impl<'a> Plots<'a> {
         Some((title.into(), chart.draw()))
     }
 
-    /// Plots the minimum, median and maximum of a target over the peers.
+    /// Plots the minimum, median and maximum of the peers' progress towards a target.
     fn band(&self, name: &str) -> Option<(String, String)> {
         let title = format!("{name}: minimum, median and maximum over peers");
         let figures = [("max", "maximum", "edge"), ("median", "median", "done"), ("min", "minimum", "edge")];

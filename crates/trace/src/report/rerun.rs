@@ -1,4 +1,4 @@
-//! The commands that reproduce a run, and the copy of `run.json` that lets a report be replayed by itself.
+//! The commands that reproduce a run, and the embedded `run.json` that makes a report replayable on its own.
 
 use std::fmt::{self, Write};
 use std::path::Path;
@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::disk::read_bounded;
 use crate::{Mode, OpenError, RunFile, State};
 
-/// The start tag of the embedded `run.json`. It has the form that browsers write, so it survives saving the page.
+/// The start tag of the embedded `run.json`. Browsers serialize it exactly like this when they save the page.
 const EMBEDDED: &str = r#"<pre id="run-json" hidden="">"#;
 
 pub(super) struct Command {
@@ -17,7 +17,7 @@ pub(super) struct Command {
     pub purpose: &'static str,
 }
 
-/// Returns the commands that reproduce this run, the most exact first.
+/// Returns the commands that reproduce this run, starting with the most faithful one.
 pub(super) fn commands(file: &RunFile) -> Vec<Command> {
     let mut commands = Vec::new();
     if is_replayable(file) {
@@ -53,7 +53,7 @@ pub(super) fn embed(f: &mut fmt::Formatter<'_>, file: &RunFile) -> fmt::Result {
     writeln!(f, "{EMBEDDED}{}</pre>", json.replace('<', r"\u003c").replace('>', r"\u003e").replace('&', r"\u0026"))
 }
 
-/// Reads the run file in a report.
+/// Reads the `run.json` that is embedded in an HTML report.
 pub(crate) fn read_embedded(path: &Path) -> Result<RunFile, OpenError> {
     let html =
         read_bounded(path, 2 * RunFile::BYTES_MAX).map_err(|source| OpenError::Read { path: path.into(), source })?;

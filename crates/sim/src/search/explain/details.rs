@@ -58,7 +58,7 @@ impl Describer {
         self.states.get(&peer).cloned().unwrap_or_else(|| self.tree(current))
     }
 
-    /// Saves the state to diff against. After a restart, keeps the pre-crash state, so the diff shows what was lost.
+    /// Saves the state to diff against. After a restart this is the pre-crash state, to show what was lost.
     pub fn before(&mut self, peer: u32, state: &Dynamic) {
         if !self.states.contains_key(&peer) {
             self.states.insert(peer, self.tree(state));
@@ -98,7 +98,7 @@ impl Describer {
     }
 }
 
-/// Returns the path and value of a published role, log or cell.
+/// Returns the path and value of a view that the protocol published: a role, a log or a table cell.
 fn published(observed: &Observed) -> Option<(String, String)> {
     let fields: Vec<&str> = observed.text.split('\t').collect();
     let (name, value) = match (observed.name.as_str(), fields.as_slice()) {

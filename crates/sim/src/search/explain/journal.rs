@@ -33,7 +33,7 @@ pub(super) struct Step {
     pub is_duplicate: bool,
 }
 
-/// What a step handles. Faults and requests are identified by their index in the timeline.
+/// The input that a step handles. Faults and requests are identified by their index in the timeline.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Input {
     #[default]
@@ -96,7 +96,7 @@ pub(super) struct Journal {
     pub describer: Option<Describer>,
     /// The pending messages and timers. Set only in a replay.
     pub script: Option<Script>,
-    /// Maps a peer and the event that started a step to that step's id.
+    /// Maps (peer, event that started a step) to that step's id.
     ids: BTreeMap<(u32, EventId), usize>,
     next: Next,
 }
@@ -115,7 +115,7 @@ impl Journal {
         Self { window, until, describer, ..Self::default() }
     }
 
-    /// Returns the journal that observes a run.
+    /// Returns the journal that is installed as the run's observer, if any.
     pub fn of(run: &mut CheckedEngine) -> Option<&mut Self> {
         (run.shards[0].observer.as_deref_mut()? as &mut dyn Any).downcast_mut()
     }
@@ -125,7 +125,7 @@ impl Journal {
         self.steps.binary_search_by_key(&id, |step| step.id).ok()
     }
 
-    /// Begins a step with the input in `next`, and returns its activation count.
+    /// Begins a step with the input in `next`. Returns the activation count that seeds the handler's random numbers.
     fn begin(&mut self, time: u64, peer: u32, event: EventId, activation: u32) -> u32 {
         let Next { input, origin, is_duplicate, text } = std::mem::take(&mut self.next);
         let mut step = Step { id: self.count, time, peer, event, activation, input, origin, is_duplicate };

@@ -185,7 +185,7 @@ fn add_rows(path: &str, trees: &[Option<&Tree>], rows: &mut Vec<(String, Vec<Str
             add_rows(&first.path_of(path, name), &fields, rows);
         }
     } else if path.is_empty() && present().all(|tree| !tree.fields().is_empty()) {
-        // The peers are different variants of an enum, such as clients and servers.
+        // The peers' states are different variants of an enum, such as client and server.
         let (same, others): (Vec<_>, Vec<_>) = trees
             .iter()
             .map(|&it| if it.is_some_and(|it| it.has_shape_of(first)) { (it, None) } else { (None, it) })

@@ -108,7 +108,7 @@ pub(super) fn scores(journal: &Journal, clues: &Clues<'_>) -> Vec<u32> {
         if step.activation > 0 && step.is_lifecycle() || clues.targeted.contains(&step.id) {
             score += 8;
         }
-        // An invariant usually breaks soon after its cause.
+        // An invariant is usually violated soon after the root cause, so favor the last steps.
         if clues.ends_with_violation && journal.steps.len() - scores.len() <= super::STEPS_MAX / 2 {
             score += 3;
         }

@@ -17,7 +17,7 @@ use crate::machine::{CheckedEngine, Control};
 use crate::recording::Caused;
 use crate::shard::activate::Trigger;
 
-/// The maximum number of pending messages per peer, since each step scans them. A replay drops any further ones.
+/// The maximum number of pending messages per peer, bounded because each step scans them. A replay drops the excess.
 const PENDING_MAX: usize = 2_000;
 
 /// Which pending message a step may deliver.
@@ -48,7 +48,7 @@ struct Pending {
 pub(super) struct Script {
     /// The messages and timers of each peer, oldest first.
     pending: BTreeMap<u64, Vec<Pending>>,
-    /// The start and stop steps, keyed by (time, peer, is a start). The simulator triggers these, not the script.
+    /// The start and stop steps, keyed by `(time, peer, is_start)`. The simulator triggers these, not the script.
     lifecycle: BTreeMap<(u64, u32, bool), Step>,
     /// The duplicated messages, as (receiver, input). Only these stay pending after their delivery.
     duplicated: Vec<(u32, Input)>,
@@ -65,7 +65,7 @@ impl Script {
         }
     }
 
-    /// Gives a new step the ids and the activation count, and thus the random numbers, of the original step.
+    /// Copies the original step's ids and activation count to a replayed step, so it gets the same random numbers.
     pub fn pin(&mut self, step: &mut Step) {
         let original = if step.is_lifecycle() {
             let pending = self.pending.entry(step.peer.into()).or_default();
@@ -80,8 +80,8 @@ impl Script {
         }
     }
 
-    /// Takes the best match for a step's input. A timer may stand in for a later one of its kind, so that removing one
-    /// tick does not remove all later ticks.
+    /// Takes the pending message or timer that best matches a step's input. A timer may substitute for a later one of
+    /// the same kind, so that removing one tick does not remove all later ticks.
     fn take(&mut self, step: &Step, matching: Matching) -> Option<(EventId, Payload)> {
         let pending = self.pending.get_mut(&step.peer.into())?;
         let is_timer = matches!(step.input, Input::Timer { .. });
@@ -120,13 +120,13 @@ pub(super) fn replay(run: &mut CheckedEngine, mut journal: Journal, steps: &[Ste
     journal.script =
         Some(Script { pending: BTreeMap::new(), lifecycle, duplicated, current: None, has_diverged: false });
     let shard = &mut run.shards[0];
-    // The event queue keeps only the initial starts, churn and disk flushes.
+    // Rebuild the event queue with only the initial starts and churn. Disk flushes are still scheduled through it.
     shard.calendar = Calendar::new();
     shard.observer = Some(Box::new(journal));
     shard.plan(&[]);
     let mut requests = BTreeMap::new();
     for step in steps.iter().filter(|step| !step.is_lifecycle()) {
-        // Faults and their requests precede the other events of the same time.
+        // Faults and planned requests precede all other events with the same timestamp.
         let is_planned = matches!(step.input, Input::Fault(_) | Input::Request(_));
         step.time.checked_sub(is_planned.into()).into_iter().for_each(|time| run.shards[0].run(u64::MAX, time));
         if step.peer > 0 && !run.is_up(step.peer) {

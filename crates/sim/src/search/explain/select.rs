@@ -9,7 +9,7 @@ use rumormill_core::time::nanos;
 use super::journal::{Input, Journal, Step};
 use super::{Explainer, STEPS_MAX, rank};
 
-/// The maximum number of faults to show that no replay has proved necessary.
+/// The maximum number of faults shown without a replay having proved them necessary.
 const FAULTS_MAX: usize = 10;
 
 impl Explainer<'_> {
@@ -56,7 +56,7 @@ impl Explainer<'_> {
         whole.steps.iter().enumerate().rev().filter_map(target).take(FAULTS_MAX / 2).collect()
     }
 
-    /// Adds the partitions and pauses, if there are few. Replays do not need them, but they explain gaps and delays.
+    /// Adds partitions and pauses to `shown` if there are few. Replays do not need them, but they explain delays.
     pub(super) fn add_context(&self, whole: &Journal, shown: &mut Vec<Step>) {
         use Fault::{Cut, Heal, Intercept, Nat, Partition, Pause, Resume, Slow};
         let mut context = self.candidates(whole, &BTreeSet::new());

@@ -27,7 +27,7 @@ pub(super) struct TurningPoint {
     pub step: Option<Step>,
     /// The time of the first activation that occurs in only one of the two runs.
     pub time: u64,
-    /// The peer at which the runs diverge, and its next step in the failing and in the passing run.
+    /// The peer at which the two runs diverge, and its next step in each run (failing, then passing).
     parting: Option<(u32, [Option<Step>; 2])>,
 }
 
@@ -108,7 +108,7 @@ pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]
     Some(TurningPoint { passing, difference, step, time, parting })
 }
 
-/// Returns the first activation that occurs in only one run, and the next step of its peer in each run.
+/// Returns the first activation that occurs in only one of the two runs, and that peer's next step in each run.
 fn first_difference(journals: [&Journal; 2]) -> Option<(Step, [Option<Step>; 2])> {
     let runs = journals.map(|journal| journal.steps.iter().filter(|step| step.peer > 0));
     let is_same = |(one, other): &(&Step, &Step)| {
@@ -122,7 +122,7 @@ fn first_difference(journals: [&Journal; 2]) -> Option<(Step, [Option<Step>; 2])
         window.start == 0 && (*count <= window.end || rests[index].clone().next().is_some())
     };
     (is_known(0) && is_known(1)).then_some(())?;
-    // Simultaneous steps at different peers may merely be listed in another order.
+    // Simultaneous steps at different peers may just be ordered differently, so prefer a peer whose steps differ.
     let mut firsts: Vec<&Step> = rests.clone().into_iter().filter_map(|mut rest| rest.next()).collect();
     let next = |peer: u32| rests.clone().map(|mut rest| rest.find(|step| step.peer == peer));
     firsts

@@ -16,7 +16,7 @@ use crate::batch::Batch;
 use crate::segment::{file_name, write_segment};
 use crate::{Recorder, RunFile};
 
-/// Records the events as a run of overlapping segments. Also returns the events as they are read back.
+/// Records the events as a run whose segments overlap in time. Also returns the events as they are read back.
 fn recorded(events: &[Event], segments: usize) -> (TempDir, Run, Vec<Event>) {
     let runs = tempfile::tempdir().unwrap();
     let peers = events.iter().map(|event| event.id.peerid()).max().unwrap_or(0);

@@ -31,10 +31,10 @@ const COLOURS: usize = 4;
 
 pub(super) struct Diagram<'a> {
     evidence: &'a Evidence,
-    /// The distinct times in order, each with its x-coordinate.
+    /// The distinct event times in ascending order, each with its x-coordinate.
     times: Vec<(Instant, f64)>,
     bars: Vec<Bar<'a>>,
-    /// The peers that have a lane. Clients have none and are drawn only as operation bars.
+    /// The peers that have a timeline in the diagram. Clients have none and are drawn only as operation bars.
     lanes: Vec<u64>,
 }
 
@@ -70,7 +70,7 @@ impl<'a> Diagram<'a> {
         self.evidence.with_names(&format!("peer {peer}"))
     }
 
-    /// Returns the CSS class for the operation with this index in the witness.
+    /// Returns the CSS class for the operation with this index among those that the violation names.
     fn colour(&self, operation: Option<usize>) -> String {
         let Evidence { operations, linearization, focus, .. } = self.evidence;
         let culprit = linearization.as_ref().map(|it| it.stuck.last_event().0).or(focus.as_ref().map(|it| it.id));
@@ -190,7 +190,7 @@ fn width_of(text: &str) -> f64 {
     LETTER * text.chars().count() as f64
 }
 
-/// Shortens a text to a width.
+/// Truncates a text with an ellipsis so that it fits in `width`.
 fn fit(text: &str, width: f64) -> String {
     let letters = (width / LETTER) as usize;
     if width_of(text) <= width {

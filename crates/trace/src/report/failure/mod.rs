@@ -1,4 +1,4 @@
-//! The explanation of a failure as HTML, for both `report.html` and the lab's page. `failure.css` styles it.
+//! Renders the explanation of a failure as HTML, for both `report.html` and the lab's web UI. `failure.css` styles it.
 
 mod diagram;
 mod select;
@@ -30,12 +30,12 @@ pub struct Explanation {
     pub event: Option<EventId>,
     /// The peers involved.
     pub peers: Vec<u64>,
-    /// An HTML section with no scripts and all text escaped. Each mark has its event id in `data-event`.
+    /// An HTML section with no scripts and all text escaped. Elements that show an event have its id in `data-event`.
     pub html: String,
 }
 
 impl Run {
-    /// Explains one of this run's violations. Operations that its text mentions as `#ID` form the witness.
+    /// Explains one of this run's violations. Its witness consists of the operations that its text cites as `#ID`.
     #[must_use]
     pub fn explain(&self, violation: &Violation) -> Explanation {
         explain(self, violation, self.file().violations.first() == Some(violation))
@@ -48,7 +48,7 @@ impl Run {
     }
 }
 
-/// Describes an error or a time limit as a violation without a property.
+/// Represents a failed or timed-out run as a violation with an empty property name.
 fn outcome(file: &RunFile) -> Option<Violation> {
     let text = match (file.outcome.filter(|_| file.violations.is_empty())?, file.error.as_deref()) {
         (Outcome::TimeLimit, Some(error)) => format!("The time limit was reached: {error}"),
@@ -59,7 +59,7 @@ fn outcome(file: &RunFile) -> Option<Violation> {
     Some(Violation { property: String::new(), at_s: file.virtual_seconds, event: None, peer: 0, text })
 }
 
-/// Explains a violation. The stored explanation covers only the first one, so the others use the trace alone.
+/// Explains a violation. The stored explanation covers only the run's first one; others are explained from the trace.
 fn explain(run: &Run, violation: &Violation, is_first: bool) -> Explanation {
     let (mut evidence, story) = (Evidence::of(run, violation), is_first.then(|| run.explanation()).flatten());
     if let Some(story) = &story {

@@ -24,7 +24,7 @@ const RECENT_MAX: usize = 12;
 /// Maximum number of steps shown from the end of a causal chain.
 const STEPS_MAX: usize = 12;
 
-/// In longer traces, only the violation's own causal chain is computed, because each chain takes several scans.
+/// Above this many events, only the violation's own causal chain is computed, as each chain takes several scans.
 const SHORT_TRACE: u64 = 1_000_000;
 
 /// The parts of a trace that explain a violation.
@@ -33,7 +33,7 @@ pub(super) struct Evidence {
     /// The event that exposes the violation. For a history check, this is the last completion in the witness.
     pub focus: Option<Event>,
     pub peers: BTreeSet<u64>,
-    /// The operations that the violation names as `#ID`.
+    /// The witness: the operations that the violation's text cites as `#ID`.
     pub operations: Vec<Operation>,
     /// The messages, keyed by their `Sent` event.
     pub messages: BTreeMap<EventId, Message>,
@@ -42,7 +42,7 @@ pub(super) struct Evidence {
     /// The crashes and restarts of the peers involved.
     pub lifecycle: Vec<Event>,
     pub earlier_faults: usize,
-    /// If the witness is not linearizable, the longest linearizable prefix of the history of its key.
+    /// If the violation is a linearizability failure, the longest linearizable prefix of the affected key's history.
     pub linearization: Option<Linearization>,
     /// The names of external programs and their clients, such as `n0` and `c3`.
     pub names: BTreeMap<u64, String>,
@@ -102,7 +102,7 @@ impl Evidence {
         }
         if evidence.operations.is_empty() && violation.event.is_some() {
             evidence.steps = focus.map(|focus| evidence.add_chain(run, focus)).unwrap_or_default();
-            // Adds the causal chains by which the other peers reached their roles.
+            // Add the causal chains that led to the peers' latest role changes.
             let latest: BTreeMap<u64, EventId> = roles.last.iter().map(|role| (role.peer.0, role.id)).collect();
             for role in latest.into_values().filter(|_| run.len() <= SHORT_TRACE).take(3) {
                 evidence.add_chain(run, role);
@@ -125,7 +125,7 @@ impl Evidence {
         evidence
     }
 
-    /// Iterates over the witness, then the other operations that are drawn.
+    /// Iterates over the operations that the violation cites, then over those that are drawn as context.
     pub fn drawn_operations(&self) -> impl Iterator<Item = &Operation> {
         self.operations.iter().chain(self.linearization.iter().flat_map(|it| &it.context))
     }
@@ -210,7 +210,7 @@ impl Recent {
     }
 }
 
-/// Returns the numbers that follow a `#`.
+/// Returns the operation ids that a text cites as `#ID`.
 fn named_operations(text: &str) -> BTreeSet<u64> {
     text.split('#').skip(1).filter_map(|rest| rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()).collect()
 }

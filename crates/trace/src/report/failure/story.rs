@@ -14,7 +14,7 @@ use crate::export::xml;
 /// The number of steps that the overview shows for each peer.
 const LATEST_MAX: usize = 3;
 
-/// A list of up to this many steps fits on the first screen, and needs no overview.
+/// An explanation with up to this many steps fits on one screen, and needs no overview.
 const SHORT: usize = 5;
 
 /// Restricts the diagram to the explanation's steps, unless it shows the witness of a history check.
@@ -64,7 +64,7 @@ pub(super) fn turning_point(f: &mut fmt::Formatter<'_>, story: &Explanation) -> 
     writeln!(f, "</details>")
 }
 
-/// Renders the peers side by side, each with the last steps that had an effect.
+/// Renders one column per peer, listing that peer's last steps that had an effect.
 pub(super) fn overview(f: &mut fmt::Formatter<'_>, story: &Explanation) -> fmt::Result {
     if story.peers.len() < 2 || story.steps.len() <= SHORT {
         return Ok(());

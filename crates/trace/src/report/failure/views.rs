@@ -11,7 +11,7 @@ use super::{describe, format_time, seconds, story};
 use crate::Run;
 use crate::export::xml;
 
-/// The maximum number of logs, and of tables. Later titles are ignored.
+/// The maximum number of distinct logs, and of distinct tables. Further ones are ignored.
 const TITLES_MAX: usize = 4;
 
 /// The maximum number of columns of a table, and of log indices shown.
@@ -20,7 +20,7 @@ const COLUMNS_MAX: usize = 16;
 /// The number of truncations kept for each peer's log. Older ones are dropped.
 const TRUNCATIONS_MAX: usize = 2;
 
-/// The number of recent inputs among which a note's cause is looked up.
+/// The number of recent input events that are kept for looking up the cause of a note.
 const INPUTS_MAX: usize = 256;
 
 /// The number of colours in `failure.css`.
@@ -43,7 +43,7 @@ pub(super) struct Views {
 struct Log {
     entries: Entries,
     committed: u64,
-    /// Each truncation, as the note that revealed it and the removed or overwritten entries that were never restored.
+    /// Each truncation: the note that revealed it, and the removed or overwritten log entries that were never restored.
     truncations: Vec<(Event, Entries)>,
 }
 
@@ -65,13 +65,13 @@ impl Log {
     }
 }
 
-/// Returns the value of `key`, which is inserted unless the map has `limit` keys.
+/// Returns the value for `key`, inserting a default if it is missing. Returns `None` if that would exceed `limit` keys.
 fn bounded<'a, T: Default>(map: &'a mut BTreeMap<String, T>, key: &str, limit: usize) -> Option<&'a mut T> {
     (map.len() < limit || map.contains_key(key)).then(|| map.entry(key.into()).or_default())
 }
 
 impl Views {
-    /// Collects what `peers` published in their activations up to the time `until_s`.
+    /// Collects the views that `peers` published in their activations up to the time `until_s`.
     pub fn of(events: impl Iterator<Item = Event>, peers: &BTreeSet<u64>, until_s: f64) -> Self {
         let (mut views, mut inputs) = (Self::default(), VecDeque::new());
         for mut event in events.filter(|event| event.kind == Kind::Fault || peers.contains(&event.peer.0)) {
@@ -133,7 +133,7 @@ impl Views {
         self.causes.iter().find(|cause| Some(cause.id) == event.cause)
     }
 
-    /// Opens a peer's row.
+    /// Writes the opening tag and header cells of a peer's table row.
     fn row(&self, f: &mut fmt::Formatter<'_>, peer: u64) -> fmt::Result {
         write!(f, "<tr><th>peer {peer}</th><th><b>{}</b></th>", xml(self.roles.get(&peer).map_or("", String::as_str)))
     }
@@ -178,8 +178,8 @@ impl Views {
         Ok(())
     }
 
-    /// Shows the input that caused each truncation in `steps`, or the last truncation if there is none. Like the logs,
-    /// the messages come from the trace, because a reduced replay may send different ones.
+    /// Shows the input that caused each log truncation in `steps` or, if there is none, the latest truncation. Like the
+    /// logs, the messages come from the trace, because a reduced replay may send different ones.
     pub fn quotes(&self, f: &mut fmt::Formatter<'_>, steps: &[Step]) -> fmt::Result {
         let step_of = |note: &Event| steps.iter().position(|step| Some(step.event) == note.cause);
         let mut quoted: Vec<_> = self.truncations().filter(|(note, _)| step_of(note).is_some()).collect();
@@ -223,7 +223,7 @@ impl Views {
     }
 }
 
-/// Returns the indices nearest to a truncation, to the end of a log, or to the first conflict between logs.
+/// Returns the log indices to show: those nearest to a truncation, a log's end, or the first conflict between logs.
 fn shown_indices(logs: &ByPeer<Log>) -> BTreeSet<u64> {
     let current = || logs.values().map(|log| &log.entries);
     let removed = || logs.values().flat_map(|log| &log.truncations).map(|(_, removed)| removed);

@@ -15,12 +15,12 @@ use crate::export::xml;
 const TOP: f64 = 4.0;
 const BASELINE: f64 = 13.5;
 
-/// The space around a label, and between events before scaling.
+/// The padding around a label, which is also the unscaled distance between two events.
 const GAP: f64 = 8.0;
 
 pub(super) struct Bar<'a> {
     pub operation: &'a Operation,
-    /// The position in [`Evidence::drawn_operations`].
+    /// The index of the bar's operation in [`Evidence::drawn_operations`].
     pub index: usize,
     pub y: f64,
     left: f64,
@@ -29,7 +29,7 @@ pub(super) struct Bar<'a> {
     label_left: f64,
 }
 
-/// Returns a bar's label. Omits the key if the state row shows it. Of a transaction, shows only the result.
+/// Returns a bar's label. Omits the key if the state row shows it. For a transaction, shows only the result.
 fn label(evidence: &Evidence, operation: &Operation) -> String {
     if let Some(steps) = operation.result.strip_prefix("ok ").filter(|_| operation.text.starts_with("txn ")) {
         return fit(&format!("#{} {}", operation.id, steps.replace('"', "")), 1.5 * LABEL_MAX);
@@ -98,7 +98,7 @@ impl<'a> Diagram<'a> {
         Ok(())
     }
 
-    /// Draws the state row, and connects it to the linearization point of each operation.
+    /// Draws the row of the object's successive states, and connects it to each operation's linearization point.
     fn states(&self, f: &mut fmt::Formatter<'_>, linearization: &Linearization) -> fmt::Result {
         let Linearization { initial, points, stuck, .. } = linearization;
         let bar = |event| self.bars.iter().find(|bar| bar.operation.invoked.0 == event);
@@ -130,7 +130,7 @@ impl<'a> Diagram<'a> {
         write!(f, r#"<path class="here" d="M{x:.1} {}l5 5l-5 5l-5 -5z"/></g>"#, y - 5.0)
     }
 
-    /// Explains the linearization in words.
+    /// Writes the caption that explains the linearization.
     pub(super) fn legend(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some(Linearization { initial, points, stuck, .. }) = &self.evidence.linearization else { return Ok(()) };
         write!(

@@ -9,7 +9,7 @@ use super::{Evidence, Recent};
 use crate::{Operation, Run};
 
 impl Evidence {
-    /// Adds the witness's requests and replies, and the last messages up to `end` of the nodes that served it,
+    /// Adds the requests and replies of the witness operations, and the serving nodes' last messages up to `end`,
     /// excluding traffic with other clients. Without a witness, adds the last messages of the node that failed.
     pub(super) fn follow_clients(&mut self, run: &Run, end: Instant) {
         let last = self.operations.iter().map(|it| it.last_event().1).fold(end, Instant::max);

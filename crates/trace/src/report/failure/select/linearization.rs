@@ -1,4 +1,4 @@
-//! Rebuilds the history of the key in a witness from the trace, and finds its longest linearizable prefix.
+//! Rebuilds the history of the key involved in a violation from the trace, and finds its longest linearizable prefix.
 
 use std::collections::BTreeSet;
 
@@ -11,11 +11,11 @@ use crate::{Operation, Operations, Run};
 /// The maximum number of operations in a history that is linearized for display.
 const HISTORY_MAX: usize = 10_000;
 
-/// The maximum numbers shown of linearized operations, and of operations concurrent with the non-linearizable one.
+/// Limits on the operations shown: those that are linearized, and those concurrent with the non-linearizable one.
 const POINTS_MAX: usize = 7;
 const CONCURRENT_MAX: usize = 4;
 
-/// The minimum number of state changes to show, even if they precede the witness.
+/// The minimum number of state changes to show, even if they precede the violating operations.
 const CHANGES_MIN: usize = 2;
 
 /// The tail of the longest valid linearization. Operations are identified by their invocation events.
@@ -26,7 +26,7 @@ pub struct Linearization {
     pub points: Vec<(EventId, String)>,
     /// The first operation that cannot be linearized.
     pub stuck: Operation,
-    /// The operations to draw besides the witness.
+    /// The operations to draw as context, in addition to those that the violation cites.
     pub context: Vec<Operation>,
 }
 
