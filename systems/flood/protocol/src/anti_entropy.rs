@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::id_set::Author;
 use super::{Flood, Held, Indication, ItemId, Message};
 
-/// The maximum number of authors in one summary: about 60 kB.
+/// The maximum number of authors in one anti-entropy summary, which limits the summary to about 60 kB.
 const BUCKETS_MAX: usize = 4_096;
 /// Maximum number of out-of-order sequence numbers in one summary, over all authors.
 const AHEAD_MAX: usize = 16_384;
@@ -40,7 +40,7 @@ pub struct DigestBucket {
     pub author: PeerId,
     /// The peer has all sequence numbers from 1 to this one.
     pub prefix: u32,
-    /// The sequence numbers that it has beyond the prefix, in ascending order.
+    /// The sequence numbers above `prefix` that the peer has received, in ascending order.
     pub ahead: Vec<u32>,
 }
 

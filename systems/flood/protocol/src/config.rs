@@ -11,11 +11,11 @@ const SMALL: u32 = 1_000;
 /// Configuration shared by all members.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The number of messages that each peer creates, starting with peer 1.
+    /// The number of messages that each peer creates. Index 0 is peer 1.
     pub shares: Arc<[u64]>,
     /// The total number of messages.
     pub total: u64,
-    /// The largest of `shares`.
+    /// The maximum number of messages that any one peer creates.
     pub share_max: u32,
     /// Maximum number of neighbors to which a message is pushed on first receipt.
     pub fanout: usize,

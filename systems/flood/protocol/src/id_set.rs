@@ -30,9 +30,9 @@ struct Many {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Author {
     pub(super) author: PeerId,
-    /// All numbers from 1 to this one are held.
+    /// The peer has received every sequence number from 1 up to this one.
     pub(super) prefix: u32,
-    /// The numbers held beyond the prefix; never contains `prefix + 1`.
+    /// The sequence numbers above `prefix` that arrived out of order. Never contains `prefix + 1`.
     #[expect(clippy::box_collection, reason = "usually `None`, so boxing takes 8 bytes per peer instead of 24")]
     pub(super) ahead: Option<Box<BTreeSet<u32>>>,
 }

@@ -152,7 +152,7 @@ impl Flood {
         &self.held
     }
 
-    /// Returns how many messages this peer has created. Their numbers have no gaps.
+    /// Returns how many messages this peer has created, which is also its highest sequence number.
     fn created(&self, me: PeerId) -> u32 {
         self.held.prefix(me)
     }

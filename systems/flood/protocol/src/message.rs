@@ -20,9 +20,9 @@ pub struct ItemId {
 /// A broadcast message, signed by its author.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Item {
-    /// Its id.
+    /// The message's id.
     pub id: ItemId,
-    /// Its content.
+    /// The message's content.
     pub body: Vec<u8>,
     /// The author's signature over [`Item::signed_bytes`].
     pub signature: Signature,
@@ -31,7 +31,7 @@ pub struct Item {
 /// A message between members. It takes at most 16 bytes in memory, so that the simulator stores it inline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
-    /// A new message without content. The id's fields are inlined, because an [`ItemId`] would take 8 more bytes.
+    /// Pushes a new message by id only. The id's fields are inlined, because an [`ItemId`] would take 8 more bytes.
     Push {
         /// The peer that created it.
         author: PeerId,
@@ -42,9 +42,9 @@ pub enum Message {
     PushSigned(Arc<Item>),
     /// Anti-entropy digest: the receiver responds with the messages that the sender lacks.
     Compare(Arc<Summary>),
-    /// Several messages without content.
+    /// A batch of unsigned messages, which consist only of their ids.
     Bare(Arc<Vec<ItemId>>),
-    /// Several messages with content.
+    /// A batch of signed messages, with their content.
     Signed(Arc<Vec<Arc<Item>>>),
 }
 

@@ -73,7 +73,7 @@ pub enum Detector {
 }
 
 impl Lifeguard {
-    /// All extensions.
+    /// Enables all of Lifeguard's extensions.
     pub const ALL: Self = Self { health_max: 8, suspicion_max: 6, confirmations: 3, buddy: true };
 
     /// No extensions: SWIM as published.

@@ -13,7 +13,7 @@ use super::message::MembershipUpdate;
 pub(super) struct DisseminationQueue {
     #[serde(rename = "news")]
     updates: BTreeMap<PeerId, QueuedUpdate>,
-    /// The queue order: fewest transmissions first, then newest first. The last element is the peer that was updated.
+    /// The queue order: fewest transmissions first, then newest first. The `PeerId` is the subject of the update.
     #[serde(rename = "turns")]
     order: BTreeSet<(u32, Reverse<u64>, PeerId)>,
     /// The sequence number of the latest update.

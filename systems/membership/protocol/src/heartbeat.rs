@@ -79,7 +79,7 @@ impl Membership {
         cx.set_timer(cx.config.period / CHECKS_PER_PERIOD, Timer::Watch(self.epoch));
     }
 
-    /// Returns the grace period, which is the time that dissemination takes: 2·log2(N + 1) periods.
+    /// Returns the grace period before heartbeats are due. It equals the dissemination time, 2·log2(N + 1) periods.
     fn grace(&self, config: &Config) -> Duration {
         config.period * 2 * (config.times(self.group()) / config.spread)
     }

@@ -61,7 +61,7 @@ const CONTACTS_MAX: usize = 64;
 /// Number of periods for which a member counts as new after joining.
 const NEW_MEMBER_PERIODS: u32 = 4;
 
-/// Maximum number of full states that a member sends per period. A joining peer that gets none retries.
+/// Maximum number of full state transfers that a member sends per protocol period. A joiner that gets none retries.
 const STATES_PER_PERIOD: u32 = 64;
 
 /// The membership state of one peer.
@@ -84,7 +84,7 @@ pub struct Membership {
     heartbeats: Heartbeats,
     /// The peers to join through, at most [`CONTACTS_MAX`].
     contacts: Vec<PeerId>,
-    /// Number of full states sent in this period.
+    /// Number of full state transfers sent in the current protocol period.
     states: u32,
     /// Until this time, the member counts as new: it syncs only with its contacts and does not gossip received state.
     fresh_until: Instant,
@@ -96,9 +96,9 @@ pub enum Stage {
     /// The member has not been asked to join yet.
     #[default]
     Outside,
-    /// Waiting for a contact's full state.
+    /// The member is waiting for a contact to send its membership table.
     Joining,
-    /// A member of the group.
+    /// The member has joined the group.
     Inside,
     /// The member has left the group.
     Left,

@@ -16,7 +16,7 @@ use serde::Serialize;
 /// probability would underflow, its logarithm comes from the first term of the tail's asymptotic series.
 #[must_use]
 pub fn phi(silence: f64, mean: f64, deviation: f64) -> f64 {
-    /// Number of standard deviations beyond which `erfc` is too close to underflow.
+    /// The number of standard deviations above the mean at which `erfc` comes close to underflow.
     const FAR: f64 = 30.0;
     let z = (silence - mean) / deviation;
     if z > FAR {

@@ -15,7 +15,7 @@ const RELAYS_MAX: usize = 256;
 /// Number of contacts to which a joining member repeats its request in each period.
 const JOIN_FANOUT: usize = 2;
 
-/// This period's probe, until it is acknowledged.
+/// The current protocol period's probe, which is kept until it is acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Probe {
     number: u32,
@@ -29,7 +29,7 @@ pub(super) struct Probe {
 /// Pending pings on behalf of other members, by sequence number. At most [`RELAYS_MAX`].
 pub(super) type Relays = BTreeMap<u32, Relay>;
 
-/// A ping on behalf of another member.
+/// An indirect ping that this member sent in response to another member's ping-req.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Relay {
     /// The sender of the ping-req.

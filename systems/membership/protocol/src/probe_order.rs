@@ -3,7 +3,7 @@
 use rumormill_core::{PeerId, Rng};
 use serde::Serialize;
 
-/// The members in a random order, and the position of the current pass.
+/// The members in random order, and the position that the current round-robin pass has reached.
 ///
 /// At most 2N - 2 probes separate two probes of a member. In the worst case it is first in one pass, last in the next.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]

@@ -15,7 +15,7 @@ pub(super) struct Table {
     peers: BTreeMap<PeerId, MemberState>,
     /// The peers that failed or left, ordered by when this member found out.
     gone: BTreeSet<(Instant, PeerId)>,
-    /// The times in `gone`, indexed by peer.
+    /// The departure time of each peer in `gone`.
     gone_at: BTreeMap<PeerId, Instant>,
 }
 

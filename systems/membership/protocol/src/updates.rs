@@ -6,8 +6,8 @@ use super::local_health::HealthEvent;
 use super::suspicion::Suspicion;
 use super::{Body, Cx, Indication, MemberState, Membership, MembershipUpdate, Stage, Status, Timer};
 
-/// The maximum number of live members that are told per state page that it lists them as failed. Members that have
-/// already refuted the claim are not counted, so later exchanges notify the remaining ones.
+/// The maximum number of live members that are notified, per page of a state transfer, that the page lists them as
+/// failed. Members that have already refuted the claim are not counted, so later exchanges notify the remaining ones.
 const NOTIFIED_MAX: usize = 64;
 
 impl Membership {

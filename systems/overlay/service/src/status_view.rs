@@ -86,11 +86,11 @@ struct Totals {
 struct Node {
     node: String,
     standing: MemberState,
-    /// Seconds since its last sign of life.
+    /// Seconds since the tracker last heard from the node.
     silent_s: f64,
-    /// Number of times that it has registered.
+    /// Number of times that the node has registered.
     incarnation: u64,
-    /// The nodes that have reported it as failed.
+    /// The nodes that have reported this node as failed.
     reporters: Vec<String>,
 }
 
@@ -141,7 +141,7 @@ impl Overlay {
         let all = living.chain(self.gone.iter_mut().map(|(node, _, events)| (&*node, events)));
         let mut log: Vec<LogEntry> = all
             .flat_map(|(node, events)| {
-                // Reversed, so that the stable sort also puts simultaneous events newest first.
+                // Reverse the events, so that the stable sort keeps simultaneous ones newest first.
                 let events = std::mem::take(events).into_iter().rev();
                 let events = events.filter(|(_, event, _)| *event != Event::Update);
                 events.map(|(ago_s, event, by)| LogEntry { ago_s, node: node.clone(), event, by })

@@ -16,7 +16,7 @@ pub(super) struct AppendEntries<C> {
 }
 
 impl<C: Command> AppendEntries<C> {
-    /// Describes the violation if no correct leader of `term` could have sent this request.
+    /// Returns a description of the protocol violation if no correct leader of `term` could have sent this request.
     fn protocol_violation(&self, term: u64) -> Option<&'static str> {
         let mut before = self.prev_term;
         for entry in &self.entries {

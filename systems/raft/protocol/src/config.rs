@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// Heartbeats per minimum election timeout, so that one or two may be lost.
+/// Number of heartbeats per minimum election timeout, chosen so that losing one or two does not trigger an election.
 const HEARTBEATS_PER_TIMEOUT: u32 = 4;
 
 /// The configuration that all members share.

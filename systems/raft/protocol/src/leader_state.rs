@@ -15,7 +15,7 @@ const ROUNDS_MAX: usize = 256;
 pub(super) struct LeaderState {
     /// When this leader was elected.
     pub since: Instant,
-    /// The start time of the last round that a quorum has acknowledged.
+    /// The start time of the last heartbeat round that a quorum has acknowledged.
     pub heard_at: Option<Instant>,
     /// The index of this leader's no-op entry. Committing it commits all entries of earlier terms.
     pub first: u64,
@@ -23,7 +23,7 @@ pub(super) struct LeaderState {
     pub followers: BTreeMap<Member, Progress>,
     /// The peer that is catching up before it is added.
     pub candidate: Option<JoiningMember>,
-    /// Whether TimeoutNow was sent. Its receiver may be elected at any time, which voids the lease.
+    /// Whether this leader has sent TimeoutNow. The target may then be elected at any time, which voids the lease.
     pub handed_over: bool,
     /// The target of a pending leadership transfer, until the target has caught up.
     #[serde(rename = "hand_to")]
@@ -73,7 +73,7 @@ impl LeaderState {
         self.rounds.push_back((self.round, now));
     }
 
-    /// Returns the last round acknowledged by a quorum of `members`. The leader, `me`, acknowledges all implicitly.
+    /// Returns the last heartbeat round acknowledged by a quorum of `members`. The leader, `me`, always counts.
     pub fn majority_round(&self, me: Member, members: &[Member]) -> u64 {
         let record_ack = members.iter().map(|member| match self.followers.get(member) {
             _ if *member == me => self.round,

@@ -73,7 +73,7 @@ pub struct Raft<C> {
     id: Id,
     vote: Vote,
     log: Log<C>,
-    /// The commit index. All entries up to it have been reported.
+    /// The commit index. All entries up to it have been delivered to the layer above.
     commit: u64,
     state: State,
     leader: Option<Member>,
@@ -85,7 +85,7 @@ pub struct Raft<C> {
     deadline: Instant,
     /// The rollback guard, which is active from startup until this member has caught up.
     guard: Option<rollback::Guard>,
-    /// Whether this peer, as leader, treats a message from a replaced incarnation as a join request.
+    /// Whether this peer, as leader, treats a message from a member's old, replaced incarnation as a join request.
     readmits: bool,
 }
 
@@ -127,7 +127,7 @@ pub enum Role {
 /// Raft's timers.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum Timer {
-    /// Election timeout check. Exactly one such timer is always set.
+    /// Checks whether the election timeout has expired. Exactly one such timer is pending at all times.
     #[doc(alias = "ElectionTimeout")]
     Patience,
     /// Heartbeat timer, tagged with the leader's term.
@@ -250,7 +250,7 @@ impl<C: Command> Protocol for Raft<C> {
                 if cx.now >= self.deadline {
                     self.on_election_timeout(cx);
                 }
-                // Capped at the maximum election timeout, in case the clock was set back.
+                // Cap the delay at the maximum election timeout, in case the clock was set back.
                 let rest = self.deadline.since(cx.now).min(cx.config.timeout * 2);
                 cx.set_timer(rest.max(Duration::from_millis(1)), Timer::Patience);
             }
@@ -314,7 +314,7 @@ impl<C: Command> Raft<C> {
         self.id.incarnation
     }
 
-    /// Returns the commit index. All entries up to it have been reported.
+    /// Returns the commit index. All entries up to it have been delivered to the layer above.
     #[must_use]
     pub fn commit(&self) -> u64 {
         self.commit

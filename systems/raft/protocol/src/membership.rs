@@ -27,7 +27,7 @@ impl<C: Command> Raft<C> {
         }
         self.id = Id { incarnation: 0, removed: false };
         self.id.save(cx);
-        // Every initial member writes the same entry, so it is committed from the start.
+        // Every initial member writes the same bootstrap entry, so it can be committed immediately.
         self.log.append(cx, Entry { term: 0, payload: Payload::Members(members) });
         self.commit_to(cx, 1);
         self.follow(cx, self.leader);
@@ -115,7 +115,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Announces a committed change to the followers, and takes the next step of adding a member.
+    /// Announces a committed membership change to the followers, and continues any pending addition of a member.
     pub(super) fn finish_change(&mut self, cx: &mut Context<'_, Self>) {
         self.announce_commit(cx);
         self.continue_change(cx);

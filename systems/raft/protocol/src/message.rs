@@ -17,7 +17,7 @@ impl<C: Serialize + DeserializeOwned + Clone + fmt::Debug> Command for C {}
 pub struct Member {
     /// The peer.
     pub peer: PeerId,
-    /// 0 for the initial members, and a random nonzero number for all others.
+    /// The incarnation number: 0 for the initial members, and random and nonzero for all others.
     pub incarnation: u32,
 }
 
@@ -153,7 +153,7 @@ pub enum Body<C> {
         round: u64,
         /// The `prev_index` of the request.
         prev_index: u64,
-        /// The highest index at which the logs can match.
+        /// The highest index at which the follower's log can still match the leader's.
         hint_index: u64,
         /// The term of the sender's entry at `hint_index`.
         hint_term: u64,

@@ -73,7 +73,7 @@ impl Vote {
 pub(super) fn encode<T: Serialize>(value: &T) -> Vec<u8> {
     match postcard::to_stdvec(value) {
         Ok(bytes) => bytes,
-        // As in `Wire::encode`: only a sequence of unknown length fails, and any test of the type would catch it.
+        // Postcard fails only on a sequence of unknown length, a programming error that any test would catch.
         Err(error) => unreachable!("a value of unknown length: {error}"),
     }
 }

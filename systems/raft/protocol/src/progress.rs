@@ -26,28 +26,28 @@ pub(super) struct Progress {
     /// The highest commit index sent to the follower.
     #[serde(rename = "told_commit")]
     pub sent_commit: u64,
-    /// The round in which `sent_commit` was first sent.
+    /// The heartbeat round in which `sent_commit` was first sent.
     #[serde(rename = "told_round")]
     pub sent_commit_round: u64,
-    /// When the need for a snapshot was last reported to the layer above.
+    /// When the layer above was last told that this follower needs a snapshot.
     snapshot_at: Option<Instant>,
 }
 
 /// How entries are sent to a follower.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 enum Mode {
-    /// One message at a time, to find where the logs diverge.
+    /// Sends one AppendEntries at a time, to find where the logs diverge.
     Probe {
         /// Whether a probe is in flight.
         #[serde(rename = "waits")]
         is_pending: bool,
     },
-    /// Pipelined, up to the in-flight window.
+    /// Pipelines AppendEntries, up to the in-flight window.
     Stream,
 }
 
 impl Progress {
-    /// Starts probing a follower after `last`, the leader's last index.
+    /// Creates a follower's progress in probe mode, with the next index just after `last`, the leader's last index.
     pub fn new(last: u64, now: Instant) -> Self {
         Self {
             matched: 0,
@@ -117,7 +117,7 @@ impl Progress {
         }
     }
 
-    /// Backtracks to `common`, the highest index that may match. Returns `false` if the rejection is stale.
+    /// Handles a rejection: resumes after `common`, the highest index that may match. Returns `false` if it is stale.
     pub fn record_rejection(&mut self, prev_index: u64, common: u64) -> bool {
         let is_old = match self.mode {
             Mode::Probe { .. } => prev_index != self.next - 1,

@@ -8,7 +8,7 @@ use super::progress::Progress;
 use super::request::{Indication, Refusal};
 use super::{InjectedBug, Raft, State, Timer, persistent_state};
 
-/// The interval between reports that a follower needs a snapshot, in election timeouts.
+/// How often to repeat the indication that a follower needs a snapshot, in election timeouts.
 const SNAPSHOT_RETRY_TIMEOUTS: u32 = 4;
 
 impl<C: Command> Raft<C> {
@@ -169,7 +169,7 @@ impl<C: Command> Raft<C> {
         Some(follower)
     }
 
-    /// Advances the lease, the commit index and pending reads to what a quorum has acknowledged.
+    /// Advances the lease and the commit index, and completes pending reads, according to the quorum's acknowledgments.
     pub(super) fn advance(&mut self, cx: &mut Context<'_, Self>) {
         let State::Leader(lead) = &mut self.state else { return };
         let me = Member { peer: cx.me, incarnation: self.id.incarnation };

@@ -77,7 +77,7 @@ pub enum Indication<C> {
     /// A command was committed. Every member sees it at the same index, and commands are reported in order. After a
     /// restart, those since the last compaction are reported again, so persist `index` with the applied state.
     Committed {
-        /// Its log index. Entries without a command leave gaps.
+        /// The command's log index. There are gaps between indices, because some log entries hold no command.
         index: u64,
         /// The command.
         command: C,
@@ -134,7 +134,7 @@ pub enum Indication<C> {
         /// The leader, if known.
         leader: Option<PeerId>,
     },
-    /// Join request, reported repeatedly at the leader. Admit the peer with [`Change::Add`].
+    /// A peer asks to join. The leader reports this for every request. Admit the peer with [`Change::Add`].
     #[doc(alias = "JoinRequest")]
     Knocks {
         /// The peer and the incarnation in which it would join.

@@ -20,7 +20,7 @@ use super::{Indication, Raft, State};
 /// How long a restarted member waits for responses from all other members, in election timeouts.
 const WAIT_TIMEOUTS: u32 = 3;
 
-/// This key exists while the disk is known to be rolled back and the log has not caught up.
+/// The disk key of a marker that exists from a reported rollback until the log has caught up.
 const ROLLED_BACK: &[u8] = b"rolled back";
 
 /// The state of the recovery protocol since this member started.
@@ -76,7 +76,7 @@ impl<C: Command> Raft<C> {
         peers.filter(|peer| *peer != me && !answered.contains(peer)).collect()
     }
 
-    /// Inspects each message before its handler. Returns whether the handler should run.
+    /// Passes a message through the rollback guard. Returns whether its regular handler should run.
     pub(super) fn passes_guard(&mut self, cx: &mut Context<'_, Self>, from: PeerId, term: u64, body: &Body<C>) -> bool {
         if let &Body::Ask { beforehand, handed_over, last_index, last_term } = body {
             if let Some(guard) = &mut self.guard
@@ -96,7 +96,7 @@ impl<C: Command> Raft<C> {
         self.guard.as_ref().is_none_or(|guard| guard.answered.is_none() || cx.now >= guard.until)
     }
 
-    /// Whether this member may vote for a log that ends with this entry, given as (term, index).
+    /// Whether the rollback guard allows voting for a candidate whose last log entry is `last`, as (term, index).
     pub(super) fn may_elect(&self, last: (u64, u64)) -> bool {
         self.guard.as_ref().is_none_or(|guard| guard.answered.is_none() && last >= guard.last)
     }

@@ -45,7 +45,7 @@ pub struct Status {
     pub value_timestamp: Timestamp,
     /// Number of updates in its log.
     pub log: u64,
-    /// Number of sessions in a replica's call table, or at a front end.
+    /// Number of sessions in a replica's call table, or open at a front end.
     pub calls: u64,
     /// Number of calls waiting for updates or replies.
     pub waiting: u64,
@@ -53,7 +53,7 @@ pub struct Status {
     pub gossip_sent: u64,
     /// Gossip messages received.
     pub gossip_received: u64,
-    /// Updates executed by a replica, or answered by a front end.
+    /// Number of updates that a replica has executed, or that a front end has completed.
     pub executed: u64,
     /// Queries answered.
     pub queries: u64,

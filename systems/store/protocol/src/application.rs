@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 
 use super::{HlcTimestamp, Order, SessionId};
 
-/// The trait bounds for operations and answers, which are sent in messages.
+/// The trait bounds for operations and their results, which are sent in messages.
 pub trait Operation: Serialize + DeserializeOwned + Clone + Debug + PartialEq + Send + Sync + 'static {}
 
 impl<T: Serialize + DeserializeOwned + Clone + Debug + PartialEq + Send + Sync + 'static> Operation for T {}
@@ -38,10 +38,10 @@ pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'stat
     /// parts in `changed`.
     fn update(&mut self, hlc: HlcTimestamp, update: &Self::Update, changed: &mut Changed) -> Self::Answer;
 
-    /// Answers a query.
+    /// Evaluates a query.
     fn query(&self, query: &Self::Query) -> Self::Answer;
 
-    /// Answers a query at the HLC time `now`, in nanoseconds. Replicas call this method, which differs from
+    /// Evaluates a query at the HLC time `now`, in nanoseconds. Replicas call this method, which differs from
     /// [`Application::query`] only if parts of the state expire.
     fn query_at(&self, now: u64, query: &Self::Query) -> Self::Answer {
         let _ = now;
@@ -60,7 +60,7 @@ pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'stat
     #[doc(alias = "compact")]
     fn settle(&mut self, low_watermark: u64, changed: &mut Changed);
 
-    /// Returns the encoded part with this key, or `None` if there is none.
+    /// Returns the encoded part of the state that has this key, or `None` if there is none.
     fn part(&self, key: &[u8]) -> Option<Vec<u8>>;
 
     /// Returns the smallest part key greater than `after`, or the first key if `after` is `None`.
@@ -119,11 +119,11 @@ pub struct PartError {
     pub why: String,
 }
 
-/// The dirty set: the keys of tracked parts that have changed.
+/// The dirty set: the keys of the parts of the application state that have changed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Changed {
     keys: BTreeSet<Vec<u8>>,
-    /// Prefix of recorded keys: see [`Changed::under`].
+    /// The prefix that is added to each recorded key: see [`Changed::under`].
     prefix: Vec<u8>,
     #[serde(rename = "noted")]
     tracked: Tracked,
@@ -219,9 +219,9 @@ pub trait Workload: Application {
     /// Returns queries that together read everything that [`Workload::draw`] may have written to these keys.
     fn survey(keys: Range<u32>) -> Vec<Self::Query>;
 
-    /// Translates an operation for the history checkers. An update's answer may be missing. Several results (the
-    /// fields of a hash, the members of a set) are recorded as consecutive operations. For an immediate operation
-    /// only the first is recorded, because it has a single linearization point.
+    /// Translates an operation for the history checkers. An update's result may be missing. Several results (the fields
+    /// of a hash, the members of a set) are recorded as consecutive operations. For an immediate operation only the
+    /// first is recorded, because it has a single linearization point.
     fn recorded(op: &Op<Self::Update, Self::Query>, answer: Option<&Self::Answer>) -> Vec<Kind>;
 
     /// Parses an operation typed at a front end, such as `set x 5`. Returns `None` if the text is not one.

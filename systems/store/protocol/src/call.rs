@@ -7,7 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// A session id: 128 random bits, so that ids are unique across front ends and their restarts.
 ///
-/// It is aligned like a `u64`, so that the updates, answers and records that contain it need no padding.
+/// It is aligned like a `u64`, so that the updates, results and records that contain it need no padding.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(Rust, packed(8))]
 pub struct SessionId(pub u128);
@@ -72,19 +72,19 @@ impl fmt::Debug for CallId {
 /// The ordering guarantee of a call (Ladin et al. 1992, section 1).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Order {
-    /// Ordered after everything that its caller had seen.
+    /// The call is ordered after every update that its caller has seen.
     #[default]
     Causal,
     /// Causal, and totally ordered with all other forced updates.
     Forced,
-    /// Totally ordered with all calls, and so linearizable.
+    /// The call is totally ordered with respect to all other calls, and so is linearizable.
     Immediate,
 }
 
-/// The acknowledgement level: how durable an update must be before it is answered or visible to queries.
+/// The acknowledgement level: how durable an update must be before it is acknowledged or visible to queries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Ack {
-    /// One replica holds it in memory, and writes it to its disk within a second.
+    /// One replica holds the update in memory, and writes it to disk within a second.
     Memory,
     /// One replica has it on disk.
     #[default]

@@ -9,7 +9,7 @@ use rumormill_core::property::World;
 use super::retired_incarnations::RetiredIncarnations;
 use super::{CallId, Entry, Executed, HlcTimestamp, Op, Order, Replica, Slot, Store, Timestamp, Workload};
 
-/// The session ID bit of the extra sessions that read each replica's final state. It is never set for a client.
+/// The session ID bit that marks the extra sessions that read each replica's final state. No client's ID has it.
 const SURVEY: u64 = 1 << 60;
 
 /// Returns the history of the clients' calls, the replicas' executions and their final states, together with each
@@ -59,7 +59,7 @@ struct Writer<'a, A: Workload> {
     entries: Vec<&'a Entry<A>>,
     /// The retired incarnations. A label stores only their count instead of a vector-clock entry for each.
     ended: RetiredIncarnations,
-    /// The index of each update stream in the checkers' labels.
+    /// The index of each update stream in the vector clocks that the checkers use.
     slots: BTreeMap<Slot, usize>,
     /// Each update's HLC time, which resolves concurrent writes. Times are taken from the replicas, so that unanswered
     /// calls are covered too. The primary assigns increasing times to ordered updates.
@@ -95,7 +95,7 @@ impl<'a, A: Workload> Writer<'a, A> {
             let end = entry.end.as_ref();
             self.last = self.last.max(end.map_or(entry.invoked, |end| end.returned));
             let answer = end.and_then(|end| end.result.as_ref().ok());
-            // An unanswered query has no observed result.
+            // Skip a query that got no reply, since it observed nothing.
             if answer.is_none() && matches!(entry.op, Op::Query(_)) {
                 continue;
             }
@@ -148,7 +148,7 @@ impl<'a, A: Workload> Writer<'a, A> {
     /// Adds the sequence of updates that a replica executed, and its state digest, to the history.
     fn write_replica(&mut self, number: u64, replica: &Replica<A>, is_member: bool, now: u64) {
         let id = |HlcTimestamp { call, .. }: &HlcTimestamp| {
-            // A call that no client made gets an unknown operation id, which a checker then reports.
+            // An executed call that no client made gets an unknown operation id, so that a checker reports it.
             let unknown_id = OperationId { session: (call.session.0 >> 64) as u64 | 1 << 63, number: call.number };
             self.calls.get(call).copied().unwrap_or(unknown_id)
         };

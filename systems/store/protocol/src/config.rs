@@ -27,11 +27,11 @@ pub struct Config {
     pub gossip_every: Duration,
     /// Number of new updates that triggers gossip before the next round.
     pub gossip_after: usize,
-    /// The number of bytes of updates between checkpoints. If the state is larger than this, its size is the threshold.
+    /// The bytes of logged updates that trigger a checkpoint. If the state is larger, its size is the threshold.
     pub checkpoint_after: u64,
     /// Deduplication window δ: older calls are refused, so that replicas can forget executed calls.
     pub delta: Duration,
-    /// Acknowledgement level: how durable an update must be before it is answered.
+    /// Acknowledgement level: how durable an update must be before it is acknowledged.
     pub ack: Ack,
     /// Consensus group that orders forced and immediate calls and changes the membership.
     #[doc(alias = "consensus")]
@@ -39,7 +39,7 @@ pub struct Config {
     /// Lease duration: a replica that has not heard from the primary for this long accepts no updates, so it can be
     /// evicted safely. With `None` it always accepts them, and the operator must make sure that an evicted one is dead.
     pub lease: Option<Duration>,
-    /// Time that a front end waits for an answer before it tries another replica.
+    /// Time that a front end waits for a reply before it tries another replica.
     pub retry_after: Duration,
     /// Fraction of calls that a replica refuses as overloaded, from 0 to 1.
     pub overload: f64,
@@ -67,7 +67,7 @@ pub struct Load {
     pub keys: u32,
     /// Mean pause between two calls of a client.
     pub think: Duration,
-    /// Migration interval: a client moves to another front end, with its token, after this many calls. 0 means never.
+    /// A client migrates to another front end, with its session token, after this many calls. 0 means never.
     pub roam_after: u32,
     /// Membership changes to make during the run, one at a time.
     pub changes: Vec<Change>,
@@ -88,11 +88,11 @@ pub enum InjectedBug {
     NoPrev,
     /// There is no call table, so duplicates are executed again.
     NoCallTable,
-    /// A retry whose record has been truncated is answered with the replica timestamp instead of the value timestamp.
+    /// The reply to a retry whose record was truncated carries the replica timestamp instead of the value timestamp.
     AnswersReplicaTimestamp,
     /// The timestamp of a duplicate record is not merged into the value timestamp.
     DuplicateNotMerged,
-    /// Calls are forgotten while duplicates may still arrive, and late calls are accepted.
+    /// Executed calls leave the call table while duplicates may still arrive, and late calls are accepted.
     DeltaTooShort,
     /// A replica that restarts, even with a lost or older disk, continues its old incarnation.
     ReusedIncarnation,

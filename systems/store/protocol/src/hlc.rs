@@ -12,7 +12,7 @@ use super::CallId;
 /// observed another has the greater timestamp.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct HlcTimestamp {
-    /// Nanoseconds on the caller's clock, or one more than the greatest time that it had seen.
+    /// The caller's clock in nanoseconds, or the greatest HLC time that it had seen plus one, whichever is greater.
     pub time: u64,
     /// Breaks ties between updates with the same time.
     pub call: CallId,

@@ -87,7 +87,7 @@ pub enum Timer {
 }
 
 impl<A: Application> Store<A> {
-    /// Creates the replica or front end with the peer number in `seat`, in its state before boot.
+    /// Creates a replica or a front end, depending on `seat.peerid`. The peer has not booted yet.
     #[must_use]
     pub fn new(config: &Config, seat: Seat) -> Self {
         let is_front_end = (config.replicas + 1..=config.replicas + config.front_ends).contains(&seat.peerid);

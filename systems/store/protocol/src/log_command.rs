@@ -22,7 +22,7 @@ pub struct BarrierId {
 pub struct Ordered<A: Application> {
     /// Id of the call.
     pub call: CallId,
-    /// Its dependencies, in addition to all earlier ordered updates.
+    /// The update's causal dependencies. It also implicitly depends on all earlier ordered updates.
     pub prev: Timestamp,
     /// Time at which the call was first sent.
     pub time: u64,
@@ -36,10 +36,10 @@ pub struct Ordered<A: Application> {
 pub enum LogCommand<A: Application> {
     /// The next forced update.
     Forced(Box<Ordered<A>>),
-    /// Barrier result: all members stopped and reported what they hold.
+    /// Barrier result: all members have paused their calls and reported their replica timestamps.
     #[doc(alias = "Barrier")]
     Round(Box<BarrierResult<A>>),
-    /// Barrier abort: releases the members that stopped for this barrier or an earlier one.
+    /// Barrier abort: members that paused their calls for this or an earlier barrier may resume.
     #[doc(alias = "AbortBarrier")]
     Over(BarrierId),
     /// Adds this peer to the store's members.

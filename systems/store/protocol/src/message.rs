@@ -57,9 +57,9 @@ pub enum Message<A: Application> {
         /// Incarnation of the replica.
         #[doc(alias = "incarnation")]
         line: Slot,
-        /// Its replica timestamp. It accepts no further updates until the barrier is over.
+        /// The replica's timestamp. The replica accepts no further updates until the barrier is over.
         held: Timestamp,
-        /// The greatest HLC time that it has seen.
+        /// The greatest HLC time that the replica has seen.
         time: u64,
     },
     /// Lease request, replica to primary, or the primary's grant.
@@ -67,7 +67,7 @@ pub enum Message<A: Application> {
     Alive {
         /// Time of the request, on the requesting replica's clock.
         at: Instant,
-        /// Whether this is the grant.
+        /// Whether this is the primary's grant rather than a request.
         is_answer: bool,
     },
     /// Removal notice, replica to replica: the receiver is no longer a member.
@@ -115,7 +115,7 @@ pub enum Message<A: Application> {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct Calls<A: Application> {
-    /// The labels that calls refer to.
+    /// The table of labels (vector clocks), which calls refer to by index.
     pub labels: Vec<Timestamp>,
     /// The calls. A session's calls are adjacent and form a chain: each depends on the preceding ones, as if its label
     /// included their timestamps, and if one is refused, so are the following ones. A front end has one chain per
@@ -139,8 +139,8 @@ pub struct Call<A: Application> {
     pub time: u64,
     /// Requested order. Immediate queries are linearizable; forced queries are causal.
     pub order: Order,
-    /// Whether the reply must include the operation's result. If not, an update is answered as soon as it is logged,
-    /// even if the replica cannot execute it yet.
+    /// Whether the reply must include the operation's result. If not, an update is acknowledged as soon as it is
+    /// logged, even if the replica cannot execute it yet.
     pub wait: bool,
     /// The operation.
     pub op: Op<A::Update, A::Query>,
@@ -159,11 +159,11 @@ pub struct ClientMigration {
     pub token: String,
 }
 
-/// Answers to several calls.
+/// A batch of replies from a replica to a front end.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct Replies<A: Application> {
-    /// The labels that replies refer to.
+    /// The table of labels (vector clocks), which replies refer to by index.
     pub labels: Vec<Timestamp>,
     /// Replies to the front end's calls.
     pub replies: Vec<Reply<A>>,
@@ -186,7 +186,7 @@ pub struct Replicas {
     pub members: Vec<PeerId>,
 }
 
-/// The answer to one call.
+/// A replica's reply to one call.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct Reply<A: Application> {
@@ -200,7 +200,7 @@ pub struct Reply<A: Application> {
     pub result: Result<Option<A::Answer>, Refusal>,
 }
 
-/// The reason why a replica refuses a call. Only [`Refusal::Late`] leaves open whether an earlier attempt was accepted.
+/// The reason why a replica refuses a call. Only with [`Refusal::Late`] may an earlier attempt have been accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Refusal {
     /// The call was first sent more than δ ago, so the replica may have forgotten whether it was executed.
@@ -244,12 +244,12 @@ pub enum Refusal {
     /// The last replica of a store cannot be removed.
     #[error("this is the last replica, and a store needs at least one")]
     LastMember,
-    /// The answer does not fit into one message.
+    /// The result does not fit into one message.
     #[error("the response exceeds 2 MiB; request less at once")]
     Large,
 }
 
-/// An update in the log.
+/// A log record: one update with its dependencies and timestamps.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct Record<A: Application> {
@@ -284,7 +284,7 @@ impl<A: Application> Record<A> {
 pub struct Gossip<A: Application> {
     /// The sender's incarnation, which is its entry in vector clocks.
     pub from: Slot,
-    /// The updates that the receiver holds after accepting these records, provided that it held `since`.
+    /// The updates that the receiver will have after accepting `records`, provided that it already had `since`.
     pub upto: Timestamp,
     /// The updates that the sender assumes the receiver already holds.
     pub since: Timestamp,

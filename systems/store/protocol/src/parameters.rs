@@ -8,7 +8,7 @@ use rumormill_core::{Instant, ParameterError, Parameters};
 use super::{Ack, Change, Config, InjectedBug, Load};
 use rumormill_raft_protocol as raft;
 
-/// Maximum number of replicas, and of spares. Each takes one vector-clock entry, and every restart adds another.
+/// Maximum number of replicas, and of spare replicas. Each takes one vector-clock entry, plus one per restart.
 const MAX_REPLICAS: u64 = 64;
 
 /// The default election timeout of the consensus group.

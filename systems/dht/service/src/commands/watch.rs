@@ -28,7 +28,7 @@ pub(super) fn command(args: &WatchArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// Prints joins and leaves for the duration `span`. `client` selects the node for each poll.
+/// Polls the ring for the duration `span` and prints joins and leaves. `client` returns the client for each poll.
 pub(super) fn watch(
     span: Duration,
     json: bool,

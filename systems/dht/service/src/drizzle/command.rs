@@ -12,13 +12,13 @@ pub(super) enum Command {
         /// Whether to use the human-readable format instead of CSV.
         full: bool,
     },
-    /// Finds a network on this host.
+    /// Discovers a ring by scanning the given host's ports.
     FindPeer(String),
     /// Finds the owner of a key.
     Lookup(Key),
     /// Counts the nodes.
     Size,
-    /// Joins the network that `FindPeer` discovered.
+    /// Joins the ring that an earlier `FindPeer` command discovered.
     Join,
     Leave,
     Write {

@@ -36,7 +36,7 @@ impl Contact {
         (is_host && port != 0).then(|| Self::new(host, port))
     }
 
-    /// Parses a response that names a node, `HASH:host:port`. The host may contain colons.
+    /// Parses a response that contains a node's address, `HASH:host:port`. The host may contain colons.
     pub(super) fn answered(text: &str) -> Option<Self> {
         let (_, address) = text.split_once(':')?;
         let (host, port) = address.rsplit_once(':')?;

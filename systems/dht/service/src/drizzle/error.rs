@@ -25,10 +25,10 @@ pub enum DrizzleError {
     /// No node responds at the address.
     #[error("no BitDrizzle node answers at {0}; is one running there?")]
     NoNetwork(String),
-    /// The node is already in a network.
+    /// The node has already joined a ring.
     #[error("this node is already a member of a network; leave that one first")]
     Member,
-    /// The node has left its network.
+    /// The node has left the ring.
     #[error("this node has not joined a network")]
     Out,
     /// The join failed.
@@ -52,7 +52,7 @@ pub enum DrizzleError {
     /// The value does not fit in one message.
     #[error("the value has {0} bytes, but a message holds at most {VALUE_BYTES_MAX}; write it in pieces")]
     TooLong(usize),
-    /// This many values could not be handed off, and are lost with this node.
+    /// Some values could not be handed off and are lost when this node leaves. Contains their count.
     #[error("left the ring, but could not hand off {0} of its values")]
     Kept(usize),
 }

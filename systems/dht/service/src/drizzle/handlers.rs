@@ -16,7 +16,7 @@ use super::ring::Phase;
 /// The response to a write when storage is full. BitDrizzle treats anything but [`WRITTEN`] as a failure.
 const FULL: &str = "FULL";
 
-/// Handles a peer's message. A node that is not a member does not respond, so that discovery moves on to others.
+/// Handles a peer's message. A node that is not a ring member does not respond, so that discovery tries other nodes.
 pub(super) async fn handle_message(peer: Rc<Peer>, message: Message) -> Option<String> {
     let tells =
         matches!(message, Message::UpdatePred(_) | Message::UpdateSucc(_) | Message::Write { only_keep: true, .. });

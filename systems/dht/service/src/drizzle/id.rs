@@ -10,7 +10,7 @@ const DIGITS: usize = 32;
 /// Maximum length of a key in bytes.
 pub(super) const KEY_BYTES_MAX: usize = 64;
 
-/// A position on the circle of 2^128 identifiers, written as 32 upper-case hexadecimal digits.
+/// A position on the ring of 2^128 identifiers, written as 32 upper-case hexadecimal digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Id(u128);
 
@@ -26,7 +26,7 @@ impl Id {
         Self(self.0.wrapping_add(1))
     }
 
-    /// Whether `self` lies in the clockwise interval `(from, to]`. Equal bounds denote the whole circle.
+    /// Whether `self` lies in the clockwise interval `(from, to]`. Equal bounds denote the whole ring.
     pub(super) fn is_within(self, from: Self, to: Self) -> bool {
         let (here, end) = (self.0.wrapping_sub(from.0), to.0.wrapping_sub(from.0));
         end == 0 || (1..=end).contains(&here)

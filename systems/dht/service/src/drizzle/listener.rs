@@ -23,7 +23,7 @@ const HANDLERS_MAX: usize = 512;
 
 const RECEIVE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The idle time after which a `Parsed::Perhaps` message is treated as complete.
+/// How long to wait for more bytes before treating a possibly complete message (`Parsed::Perhaps`) as complete.
 pub(super) const SILENCE: Duration = Duration::from_millis(30);
 
 /// The timeout for handling a message.
@@ -76,7 +76,7 @@ pub(super) async fn serve<T: 'static>(
     }
 }
 
-/// Reads a connection's message. Returns `None` if it is invalid.
+/// Reads one message from a connection. Returns `None` if the message is invalid.
 async fn receive<T>(stream: &mut TcpStream, parse: fn(&[u8]) -> Parsed<T>) -> io::Result<Option<T>> {
     let (deadline, mut bytes) = (Instant::now() + RECEIVE_TIMEOUT, Vec::with_capacity(1_024));
     loop {

@@ -9,7 +9,7 @@ use super::id::Key;
 use super::message::{MISSING, WRITTEN};
 use super::values::Found;
 
-/// Maximum size of a value on BitDrizzle's local port, which reads 2,048 bytes once and discards the rest.
+/// Maximum size of a value sent to BitDrizzle's local port, which does a single 2,048-byte read and discards the rest.
 pub const PIECE_BYTES_MAX: usize = 2_004;
 
 /// The response timeout. Rumormill nodes always respond sooner, but BitDrizzle's may never respond.

@@ -21,7 +21,7 @@ const HANDOFF_TIMEOUT: Duration = Duration::from_secs(3);
 const ATTEMPTS_MAX: usize = 3;
 
 impl Peer {
-    /// Joins the network through `entry`, and returns the successor.
+    /// Joins the ring through the bootstrap node `entry`, and returns this node's successor.
     pub async fn join(&self, entry: Contact) -> Result<Contact, DrizzleError> {
         let _placing = self.membership_lock.lock().await;
         if !self.ring().is_alone() {
@@ -81,7 +81,7 @@ impl Peer {
     pub async fn insert(self: &Rc<Self>, new: Contact) -> Option<Contact> {
         let me = self.me();
         if new == me {
-            // A node is never really inserted before itself: stabilization sends this to query the predecessor.
+            // A request to insert a node before itself is how stabilization queries that node's predecessor.
             return Some(self.ring().pred().clone());
         }
         if !self.trusts(&new) {
@@ -155,7 +155,7 @@ impl Peer {
             };
             let _ = timeout(OPERATION_TIMEOUT / 2, replication).await;
             let (pred, succ) = (self.ring().pred().clone(), self.ring().succ().clone());
-            // If a neighbor does not respond, it has failed, and the others close the ring around both nodes.
+            // A neighbor that does not respond has failed, and stabilization removes both it and this node.
             let _ = self.ask(&succ, &Message::UpdatePred(pred.clone())).await;
             let _ = self.ask(&pred, &Message::UpdateSucc(succ.clone())).await;
             *self.entry.borrow_mut() = Some(succ);

@@ -62,7 +62,7 @@ pub struct Node {
 }
 
 impl Node {
-    /// Starts a node as a network of one. Must run within a [`LocalSet`](tokio::task::LocalSet).
+    /// Starts a node as a single-node ring. Must run within a [`LocalSet`](tokio::task::LocalSet).
     ///
     /// # Errors
     /// If an address cannot be bound, or the listen address is a wildcard.
@@ -130,7 +130,7 @@ impl Node {
     /// Hands off all values, and leaves the network.
     ///
     /// # Errors
-    /// If the node is in no network, or some values could not be handed off.
+    /// If the node is not a member of a ring, or some values could not be handed off.
     pub async fn leave(&self) -> Result<(), DrizzleError> {
         self.peer.leave().await
     }
@@ -171,7 +171,7 @@ impl Node {
     /// Counts the network's nodes, including this one.
     ///
     /// # Errors
-    /// If the node is in no network, or the ring cannot be repaired around an unresponsive node within ten seconds.
+    /// If the node is not in a ring, or the ring cannot be repaired around an unresponsive node within ten seconds.
     pub async fn size(&self) -> Result<usize, DrizzleError> {
         self.peer.size().await
     }

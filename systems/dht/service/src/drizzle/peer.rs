@@ -81,7 +81,7 @@ impl Peer {
         self.wake_stabilization.notify_one();
     }
 
-    /// Whether the node is a member. During a join, waits briefly for the outcome.
+    /// Whether the node is a ring member. If a join is in progress, waits briefly for it to finish.
     pub async fn is_in(&self) -> bool {
         if self.ring().phase == Phase::Joining {
             let _ = timeout(JOIN_WAIT, async {

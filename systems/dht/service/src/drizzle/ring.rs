@@ -61,8 +61,8 @@ impl Ring {
         before.next().unwrap_or(&self.succ)
     }
 
-    /// Returns the next hop for a remote lookup. BitDrizzle measures the ring's size by counting the hops to a node's
-    /// identifier, so such a lookup must visit every successor.
+    /// Returns the next hop for another node's lookup. BitDrizzle measures the ring's size by counting the hops to a
+    /// node's identifier, so such a lookup must visit every successor.
     pub fn answer(&self, key: &Key) -> &Contact {
         let place = key.place();
         let is_node = place == self.me.id || self.members.iter().any(|node| node.id == place);
@@ -126,7 +126,7 @@ impl Ring {
         (*last == self.pred).then_some(second)
     }
 
-    /// Stops routing to an unresponsive node, unless it is a neighbor.
+    /// Removes an unresponsive node from the routing table, unless it is the predecessor or the successor.
     pub fn forget(&mut self, node: &Contact) {
         if *node != self.succ && *node != self.pred {
             self.members.retain(|other| other != node);

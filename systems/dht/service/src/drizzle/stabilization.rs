@@ -18,7 +18,7 @@ use super::ring::{MEMBERS_MAX, Phase, Ring};
 /// The pause between stabilization rounds. It is scaled by the ring's size to keep each node's request rate constant.
 const ROUND_PAUSE: Duration = Duration::from_secs(1);
 
-/// The number of members that add one [`ROUND_PAUSE`] to the pause between rounds.
+/// The pause between stabilization rounds grows by one [`ROUND_PAUSE`] for every this many ring members.
 const NODES_PER_PAUSE: usize = 8;
 
 /// The time limit for replication after a round, which a hanging node could otherwise hold up.
@@ -38,7 +38,7 @@ impl Peer {
                 let known = self.ring().known().to_vec();
                 self.round().await;
                 let _ = timeout(REPLICATION_TIMEOUT, self.replicate_all()).await;
-                // If no member is left, keep probing them: on a busy machine they may have been wrongly declared dead.
+                // If now alone, keep probing the former members: on a busy machine they may just be slow, not dead.
                 lost = if self.ring().is_alone() { known.into() } else { VecDeque::new() };
             } else if self.ring().phase == Phase::In {
                 self.try_rejoin(&mut lost).await;
@@ -48,7 +48,7 @@ impl Peer {
         }
     }
 
-    /// Probes the next of the `lost` members in round-robin order, and rejoins through it if it responds.
+    /// Probes the next presumed-dead member in `lost`, round-robin, and rejoins the ring through it if it responds.
     pub async fn try_rejoin(&self, lost: &mut VecDeque<Contact>) {
         let Some(node) = lost.pop_front() else { return };
         lost.push_back(node.clone());
@@ -69,7 +69,7 @@ impl Peer {
     /// order, or `None` if a repair failed.
     pub async fn round(&self) -> Option<Vec<Contact>> {
         let (me, mut last, mut others) = (self.me(), self.me(), Vec::new());
-        // `reported` is the successor that `last` reported. `at` is the node that should be its successor.
+        // `reported` is the successor according to `last`, and `at` is the expected successor.
         let mut reported = self.ring().succ().clone();
         let mut at = reported.clone();
         while at != me && at.id.is_within(last.id, me.id) {
@@ -183,7 +183,7 @@ impl Peer {
         None
     }
 
-    /// Asks `node` whether it owns `place`, retrying a few times before returning false.
+    /// Asks `node` whether it owns the ring position `place`. Retries a few times before returning false.
     async fn has(&self, node: &Contact, place: Id) -> bool {
         for nth in 0..ATTEMPTS_MAX {
             if nth > 0 {

@@ -108,7 +108,7 @@ impl State {
         self.unreplicated.len()
     }
 
-    /// Returns the keys that a new predecessor will own.
+    /// Returns the stored keys that the node `new` will own once it becomes this node's predecessor.
     pub fn keys_of(&self, new: Id) -> Vec<Key> {
         let pred = self.ring.pred().id;
         self.values.keys().filter(|key| key.place().is_within(pred, new)).cloned().collect()

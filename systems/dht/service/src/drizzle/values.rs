@@ -14,7 +14,7 @@ use super::message::{DELETED, MISSING, Message, VALUE_BYTES_MAX, WRITTEN};
 use super::peer::{OPERATION_TIMEOUT, PAUSE, Peer};
 use super::state::Full;
 
-/// How long a write waits for its copy on the successor. After that it is acknowledged, and replicated later.
+/// How long a write waits for replication to the successor. On timeout it is acknowledged, and replicated later.
 const COPY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Maximum number of concurrent transfers. BitDrizzle's listen backlog is 2; a third would wait 1 s for a SYN retry.
@@ -35,7 +35,7 @@ impl Found {
     /// Parses the response to a read.
     pub(super) fn answered(key: &Key, answer: String) -> Self {
         match &*answer {
-            // If the key is the hash of the response, the response is the value, even if it looks like a marker.
+            // A response that hashes to the key is the value, even if it equals `MISSING` or `DELETED`.
             _ if key.is_of(&answer) => Self::Value(answer),
             MISSING => Self::Missing,
             DELETED => Self::Deleted,
@@ -138,7 +138,7 @@ impl Peer {
     async fn read_at(&self, node: &Contact, key: &Key) -> Option<Found> {
         match self.ask(node, &Message::Read(key.clone())).await {
             Ok(answer) => Some(Found::answered(key, answer)),
-            // An empty value arrives as an empty response. A missing key would have got an explicit reply.
+            // An empty value arrives as an empty response, whereas a missing key gets an explicit error response.
             Err(super::exchange::ExchangeError::Silent) if key.is_of("") => Some(Found::Value(String::new())),
             Err(_) => None,
         }

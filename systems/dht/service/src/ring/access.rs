@@ -26,7 +26,7 @@ const INVITATION_MAX: usize = 4_096;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Access {
-    /// Any node. If the folder has a capability chain, the ring stays closed.
+    /// Any node may join. A ring that is already closed (the folder has a capability chain) stays closed.
     #[default]
     Open,
     /// Only nodes that this node has invited, directly or through other invited nodes.
@@ -105,7 +105,7 @@ pub(super) fn admission(
     Ok(pass.map(AdmissionPolicy::new))
 }
 
-/// Whether the node with this folder is on a closed ring.
+/// Whether this node folder contains a capability chain, which means that the node belongs to a closed ring.
 pub(crate) fn has_capability_chain(folder: &Path) -> bool {
     folder.join(FILE).exists()
 }

@@ -12,14 +12,14 @@ use tokio::sync::{oneshot, watch};
 pub(super) enum Phase {
     Joining,
     Member,
-    /// The node has left, and could not hand off this many keys.
+    /// The node has left the ring. Contains the number of keys that it could not hand off.
     Left(usize),
 }
 
 /// The calls that await a response.
 pub(super) struct Calls {
     pub requests: PendingRequests<Indication>,
-    /// Status requests have no ids: the node answers them in order.
+    /// Pending status requests. They have no ids, because the node responds to them in order.
     statuses: Mutex<VecDeque<oneshot::Sender<Box<Status>>>>,
     phase: watch::Sender<Phase>,
 }

@@ -33,7 +33,7 @@ pub struct Writing {
     builder: Builder,
     in_flight: JoinSet<Result<(), RingError>>,
     blocks: u64,
-    /// `Some` when writing to the ring, `None` when writing only to this node.
+    /// The upload's state when writing to the ring, or `None` when writing only to this node.
     resumes: Option<Arc<Resumes>>,
 }
 
@@ -136,7 +136,7 @@ pub struct Reading {
     reader: Reader,
     /// The data of the root block.
     data: Option<Vec<u8>>,
-    /// The prefetched blocks.
+    /// The block reads started ahead of the current position, by block hash.
     ahead: BTreeMap<Id, JoinHandle<Result<Option<Bytes>, RingError>>>,
 }
 

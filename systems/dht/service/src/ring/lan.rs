@@ -9,7 +9,7 @@ use super::Contact;
 /// The mDNS service type.
 const SERVICE: &str = "_rumormill._udp.local.";
 
-/// Announces a node until the result is dropped.
+/// Announces a node on the local network by mDNS, until the returned guard is dropped.
 ///
 /// # Errors
 /// If the network does not support multicast.

@@ -34,7 +34,7 @@ const VERSION: u8 = 2;
 /// The on-disk format version.
 pub(crate) const FORMAT: u32 = 1;
 
-/// The first address book number for contacts from [`Node::add_contact`].
+/// The first peer number assigned to contacts added with [`Node::add_contact`].
 const ADDED: u32 = 1_000;
 
 /// The name of the contact list in which a node saves its neighbors.
@@ -70,9 +70,9 @@ const STABILIZE_AFTER: Duration = Duration::from_millis(20);
 pub struct Place {
     /// The member's ring identifier. The member owns the keys in `(predecessor, id]`.
     pub id: Id,
-    /// Its peer id, which derives from its public key.
+    /// The member's peer id, which derives from its public key.
     pub peer: PeerId,
-    /// Its key and address, if known.
+    /// The member's public key and address, if known.
     pub contact: Option<Contact>,
 }
 
@@ -88,7 +88,7 @@ struct Inner {
     folder: PathBuf,
     copies: usize,
     advertise: Option<SocketAddr>,
-    /// Set on a closed ring.
+    /// The admission policy, if the ring is closed.
     admission: Option<AdmissionPolicy>,
     /// Whether the ring is closed or has an allow list.
     is_restricted: bool,
@@ -109,7 +109,7 @@ impl Node {
             contacts.extend(&invitation.contacts);
         }
         let known = if settings.found { Vec::new() } else { known::load(&settings.folder, KNOWN) };
-        // A former member starts even without its contacts, which may have been replaced.
+        // A former member starts even if no configured contact responds, since those nodes may have been replaced.
         let required = if known.is_empty() { contacts.clone() } else { Vec::new() };
         // A configured contact takes precedence, because its address may be newer.
         let remembered = known.iter().filter(|known| contacts.iter().all(|given| given.key != known.key));
@@ -191,8 +191,8 @@ impl Node {
         Ok(())
     }
 
-    /// Protects the blocks that are written through this node from garbage collection, until the result is dropped.
-    /// Hold the guard from before the first block is written until a key refers to the content.
+    /// Protects the blocks that are written through this node from garbage collection, until the guard is dropped. Hold
+    /// the guard from before the first block is written until a key refers to the content.
     #[must_use]
     pub fn begin_upload(&self) -> Upload {
         self.0.uploads.begin()
@@ -405,8 +405,8 @@ impl Node {
         Ok(nodes.iter().zip(contacts).map(place).collect())
     }
 
-    /// Hands off all keys, leaves the ring permanently and stops. It deletes only keys that a remaining node has on
-    /// disk, and returns the number of keys that it kept.
+    /// Hands off all keys, leaves the ring permanently and stops. A key is deleted locally only if a remaining node has
+    /// it on disk. Returns the number of keys that could not be handed off.
     ///
     /// # Errors
     /// If the node has already stopped, or the handoff times out.
@@ -492,7 +492,7 @@ impl Node {
         self.ask(|call| Request::Held { call, after }, read).await
     }
 
-    /// Makes a call, and waits for its response.
+    /// Sends a request to the DHT protocol, and waits for the response.
     async fn ask<T>(
         &self,
         request: impl FnOnce(u64) -> Request,

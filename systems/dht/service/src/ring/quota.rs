@@ -8,10 +8,10 @@ use tokio::time::{sleep, timeout};
 
 use super::{Node, RingError, rpc};
 
-/// The request for a node's free bytes. The response is empty if the node has no quota or runs an earlier release.
+/// The RPC that asks a node for its remaining quota. A node without a quota, or an older release, replies with nothing.
 pub(super) const REQUEST: &[u8] = b"room";
 
-/// A node that does not answer within this time is left out of the estimate.
+/// A node that does not respond within this time is left out of the estimate.
 const TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY_AFTER: Duration = Duration::from_millis(20);
 
@@ -39,7 +39,7 @@ async fn free_bytes(node: &Node, peer: PeerId) -> Option<u64> {
     timeout(TIMEOUT, rpc::with_link(node, peer, attempts)).await.ok()?.ok()?
 }
 
-/// Answers [`REQUEST`].
+/// Handles [`REQUEST`]: returns this node's remaining quota in bytes.
 pub(super) async fn respond(node: &Node) -> Vec<u8> {
     let free = node.with_table(|table, cx| Some(cx.config.quota?.saturating_sub(table.key_store().bytes()))).await;
     free.ok().flatten().into_iter().flat_map(u64::to_le_bytes).collect()

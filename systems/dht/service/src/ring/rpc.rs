@@ -20,7 +20,7 @@ const KEEPALIVE: Duration = Duration::from_secs(2);
 
 /// Runs `calls` while a link to the peer is kept open.
 pub(super) async fn with_link<T>(node: &Node, peer: PeerId, calls: impl Future<Output = T>) -> Result<T, RingError> {
-    // An unsolicited response, which the peer ignores.
+    // The keepalive message is an unsolicited response, which the peer ignores.
     let ping = || Message::Table(dht::Message::Taken { ticket: 0 });
     let keepalive = async {
         while peer == node.net().me() || node.net().activate(move |_, cx| cx.send(peer, ping())).await.is_ok() {
@@ -40,7 +40,7 @@ pub(super) async fn call(node: &Node, peer: PeerId, request: &[u8], limit: u64) 
     Ok(bytes)
 }
 
-/// Answers the calls of peers, while the node runs.
+/// Serves RPCs from peers for as long as the node runs.
 pub(super) async fn serve(node: WeakNode, mut calls: mpsc::Receiver<Call>, allows_jobs: bool) {
     let garbage = Arc::new(gc::Garbage::default());
     #[cfg(feature = "jobs")]

@@ -23,9 +23,9 @@ pub(super) const CACHE_BYTES: usize = 8 << 20;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Settings {
-    /// The folder for its key and data. It is created if necessary, and only one node can use it at a time.
+    /// The node's directory, for its secret key and data. It is created if missing, and used by one node at a time.
     pub folder: PathBuf,
-    /// The address for other nodes. Port 0 selects a free port.
+    /// The address on which the node listens for other nodes. Port 0 selects a free port.
     pub listen: SocketAddr,
     /// The address advertised to other nodes, for use behind port forwarding. `None` advertises the listen address.
     pub advertise: Option<SocketAddr>,

@@ -14,14 +14,14 @@ use tokio::time::timeout;
 use super::node::RESPONSE_TIMEOUT;
 use super::{Node, RingError, Writing};
 
-/// The download progress of a share.
+/// The download progress of shared content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shared {
     /// The content's root hash.
     pub root: Id,
-    /// The number of completed files and directories.
+    /// The number of files and directories that are fully downloaded.
     pub contents: u32,
-    /// The number of known files and directories.
+    /// The number of files and directories discovered so far.
     pub of: u32,
     /// The approximate number of bytes stored.
     pub here: u64,
@@ -95,7 +95,7 @@ impl Shares {
 }
 
 impl Node {
-    /// Starts to write content that stays on this node. Others can download it once it is [shared](Node::share).
+    /// Returns a writer for content stored only on this node. Others can download it once it is [shared](Node::share).
     #[must_use]
     pub fn keeping(&self, kind: Kind) -> Writing {
         Writing::here(self.clone(), kind)

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::sync::watch;
 
-/// Numbers the uploads in the order in which they begin.
+/// Tracks the uploads in progress by sequence number.
 #[derive(Default)]
 pub(super) struct Uploads {
     next: AtomicU64,

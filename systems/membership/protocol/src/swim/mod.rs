@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::{Indication, Membership, Message, Stage, Status};
 pub use config::SwimConfig;
 
-/// The name of the progress target: the expected member count minus the deviation of a peer's count from it.
+/// The name of the progress target. Its value is `expected - |actual - expected|`, for a peer's member count.
 pub const TARGET: &str = "members";
 
 /// A peer that runs only the membership layer.
@@ -203,7 +203,7 @@ impl Swim {
     }
 }
 
-/// Returns the name of a stage's state in the statechart.
+/// Returns the name of the statechart state that corresponds to a lifecycle stage.
 fn name(stage: Stage) -> Option<&'static str> {
     match stage {
         Stage::Outside => None,

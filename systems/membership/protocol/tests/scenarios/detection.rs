@@ -31,7 +31,7 @@ impl Crashes {
         Self { group, crashes }
     }
 
-    /// Returns each crash's delay until the first and the last `what` indication. Asserts that all survivors report it.
+    /// Returns the delays from each crash to the first and last `what` indication, which all survivors must report.
     fn delays(&self, what: &str, result: &RunResult) -> Vec<(f64, f64)> {
         let delays = self.crashes.iter().map(|&(peer, at)| {
             let reports = result.reports(what, peer, at);
@@ -48,7 +48,7 @@ fn mean(numbers: impl IntoIterator<Item = f64>) -> f64 {
     numbers.iter().sum::<f64>() / numbers.len() as f64
 }
 
-/// SWIM without suspicion, as analyzed in section 3 of the SWIM paper.
+/// Returns a scenario for basic SWIM, without the suspicion mechanism, as analyzed in section 3 of the SWIM paper.
 fn base(peers: u32) -> Scenario {
     Scenario::new(peers, 0).lifeguard(false).flag("suspicion", false)
 }

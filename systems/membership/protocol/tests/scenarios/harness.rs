@@ -167,7 +167,7 @@ impl Scenario {
 }
 
 impl RunResult {
-    /// Returns when each peer first reported `what` about peer `about`, at or after time `after`.
+    /// Returns the time of each peer's first `what` indication about the peer `about`, from time `after` on.
     pub fn reports(&self, what: &str, about: u32, after: f64) -> BTreeMap<u32, f64> {
         let mut first = BTreeMap::new();
         for reported in self

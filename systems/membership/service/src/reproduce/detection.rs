@@ -64,7 +64,7 @@ pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
         let bound = f64::from(2 * peers - 1) + EXTRA_PERIODS;
         near &= (mean - expected).abs() <= STANDARD_ERRORS * error;
         bounded &= longest <= bound && firsts.len() == crashes.len();
-        // Require only 90 % of the crashes to reach all peers: a restarting peer may learn of a crash too late.
+        // Require only 90 % of the crashes to be detected by all peers: a restarting peer may learn of one too late.
         known &= spreads.len() * 10 >= crashes.len() * 9;
         means.push((mean, error));
         table.row([

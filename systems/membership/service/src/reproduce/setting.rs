@@ -6,7 +6,7 @@ use rumormill_run::Order;
 
 use super::tally::Tally;
 
-/// Peers 1 to `SLOW` are the slow ones, in runs that have any.
+/// The number of slow peers in runs that have any. They are peers 1 to `SLOW`.
 pub(super) const SLOW: u32 = 4;
 
 #[derive(Clone, Debug, PartialEq)]

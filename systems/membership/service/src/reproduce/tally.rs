@@ -22,7 +22,7 @@ pub(super) struct Tally {
     down: BTreeMap<u64, usize>,
     /// Messages sent since `BEGIN`.
     pub(super) sent: u64,
-    /// Numbers of false positives about healthy peers and about slow peers.
+    /// The number of times that a healthy peer was wrongly declared failed.
     pub(super) false_about_healthy: u64,
     pub(super) false_about_slow: u64,
 }
@@ -37,12 +37,12 @@ pub(super) struct Crash {
 }
 
 impl Crash {
-    /// Returns the periods from the crash to its first detection.
+    /// Returns the number of protocol periods from the crash to its first detection.
     pub(super) fn first(&self) -> Option<f64> {
         self.first.map(|first| periods(first.since(self.at)))
     }
 
-    /// Returns the periods from the first detection to the last, or `None` unless all `others` detected the crash.
+    /// Returns the protocol periods between the first and last detection, or `None` unless all `others` detected it.
     pub(super) fn spread(&self, others: u32) -> Option<f64> {
         let is_known = self.detected_by.len() as u64 == u64::from(others);
         Some(periods(self.last.filter(|_| is_known)?.since(self.first?)))

@@ -32,7 +32,7 @@ const EPOCH_S: f64 = 60.0;
 /// Maximum fraction of nodes that are down.
 const DOWN_MAX: f64 = 0.2;
 
-/// The policies, best response first.
+/// Returns the wiring policies to compare, starting with best response.
 fn policies() -> [Arc<dyn Policy>; 5] {
     let hybrid = BestResponse { donated: 2, ..BestResponse::default() };
     [

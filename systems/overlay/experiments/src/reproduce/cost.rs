@@ -8,7 +8,7 @@ use super::{Halt, Session, Table, compared, mean, row, selected_columns};
 
 const DEGREES: [usize; 7] = [2, 3, 4, 5, 6, 7, 8];
 
-/// One plot: its metric, and the paper's values for [`BASELINES`] and the full mesh.
+/// One plot of the paper's figure: its metric, and the published values for [`BASELINES`] and the full mesh.
 struct Figure {
     title: &'static str,
     metric: Metric,

@@ -14,7 +14,7 @@ use super::{Halt, Session, Table, compared, mean, networks, row};
 
 const EXPERIMENT: &str = include_str!("../../overlay.star");
 
-/// The length of a run in seconds. Messages count from `BEGIN` on, when the wiring has converged.
+/// The length of a run in seconds. Messages are counted from `BEGIN` on, by which time the wiring has converged.
 const SECONDS: u64 = 1_800;
 const BEGIN: u64 = 600;
 
@@ -75,7 +75,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         let ours = mean(tally.costs.values().map(|&us| us as f64 / 1_000.0));
         let game = mean(settled(Metric::Delay, &truth, kind, 3, session.seed).costs()) / (truth.len() - 1) as f64;
         row(&mut cost, 3, kind.name(), ours, Some(game));
-        // Exempt the random policy, for which the protocol and the game draw different links.
+        // Exempt the random policy, for which the protocol and the wiring game choose different random links.
         near &= kind == PolicyKind::Random || (ours / game - 1.0).abs() < 0.1;
     }
     cost.columns[3].name = "game".into();

@@ -56,7 +56,7 @@ const NOTES: [&str; 7] = [
 
 type Part = fn(&Session<'_>) -> Result<Vec<Table>, Halt>;
 
-/// The parts of the reproduction, in the order of their names in `parts` above.
+/// The parts of the reproduction, in the same order as their names in the registered `parts` list.
 const PARTS: [Part; 11] = [
     cost::tables,
     social_cost::tables,

@@ -7,7 +7,7 @@ use super::policies::{BASELINES, PolicyKind, settled};
 use super::social_cost::DEGREES;
 use super::{Halt, Session, Table, compared, median, row, selected_columns};
 
-/// For each policy of the existing nodes, the published cost of a newcomer that uses each policy in [`BASELINES`].
+/// The published costs of a newcomer, indexed by the existing nodes' policy, then by its own policy in [`BASELINES`].
 const PAPER: [(PolicyKind, [[f64; 5]; 3]); 4] = [
     (
         PolicyKind::Random,

@@ -43,7 +43,7 @@ impl PolicyKind {
     }
 }
 
-/// Plays a game until it converges or reaches the round limit.
+/// Runs the wiring game until it converges or reaches the round limit.
 pub(super) fn settled(metric: Metric, truth: &[Vec<f64>], kind: PolicyKind, degree: usize, seed: u64) -> Game {
     let mut game = Game::new(metric, truth.to_vec(), &kind.policy(), degree, seed);
     game.settle(ROUNDS);

@@ -30,7 +30,7 @@ const AUTOCORRELATION: f64 = 0.99;
 /// Delays that vary slowly around their means.
 struct DelayDrift {
     spreads: Costs,
-    /// Each delay's current deviation from its mean, in units of its spread.
+    /// Each delay's current deviation from its mean, as a multiple of that delay's typical variation.
     off: Costs,
 }
 

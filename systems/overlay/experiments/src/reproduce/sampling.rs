@@ -14,7 +14,7 @@ const DEGREE: usize = 3;
 
 const SAMPLE_SIZES: [usize; 4] = [6, 10, 15, 20];
 
-/// The paper's values for random and for topology-biased samples, by the policy of the existing nodes.
+/// The published newcomer costs with random and with topology-biased sampling, for each policy of the existing nodes.
 const PAPER: [(PolicyKind, [[f64; 4]; 2]); 2] = [
     (PolicyKind::Random, [[1.29, 1.23, 1.19, 1.16], [1.20, 1.14, 1.10, 1.07]]),
     (PolicyKind::Closest, [[1.30, 1.23, 1.20, 1.15], [1.18, 1.15, 1.11, 1.07]]),

@@ -13,7 +13,7 @@ const NODES: usize = 200;
 /// The hop limit of a search.
 const HOPS: usize = 4;
 
-/// The maximum gain over random links that the dissertation reports for each degree.
+/// For each degree, the maximum published gain in search coverage relative to random links.
 const PAPER: [(usize, f64); 2] = [(2, 1.9), (3, 1.5)];
 
 /// The policies of the existing nodes.

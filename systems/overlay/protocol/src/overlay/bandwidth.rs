@@ -18,12 +18,12 @@ const IN_FLIGHT_MAX: usize = 64;
 
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct BandwidthEstimates {
-    /// Recent samples in kbit/s, newest first.
+    /// Each peer's recent bandwidth samples in kbit/s, newest first.
     of: BTreeMap<PeerId, Vec<u32>>,
     /// The nodes that remain to be probed in this epoch.
     #[serde(rename = "ahead")]
     pub(super) to_probe: Vec<PeerId>,
-    /// The pairs in flight, as (receiver, when the small probe was acknowledged).
+    /// The packet pairs in flight, as (receiver, time at which the small probe was acknowledged).
     open: BTreeMap<u32, (PeerId, Option<Instant>)>,
     next: u32,
     /// Total number of samples taken.
@@ -31,7 +31,7 @@ pub(super) struct BandwidthEstimates {
 }
 
 impl BandwidthEstimates {
-    /// Records that a pair is being sent, and returns its number.
+    /// Records that a packet pair is being sent, and returns its sequence number.
     pub(super) fn begin(&mut self, to: PeerId) -> u32 {
         self.next = self.next.wrapping_add(1);
         self.open.insert(self.next, (to, None));

@@ -32,13 +32,13 @@ pub struct Config {
     /// Timeout after which a node counts as unresponsive.
     #[doc(alias = "timeout")]
     pub answer_within: Duration,
-    /// Whether a lost link is replaced immediately instead of in the next epoch.
+    /// Whether a link to a failed node is replaced immediately instead of in the next epoch.
     pub repairs_at_once: bool,
     /// Whether delays are estimated from Vivaldi coordinates instead of a ping to each node.
     pub coordinates: bool,
     /// Number of nodes pinged per epoch, or `None` for all.
     pub probes: Option<usize>,
-    /// Open membership: whether nodes learned from others are candidates too. One contact then suffices to join.
+    /// Open membership: whether nodes discovered through peers can be neighbors too. One contact then suffices to join.
     pub open: bool,
     /// Number of cheaters: the highest-numbered nodes, which multiply their announced link costs by `exaggeration`.
     pub cheaters: u32,
@@ -77,7 +77,7 @@ impl Config {
             "coordinates" => true,
             other => return Err(unknown("measure", other, "pings, coordinates")),
         };
-        // With sampling, a node pings only as many nodes as it considers as candidates.
+        // With sampling, a node pings only as many nodes as its candidate sample contains.
         let (sample, probes) = match count(parameters, "sample", 0, 0..=10_000)? as usize {
             0 if coordinates => (Sample::All, Some(count(parameters, "probes", 8, 1..=10_000)? as usize)),
             0 => (Sample::All, None),

@@ -47,7 +47,7 @@ impl Distances {
         self.round
     }
 
-    /// Records a response. Returns the one-way delay, or `None` if the response was not expected.
+    /// Records a ping response. Returns the one-way delay, or `None` if the response was not expected.
     pub fn hear(&mut self, from: PeerId, round: u32, now: Instant) -> Option<Duration> {
         let (sent, waiting) = self.open.get_mut(&round)?;
         let index = waiting.iter().position(|peer| *peer == from)?;

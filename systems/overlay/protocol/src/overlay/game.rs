@@ -15,7 +15,7 @@ pub struct Game {
     metric: Metric,
     /// The true cost of a link between each pair of nodes.
     truth: Vec<Vec<f64>>,
-    /// The same costs as the nodes measure them.
+    /// The link costs as measured by the nodes, which may differ from `truth`.
     measured: Vec<Vec<f64>>,
     /// All links, with their announced costs.
     announced: Graph,
@@ -153,7 +153,7 @@ impl Game {
         self.each(|costs| costs.map(|cost| 1.0 / cost).sum::<f64>() / others)
     }
 
-    /// Returns the number of other nodes that a search reaches when `node` floods it for `hops` hops.
+    /// Returns the number of other nodes reached by a flooding search from `node` with a limit of `hops` hops.
     #[must_use]
     pub fn found(&self, node: usize, hops: usize) -> usize {
         let (mut seen, mut edge) = (vec![false; self.players.len()], vec![node]);

@@ -12,7 +12,7 @@ use super::{LinkState, Overlay, coordinates::Coordinates};
 pub(super) struct Map {
     /// All known nodes, including this one, in ring order.
     pub(super) nodes: Vec<PeerId>,
-    /// The index of each node, sorted by ID. Empty if the ring is itself sorted by ID.
+    /// Each node's position in `nodes`, sorted by ID. Empty if `nodes` is already sorted by ID.
     by_id: Vec<(PeerId, usize)>,
     pub(super) me: usize,
     /// The links of all nodes, including this one.
@@ -71,7 +71,7 @@ impl Map {
         }
     }
 
-    /// Replaces a node's links with those of its link state.
+    /// Replaces a node's links with the ones announced in its link state.
     pub(super) fn set_links(&mut self, metric: Metric, state: &LinkState) {
         let Some(node) = self.index_of(state.node) else { return };
         let links =
@@ -80,7 +80,7 @@ impl Map {
         self.graph.set(node, links);
     }
 
-    /// Returns the input for the policy.
+    /// Returns the view of the overlay that is passed to the neighbor selection policy.
     pub(super) fn view(&self, cx: &Context<'_, Overlay>) -> View<'_> {
         View {
             me: self.me,

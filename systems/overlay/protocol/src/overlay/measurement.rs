@@ -38,7 +38,7 @@ impl Overlay {
             }
             self.bandwidths.to_probe.clone_from(&peers);
         }
-        // A node without links receives no floods, so it fetches all link states by anti-entropy.
+        // A node without links receives no flooded updates, so it fetches all link states by anti-entropy.
         self.ping(cx, peers, cx.config.open && self.links.is_empty());
     }
 

@@ -57,7 +57,7 @@ const ANNOUNCE_THRESHOLDS: [f64; 2] = [0.02, 0.1];
 /// inflates the delays that this node measures and that other nodes announce.
 const WARM_UP_EPOCHS: u64 = 10;
 
-/// A stable node backs off: after `n` quiet epochs, it rewires about every `n / REWIRINGS_PER_DOUBLING` epochs.
+/// Rewiring backoff: after `n` epochs without change, a node rewires about every `n / REWIRINGS_PER_DOUBLING` epochs.
 const REWIRINGS_PER_DOUBLING: u64 = 4;
 
 /// Maximum interval between rewirings, in epochs. Must be a power of two.
@@ -94,16 +94,16 @@ pub struct Overlay {
     /// The link-state digest at the last report of this node's cost.
     #[serde(rename = "judged")]
     reported_digest: u64,
-    /// Epochs since the start.
+    /// Number of epochs since this node started.
     age: u64,
-    /// Number of candidates at the last rewiring.
+    /// Number of candidate neighbors at the last rewiring.
     known: usize,
     /// Consecutive epochs without rewiring.
     #[serde(rename = "calm")]
     stable_epochs: u64,
     /// Consecutive epochs without rewiring and without a node joining or leaving.
     quiet: u64,
-    /// Total number of new links.
+    /// Total number of links that rewiring has added.
     rewired: u64,
     /// The highest sequence number that peers have echoed for this node's own link state. It may predate a restart.
     #[serde(rename = "past")]
@@ -375,7 +375,7 @@ impl Overlay {
     }
 }
 
-/// Whether a node rewires after this many stable epochs.
+/// Whether a rewiring is due after `quiet` consecutive epochs without change.
 fn rewires_after(quiet: u64) -> bool {
     // Power-of-two intervals divide each other, so the schedule stays regular when the interval grows.
     let pause = 1 << (quiet / REWIRINGS_PER_DOUBLING).clamp(1, PAUSE_MAX).ilog2();
@@ -437,7 +437,7 @@ impl Protocol for Overlay {
         cx.show_requests(&[("explain", "Explain the choice of links"), ("send 7 hello", "Route a packet to a peer")]);
         self.traffic.begin_at(cx.now.as_nanos());
         self.ping_candidates(cx);
-        // Stagger the epochs, so that each node sees the previous node's rewiring.
+        // Stagger the nodes' epochs, so that they rewire in turn and see each other's changes.
         let (epoch, beat) = (cx.config.epoch, cx.config.beat);
         let first = cx.config.answer_within + cx.rng.between(Duration::ZERO, epoch.min(beat));
         cx.set_timer(first, Timer::Epoch);

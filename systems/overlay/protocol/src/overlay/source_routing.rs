@@ -25,7 +25,7 @@ const SEEN_MAX: usize = 4_096;
 
 const HOPS_MAX: usize = 64;
 
-/// The hops of a packet, ending with the receiver.
+/// A packet's route: the intermediate nodes, followed by the destination.
 type Path = SmallVec<[PeerId; 4]>;
 
 /// Returns a path's intermediate nodes, or the destination if the path is a direct link.
@@ -61,7 +61,7 @@ struct Open {
     to: PeerId,
     bytes: Vec<u8>,
     tries: u32,
-    /// The nodes on the paths that have timed out.
+    /// The nodes to avoid in retransmissions, because a path through them timed out.
     avoided: Vec<PeerId>,
     /// The intermediate nodes of the last transmission, or the destination for a direct link.
     #[serde(rename = "way")]

@@ -33,9 +33,9 @@ pub(super) enum Frame {
     End(StreamId, u64),
     /// Aborts the stream.
     Reset(StreamId),
-    /// Requests the receiver's wiring report, with a request ID.
+    /// Requests a report of the receiver's links and their utility. Contains the request ID.
     Why(u64),
-    /// The wiring report for this request ID.
+    /// The response to `Why`: the request ID and the wiring report.
     Because(u64, WiringReport),
 }
 

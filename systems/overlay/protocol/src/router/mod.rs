@@ -132,7 +132,7 @@ impl Router {
         }
     }
 
-    /// Returns the stream `id` if its remote node is `with`.
+    /// Returns the stream `id`, provided that its other endpoint is the node `with`.
     fn stream(&mut self, with: PeerId, id: StreamId) -> Option<&mut Stream> {
         self.streams.get_mut(&id).filter(|stream| stream.with == with)
     }

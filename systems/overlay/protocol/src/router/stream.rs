@@ -15,9 +15,9 @@ const WINDOW_UPDATE_THRESHOLD: u64 = WINDOW / 4;
 pub(super) struct Stream {
     /// The remote node.
     pub(super) with: PeerId,
-    /// Whether the stream has been accepted.
+    /// Whether the stream has been accepted by the node that it was opened to.
     pub(super) is_open: bool,
-    /// Bytes sent. `allowed` is the limit that the other endpoint has granted.
+    /// Number of bytes sent. It never exceeds `allowed`, the flow-control limit that the other endpoint has granted.
     sent: u64,
     allowed: u64,
     /// Whether the sending direction is closed.
@@ -104,7 +104,7 @@ impl Stream {
         self.end == Some(self.received)
     }
 
-    /// Records consumed bytes. Returns the new limit if a window update is due.
+    /// Records that the application has read `bytes` bytes. Returns the new flow-control limit if an update is due.
     pub(super) fn read(&mut self, bytes: u64) -> Option<u64> {
         self.read = (self.read + bytes).min(self.received);
         let grant = self.read + WINDOW;

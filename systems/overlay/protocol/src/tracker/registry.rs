@@ -17,14 +17,14 @@ const SEEN_MAX: usize = 100_000;
 pub struct Announced {
     /// Its links.
     pub links: Vec<(Node, Cost)>,
-    /// The sequence number of its last update, or `None` if any number is accepted.
+    /// The sequence number of the node's last update, or `None` if the next update may have any number.
     number: Option<u16>,
 }
 
 /// A node of the overlay.
 pub type Member = membership::Member<Announced>;
 
-/// The tracker's response to a line.
+/// The tracker's response to one request line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reply {
     /// The lines to send.
@@ -172,7 +172,7 @@ impl Tracker {
         }
     }
 
-    /// Sweeps for suspects and returns them. The caller probes each, and passes the result to [`Tracker::probed`].
+    /// Returns the nodes suspected of failure. The caller probes each, and passes the result to [`Tracker::probed`].
     pub fn periodic_rmv(&mut self, now: Instant) -> Vec<Node> {
         self.seen.retain(|_, until| *until > now);
         self.table.sweep(now)

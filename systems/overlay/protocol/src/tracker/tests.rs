@@ -53,7 +53,7 @@ fn only_crashed_nodes_are_removed_despite_false_reports() {
     for seed in 1..=rumormill_test_kit::scaled(100, 1_000) {
         let mut rng = Rng::new(seed);
         let mut tracker = registered(10);
-        // Nodes 1 to 5 stay up, though no probe reaches 4 and 5. Nodes 6 to 10 crash. All send false reports.
+        // Nodes 1 to 5 stay up, but 4 and 5 fail all probes. Nodes 6 to 10 crash. All nodes send false failure reports.
         let crash: BTreeMap<u64, u64> = (6..=10).map(|number| (number, 60 + rng.below(400))).collect();
         let phase: Vec<u64> = (0..=10).map(|_| rng.below(60)).collect();
         let mut last: BTreeMap<u64, u64> = (1..=10).map(|number| (number, 0)).collect();
@@ -68,7 +68,7 @@ fn only_crashed_nodes_are_removed_despite_false_reports() {
                     reported.remove(&number);
                 }
                 if rng.chance(0.1) {
-                    // A node never reports itself here, because that would remove it.
+                    // The victim is never the reporter, because reporting itself would remove a node at once.
                     let victim = (number + rng.below(9)) % 10 + 1;
                     let line = format!("RMV@{}@{}", node(victim), node(number));
                     tracker.hear(&line, &format!("10.0.0.{}", if rng.chance(0.5) { number } else { 99 }), at(now));

@@ -74,7 +74,7 @@ pub(super) fn tracker(args: &TrackerArgs) -> CommandResult {
     runtime()?.block_on(run(args, settings))
 }
 
-/// Returns the configuration, with all default durations scaled to the epoch.
+/// Returns the tracker's configuration, with the default durations scaled in proportion to `--epoch`.
 fn config(args: &TrackerArgs) -> Config {
     let defaults = Config::default();
     let scaled = |span: Duration| span.mul_f64(args.epoch.as_secs_f64() / defaults.epoch.as_secs_f64());

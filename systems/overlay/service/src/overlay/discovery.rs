@@ -55,9 +55,9 @@ impl TrackerClient {
 struct Discovery {
     tracker: TrackerClient,
     me: Name,
-    /// The nodes discovered so far, and this one.
+    /// The addresses of this node and of the nodes discovered so far.
     known: BTreeSet<Name>,
-    /// The address book number to assign to the next discovered node.
+    /// The peer number to assign to the next discovered node.
     number: u32,
 }
 
@@ -66,7 +66,7 @@ pub(super) async fn run(weak: WeakNode, tracker: TrackerClient, number: u32) {
     let Some(node) = weak.get() else { return };
     let (Contact { key, address }, epoch) = (node.contact(), node.settings().epoch);
     drop(node);
-    // Dropping the set aborts the echo server.
+    // Dropping the `JoinSet` aborts the echo server.
     let mut echoing = JoinSet::new();
     echoing.spawn(echo(SocketAddr::new(address.ip(), address.port().saturating_add(1)), key));
     let Some(me) = Name::parse(&address.to_string()) else { return };

@@ -29,7 +29,7 @@ pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 /// The local node's view of one overlay node.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Known {
-    /// Its links and its delay.
+    /// The node's links and the measured delay to it.
     pub neighbor: Neighbor,
     /// Its key and address, if known.
     pub contact: Option<Contact>,
@@ -189,7 +189,7 @@ impl Node {
     /// Waits until the node has stopped for any reason.
     ///
     /// # Errors
-    /// The failure that stopped it, unless it was stopped on request.
+    /// Returns the failure that stopped the node, unless it was stopped on request.
     pub async fn ended(&self) -> Result<(), OverlayError> {
         self.0.net.ended().await.map_err(OverlayError::Ended)
     }
@@ -198,7 +198,7 @@ impl Node {
     async fn save_contacts(&self, links: Vec<PeerId>) {
         let Ok(contacts) = self.0.net.contacts(links).await else { return };
         let contacts: Vec<Contact> = contacts.into_iter().filter_map(node::contact).collect();
-        // Keep the previous list if no neighbor is left: those nodes may return.
+        // Keep the saved contacts if this node has no neighbors left, because the former ones may return.
         if !contacts.is_empty()
             && let Err(error) = known::save(&self.0.settings.folder, KNOWN, &contacts)
         {

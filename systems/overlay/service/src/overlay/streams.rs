@@ -35,7 +35,7 @@ struct Sender {
 pub(super) struct Endpoint<'a> {
     id: StreamId,
     net: &'a NodeHandle<Router>,
-    /// The stream's flow-control window bounds this channel.
+    /// Unbounded, because the stream's flow-control window already limits the queued data.
     events: mpsc::UnboundedReceiver<StreamEvent>,
     /// The offset up to which bytes may be written.
     send_limit: watch::Receiver<u64>,
@@ -59,7 +59,7 @@ impl Endpoints {
         Endpoint { id, net, events: event_receiver, send_limit: limit_receiver, endpoints: self }
     }
 
-    /// Delivers an indication to its stream's endpoint, or hands it back if it is not a stream event.
+    /// Delivers an indication to its stream's endpoint. Returns the indication if it is not a stream event.
     pub fn dispatch(&self, indication: Indication) -> Option<Indication> {
         let (stream, events) = match indication {
             Indication::Room { stream, upto } => {

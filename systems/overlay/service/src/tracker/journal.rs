@@ -110,7 +110,7 @@ pub(super) struct Journal {
     bytes: u64,
     /// Whether the last write failed. Suppresses repeated warnings.
     is_failing: bool,
-    /// The operating system releases this lock when the process ends, even by a crash.
+    /// The folder's lock file. The operating system releases the lock when the process ends, even by a crash.
     _lock: File,
 }
 

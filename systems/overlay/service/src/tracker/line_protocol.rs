@@ -61,7 +61,7 @@ async fn serve_connection(stream: TcpStream, shared: &Shared) -> io::Result<()> 
             return Ok(());
         }
         let line = read(&line);
-        // The token must not reach the journal.
+        // Handle the authentication line here, so that the access token is never written to the journal.
         if let Some(sent) = line.as_ref().ok().and_then(|line| line.strip_prefix(AUTH)) {
             is_authorized = shared.token.is_none_or(|token| token.matches(sent.as_bytes()));
             continue;

@@ -37,7 +37,7 @@ pub struct Settings {
     pub http: SocketAddr,
     /// The folder for the journal. Without one, the state is lost when the tracker stops.
     pub folder: Option<PathBuf>,
-    /// The configuration of its state machine.
+    /// The configuration of the tracker's state machine.
     pub config: Config,
 }
 

@@ -17,7 +17,7 @@ const CONCURRENT_PROBES_MAX: usize = 64;
 /// The line that a node must echo.
 const PROBE: &[u8] = b"PING\r\n";
 
-/// Sweeps periodically until the future is dropped.
+/// Periodically probes the nodes that are suspected of failure, until the future is dropped.
 pub(super) async fn sweep(shared: Arc<Shared>) {
     let config = *shared.lock().0.config();
     let (mut ticks, permits) = (interval(config.sweep_every), Arc::new(Semaphore::new(CONCURRENT_PROBES_MAX)));

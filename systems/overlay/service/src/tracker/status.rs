@@ -20,7 +20,7 @@ use rumormill_service::middleware::same_site;
 use rumormill_service::problem::Problem;
 use rumormill_service::{auth, connections};
 
-/// The status page, which polls [`Overlay`].
+/// The HTML status page, which polls the JSON endpoint for the [`Overlay`].
 const PAGE: &str = include_str!("page.html");
 
 /// The content security policy: the page loads no external resources and cannot be framed.
@@ -46,13 +46,13 @@ type RecentEvent = (f64, Event, Option<String>);
 struct Member {
     node: Node,
     standing: MemberState,
-    /// Seconds since its last sign of life.
+    /// Seconds since the tracker last heard from the node.
     silent_s: f64,
-    /// Number of times that it has registered.
+    /// Number of times that the node has registered.
     incarnation: u64,
-    /// The nodes that have reported it as failed.
+    /// The nodes that have reported this node as failed.
     reporters: Vec<String>,
-    /// Its most recent events.
+    /// The node's most recent events.
     events: Vec<RecentEvent>,
 }
 

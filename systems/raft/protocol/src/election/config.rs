@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rumormill_core::{ParameterError, Parameters};
 
-/// Heartbeats per minimum election timeout, so that one or two may be lost.
+/// Number of heartbeats per minimum election timeout, chosen so that losing one or two does not trigger an election.
 const HEARTBEATS_PER_TIMEOUT: u32 = 4;
 
 /// The configuration that all voters share.

@@ -36,7 +36,7 @@ pub struct Election {
     leader: Option<PeerId>,
     /// The generation of the current election timeout. Timers of earlier generations are ignored.
     timeout_generation: u32,
-    /// The number of leader changes. A stability timer with an older count is ignored.
+    /// The number of leader changes so far. A stability timer that was set before the last change is ignored.
     leader_changes: u32,
 }
 
@@ -261,7 +261,7 @@ impl Election {
         self.lead_with_majority(cx);
     }
 
-    /// Grants the term's vote to the first candidate that requests it.
+    /// Handles RequestVote: votes for the first candidate that asks in the current term.
     fn on_request_vote(&mut self, cx: &mut Context<'_, Self>, candidate: PeerId, term: u64) {
         let granted = term == self.vote.term && self.vote.candidate.is_none_or(|chosen| chosen == candidate);
         if granted {

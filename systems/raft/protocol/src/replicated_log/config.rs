@@ -17,9 +17,9 @@ const BATCH_MAX: usize = 60_000;
 pub struct Config {
     /// Raft's configuration.
     pub raft: raft::Config,
-    /// Number of initial members, which are the first peers. The others join later.
+    /// Number of initial members, which are the lowest-numbered peers. The others join later.
     pub founders: u32,
-    /// Number of entries that each peer creates, starting with peer 1.
+    /// Number of entries that each peer creates. Index 0 is peer 1.
     pub shares: Arc<[u64]>,
     /// Total number of entries.
     pub total: u64,

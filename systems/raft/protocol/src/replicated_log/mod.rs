@@ -40,7 +40,7 @@ const ENTRIES_MAX: usize = 64;
 /// How often a peer resends entries that it has not seen committed.
 const RESEND_EVERY: Duration = Duration::from_millis(500);
 
-/// Number of recent state hashes kept for comparison with other peers.
+/// Number of recent state machine hashes that are kept for comparison with other peers.
 const RECENT_MAX: usize = 512;
 
 /// A peer that submits entries to the replicated log and applies the committed ones.
@@ -376,7 +376,7 @@ impl ReplicatedLog {
             }
             super::Indication::Unconfirmed { id, .. } => cx.indicate(Indication::Unread { id }),
             super::Indication::Misbehaved { peer, why } => cx.indicate(Indication::Misbehaved { peer, why }),
-            // The author will resend the entry.
+            // The peer that created the entry will resend it.
             super::Indication::NotLeader { command, .. } | super::Indication::Refused { command, .. } => {
                 self.pending.remove(&command);
             }

@@ -55,7 +55,7 @@ pub(super) fn properties() -> Vec<Property<ReplicatedLog>> {
 type Of<'a> = Peer<'a, ReplicatedLog>;
 type All<'a> = World<'a, ReplicatedLog>;
 
-/// The last checked value for each peer, so that unchanged peers can be skipped.
+/// Each peer's value at the last property check, so that unchanged peers can be skipped.
 #[derive(Clone, Default)]
 struct Seen<T>(Vec<T>);
 
@@ -116,7 +116,7 @@ struct Commits {
 fn leader_completeness(commits: &mut Commits, peer: &Of<'_>, world: &All<'_>) -> Result<(), String> {
     let raft = &peer.state.raft;
     let Some((led, _)) = commits.seen.update(peer, (led_term(peer), raft.commit())) else { return Ok(()) };
-    // Skip single-member groups. They commit before the write is durable, so a crash can undo a commit that nobody saw.
+    // Skip single-member groups: they commit before the write is durable, so a crash can undo an unobserved commit.
     let is_higher = commits.highest.last().is_none_or(|(index, ..)| raft.commit() > *index) && raft.members().len() > 1;
     if let Some(term) = raft.term_at(raft.commit()).filter(|_| is_higher) {
         commits.highest.pop_if(|(.., known_in)| *known_in == raft.term());

@@ -12,7 +12,7 @@ const REQUESTS: [(&str, &str); 4] = [
     ("read", "At the leader: read the number of entries, by ReadIndex"),
 ];
 
-/// The displayed values before a handler runs, used to detect what it changed.
+/// The values shown in the UI, captured before a handler runs in order to detect what it changes.
 pub(super) struct Shown {
     role: (Role, u64),
     /// (last index, last term, commit index). By Log Matching, the first two identify the log.

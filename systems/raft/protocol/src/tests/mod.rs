@@ -19,7 +19,7 @@ const TIMEOUT: Duration = Duration::from_millis(100);
 struct Group {
     peers: Vec<TestPeer<Raft<u64>>>,
     in_flight: VecDeque<(u64, u64, Message<u64>)>,
-    /// The indications so far, with the peer that reported each.
+    /// The indications emitted so far, each with the number of the peer that emitted it.
     indications: Vec<(u64, Indication<u64>)>,
     /// Isolated peers, which neither send nor receive.
     isolated: BTreeSet<u64>,

@@ -62,14 +62,14 @@ fn elections_are_safe_and_live_under_faults() {
     assert!(elections as u64 > 3 * SEEDS, "the faults must cause elections: {elections} elections");
 }
 
-/// Shows that the test above can fail: a peer that loses its disk votes twice in a term.
+/// Shows that the election safety check can fail: a peer that loses its disk votes twice in a term.
 #[test]
 fn disk_loss_can_violate_election_safety() {
     let broken = (0..20 * SEEDS).find(|&seed| elected(&elect(seed, Peers::All).1).is_err());
     assert!(broken.is_some(), "no seed shows it");
 }
 
-/// Every state is exited before the next one is entered.
+/// In the trace, every statechart state is exited before the next one is entered.
 #[test]
 fn the_trace_records_every_state_change() {
     let (_, events) = elect(7, NO_PEERS);

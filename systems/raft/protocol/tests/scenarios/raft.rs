@@ -157,7 +157,7 @@ struct Adversary {
     now: Duration,
     /// When the adversary last attacked a leader.
     acted: Duration,
-    /// The votes seen so far, as (voter, term). An element with voter 0 records that the term's leader has been seen.
+    /// The votes seen so far, as (voter, term). Voter 0 is a sentinel that marks a term whose leader has been seen.
     seen: BTreeSet<(u32, u64)>,
     plans: Vec<(Duration, Fault)>,
 }
@@ -169,7 +169,7 @@ impl Adversary {
         let mut plan = bootstrap();
         (plan.network, plan.disk.latency) = (delaying_network(), Duration::ZERO);
         let mut scenario = scenario(&mut rng, peers, plan, short_timeouts().into());
-        // Enough entries for the run to outlast the adversary.
+        // Submit enough log entries that the run does not finish before the adversary does.
         scenario.parameters.0.insert("lines".into(), Value::PerPeer(vec![150; peers as usize].into()));
         Self {
             simulation: simulation(settings(seed, bug, scenario)),

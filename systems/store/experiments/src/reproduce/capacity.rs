@@ -6,7 +6,7 @@ use super::setting::Setting;
 use super::tally::Tally;
 use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};
 
-/// The fractions of updates among the calls, with their column titles.
+/// The fraction of calls that are updates in each table column, with the column's title.
 const SHARES: [(f64, &str); 4] = [(0.0, "0 % updates"), (0.05, "5 %"), (0.2, "20 %"), (0.5, "50 %")];
 
 /// Number of updates after which a replica gossips.
@@ -29,7 +29,7 @@ pub(super) fn runs(quick: bool) -> Vec<Setting> {
     replicas.iter().flat_map(|&replicas| SHARES.map(|(share, _)| of(replicas, share))).collect()
 }
 
-/// Builds the capacity table. Executing another replica's update counts as much work as `weight` messages.
+/// Builds the capacity table. `weight` is the cost of executing another replica's update, in messages.
 pub(super) fn table(measured: &[(Setting, Tally)], weight: f64, title: &str) -> Table {
     let mut columns = vec![("replicas", Unit::Plain)];
     columns.extend(SHARES.map(|(_, name)| (name, Unit::Number)));

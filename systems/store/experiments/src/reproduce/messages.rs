@@ -22,7 +22,7 @@ struct Operation {
 /// Messages per operation, given the numbers of replicas and of updates per gossip message.
 type Formula = fn(f64, f64) -> f64;
 
-/// The claim about an operation's message count.
+/// The expected relation between an operation's measured message count and the paper's formula.
 enum Expected {
     /// The count matches the formula.
     Formula,
@@ -50,10 +50,10 @@ fn immediate(replicas: f64, batch: f64) -> f64 {
     forced(replicas, batch) + 2.0 * replicas
 }
 
-/// Total number of clients in the runs with concurrency.
+/// Total number of clients in the runs that measure concurrent calls.
 const CONCURRENT_CLIENTS: u32 = 420;
 
-/// Returns the runs for the table of operations.
+/// Returns the runs that measure the messages per operation type.
 pub(super) fn operations(quick: bool) -> Vec<Setting> {
     OPERATIONS.iter().flat_map(|operation| [3, 5, 7].map(|replicas| operation.setting(replicas, quick))).collect()
 }
@@ -64,7 +64,7 @@ impl Operation {
         let setting = Setting { updates, forced, immediate, ..Setting::new(replicas) };
         let (clients, front_ends, seconds) = match self.expectation {
             Expected::Fewer => (CONCURRENT_CLIENTS / replicas, replicas, if quick { 1 } else { 10 }),
-            // A single client, because concurrent calls would share messages.
+            // Use a single client, because concurrent calls would share messages.
             _ if setting.is_ordered() => (1, 1, if quick { 20 } else { 120 }),
             _ => (1, replicas, if quick { 20 } else { 120 }),
         };
@@ -128,7 +128,7 @@ pub(super) fn operations_table(measured: &[(Setting, Tally)]) -> Table {
     table
 }
 
-/// Returns the runs for the table of gossip intervals.
+/// Returns the runs that measure how the gossip interval affects the message count.
 pub(super) fn batches(quick: bool) -> Vec<Setting> {
     let rounds = if quick { 20 } else { 60 };
     [100, 200, 400, 800, 1_600]
@@ -171,7 +171,7 @@ pub(super) fn batches_table(measured: &[(Setting, Tally)]) -> Table {
     table
 }
 
-/// Returns the messages per call, excluding periodic messages as the formulas do.
+/// Returns the number of messages per call. Like the paper's formulas, it excludes periodic messages.
 fn needed(tally: &Tally) -> f64 {
     let Tally { updates, queries, replies, orders, gossip_messages, .. } = tally;
     (updates + queries + replies + orders + gossip_messages) as f64 / tally.calls()

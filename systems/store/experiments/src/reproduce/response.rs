@@ -1,4 +1,4 @@
-//! Response times without other load.
+//! Response times of a lightly loaded store.
 
 use std::time::Duration;
 

@@ -6,7 +6,7 @@ use rumormill_run::Order;
 
 use super::tally::Tally;
 
-/// The store and its load in one run.
+/// The store configuration and the workload of one run.
 #[derive(Clone, Debug)]
 pub(super) struct Setting {
     pub(super) replicas: u32,

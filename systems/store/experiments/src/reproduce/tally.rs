@@ -19,7 +19,7 @@ pub(super) struct Tally {
     pub(super) queries: u64,
     /// Replies to the front ends' calls.
     pub(super) replies: u64,
-    /// Consensus and barrier messages, and the messages that they caused.
+    /// Number of consensus and barrier messages, including the messages that they triggered.
     pub(super) orders: u64,
     /// Gossip messages that carry their sender's own updates. `carried` counts those updates.
     pub(super) gossip_messages: u64,
@@ -32,7 +32,7 @@ pub(super) struct Tally {
     pub(super) update_latency: Latency,
     /// Number of updates that each replica has accepted since the run began.
     accepted: BTreeMap<PeerId, u64>,
-    /// Number of accepted updates already gossiped, by sender and receiver.
+    /// For each (sender, receiver) pair, how many of the sender's accepted updates it has already gossiped.
     gossiped: BTreeMap<(PeerId, PeerId), u64>,
     in_flight: BTreeMap<EventId, Message>,
     /// Delivery events of consensus and barrier messages.
@@ -49,7 +49,7 @@ enum Message {
     Reply,
     /// Consensus or a barrier.
     Order,
-    /// Gossip with this many of the sender's own updates.
+    /// A gossip message. Contains the number of the sender's own updates that it carries.
     Gossip(u64),
     Periodic,
 }
@@ -126,7 +126,7 @@ impl Tally {
             "update" => Message::Call(true),
             "reply" => Message::Reply,
             "AppendEntries" | "barrier" => Message::Order,
-            // A heartbeat that announces a commit looks like a periodic one, so it is classified by its cause.
+            // A heartbeat that announces a commit looks periodic, so classify it by the message that caused it.
             _ if caused_by_consensus => Message::Order,
             "gossip" => {
                 let accepted = self.accepted.get(&event.peer).copied().unwrap_or_default();

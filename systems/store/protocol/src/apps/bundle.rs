@@ -46,16 +46,16 @@ pub enum Query {
     Ratings(ratings::Query),
 }
 
-/// An answer from either application.
+/// A result from either application.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Answer {
-    /// An answer from the key-value store.
+    /// A result from the key-value store.
     Kv(kv::Answer),
-    /// An answer from the ratings application.
+    /// A result from the ratings application.
     Ratings(ratings::Answer),
 }
 
-/// Formats the inner answer without the variant's name.
+/// Formats the inner result without the variant's name.
 impl fmt::Debug for Answer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -65,9 +65,9 @@ impl fmt::Debug for Answer {
     }
 }
 
-/// Key prefix of the key-value store's parts.
+/// The prefix of the part keys that belong to the key-value store.
 const KV: u8 = 0;
-/// Key prefix of the ratings' parts.
+/// The prefix of the part keys that belong to the ratings application.
 const RATINGS: u8 = 1;
 
 impl Application for Bundle {

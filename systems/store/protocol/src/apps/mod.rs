@@ -14,7 +14,7 @@ pub use kv::KeyValue;
 pub use ratings::Ratings;
 pub use rumormill_core::Bytes;
 
-/// Decodes a part, rejecting trailing bytes.
+/// Decodes one part of the application state, rejecting trailing bytes.
 fn decode_part<'a, T: Deserialize<'a>>(value: &'a [u8]) -> Result<T, PartError> {
     match postcard::take_from_bytes(value) {
         Ok((part, [])) => Ok(part),
@@ -23,7 +23,7 @@ fn decode_part<'a, T: Deserialize<'a>>(value: &'a [u8]) -> Result<T, PartError> 
     }
 }
 
-/// Returns the first part key after `bytes`, which is not a valid key. This is rare, so a linear scan suffices.
+/// Returns the first part key after the malformed key `bytes`. This is rare, so a linear scan suffices.
 fn part_after_invalid_name<A: Application>(state: &A, bytes: &[u8]) -> Option<Vec<u8>> {
     let mut next = state.next_part(None);
     while let Some(key) = next.take_if(|key| key.as_slice() <= bytes) {

@@ -63,8 +63,8 @@ impl<A: Application> FrontEnd<A> {
         if bytes > MAX_OPERATION_BYTES {
             return Err(Failure::Large);
         }
-        // No genuine token is this far ahead, because replicas refuse times more than δ ahead of their clocks. A forged
-        // time must not advance other sessions' clocks.
+        // No genuine session token is this far in the future, because replicas refuse times more than δ ahead of their
+        // clocks. A forged time must not advance other sessions' clocks.
         if client_call.seen.as_ref().is_some_and(|seen| seen.time > (cx.now + cx.config.delta * 2).as_nanos()) {
             return Err(Failure::Refused(Refusal::Early));
         }
@@ -170,7 +170,7 @@ impl<A: Application> FrontEnd<A> {
         to.unwrap_or_default()
     }
 
-    /// Sends a chain's unanswered calls to its current target.
+    /// Sends the unanswered calls of a session's in-flight batch (chain) to its current target replica.
     fn send(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, index: u32) {
         let latest_time = self.latest_time;
         let Some(session) = self.sessions.at(index) else { return };
@@ -201,14 +201,14 @@ impl<A: Application> FrontEnd<A> {
         self.schedule_deadline(index, chain);
     }
 
-    /// Stores a session's chain and schedules its next deadline.
+    /// Stores a session's in-flight calls and schedules their next timeout or retry.
     fn schedule_deadline(&mut self, index: u32, chain: Chain) {
         let Some(session) = self.sessions.at(index) else { return };
         let open = session.calls.iter().take(chain.len).filter(|call| call.outcome.is_none());
         let expiry = open.filter_map(|call| call.expires_at).min();
         let deadline = expiry.map_or(chain.retry_at, |expiry| expiry.min(chain.retry_at));
         session.chain = Some(chain);
-        // If an earlier check is scheduled, keep it. It reschedules itself, and most chains complete before it fires.
+        // Keep an earlier check if one is scheduled: it reschedules itself, and most calls complete before it fires.
         if session.check_at.is_none_or(|at| deadline < at) {
             if let Some(at) = session.check_at.replace(deadline) {
                 self.deadlines.remove(&(at, index));
@@ -217,7 +217,7 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// Handles a refusal from the chain's current target.
+    /// Handles a refusal from the replica to which a session's in-flight calls were sent.
     fn on_refusal(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, index: u32, refusal: Refusal) {
         let members = self.routes.members().len();
         let Some(mut chain) = self.sessions.at(index).and_then(|session| session.chain.take()) else { return };
@@ -229,7 +229,7 @@ impl<A: Application> FrontEnd<A> {
             }
             // These refusals are transient, so later calls still prefer this replica.
             Refusal::Overloaded | Refusal::NotPrimary(_) | Refusal::Missing(_) => {}
-            // The call's timestamp was stale. The retry gets a timestamp after the time in the refusal.
+            // The call's timestamp was stale. Retry at the same replica, with a timestamp later than the refusal's.
             Refusal::Past(_) => next = Some(chain.to),
             _ => self.routes.avoid(chain.to, cx.now),
         }
@@ -252,7 +252,7 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// Schedules a retry with backoff after no replica accepted a chain. Calls without a timeout fail instead.
+    /// Schedules a retry with backoff after no replica accepted the calls. Calls without a timeout fail instead.
     fn back_off(&mut self, cx: &mut Context<'_, Store<A>>, index: u32, mut chain: Chain) {
         let Some(session) = self.sessions.at(index) else { return };
         let Some(first) = session.calls.front() else { return };
@@ -268,7 +268,7 @@ impl<A: Application> FrontEnd<A> {
         }
         let most = cx.config.retry_after.max(INITIAL_BACKOFF);
         let pause = INITIAL_BACKOFF.saturating_mul(1 << chain.rounds.min(20)).min(most);
-        // Try a non-member in every second round of retries, unless an unresponsive member caused the refusal.
+        // On every other retry round, try a peer outside the known membership, unless a member is unresponsive.
         let non_member =
             if chain.missing.is_none() && chain.rounds % 2 == 1 { self.routes.next_non_member() } else { None };
         chain.to = non_member.unwrap_or_else(|| Self::first_target(&mut self.routes, cx.now, order, has_timeout));
@@ -277,7 +277,7 @@ impl<A: Application> FrontEnd<A> {
         self.schedule_deadline(index, chain);
     }
 
-    /// Handles a deadline of a session's chain: the call timed out, a backoff ended, or the replica did not respond.
+    /// Handles an expired deadline of in-flight calls: a call timeout, the end of a backoff, or a replica timeout.
     pub(super) fn on_deadline(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -304,7 +304,7 @@ impl<A: Application> FrontEnd<A> {
         self.advance_session(cx, out, index);
     }
 
-    /// Handles a timeout of the chain's current target.
+    /// Handles a replica's failure to respond to a session's in-flight calls in time.
     fn on_replica_timeout(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -330,7 +330,7 @@ impl<A: Application> FrontEnd<A> {
         self.send(cx, out, index);
     }
 
-    /// Fails over all chains in flight to a replica whose link went down.
+    /// Fails over all calls in flight to a replica whose link went down.
     pub(super) fn fail_over(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, peer: PeerId) {
         let places: Vec<u32> = self.deadlines.iter().map(|&(_, index)| index).collect();
         for index in places {
@@ -344,7 +344,7 @@ impl<A: Application> FrontEnd<A> {
 }
 
 impl<A: Application> Session<A> {
-    /// Timestamps a chain's unanswered calls and returns them for sending. `label` is the index of their label.
+    /// Timestamps the unanswered calls and returns them for sending. `label` is an index into the message's labels.
     fn unanswered_calls(
         &mut self,
         chain: &Chain,
@@ -363,7 +363,7 @@ impl<A: Application> Session<A> {
                 return None;
             }
             is_behind_query |= !is_update;
-            // An update keeps its time across retries, because time and call id form its HLC timestamp.
+            // An update keeps its time across retries, because its time and call id form its HLC timestamp.
             if call.time == 0 || !is_update {
                 let after = latest_time.max(*time).max(call.seen.as_ref().map_or(0, |seen| seen.time));
                 call.time = now.max(after.saturating_add(1));

@@ -17,18 +17,18 @@ const MAX_CHAIN_BYTES: usize = 1 << 20;
 /// The calls at the head of a session's queue that are in flight.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Chain {
-    /// Number of calls.
+    /// Number of calls in the chain.
     pub len: usize,
-    /// Total size of the operations that the chain started with.
+    /// Total size of the operations in bytes when the chain was built.
     pub bytes: usize,
     /// Whether any call carries a token from another front end.
     #[serde(rename = "is_told")]
     pub has_token: bool,
     /// The current target replica.
     pub to: PeerId,
-    /// The calls' dependencies, if their tokens may add to the session's label.
+    /// The calls' dependencies. Set only if their session tokens may add to the session's label.
     pub prev: Option<Box<Timestamp>>,
-    /// The target's refusal, if any.
+    /// The refusal from the target replica, if any.
     pub refused: Option<Refusal>,
     /// Number of replicas tried in the current round of retries.
     pub tried: usize,
@@ -39,7 +39,7 @@ pub(super) struct Chain {
     pub may_be_accepted: bool,
     /// The unresponsive replica that prevents the calls from being ordered.
     pub missing: Option<PeerId>,
-    /// Whether a replica refused the calls as late.
+    /// Whether a replica refused the calls as older than the deduplication window.
     pub is_late: bool,
     /// Whether the chain is backing off until `retry_at`, because all replicas refused.
     #[serde(rename = "is_resting")]
@@ -50,7 +50,7 @@ pub(super) struct Chain {
     cursor: usize,
 }
 
-/// A class of calls. Only `Causal` calls can share a chain.
+/// Determines whether a call can be batched. Only `Causal` calls can share a chain.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Lane {
     /// Causal calls with a timeout.

@@ -18,9 +18,9 @@ const PREFIX: &[u8] = b"journal/";
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct Entry<A: Application> {
-    /// The checkers' id for the call. A synthetic client keeps this session when it migrates.
+    /// The call's id in the checkers' history. A synthetic client keeps its session id here when it migrates.
     pub operation: OperationId,
-    /// The replicas' id for the call.
+    /// The id by which replicas know the call.
     pub call: CallId,
     /// The call's ordering guarantee.
     pub order: Order,
@@ -51,7 +51,7 @@ impl<A: Application> Entry<A> {
 pub struct End<A: Application> {
     /// Return time, on the front end's clock.
     pub returned: Instant,
-    /// The answer's label. Empty if the call failed.
+    /// The label (vector clock) in the reply. Empty if the call failed.
     pub label: Timestamp,
     /// The result, if known, or the failure. Whether a failed call was executed is unknown.
     pub result: Result<Option<A::Answer>, Failure>,
@@ -107,7 +107,7 @@ impl<A: Application> CallHistory<A> {
     }
 
     fn write(&self, cx: &mut Context<'_, Store<A>>, index: u32) {
-        // Encoding numbers and sendable operations cannot fail.
+        // Encoding cannot fail: an entry holds only numbers and an operation that is also sent in messages.
         let bytes = postcard::to_stdvec(&self.entries[index as usize]).unwrap_or_default();
         cx.persist(&[PREFIX, &index.to_be_bytes()].concat(), &bytes);
     }

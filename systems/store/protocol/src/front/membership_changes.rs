@@ -14,7 +14,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// A membership change, which the first front end requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Change {
-    /// When to request the change, relative to that front end's boot.
+    /// When to request the change, measured from the first front end's boot.
     pub at: Duration,
     /// The type of change.
     pub verb: Verb,

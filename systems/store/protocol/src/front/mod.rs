@@ -44,7 +44,7 @@ pub struct FrontEnd<A: Application> {
     sessions: Sessions<A>,
     /// Deadlines of the sessions' chains, at most one per session.
     deadlines: BTreeSet<(Instant, u32)>,
-    /// The deadline of the current retry timer, whose sequence number is `alarms`.
+    /// The deadline of the current retry timer. `alarms` holds that timer's sequence number.
     alarm: Option<Instant>,
     alarms: u32,
     /// The greatest HLC time seen.
@@ -52,7 +52,7 @@ pub struct FrontEnd<A: Application> {
     latest_time: u64,
     /// Number of pending calls.
     waiting: usize,
-    /// Numbers of answered updates and queries.
+    /// The numbers of completed updates and of completed queries.
     answered: [u64; 2],
     /// Scheduled membership changes, in experiments.
     changes: membership_changes::Changes,
@@ -63,7 +63,7 @@ pub struct FrontEnd<A: Application> {
 /// A front end's timer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub enum Timer {
-    /// Check for overdue calls. Only the timer with the latest number is valid.
+    /// Check for overdue calls. Carries a sequence number, so that superseded timers are ignored.
     Retry(u32),
     /// Issue a synthetic client's next call. Ignored if the client has made a call since the timer was set.
     Think {
@@ -212,7 +212,7 @@ impl<A: Application> FrontEnd<A> {
         let due: Vec<(Instant, u32)> = self.deadlines.range(..=(now, u32::MAX)).copied().collect();
         for (at, index) in due {
             self.deadlines.remove(&(at, index));
-            // The index may have been reused by another session.
+            // The session slot may have been reused by another session.
             if let Some(session) = self.sessions.at(index).filter(|session| session.check_at == Some(at)) {
                 session.check_at = None;
                 self.on_deadline(cx, out, index, now);

@@ -1,4 +1,4 @@
-//! Buffers the output of one event: calls for replicas and answers for the layer above.
+//! Buffers the output produced while handling one event: calls for replicas, and results for the layer above.
 
 use rumormill_core::{Context, PeerId};
 
@@ -9,7 +9,7 @@ use crate::{Answered, Application, Call, Calls, Indication, MAX_MESSAGE_BYTES, M
 /// Maximum number of calls in a message.
 const MAX_CALLS: usize = 4_096;
 
-/// Maximum number of acknowledgements in a message.
+/// Maximum number of acknowledgements of completed updates in one message.
 const MAX_FINISHED: usize = 1_024;
 
 /// Maximum size of a call without its operation: session id, numbers and time.
@@ -18,11 +18,11 @@ const CALL_BYTES: usize = 64;
 /// Maximum encoded size of a vector-clock entry.
 const PART_BYTES: usize = 25;
 
-/// Number of recent labels searched for a duplicate. Equal labels tend to be consecutive.
+/// Number of recent labels that are searched for a duplicate before adding one. Equal labels tend to be consecutive.
 const RECENT: usize = 4;
 
 pub(super) struct Outbox<A: Application> {
-    /// The message for each replica, with its approximate size. There are few replicas, so a list suffices.
+    /// The message being built for each replica, with its approximate size. Replicas are few, so a list suffices.
     open: Vec<(PeerId, Calls<A>, usize)>,
     /// Completed calls.
     pub answers: Vec<Answered<A>>,
@@ -35,7 +35,7 @@ impl<A: Application> Outbox<A> {
         Self::expecting(0, 0)
     }
 
-    /// Creates an outbox with capacity for these numbers of calls and answers.
+    /// Creates an outbox with capacity for these numbers of calls and results.
     pub fn expecting(calls: usize, answers: usize) -> Self {
         Self { open: Vec::new(), answers: Vec::with_capacity(answers), expected: calls.min(MAX_CALLS) }
     }
@@ -81,7 +81,7 @@ impl<A: Application> Outbox<A> {
         self.open[message].1.calls.extend(calls);
     }
 
-    /// Sends all buffered messages, and reports the answers to the layer above.
+    /// Sends all buffered messages, and delivers the completed calls' results to the layer above.
     pub fn send(self, cx: &mut Context<'_, Store<A>>, sessions: &mut Sessions<A>, knows: u64) {
         for (to, message, _) in self.open {
             send(cx, sessions, to, Calls { knows, ..message });

@@ -16,14 +16,14 @@ pub(super) struct Routes {
     known: Replicas,
     /// All peers that are or may become replicas.
     all: Vec<PeerId>,
-    /// Number of attempts at peers outside the known membership.
+    /// Number of attempts to contact peers outside the known membership. It serves as the round-robin cursor.
     #[serde(rename = "strangers")]
     non_member_attempts: usize,
     /// Index of the preferred replica, which differs between front ends.
     home: usize,
     /// Index of the replica in use.
     current: usize,
-    /// The time of the last failover.
+    /// The time of the last failover to another replica.
     left_at: Instant,
     /// The last known primary.
     primary: Option<PeerId>,
@@ -89,7 +89,7 @@ impl Routes {
         self.known.members.get(self.current % count).copied()
     }
 
-    /// Returns the replica for forced and immediate calls.
+    /// Returns the replica to which forced and immediate calls are sent: the primary, if it is known.
     pub fn ordering(&self) -> Option<PeerId> {
         self.primary.filter(|primary| self.known.members.contains(primary)).or_else(|| self.first())
     }

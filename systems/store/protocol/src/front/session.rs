@@ -26,13 +26,13 @@ pub(super) struct Session<A: Application> {
     /// The replicas' id for the session. It is new after each restart of the front end, so that call ids are never
     /// reused. Its low 32 bits are the session's index.
     pub id: SessionId,
-    /// The updates that the session has seen.
+    /// The session's label: a vector clock of the updates that it has seen.
     pub label: Timestamp,
     /// The HLC time of the session's latest call.
     pub time: u64,
-    /// Numbers of updates and queries so far.
+    /// The numbers of updates and of queries that the session has submitted.
     numbers: [u64; 2],
-    /// The highest update number that this front end will never resend, along with all lower ones.
+    /// The front end will never resend an update with this or a lower sequence number.
     finished: u64,
     /// Whether the replicas have yet to be told the current value of `finished`.
     #[serde(rename = "owes")]
@@ -41,11 +41,11 @@ pub(super) struct Session<A: Application> {
     pub closing: bool,
     /// Reference bit for eviction: whether the session was used since the last sweep.
     pub used: bool,
-    /// Pending calls, in order. The first ones form the chain.
+    /// Pending calls, in order. Those in flight (`chain`) are at the front.
     pub calls: VecDeque<Waiting<A>>,
     /// The calls in flight.
     pub chain: Option<Chain>,
-    /// The time at which the chain is next checked for a timeout or retry, no later than its actual deadline.
+    /// When the in-flight calls are next checked for a timeout or retry. Never later than their actual deadline.
     #[serde(rename = "look_at")]
     pub check_at: Option<Instant>,
 }
@@ -57,10 +57,10 @@ pub(super) struct Waiting<A: Application> {
     pub caller: Caller,
     /// Its sequence number among the session's updates or queries.
     pub number: u64,
-    /// The time at which it was first sent, or 0 before then.
+    /// The HLC time at which the call was first sent, or 0 if it has not been sent.
     pub time: u64,
     pub order: Order,
-    /// Whether the answer must include the result.
+    /// Whether the reply must include the operation's result.
     pub wait: bool,
     pub op: Op<A::Update, A::Query>,
     /// Encoded size of the operation.
@@ -71,7 +71,7 @@ pub(super) struct Waiting<A: Application> {
     #[serde(rename = "give_up")]
     pub expires_at: Option<Instant>,
     pub outcome: Option<Result<Option<A::Answer>, Failure>>,
-    /// The answer's label, for the checkers, if a history is kept.
+    /// The label in the reply, kept for the checkers if a history is recorded.
     #[serde(rename = "said")]
     pub reply_label: Option<Box<Timestamp>>,
 }
@@ -86,7 +86,7 @@ pub(super) struct Caller {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum Origin {
-    /// The layer above, with this ticket.
+    /// A call from the layer above, with its request id.
     Above(u64),
     /// The synthetic client with this number.
     Client(u32),
@@ -112,7 +112,7 @@ impl<A: Application> Waiting<A> {
 pub(super) enum ReplyEffect {
     /// The reply is a duplicate, or matches no pending call.
     Nothing,
-    /// A call of the chain has completed or was refused.
+    /// An in-flight call has completed or was refused.
     Progress,
     /// The reply violates the protocol.
     Violation(&'static str),
@@ -126,8 +126,8 @@ impl<A: Application> Session<A> {
         *number
     }
 
-    /// Handles an answer or a refusal. An answer's label is merged even if the call has already completed, because a
-    /// retried update may have several timestamps.
+    /// Handles a replica's reply. A successful reply's label is merged even if the call has already completed, because
+    /// a retried update may have several timestamps.
     pub fn handle_reply(&mut self, from: PeerId, reply: Reply<A>, label: Option<&Timestamp>) -> ReplyEffect {
         if reply.result.is_ok() {
             let Some(label) = label else { return ReplyEffect::Violation("a reply without its label") };
@@ -141,7 +141,7 @@ impl<A: Application> Session<A> {
         match reply.result {
             Ok(None) if !reply.update => return ReplyEffect::Violation("a query reply without a result"),
             Ok(answer) => {
-                // Merge the dependencies too: the label of a duplicate that was executed elsewhere may omit them.
+                // Also merge the call's dependencies, which the reply to an already executed duplicate may omit.
                 if let Some(prev) = &chain.prev {
                     let _ = merge_bounded(&mut self.label, prev);
                 }
@@ -275,7 +275,7 @@ impl<A: Application> Sessions<A> {
         }
         self.by_handle.remove(session.handle);
         self.free.push(index);
-        // Stale entries of the eviction queue are normally skipped when they come up. Purge them to bound its length.
+        // Stale eviction queue entries are normally skipped when popped. Purge them here to bound the queue's length.
         if self.eviction_queue.len() > 2 * MAX_SESSIONS.min(self.by_handle.len() + 1_024) {
             let mut seen = vec![false; self.slots.len()];
             let slots = &self.slots;

@@ -37,7 +37,7 @@ pub(super) struct Clients<A: Application> {
     draw: Draw<A>,
     /// Every client that has been at this front end, by number.
     all: BTreeMap<u32, Client>,
-    /// Number of calls completed here.
+    /// Number of calls completed at this front end.
     #[serde(rename = "over")]
     completed: u64,
     #[serde(rename = "journal")]
@@ -50,21 +50,21 @@ pub(super) struct Client {
     location: Location,
     /// Number of migrations so far.
     moves: u32,
-    /// Number of calls made, at any front end.
+    /// Number of calls that the client has made, across all front ends.
     asked: u32,
-    /// Number of calls completed, at any front end.
+    /// Number of calls that the client has completed, across all front ends.
     #[serde(rename = "over")]
     completed: u32,
-    /// The value of `completed` when the client arrived here.
+    /// The value of `completed` when the client migrated to this front end.
     arrived: u32,
     token: Token,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Location {
-    /// Attached to this front end.
+    /// The client is attached to this front end.
     Here,
-    /// Migrating to another front end, which has not acknowledged it yet.
+    /// The client is migrating to another front end, which has not acknowledged the migration yet.
     Moving,
     /// Migrated to another front end.
     Gone,
@@ -195,7 +195,7 @@ impl<A: Application> FrontEnd<A> {
             order,
             wait: order == Order::Immediate || cx.rng.chance(0.5),
             op,
-            // Retries older than δ would be refused.
+            // Replicas would refuse retries older than the deduplication window δ.
             patience: cx.config.delta,
         };
         self.write_client(cx, number);
@@ -230,7 +230,7 @@ impl<A: Application> FrontEnd<A> {
         if let Some(index) = self.sessions.index(handle)
             && let Some(session) = self.sessions.at(index)
         {
-            // The client's last answer is still being delivered, so close the session afterwards.
+            // The client's last result is still being delivered, so close the session afterwards.
             session.closing = true;
         }
         self.write_client(cx, number);

@@ -95,7 +95,7 @@ impl Output {
     }
 }
 
-/// A front end of a store with three replicas, and its timers.
+/// A front end under test, with its pending timers. Its store has three replicas.
 struct Harness {
     peer: TestPeer<Front>,
     /// Pending timers, with their deadlines.
@@ -155,7 +155,7 @@ impl Harness {
         self.record(effects)
     }
 
-    /// Answers all these calls with this label.
+    /// Delivers a successful reply from replica `from` to each of these calls, with the given label.
     fn answer(&mut self, from: u64, calls: &[Call<Registers>], label: &Timestamp) -> Output {
         self.reply(from, answers(calls, label))
     }

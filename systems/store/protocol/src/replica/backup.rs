@@ -8,7 +8,7 @@ use super::consensus::AppliedState;
 use super::disk::{self, Meta};
 use crate::{Application, Replicas, Timestamp};
 
-/// The approximate size of a slice of a restored checkpoint.
+/// The approximate size of each slice when a checkpoint is rebuilt from a backup.
 const SLICE_BYTES: usize = 64 << 10;
 
 impl<A: Application> Replica<A> {
@@ -21,7 +21,7 @@ impl<A: Application> Replica<A> {
         self.has_executed(&executed).then_some(executed)
     }
 
-    /// Whether every one of these updates is executed here, or is known to be lost.
+    /// Whether this replica has executed all of `updates`, except those known to be permanently lost.
     #[must_use]
     pub fn has_executed(&self, updates: &Timestamp) -> bool {
         !self.is_tainted && self.members.ended.covers(self.log.executed(), updates)

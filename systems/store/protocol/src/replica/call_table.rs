@@ -1,4 +1,4 @@
-//! The call table, for deduplication: each session's executed updates and their answers.
+//! The call table, for deduplication: each session's executed updates and their cached results.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -8,13 +8,13 @@ use super::range_set::RangeSet;
 use crate::session_map::BySession;
 use crate::{Application, CallId, HlcTimestamp, SessionId, Slot};
 
-/// Maximum number of unacknowledged answers cached per session. A retry of an older call gets a reply without a result.
+/// Maximum number of unacknowledged results cached per session. A retry of an older call gets a reply without a result.
 const MAX_ANSWERS: usize = 1024;
 
 /// Maximum number of sessions in the table. New sessions are refused until old ones expire, which takes δ.
 pub(super) const MAX_SESSIONS: usize = 1 << 20;
 
-/// Maximum number of acknowledgements queued for the next gossip. Further ones are dropped; later ones supersede them.
+/// Maximum number of acknowledgements queued for gossip. Dropping the excess is safe, since acks are cumulative.
 const MAX_PENDING_ACKS: usize = 4096;
 
 /// The executed updates of each session. A row is dropped once no duplicate can arrive: every member's low watermark
@@ -27,7 +27,7 @@ pub(super) struct CallTable<A: Application> {
     logged: BTreeMap<CallId, (Slot, u64)>,
     /// The time at which to check whether each session's row can be dropped.
     expiry: BTreeSet<(u64, SessionId)>,
-    /// Rows that have changed, while a checkpoint tracks changes.
+    /// The sessions whose rows have changed since the checkpoint in progress wrote them.
     changed: BTreeSet<SessionId>,
     #[serde(rename = "is_noted")]
     tracks_changes: bool,
@@ -42,9 +42,9 @@ pub(super) struct CallTable<A: Application> {
 pub(super) struct Session<A: Application> {
     /// Call numbers of the executed updates.
     executed: RangeSet,
-    /// Acknowledged call number: updates up to it are not resent.
+    /// Cumulative acknowledgement: the front end will not resend updates up to this call number.
     finished: u64,
-    /// The cached answers of unacknowledged updates, in execution order.
+    /// The cached results of unacknowledged updates, in execution order.
     answers: VecDeque<CachedAnswer<A>>,
     /// The time of the newest executed update.
     newest: u64,
@@ -52,7 +52,7 @@ pub(super) struct Session<A: Application> {
     mark: (u64, u64),
 }
 
-/// The answer of an executed update.
+/// The cached result of an executed update.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub(super) struct CachedAnswer<A: Application> {
@@ -65,11 +65,11 @@ pub(super) struct CachedAnswer<A: Application> {
 /// The state of a call in the call table.
 pub(super) enum Known<'a, A: Application> {
     New,
-    /// Executed, with its answer if that is still cached.
+    /// The call was executed. Contains its result, if that is still cached.
     Executed(Option<&'a CachedAnswer<A>>),
-    /// In the log at this position, but not executed.
+    /// The call is in the log at this position, but has not been executed.
     Logged(Slot, u64),
-    /// Acknowledged by the front end, so this is a stale duplicate.
+    /// The front end has already acknowledged the call, so this is a stale duplicate.
     Finished,
 }
 
@@ -94,7 +94,7 @@ impl<A: Application> Default for Session<A> {
 }
 
 impl<A: Application> Session<A> {
-    /// Caches the answer of an executed update until the front end acknowledges it.
+    /// Caches the result of an executed update until the front end acknowledges it.
     pub(super) fn keep(&mut self, number: u64, at: (Slot, u64), answer: A::Answer) {
         debug_assert!(self.executed.contains(number), "only an executed call has an answer");
         debug_assert!(self.answers.len() <= MAX_ANSWERS, "the answer cache is bounded");
@@ -141,7 +141,7 @@ impl<A: Application> CallTable<A> {
         self.logged.entry(id).or_insert(at);
     }
 
-    /// Marks a call as executed and returns its session, in which the caller must [cache](Session::keep) the answer.
+    /// Marks a call as executed and returns its session, in which the caller must [cache](Session::keep) the result.
     /// Returns `None` for a duplicate, unless `again` is set.
     pub(super) fn execute(&mut self, hlc: HlcTimestamp, again: bool) -> Option<&mut Session<A>> {
         let CallId { session: id, number } = hlc.call;

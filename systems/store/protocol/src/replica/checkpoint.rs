@@ -17,7 +17,7 @@ use crate::{Application, Config, SessionId, Store};
 /// Approximate maximum size of a slice, which is about a millisecond of work.
 const SLICE_BYTES: u64 = 64 << 10;
 
-/// The divisor that derives the target size of a slice from `checkpoint_after`.
+/// The target size of a checkpoint slice is `checkpoint_after` divided by this number.
 const SLICES: u64 = 1 << 10;
 
 /// Pause between two slices, in which the replica does other work.
@@ -40,7 +40,7 @@ pub(super) enum Checkpoint {
     Parts(Option<Vec<u8>>),
     /// Writing the call table's rows after this session, or from the first.
     Rows(Option<SessionId>),
-    /// Writing the changes made in the meantime. Holds the number of such slices written so far.
+    /// Rewriting the parts and rows that changed during the checkpoint. Contains the number of such slices so far.
     Changes(u32),
 }
 

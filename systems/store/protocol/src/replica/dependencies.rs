@@ -18,7 +18,7 @@ pub(super) struct Waiting {
 pub(super) enum Waiter {
     /// A log record that waits to be executed.
     Record { slot: Slot, number: u64 },
-    /// A parked chain of calls that waits to be answered.
+    /// A parked chain of calls that waits for its dependencies to be executed.
     Chain(u64),
 }
 
@@ -35,7 +35,7 @@ pub(super) struct Ready {
 }
 
 impl Waiting {
-    /// Registers a waiter for the first `number` updates of a stream.
+    /// Registers a waiter to be woken once the first `number` updates of stream `slot` are executed.
     pub(super) fn wait(&mut self, (slot, number): (Slot, u64), waiter: Waiter) {
         self.lacking.entry((slot, number)).or_default().push(waiter);
     }

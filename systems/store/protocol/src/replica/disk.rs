@@ -1,7 +1,7 @@
 //! The disk layout: a write-ahead log of record batches, and periodic checkpoints from which a restart begins.
 //!
-//! `meta` describes the rest. `log/` holds the records, in one batch per activation that accepted any. `state/` holds
-//! the checkpoint as [`Slice`]s, which are written one at a time while calls continue and take effect when `meta` names
+//! `meta` is the checkpoint's metadata. `log/` holds the records, in one batch per activation. `state/` holds the
+//! checkpoint as [`Slice`]s, which are written one at a time while calls continue and take effect when `meta` names
 //! their generation. A crash at any moment therefore leaves the previous checkpoint and the records since.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -20,9 +20,9 @@ pub(super) const META: &[u8] = b"meta";
 pub(super) const INCARNATION: &[u8] = b"life";
 /// The key of the low watermark that was gossiped to the other replicas.
 pub(super) const LOW_WATERMARK: &[u8] = b"floor";
-/// This key exists from a replica's removal until it is added again, and keeps it from bootstrapping a store.
+/// The key of a marker that exists from a replica's removal until it is re-added, and stops it from bootstrapping.
 pub(super) const DISMISSED: &[u8] = b"dismissed";
-/// This key exists while the local state includes updates that the consensus group has declared lost.
+/// The key of a marker that exists while the local state includes updates that the consensus group has declared lost.
 pub(super) const TAINTED: &[u8] = b"tainted";
 
 /// The key of the persistent state of the last barrier.
@@ -41,9 +41,9 @@ const MAX_REMOVED: usize = 1_024;
 /// The metadata of the checkpoint on disk.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Meta {
-    /// The value timestamp.
+    /// The updates that the checkpoint includes (its value timestamp).
     pub(super) value: Timestamp,
-    /// The updates that had been truncated from the log.
+    /// The updates that had been truncated from the log when the checkpoint was taken.
     pub(super) collected: Timestamp,
     /// The greatest HLC time seen.
     #[serde(rename = "heard")]
@@ -89,7 +89,7 @@ pub(super) struct Disk {
     fresh: u32,
     /// Number of untruncated records in each earlier batch.
     left: BTreeMap<u64, u32>,
-    /// Batches that can be deleted, because their records are in the checkpoint and have left the log.
+    /// Batches that can be deleted, because their records are in the checkpoint and have been truncated from the log.
     #[serde(rename = "spent")]
     obsolete: VecDeque<u64>,
     /// Bytes of records written since the last checkpoint.
@@ -98,7 +98,7 @@ pub(super) struct Disk {
     pub(super) state: Slices,
     /// The last checkpoint's membership version ([`Replicas::version`](crate::Replicas::version)).
     pub(super) members: u64,
-    /// The Raft index of the last command in that checkpoint.
+    /// The Raft index of the last command that the last checkpoint includes.
     #[serde(rename = "decree")]
     pub(super) applied_index: u64,
     /// The number of incarnations that had retired at the last checkpoint.
@@ -117,7 +117,7 @@ pub(super) struct Image<A: Application> {
     pub(super) history: Vec<Executed>,
     /// The records, each with its batch number.
     pub(super) records: Vec<(Arc<Packed<A>>, u64)>,
-    /// The keys of slices of earlier or unfinished checkpoints.
+    /// The disk keys of slices left over from earlier or unfinished checkpoints.
     pub(super) stale: Vec<Vec<u8>>,
     disk: Disk,
 }
@@ -174,14 +174,14 @@ impl Disk {
         }
     }
 
-    /// Like `write`, but answers do not wait for the write.
+    /// Like `write`, but replies are not held back until the write is durable.
     pub(super) fn write_behind<A: Application>(&mut self, cx: &mut Context<'_, Store<A>>) {
         if let Some((key, batch)) = self.close() {
             cx.write_behind(key, Some(batch));
         }
     }
 
-    /// Returns whether the open batch is large enough to be written even though no answer waits for it.
+    /// Returns whether the open batch is large enough to be written even though no reply waits for it.
     pub(super) fn is_long(&self) -> bool {
         self.open.len() >= USUAL_BYTES
     }
@@ -211,7 +211,7 @@ impl Disk {
         self.next = Slices { generation: self.next.generation.max(self.state.generation) + 1, count: 0, bytes: 0 };
     }
 
-    /// Writes a slice of the new checkpoint, whose parts override those of earlier slices. Answers do not wait for this
+    /// Writes a slice of the new checkpoint, whose parts override those of earlier slices. Replies do not wait for this
     /// write, because the slice takes effect only when `meta`, which is written later, refers to it.
     pub(super) fn write_slice<A: Application>(&mut self, cx: &mut Context<'_, Store<A>>, slice: &Slice) {
         let bytes = encode(slice);

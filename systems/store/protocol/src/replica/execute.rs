@@ -13,7 +13,7 @@ use super::outbox::Seen;
 use crate::{Application, InjectedBug, Packed, Record, RetiredIncarnation, Slot, Store, Timestamp};
 
 impl<A: Application> Replica<A> {
-    /// Appends the next record of a stream to the log and the disk, and executes it if possible. Returns its answer if
+    /// Appends the next record of a stream to the log and the disk, and executes it if possible. Returns its result if
     /// it was executed and is not a duplicate.
     pub(super) fn take(
         &mut self,
@@ -25,7 +25,7 @@ impl<A: Application> Replica<A> {
         Ok(self.put(cx, record, batch))
     }
 
-    /// Like `take`, for a record that is already on disk.
+    /// Like `take`, but for a record that is already on disk, and so is not written again.
     pub(super) fn enter(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -107,7 +107,7 @@ impl<A: Application> Replica<A> {
         answer
     }
 
-    /// Adds an executed record to the value timestamp and wakes its waiters.
+    /// Merges an executed record into the value timestamp, and wakes the records and calls that depend on it.
     fn raise_value(&mut self, record: &Record<A>) {
         self.value_timestamp.raise(record.slot, record.number);
         if !self.waiting.is_empty() {
@@ -191,7 +191,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Resumes all ready chains of calls, unless the replica is stopped.
+    /// Resumes the parked calls whose dependencies are now executed, unless the replica is stopped for a barrier.
     pub(super) fn answer_ready(&mut self, cx: &mut Context<'_, Store<A>>) {
         while !self.is_stopped()
             && let Some(number) = self.ready.chains.pop_front()
@@ -200,7 +200,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Returns a label's first vector-clock entry that includes an update that is neither executed here nor lost.
+    /// Returns the first entry of `label` that includes an update that is neither executed here nor permanently lost.
     pub(super) fn lacks(&self, label: &Timestamp) -> Option<(Slot, u64)> {
         let lacking = shortfall(label, &self.value_timestamp)?;
         let ended = &self.members.ended;
@@ -221,7 +221,7 @@ impl<A: Application> Replica<A> {
         quorum == 1 || is_agreed || number <= self.stable.get(slot)
     }
 
-    /// Executes the records that have become stable according to the timestamp table.
+    /// Executes the records that, according to the timestamp table, are now on enough members' disks.
     pub(super) fn stabilize(&mut self, cx: &mut Context<'_, Store<A>>) {
         let quorum = write_quorum(cx.config.ack);
         if quorum == 1 {
@@ -240,7 +240,7 @@ impl<A: Application> Replica<A> {
             for record in fresh {
                 self.offer(cx, &record);
                 self.execute_ready(cx);
-                // Calls that do not wait for a result are answered once the record is stable, even if not executed.
+                // A call that needs no result gets its reply once the record is on enough disks, even if unexecuted.
                 for deferred in self.parked.due((slot, record.number), |deferred| !deferred.wait) {
                     self.reply(cx, deferred.front, (deferred.id, true), Seen::Exactly(&record.ts()), Ok(None));
                 }

@@ -19,8 +19,8 @@ const BATCH_BYTES: usize = 1 << 20;
 /// Maximum number of records in one message.
 const BATCH_RECORDS: usize = 8192;
 
-/// Bytes of records after which an acknowledgement is requested. Frequent acknowledgements allow early truncation,
-/// which keeps the log small enough for the CPU cache.
+/// An acknowledgement is requested after this many bytes of gossiped records. Frequent acknowledgements allow early
+/// truncation, which keeps the log small enough for the CPU cache.
 const ACK_AFTER_BYTES: usize = 8 << 10;
 
 /// Maximum number of unanswered acknowledgement requests per member.
@@ -42,11 +42,11 @@ pub(super) fn unresponsive_after(every: Duration) -> Duration {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum GossipReason {
-    /// A periodic round, which is sent even without updates, to keep the timestamp tables current.
+    /// A periodic gossip round. A message is sent even without updates, to keep the timestamp tables current.
     Round,
-    /// The receiver asked for it.
+    /// The receiver requested gossip.
     Asked,
-    /// New updates. Nothing is sent if there are none.
+    /// Eager gossip of new updates. Nothing is sent if there are none.
     Updates,
     /// This replica has just booted and requests gossip in return.
     Hello,
@@ -68,7 +68,7 @@ impl<A: Application> Replica<A> {
         for peer in self.members.others() {
             let Members { rows, ended, .. } = &mut self.members;
             let Some(row) = rows.get_mut(&peer) else { continue };
-            // Unacknowledged records are presumed lost, and sending resumes from what the member last reported.
+            // Presume the unacknowledged records lost, and resend from the member's last reported timestamp.
             if !row.holds.covers(&row.sent) && now.since(row.sent_at) > RESEND_AFTER.max(every * 2) {
                 row.sent.clone_from(&row.holds);
                 (row.in_flight, row.bytes_since_ack_request) = (0, 0);
@@ -259,7 +259,7 @@ impl<A: Application> Replica<A> {
             return;
         }
         let Some(row) = self.members.row(from) else {
-            // The sender does not know yet that it was removed.
+            // The sender is no longer a member, so tell it about its removal.
             let version = self.members.replicas.version;
             return cx.send(from, Message::Dismissed { version });
         };
@@ -354,14 +354,14 @@ struct Batch<A: Application> {
     records: Vec<Arc<Packed<A>>>,
     /// Approximate size of the records.
     bytes: usize,
-    /// The updates that the receiver holds after accepting them.
+    /// The updates that the receiver will have after accepting this batch.
     upto: Timestamp,
     /// Whether no further records remain to be sent.
     complete: bool,
 }
 
 impl Row {
-    /// Returns the updates that the member will hold if no message is lost.
+    /// Returns the updates that the member will have once all gossip sent to it has arrived.
     fn expected(&self) -> Timestamp {
         let mut expected = self.holds.clone();
         expected.merge(&self.sent);

@@ -17,11 +17,11 @@ use crate::{
 
 /// The progress of a session's chain of calls.
 enum ChainProgress {
-    /// The next call depends on these updates.
+    /// The next call in the chain depends on these updates.
     Seen(Timestamp),
     /// The next call joins the parked chain with this number.
     Parked(u64),
-    /// A call was refused, so the remaining ones are too.
+    /// A call was refused, so the remaining calls of the chain are refused too.
     Refused(Refusal),
 }
 
@@ -30,7 +30,7 @@ struct Arrival<A: Application> {
     front: PeerId,
     /// Index of the call's label in its message, or `None` if the call has further dependencies.
     from: Option<u32>,
-    /// All of its dependencies.
+    /// All of the call's dependencies.
     prev: Timestamp,
     call: Call<A>,
 }
@@ -81,7 +81,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Returns the calls if the replica is not stopped. Otherwise queues them, or refuses them if the queue is full.
+    /// Returns the calls unless the replica is stopped for a barrier. If it is, queues them, or refuses them when full.
     fn unless_stopped(&mut self, cx: &mut Context<'_, Store<A>>, front: PeerId, calls: Calls<A>) -> Option<Calls<A>> {
         if !self.is_stopped() {
             return Some(calls);
@@ -196,7 +196,7 @@ impl<A: Application> Replica<A> {
         let answer = self.value.query_at(call.time, query);
         self.counts.queries += 1;
         self.reply(cx, front, (call.id, false), Seen::Value, Ok(Some(answer)));
-        // The answer may reflect any executed update, so the session's later calls depend on all of them.
+        // The result may reflect any executed update, so the session's later calls depend on all of them.
         ChainProgress::Seen(self.value_timestamp.clone())
     }
 
@@ -265,7 +265,7 @@ impl<A: Application> Replica<A> {
         ChainProgress::Refused(Refusal::Overloaded)
     }
 
-    /// Answers a duplicate of a known update and returns the caller's new label, or `None` if the update is new.
+    /// Replies to a duplicate of a known update and returns the caller's new label, or `None` if the update is new.
     fn answer_duplicate(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -322,7 +322,7 @@ impl<A: Application> Replica<A> {
         ts
     }
 
-    /// Defers the answer to an unexecuted update, unless its record is stable and the caller needs no result.
+    /// Defers the reply to an unexecuted update, unless its record is on enough disks and the caller needs no result.
     pub(super) fn answer_later(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -337,7 +337,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Sends the answers that were waiting for a record to be executed.
+    /// Sends the replies that were waiting for a record to be executed.
     pub(super) fn send_deferred_answers(&mut self, cx: &mut Context<'_, Store<A>>, record: &Record<A>) {
         for DeferredAnswer { front, id, wait } in self.parked.due((record.slot, record.number), |_| true) {
             let answer = match self.calls.find(id) {
@@ -386,7 +386,7 @@ impl<A: Application> Replica<A> {
         ChainProgress::Refused(refusal)
     }
 
-    /// Adds an answer to the outbox, and flushes the outbox if it is full.
+    /// Adds a reply to the outbox, and flushes the outbox if it is full.
     pub(super) fn reply(
         &mut self,
         cx: &mut Context<'_, Store<A>>,

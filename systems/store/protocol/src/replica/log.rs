@@ -37,9 +37,9 @@ pub(super) struct Log<A: Application> {
 pub(super) struct Entry<A: Application> {
     /// The record, shared with messages.
     pub(super) record: Arc<Packed<A>>,
-    /// Whether this replica has executed it.
+    /// Whether this replica has executed the record.
     pub(super) executed: bool,
-    /// Number of the disk batch that contains it.
+    /// Number of the on-disk batch that contains the record.
     pub(super) batch: u64,
 }
 
@@ -61,7 +61,7 @@ impl<A: Application> Default for Log<A> {
 }
 
 impl<A: Application> Log<A> {
-    /// Creates an empty log for a state that has executed these updates.
+    /// Creates an empty log for a state that already includes the updates in `collected`.
     pub(super) fn after(collected: Timestamp) -> Self {
         Self {
             replica_timestamp: collected.clone(),
@@ -93,7 +93,7 @@ impl<A: Application> Log<A> {
 
     /// Returns whether the replica timestamp has an entry for this stream, or room for one.
     pub(super) fn has_room(&self, slot: Slot) -> bool {
-        // Two vector-clock entries are reserved: for the ordered updates, and for the count of retired incarnations.
+        // Two vector-clock entries are reserved: one for consensus-ordered updates, one for the retirement count.
         let most = if slot == Slot::FORCED { MAX_SLOTS - 1 } else { MAX_SLOTS - 2 };
         self.replica_timestamp.get(slot) > 0 || self.replica_timestamp.len() < most
     }
@@ -222,7 +222,7 @@ impl<A: Application> Log<A> {
     }
 }
 
-/// See [`Log::between`].
+/// The iterator that [`Log::between`] returns.
 pub(super) struct Between<'a, A: Application> {
     /// The remaining records of each stream.
     heads: SmallVec<[Peekable<Iter<'a, Entry<A>>>; 4]>,

@@ -10,7 +10,7 @@ use super::timestamp_table::Members;
 use super::{Replica, disk};
 use crate::{Application, InjectedBug, Store, Timestamp};
 
-/// How many times per δ the low watermark advances. This is small because each advance costs a disk write.
+/// How many times the low watermark advances per deduplication window δ. Small, because each advance is a disk write.
 const STEPS: u32 = 16;
 
 /// Low watermarks: the times before which no more updates will arrive.
@@ -48,7 +48,7 @@ impl LowWatermarks {
         Self { own: own.max(store), store, ..Self::default() }
     }
 
-    /// Adopts the watermark of a snapshot, in which earlier updates have been compacted.
+    /// Adopts a snapshot's low watermark, below which the snapshot's updates have been compacted.
     pub(super) fn adopt(&mut self, store: u64) {
         self.store = self.store.max(store);
         self.own = self.own.max(store);

@@ -50,16 +50,16 @@ pub struct Replica<A: Application> {
     own_slot: Slot,
     members: timestamp_table::Members,
     log: log::Log<A>,
-    /// The executed updates.
+    /// A vector clock of the updates that this replica has executed.
     value_timestamp: Timestamp,
     /// The application state that the executed updates produce.
     value: A,
-    /// The parts that have changed since the checkpoint in progress wrote them.
+    /// The parts of the application state that have changed since the checkpoint in progress wrote them.
     changed: Changed,
     calls: call_table::CallTable<A>,
     /// The value timestamp of the state that was loaded from a checkpoint or a snapshot.
     adopted: Timestamp,
-    /// The updates that are on enough members' disks to be executed.
+    /// A vector clock of the updates that are on enough members' disks to be executed.
     stable: Timestamp,
     waiting: dependencies::Waiting,
     /// Waiters that have been woken. Empty between events.
@@ -89,7 +89,7 @@ pub struct Replica<A: Application> {
     #[serde(rename = "giving")]
     outgoing_snapshot: Option<Box<snapshot_send::OutgoingSnapshot<A>>>,
     consensus: consensus::ConsensusGroup<A>,
-    /// The value of `counts.taken` at the last gossip to the other members.
+    /// The number of accepted updates (`counts.taken`) at the time of the last gossip to the other members.
     #[serde(rename = "told_of")]
     accepted_at_last_gossip: u64,
     /// The execution history, for the checkers.
@@ -237,7 +237,7 @@ impl<A: Application> Replica<A> {
         cx.done();
     }
 
-    /// Before a graceful shutdown: writes the updates that are only in memory.
+    /// Flushes the updates that are only in memory to disk, before a graceful shutdown.
     pub(super) fn on_shutdown(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.disk.write(cx);
     }
@@ -354,7 +354,7 @@ impl<A: Application> Replica<A> {
         self.measure_round(cx);
     }
 
-    /// Finishes handling an event: processes ready work, persists accepted records, and sends answers and gossip.
+    /// Finishes handling an event: processes ready work, persists accepted records, and sends replies and gossip.
     fn finish(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.answer_ready(cx);
         while self.advance_barriers(cx) || self.try_resume(cx) || self.leave(cx) {

@@ -1,4 +1,4 @@
-//! The files that sync has deleted or replaced on this device: `trash/TIME/PATH` in the folder's hidden directory.
+//! The trash: files that sync deleted or replaced on this device, under `trash/TIME/PATH` in the hidden directory.
 
 use std::ffi::OsStr;
 use std::fs::{self, DirBuilder};
@@ -21,7 +21,7 @@ pub(super) struct Trash {
 }
 
 pub(super) struct Trashed {
-    /// The name of the file's batch directory, which is the time of the sync pass that trashed it.
+    /// The name of the directory that holds the file in the trash: the time of the sync pass that trashed it.
     pub batch: String,
     pub time: SystemTime,
     /// Its former path, relative to the folder.
@@ -43,7 +43,7 @@ fn is_full(error: &io::Error) -> bool {
     matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded)
 }
 
-/// Creates the parents of `path` under `to`, with permissions as restrictive as under `from`. Follows no symbolic link.
+/// Creates the parent directories of `path` under `to`, as restrictive as those under `from`. Follows no symbolic link.
 fn create_parents(from: &Path, to: &Path, path: &Path) -> io::Result<()> {
     let parents: Vec<&Path> = path.ancestors().skip(1).collect();
     parents.into_iter().rev().try_for_each(|parent| {
@@ -144,8 +144,8 @@ impl Trash {
         Ok((space.f_bavail.saturating_mul(space.f_frsize), space.f_blocks.saturating_mul(space.f_frsize)))
     }
 
-    /// Deletes the oldest files until `bytes` are free on the disk, unless deleting all of them would not be enough.
-    /// Returns whether that much is free.
+    /// Deletes the oldest trashed files until `bytes` are free on the disk, unless deleting all of them would not be
+    /// enough. Returns whether enough space is free.
     pub fn make_room(&self, bytes: u64) -> io::Result<bool> {
         let Some(mut lacking) = bytes.checked_sub(self.space()?.0).filter(|lacking| *lacking > 0) else {
             return Ok(true);

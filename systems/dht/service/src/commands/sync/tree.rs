@@ -98,7 +98,7 @@ impl Tree {
         Ok(Self { size, offsets, ..Self::over(chunks) })
     }
 
-    /// Builds levels of listings over these nodes, until one node remains.
+    /// Builds a tree bottom-up from these nodes, grouping each level into listing blocks until a single root remains.
     pub fn over(mut level: Vec<Node>) -> Self {
         let mut listings = BTreeMap::new();
         while level.len() != 1 {
@@ -117,7 +117,7 @@ impl Tree {
         Self { root: level[0], size: 0, listings, offsets: BTreeMap::new() }
     }
 
-    /// The tree's own listings and chunks, excluding other trees that it refers to.
+    /// Returns this tree's listing blocks and chunks, excluding the roots of other trees that it references.
     pub fn nodes(&self) -> impl Iterator<Item = Node> {
         let all = self.listings.values().flatten().copied().chain([self.root]);
         all.filter(|node| self.listings.contains_key(&node.hash) || self.offsets.contains_key(&node.hash))

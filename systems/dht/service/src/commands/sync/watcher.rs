@@ -8,9 +8,9 @@ use notify::{Config, ErrorKind, Event, EventKind, EventKindMask, RecommendedWatc
 use rumormill_cli::output;
 use rumormill_dht_protocol::sync::METADATA;
 
-/// A scan waits until the folder has been quiet for this long.
+/// The debounce interval: a scan starts once the folder has had no file system events for this long.
 const QUIET: Duration = Duration::from_millis(200);
-/// The maximum delay before a scan. Ongoing deletions extend it, so that one scan sees all of a mass deletion.
+/// The maximum debounce delay before a scan. Ongoing deletions extend it, so that one scan sees a whole mass deletion.
 const SETTLE_MAX: Duration = Duration::from_secs(3);
 const DELETING_MAX: Duration = Duration::from_secs(600);
 

@@ -70,7 +70,7 @@ fn write(disk: &DiskReader, output: impl Write) -> io::Result<()> {
     writer.finish().map(drop)
 }
 
-/// A writer that feeds a response body.
+/// A writer that streams its output as an HTTP response body.
 struct Chunks(mpsc::Sender<Bytes>);
 
 impl Write for Chunks {

@@ -30,14 +30,14 @@ pub const HASH: &str = "rumormill-hash";
 /// The header that says whether a value is a `file` or a `directory`.
 pub const KIND: &str = "rumormill-kind";
 
-/// The header with the number of a key's concurrent values.
+/// The HTTP header that gives the number of concurrent values (siblings) of a key.
 pub(crate) const VALUES: &str = "rumormill-values";
 
-/// Describes the path parameter `key`.
+/// The OpenAPI description of the path parameter `key`.
 pub(super) const KEY_PARAMETER: &str =
     "A name, or 64 hexadecimal digits: an identifier on the ring, or a value's hash.";
 
-/// Describes the path parameter `name`.
+/// The OpenAPI description of the path parameter `name`.
 const NAME_PARAMETER: &str =
     "The key is derived from this name and the node's public key, so a reader knows who wrote the value.";
 
@@ -141,7 +141,7 @@ pub(super) async fn read(
             return Err(Problem::bad("nth", format!("the key has {} values, numbered from 0", values.len())));
         }
         Content::Deleted { .. } => return Err(Problem::new(StatusCode::GONE, format!("{name} was deleted"))),
-        // A key without a value may be the hash of some content.
+        // The key has no value, but it may be the root hash of stored content, so try that.
         Content::Missing => (Value::Content { root: key, length: 0 }, 1),
     };
     let mut response = match (respond(&node, &value, from).await?, value) {
@@ -179,7 +179,7 @@ pub(super) async fn content(
     })
 }
 
-/// Returns the value in `content` that hashes to `key`, if any.
+/// Returns the value among a key's concurrent values (`content`) whose root hash equals `key`, if any.
 fn addressed_by(key: Id, content: Content) -> Option<Value> {
     let Content::Values { values, .. } = content else { return None };
     values.into_iter().find(|value| match value {
@@ -344,15 +344,15 @@ pub(super) async fn delete(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Where a value is written.
+/// Selects the key under which a value is written.
 enum Under {
-    /// Under this key.
+    /// A key chosen by the client.
     Key { key: Id, may_be_hash: bool },
-    /// Under its own hash.
+    /// The value's own hash.
     Hash,
-    /// Under the node's signed key for the name with this hash.
+    /// The key of a signed value, derived from this node's public key and this name hash.
     Name(Id),
-    /// Under no key.
+    /// No key: only the content blocks are stored.
     Nothing,
 }
 

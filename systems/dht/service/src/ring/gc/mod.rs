@@ -59,12 +59,12 @@ enum Step {
 #[derive(Default, Serialize, Deserialize)]
 struct Response {
     roots: Roots,
-    /// Present and former neighbors.
+    /// The node's current and former ring neighbors.
     known: BTreeSet<PeerId>,
     collected: Collected,
 }
 
-/// The collection's id, and the local blocks that its mark phase found unreachable.
+/// The id of a garbage collection, and the local blocks that its mark phase found unreachable.
 pub(super) type Garbage = Mutex<Option<(u64, Vec<Id>)>>;
 
 impl Node {

@@ -78,7 +78,7 @@ enum Piece {
 
 #[derive(Clone, Serialize, Deserialize)]
 struct Task {
-    /// The root of the module, which is stored on the ring.
+    /// The root hash of the job's WebAssembly module, which is stored on the ring.
     module: Id,
     split: Split,
     fuel: u64,
@@ -90,7 +90,7 @@ enum Response {
     Done(Output),
     /// A deterministic failure, which a retry on another node would repeat.
     Failed(String),
-    /// Another attempt may succeed.
+    /// A transient failure, which a retry may resolve.
     Unavailable(String),
     NotAllowed,
 }

@@ -72,7 +72,7 @@ fn emit(mut caller: Caller<'_, Host>, key: u32, length: u32, value: i64) -> Resu
 impl Job {
     pub fn new(wasm: &[u8]) -> Result<Self, String> {
         let mut config = Config::default();
-        // Lazy compilation would charge fuel to the first task only.
+        // Compile eagerly: lazy compilation would charge its fuel cost to whichever task runs first.
         config.consume_fuel(true).compilation_mode(CompilationMode::Eager);
         config.set_max_recursion_depth(CALL_DEPTH_MAX).set_max_stack_height(STACK_BYTES_MAX);
         let module =
@@ -137,7 +137,7 @@ impl Job {
 }
 
 impl Instance {
-    /// Reduces a pair into `pairs`, and returns how many bytes that adds.
+    /// Merges a key-value pair into `pairs` with the job's `reduce` function. Returns the number of bytes added.
     fn add(&mut self, pairs: &mut Pairs, key: Vec<u8>, value: i64) -> Result<usize, Error> {
         let Some(sum) = pairs.get_mut(&key) else {
             let bytes = key.len() + PAIR_BYTES;

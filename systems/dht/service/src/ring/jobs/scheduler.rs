@@ -27,7 +27,7 @@ const RESPONSE_BYTES_MAX: u64 = 32 << 20;
 /// A stored file.
 pub(in crate::ring) enum Input {
     Blocks(Id),
-    /// A short value, and its key.
+    /// A short value that is stored inline, with its key.
     Bytes(Id, Vec<u8>),
 }
 
@@ -135,7 +135,7 @@ impl Scheduler {
         }
     }
 
-    /// Picks the replica with the fewest recent failures among those that neither run the task nor have refused it.
+    /// Picks the replica with the fewest recent failures, skipping those that are running the task or have refused it.
     fn choose(&self, replicas: &[Place], busy: &[PeerId], refused: &[PeerId]) -> Result<Option<Place>, String> {
         let willing = replicas.iter().take(self.node.copies()).filter(|place| !refused.contains(&place.peer));
         if !replicas.is_empty() && willing.clone().next().is_none() {

@@ -8,7 +8,7 @@ use super::view::View;
 /// An explanation of a node's wiring.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Explanation {
-    /// The node's cost of reaching all others.
+    /// The total cost of the node's paths to all other nodes.
     pub cost: f64,
     /// The utility of each link, in the order of the links.
     pub links: Vec<Reason>,
@@ -25,7 +25,7 @@ pub struct Reason {
     pub carries: usize,
     /// The node's cost without this link.
     pub without: f64,
-    /// The best replacement and the node's cost with it, or `None` if there is no other candidate.
+    /// The best alternative neighbor and the node's cost with it instead, or `None` if there is no other candidate.
     pub instead: Option<(usize, f64)>,
 }
 

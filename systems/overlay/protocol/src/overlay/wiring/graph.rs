@@ -150,7 +150,7 @@ impl Graph {
         while let Some(Reverse(next)) = open.pop() {
             let node = (next & NODE_MASK) as usize;
             let cost = costs[node];
-            // Skip stale heap entries, and the node whose links are ignored.
+            // Skip stale heap entries, and do not follow the links of `without`.
             if next != heap_key(cost, node) || Some(node) == without {
                 continue;
             }
@@ -189,7 +189,7 @@ impl Graph {
     }
 }
 
-/// The bits of a heap key that hold the node.
+/// The bits of a heap key that hold the node index.
 const NODE_MASK: u64 = (1 << 20) - 1;
 
 /// Packs a cost and a node into one heap key ordered by cost, which makes the heap twice as fast. Costs within a

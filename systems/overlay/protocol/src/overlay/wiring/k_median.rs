@@ -60,7 +60,7 @@ pub struct Offers {
     destinations: Vec<usize>,
     /// The weight of each destination.
     weights: Vec<f64>,
-    /// The matrix, with one row per candidate.
+    /// The flattened cost matrix, with one row per candidate and one column per destination.
     costs: Vec<f64>,
 }
 
@@ -120,7 +120,7 @@ impl Offers {
         self.objective.total((0..self.weights.len()).map(best).zip(self.weights.iter().copied()))
     }
 
-    /// Like [`Offers::cost`], for the element-wise minimum of two rows. Vectorized because it is the hot loop.
+    /// Like [`Offers::cost`], for the element-wise minimum of two matrix rows. Vectorized because it is the hot loop.
     fn cost_of_both(&self, one: &[f64], other: &[f64]) -> f64 {
         const LANES: usize = 4;
         let (mut sums, mut worst) = ([0.0; LANES], [f64::NEG_INFINITY; LANES]);
@@ -261,7 +261,7 @@ impl Offers {
 
     /// Returns, for each chosen link, the total cost after replacing that link with candidate `into`.
     fn costs_with(&self, into: usize, best: &[Best], links: usize) -> Vec<f64> {
-        // Removing a link affects only the destinations for which it was the best.
+        // Removing a link affects only the destinations whose best path starts with that link.
         let (mut kept, mut lost) = (vec![f64::NEG_INFINITY; links], vec![f64::NEG_INFINITY; links]);
         let (mut sum, mut more, mut free) = (0.0, vec![0.0; links], f64::NEG_INFINITY);
         for ((best, &cost), &weight) in best.iter().zip(self.row(into)).zip(&self.weights) {

@@ -22,7 +22,7 @@ pub struct BestResponse {
     pub objective: Objective,
     /// The node rewires only if that saves more than this fraction of its cost: BR(ε). EGOIST uses 0.1.
     pub epsilon: f64,
-    /// An even number of links donated to cycles through all nodes, which keep the overlay connected under churn.
+    /// The number of links, which is even, reserved for backbone cycles that keep the overlay connected under churn.
     /// HybridBR donates 2.
     pub donated: usize,
     /// In-degree limit: candidates with at least this many incoming links from other nodes are skipped.
@@ -116,7 +116,7 @@ impl Policy for VariableDegree {
     }
 }
 
-/// Returns the choice without its least useful link, and the resulting cost.
+/// Removes the least useful link from `chosen`, and returns the remaining links and their cost.
 fn drop_one(offers: &Offers, chosen: &[usize]) -> Option<(Vec<usize>, f64)> {
     let without = (0..chosen.len()).filter(|_| chosen.len() > 1).map(|out| {
         let fewer = [&chosen[..out], &chosen[out + 1..]].concat();

@@ -13,7 +13,7 @@ pub struct View<'a> {
     pub direct: &'a [f64],
     /// The weight of each destination, at least 0.
     pub weights: &'a [f64],
-    /// The node's current links.
+    /// The nodes that `me` currently links to.
     pub links: &'a [usize],
     /// The node's maximum out-degree.
     pub degree: usize,

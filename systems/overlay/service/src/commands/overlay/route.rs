@@ -24,7 +24,7 @@ impl Route {
         let (Some(from), Some(to)) = (own, index_of(to)) else { return Self::default() };
         let mut graph = Graph::new(about.nodes.len());
         for (node, info) in about.nodes.iter().enumerate() {
-            // For the source's own links, prefer its latest measurements: its announcement may be an epoch old.
+            // For the source node's own links, prefer its measured delays: the announced ones may be an epoch old.
             let cost = |to: usize, announced| {
                 if node == from { about.nodes[to].delay_ms.unwrap_or(announced) } else { announced }
             };

@@ -28,12 +28,12 @@ pub(super) struct Cell {
 /// A cell's uncompacted writes, in HLC timestamp order.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tail {
-    /// The value before these writes. Once `newest` is set, only its presence matters, not its content.
+    /// The cell's value before its uncompacted writes. Once `newest` is set, only its presence matters.
     pub(super) base: Option<Bytes>,
     /// The writes, without values. An overwritten value never becomes visible again, but its write is kept because it
     /// determines the key's kind at that time.
     pub(super) ops: Ops,
-    /// The newest put or removal, with the value that it put.
+    /// The timestamp of the newest put or removal, and the value if it was a put.
     newest: Option<(HlcTimestamp, Option<Bytes>)>,
     /// The number of increments after `newest`. `plus` and `minus` are the sums of the positive and the negative ones.
     adds: u64,
@@ -166,7 +166,7 @@ impl Tail {
         self.ops.since(first_timestamp_at(from)).take_while(move |(hlc, _)| hlc.time < to)
     }
 
-    /// Returns the value that this write put, if it is the newest put.
+    /// Returns the value written at `hlc`, if that write is the newest put.
     pub(super) fn value_at(&self, hlc: HlcTimestamp) -> Option<&Bytes> {
         self.newest.as_ref().filter(|(newest, _)| *newest == hlc).and_then(|(_, value)| value.as_ref())
     }
@@ -231,7 +231,7 @@ impl Tail {
         }
         let Some(from) = start.map_or(Some(0), |text| integer(text)) else { return start.cloned() };
         let (least, most) = (i128::from(from) - self.minus, i128::from(from) + self.plus);
-        // No order of the increments can overflow, so their sum suffices.
+        // The increments cannot overflow in any order, so their sum gives the result.
         if i64::try_from(least).is_ok() && i64::try_from(most).is_ok() {
             return i64::try_from(most - self.minus).ok().map(Bytes::from);
         }

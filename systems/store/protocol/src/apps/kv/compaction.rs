@@ -47,7 +47,7 @@ fn compact_cells(
         let old = if register.kind() == kind {
             cell.compact(low_watermark, limit - compacted)
         } else {
-            // These writes had no effect, because the key was of another kind.
+            // These writes had no effect, because the key held a different data type.
             let old = cell.take_before(low_watermark, limit - compacted);
             cell.close();
             old

@@ -1,4 +1,4 @@
-//! Human-readable formatting of key-value answers in traces.
+//! Human-readable formatting of key-value results in traces.
 
 use std::fmt;
 

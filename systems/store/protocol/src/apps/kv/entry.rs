@@ -14,7 +14,7 @@ use crate::apps::Bytes;
 /// Every kind except `Kind::None`.
 const KINDS: [Kind; 3] = [Kind::String, Kind::Hash, Kind::Set];
 
-/// Identifies one of a key's cells.
+/// Identifies one of a key's cells: its string value, a hash field or a set member.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) enum Register {
     /// The string.
@@ -53,7 +53,7 @@ pub(super) struct Entry {
     /// Number of visible fields or members.
     pub(super) count: usize,
     pub(super) text: Cell,
-    /// Fields and members.
+    /// The cells of the key's hash fields and set members.
     pub(super) rest: Table<Register, Cell>,
     /// The last SET or DEL, unless it is compacted. Older writes have no effect.
     pub(super) last_reset: Option<HlcTimestamp>,
@@ -64,13 +64,13 @@ pub(super) struct Entry {
 /// A summary of the writes since a key was last set or deleted.
 #[derive(Clone, Debug, Default)]
 pub(super) struct WriteSummary {
-    /// The greatest timestamp.
+    /// The timestamp of the newest write.
     last: Option<HlcTimestamp>,
     /// The timestamp and cell kind of the earliest write, which may have been compacted since.
     first: Option<(HlcTimestamp, Kind)>,
-    /// Which of [`KINDS`] were written.
+    /// For each data type in [`KINDS`], whether any write was of that type.
     written: [bool; 3],
-    /// The kind that the key had, or may have had, before these writes.
+    /// The data type that the key had, or may have had, before the summarized writes.
     base: Kind,
     /// Whether any write is a removal.
     removals: bool,
@@ -289,7 +289,7 @@ impl Entry {
         registers
     }
 
-    /// Makes the base values visible.
+    /// Sets each cell's visible value to its base value, which precedes its uncompacted writes.
     fn show_bases(&mut self, registers: &[Register]) {
         for register in registers {
             let cell = self.cell_mut(register);
@@ -318,7 +318,7 @@ impl Entry {
         }
     }
 
-    /// Replays and compacts all writes before `low_watermark`, and returns them by cell. Needed if the kind changes.
+    /// Replays and compacts all writes before `low_watermark`, and returns them by cell. Used if the key changes type.
     pub(super) fn compact_all(&mut self, low_watermark: u64) -> Vec<(Register, Vec<(HlcTimestamp, Action)>)> {
         let registers = self.clear();
         self.show_bases(&registers);

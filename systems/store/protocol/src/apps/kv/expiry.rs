@@ -37,9 +37,9 @@ pub(super) fn has_passed(deadline: Option<u64>, now: u64) -> bool {
 /// One key's deadline writes, and their effect on its [`Entry`].
 #[derive(Clone, Debug, Default)]
 pub(super) struct Expiry {
-    /// The writes since the key was last set or deleted; `None` is `PERSIST`. All other fields are derived.
+    /// The deadline writes since the last SET or DEL; `None` is `PERSIST`. All other fields are derived from these.
     pub(super) writes: Ops<Option<u64>>,
-    /// The deadline after the key's last write.
+    /// The expiry deadline in effect after the key's last write.
     pub(super) deadline: Option<u64>,
     /// The last deadline that passed before a write, and a copy of the entry without the expired writes.
     expired: Option<(u64, Box<Entry>)>,
@@ -50,9 +50,9 @@ pub(super) struct Expiry {
 /// The result of replaying a key's writes.
 #[derive(Default)]
 pub(super) struct Replayed {
-    /// The last deadline that passed.
+    /// The last deadline at which the key expired during the replay.
     pub(super) expired: Option<u64>,
-    /// The deadline at the end.
+    /// The deadline in effect after the last replayed write.
     pub(super) deadline: Option<u64>,
     lifetimes: SmallVec<[Range<u64>; 1]>,
 }
@@ -207,7 +207,7 @@ struct Existence<'a> {
     kind: Kind,
     /// The existing cells that have uncompacted writes.
     written: BTreeSet<&'a Register>,
-    /// Whether any other cell exists.
+    /// Whether any cell without uncompacted writes exists.
     has_others: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Deserializers that reject nested transactions, batches and answer lists, which could overflow the stack.
+//! Deserializers that reject nested transactions, batches and result lists, which could overflow the stack.
 
 use std::fmt;
 use std::marker::PhantomData;

@@ -3,7 +3,7 @@
 /// The associativity, chosen so that a set fills one cache line. A key whose set is full is not indexed.
 const WAYS: usize = 8;
 
-/// A key's hash and the number of its row.
+/// A key's hash and the index of its row in the table.
 type IndexEntry = (u32, u32);
 
 /// Marks an unused entry. No row has this number.
@@ -13,7 +13,7 @@ const FREE: IndexEntry = (0, u32::MAX);
 #[repr(align(64))]
 struct Set([IndexEntry; WAYS]);
 
-/// An index from hashes to rows that covers most keys.
+/// An index from key hashes to table rows. It is lossy: a few keys may be missing.
 #[derive(Clone, Debug)]
 pub(super) struct HashIndex {
     /// The number of sets is a power of two.

@@ -14,12 +14,12 @@ pub(super) struct KeyState {
 }
 
 impl KeyState {
-    /// Returns the value after the last write. It may have expired since.
+    /// Returns the key's value as of its last write, even if it has expired since.
     pub(super) fn visible(&self) -> &Entry {
         self.expiry.as_ref().map_or(&self.entry, |expiry| expiry.visible(&self.entry))
     }
 
-    /// Returns the deadline after the last write, as a Unix time in milliseconds.
+    /// Returns the key's expiry deadline as of its last write, as a Unix time in milliseconds.
     pub(super) fn deadline(&self) -> Option<u64> {
         self.expiry.as_ref()?.deadline
     }

@@ -10,10 +10,10 @@
 //!   if the key is of its kind at its position in the order.
 //! - A late update succeeds or fails as if it had arrived in timestamp order.
 //!
-//! **Answers.** An update that is the newest on its keys at this replica gets the same answer as in Redis. An
+//! **Results.** An update that is the newest on its keys at this replica gets the same result as in Redis. An
 //! out-of-order update reports its effect on the visible state: an increment returns the current number (0 if there is
 //! none), HSET and SADD count the fields or members that appeared, and HDEL, SREM and DEL count those that disappeared.
-//! The answer is `WRONGTYPE` if the key now has another kind. An answer reflects one replica at one moment: an older
+//! The result is `WRONGTYPE` if the key now has another kind. A result reflects one replica at one moment: an older
 //! update that arrives later may undo the effect. Use forced or immediate calls to avoid this.
 //!
 //! **Expiry.** A deadline that passes acts as a deletion at that time in the order, so `EXPIRE` and `PERSIST` converge
@@ -202,7 +202,7 @@ impl Application for KeyValue {
         query.name()
     }
 
-    /// Excludes keys with a deadline, because replicas delete them at different times.
+    /// Hashes the state without the keys that have a deadline, because replicas delete those at different times.
     fn digest(&self) -> u64 {
         self.digest_at(u64::MAX)
     }

@@ -1,4 +1,4 @@
-//! The key-value store's updates, queries and answers.
+//! The key-value store's updates, queries and results.
 
 use std::ops::Deref;
 
@@ -238,7 +238,7 @@ pub enum Answer {
     },
     /// The operation failed and had no effect.
     Error(Error),
-    /// The answers of a transaction's or a batch's operations.
+    /// The results of the operations in a transaction or batch.
     Each(#[serde(deserialize_with = "flat::answers")] Vec<Self>),
 }
 
@@ -285,7 +285,7 @@ pub enum Error {
     /// The sum would overflow a 64-bit integer.
     #[error("ERR increment or decrement would overflow")]
     Overflow,
-    /// The answer was omitted because its transaction or batch exceeded the size limit. Any writes were applied.
+    /// The result was omitted because its transaction or batch exceeded the size limit. Any writes were applied.
     #[error("ERR the replies of a transaction exceed 1 MiB; its writes were applied, so read the rest separately")]
     TooLarge,
 }

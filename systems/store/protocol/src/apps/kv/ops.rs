@@ -104,7 +104,7 @@ impl<A: Copy> Ops<A> {
         self.older.range_mut(hlc..).next().map_or(&mut self.newer, |(_, list)| list)
     }
 
-    /// Filters the list in which `hlc` belongs, and drops it if it becomes empty.
+    /// Keeps the writes that satisfy `stays` in the list where `hlc` belongs, and drops that list if it ends up empty.
     fn retain_around(&mut self, hlc: HlcTimestamp, stays: impl Fn(HlcTimestamp) -> bool) {
         self.list_mut(hlc).retain(|(other, _)| stays(*other));
         if let Some((&bound, _)) = self.older.range(hlc..).next().filter(|(_, list)| list.is_empty()) {

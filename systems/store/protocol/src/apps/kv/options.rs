@@ -37,7 +37,7 @@ pub struct Put {
     pub keep_deadline: bool,
     /// Write only if the key exists (XX), or only if it does not (NX).
     pub if_exists: Option<bool>,
-    /// Answer with the previous string, and refuse a key of another kind (GET).
+    /// Return the previous string, and fail if the key holds another type (GET).
     pub get: bool,
 }
 

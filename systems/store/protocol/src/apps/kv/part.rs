@@ -1,4 +1,4 @@
-//! The parts of the state: the units of disk writes and snapshots.
+//! The division of the key-value state into parts, which are the units of disk writes and snapshots.
 //!
 //! A key has one part for its string and last SET or DEL, one per field or member, and one per time bucket of each
 //! cell's writes. Bucketing keeps parts small and cheap to rewrite, even for a counter that is incremented a million
@@ -22,7 +22,7 @@ pub(super) fn bucket(hlc: HlcTimestamp) -> u64 {
     hlc.time >> SPAN_BITS
 }
 
-/// The name of a part.
+/// The decoded key of one part of the state.
 #[derive(Clone, Debug)]
 pub(super) struct PartKey {
     pub(super) hashed_key: HashedKey,
@@ -32,7 +32,7 @@ pub(super) struct PartKey {
     pub(super) bucket: Option<u64>,
 }
 
-/// The part with a key's last SET or DEL and its base string.
+/// The first part of a key's stored state: the timestamp of its last SET or DEL, and its base string value.
 #[derive(Serialize, Deserialize)]
 struct Head {
     #[serde(rename = "born")]
@@ -317,7 +317,7 @@ impl Entry {
         Ok(())
     }
 
-    /// Checks that all base values are of one kind.
+    /// Returns an error if a cell of a data type other than `kind` has a base value.
     fn refuse_other_bases(&self, kind: Kind) -> Result<(), PartError> {
         let rest = self.rest.iter();
         let mut all = std::iter::once((&Register::Text, &self.text)).chain(rest);

@@ -33,7 +33,7 @@ impl Query {
 }
 
 impl KeyValue {
-    /// Answers a query at the time `now`, which decides which keys have expired.
+    /// Evaluates a query at the time `now`, which determines which keys have expired.
     pub(super) fn answer(&self, now: u64, query: &Query) -> Answer {
         self.try_answer(now, query).unwrap_or_else(Answer::Error)
     }

@@ -18,7 +18,7 @@ pub(super) trait Key: Ord + Clone {
     fn tag(&self) -> u32;
 }
 
-/// An ordered map. An empty one takes one word, because most keys of a store have no fields.
+/// An ordered map. It takes only one word when empty, because most Redis keys have no fields or members.
 #[derive(Clone, Debug)]
 pub(super) struct Table<K, V>(Option<Box<Rows<K, V>>>);
 

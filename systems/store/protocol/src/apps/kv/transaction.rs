@@ -3,7 +3,7 @@
 use super::{Answer, Error, KeyValue, Query, Update};
 use crate::{CallId, Changed, HlcTimestamp, Op};
 
-/// Maximum total size of the answers that contain values. Even with a short answer for each remaining operation, the
+/// Maximum total size of the results that contain values. Even with a short result for each remaining operation, the
 /// reply stays below the replica's limit of 2 MiB.
 const MAX_ANSWER_BYTES: usize = 1 << 20;
 
@@ -30,7 +30,7 @@ impl KeyValue {
     }
 }
 
-/// The remaining bytes for answers, or `None` once an answer has exceeded the budget.
+/// The remaining size budget for results in bytes, or `None` once a result has exceeded it.
 struct Budget(Option<usize>);
 
 impl Budget {

@@ -91,7 +91,7 @@ impl KeyValue {
         }
     }
 
-    /// Returns the key's optional deadline, or `None` if the key does not exist at time `now`.
+    /// Returns `None` if the key does not exist at time `now`, and otherwise its deadline, if it has one.
     fn deadline(&self, now: u64, key: &Bytes) -> Option<Option<u64>> {
         self.state(key).filter(|state| state.at(now).is_some()).map(|state| state.deadline())
     }
@@ -157,7 +157,7 @@ impl KeyValue {
         result.map_or_else(Answer::Error, Answer::Number)
     }
 
-    /// Writes to a hash or a set. The answer is the number of cells that became visible, or invisible for removals.
+    /// Writes to a hash or a set. Returns the number of fields or members added, or removed in the case of removals.
     fn write<'a>(
         &mut self,
         hlc: HlcTimestamp,

@@ -133,7 +133,7 @@ fn written(update: &Update) -> Vec<Recorded> {
     }
 }
 
-/// Translates a query and its answer into reads for the checkers.
+/// Translates a query and its result into reads for the checkers.
 fn seen(query: &Query, answer: &Answer) -> Vec<Recorded> {
     let read =
         |key: String, bytes: &Option<Bytes>| Recorded::Read { key, value: bytes.as_ref().map(value), from: None };

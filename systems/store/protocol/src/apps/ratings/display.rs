@@ -1,4 +1,4 @@
-//! Human-readable formatting of rating answers in traces.
+//! Human-readable formatting of the ratings application's results in traces.
 
 use std::fmt;
 

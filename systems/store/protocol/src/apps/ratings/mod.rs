@@ -8,7 +8,7 @@
 //! is refused if it precedes the movie's first import, whereas an imported rating becomes visible once the movie
 //! exists. If a movie is imported twice, the later import wins.
 //!
-//! **Answers** describe the state of one replica at one moment; see [`kv`](super::kv).
+//! **Results** describe the state of one replica at one moment; see [`kv`](super::kv).
 //!
 //! **Cost.** Each rating is a row, and a deleted rating leaves a tombstone. Tombstones are never dropped, because they
 //! keep imports from restoring the rating. Averages are maintained incrementally, as integers.
@@ -64,9 +64,9 @@ struct Known {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Listed {
     movie: Movie,
-    /// The timestamp of its newest import, or `None` once compacted.
+    /// The HLC timestamp of the movie's newest import, or `None` once compacted.
     newest: Option<HlcTimestamp>,
-    /// The timestamp of its first import, or `None` once compacted.
+    /// The HLC timestamp of the movie's first import, or `None` once compacted.
     since: Option<HlcTimestamp>,
 }
 
@@ -75,14 +75,14 @@ struct Listed {
 struct Rating {
     /// The imported rating and its `Row::time`. Ties go to the higher score.
     imported: Option<(u64, Score)>,
-    /// The user's latest change in this store.
+    /// The latest rating or deletion that the user made directly, as opposed to an imported one.
     own: Option<Own>,
 }
 
 /// A rating or deletion that a user made in this store.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Own {
-    /// `None` once compacted.
+    /// The HLC timestamp of the change, or `None` once compacted.
     #[serde(rename = "stamp")]
     hlc: Option<Box<HlcTimestamp>>,
     /// `None` for a deletion.

@@ -1,4 +1,4 @@
-//! The updates, queries and answers of the ratings application.
+//! The updates, queries and results of the ratings application.
 
 use std::fmt;
 use std::str::FromStr;

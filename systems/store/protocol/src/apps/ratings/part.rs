@@ -1,4 +1,4 @@
-//! The parts of the state: one per movie and one per rating.
+//! The division of the ratings state into separately stored parts: one per movie and one per rating.
 
 use super::{Listed, MovieId, Rating, Ratings, UserId};
 use crate::PartError;
@@ -12,7 +12,7 @@ pub(super) fn rating_key(movie: MovieId, user: UserId) -> Vec<u8> {
     [&[1][..], &movie.0.to_be_bytes(), &user.0.to_be_bytes()].concat()
 }
 
-/// A decoded part name.
+/// The decoded key of one part of the state.
 enum Key {
     Movie(MovieId),
     Rating(MovieId, UserId),

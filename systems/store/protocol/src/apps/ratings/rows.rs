@@ -34,7 +34,7 @@ fn take<T>(
         taken.push(row);
     }
     if rows.peek().is_some() {
-        // Use up the budget, so that no rating is sent before the remaining movies.
+        // Exhaust the size budget, so that no rating is sent before the remaining movies.
         *left = 0;
     }
     taken

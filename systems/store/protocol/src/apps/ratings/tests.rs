@@ -1,4 +1,4 @@
-//! Tests of the movie ratings against a reference table, and of specific answers.
+//! Tests of the movie ratings against a reference model, and of individual operations' results.
 
 use std::collections::BTreeMap;
 
@@ -125,7 +125,7 @@ fn parts(state: &Ratings) -> BTreeMap<Vec<u8>, Vec<u8>> {
 
 fn restored(parts: &BTreeMap<Vec<u8>, Vec<u8>>) -> Ratings {
     let mut state = Ratings::default();
-    // Restore in reverse of the usual order.
+    // Restore the parts in reverse key order.
     parts.iter().rev().for_each(|(key, value)| state.restore(key, value).unwrap());
     state
 }

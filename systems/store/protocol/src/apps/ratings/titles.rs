@@ -6,12 +6,12 @@ use unicode_normalization::UnicodeNormalization;
 
 use super::{Movie, MovieId};
 
-/// Movies by their [folded] titles.
+/// An index of movies by their case- and accent-[folded] titles.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Titles {
-    /// By the whole title, both with and without the year.
+    /// Movies by full title, both with and without the year.
     whole: BTreeMap<String, BTreeSet<MovieId>>,
-    /// By each word of the title.
+    /// Movies by each word of their title.
     words: BTreeMap<String, BTreeSet<MovieId>>,
 }
 

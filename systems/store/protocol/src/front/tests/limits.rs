@@ -53,7 +53,7 @@ fn new_sessions_inherit_the_labels_of_evicted_sessions() {
         let calls: Vec<_> = output.sent().into_iter().flat_map(|(_, calls)| calls.calls.clone()).collect();
         harness.answer(1, &calls, &label(&[(1, first as u64 + 1)]));
     }
-    // All sessions are marked as used: the first sweep clears the marks, and the second evicts the oldest session.
+    // All sessions have their reference bit set: the first sweep clears it, and the second evicts the oldest session.
     let output = harness.submit(vec![get(1, u128::MAX)]);
     assert_eq!(output.only().1.labels, [label(&[(1, 1)])], "the label of the evicted session");
     harness.peer.request(Request::Status);

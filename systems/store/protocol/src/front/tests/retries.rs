@@ -31,7 +31,7 @@ fn only_unanswered_calls_and_later_queries_are_resent() {
     let output = harness.wait(millis(150));
     let (_, again) = output.only();
     let ids: Vec<_> = again.calls.iter().map(|call| (call.id, matches!(call.op, Op::Update(_)))).collect();
-    // The answered query is repeated too, so that it cannot return older data than the query before it.
+    // The completed query is resent too, so that it cannot return older data than the query before it.
     assert_eq!(ids, [(calls[1].id, true), (calls[2].id, false), (calls[3].id, false)]);
     assert_eq!(again.labels, [label(&[(1, 1)])]);
 }

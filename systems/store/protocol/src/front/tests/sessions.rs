@@ -1,4 +1,4 @@
-//! Tests of session guarantees and the order of answers.
+//! Tests of session guarantees and of the order in which results are delivered.
 
 use super::*;
 
@@ -62,7 +62,7 @@ fn late_replies_advance_the_session_label() {
     let calls = harness.submit(vec![set(1, 7)]).only().1.calls.clone();
     assert_eq!(harness.wait(millis(150)).to(), 2, "the same to another replica");
     harness.answer(2, &calls, &label(&[(2, 1)]));
-    // The first replica had accepted it too, so the update has two timestamps.
+    // The first replica had also accepted the update, so the update has two timestamps.
     assert_eq!(harness.answer(1, &calls, &label(&[(1, 1)])).answered(), [], "answered once");
     assert_eq!(harness.submit(vec![get(2, 7)]).only().1.labels, [label(&[(1, 1), (2, 1)])]);
 }
@@ -107,7 +107,7 @@ fn oversized_merged_labels_are_rejected() {
     let output = harness.submit(vec![ClientCall { seen: seen.into_seen(), ..set(2, 7) }]);
     assert!(output.sent().is_empty());
     assert_eq!(output.answered(), [(2, Err(Failure::Refused(Refusal::Unknown)))]);
-    // The same label in a replica's reply is rejected.
+    // An oversized label in a replica's reply is rejected too.
     let calls = harness.submit(vec![set(3, 7)]).only().1.calls.clone();
     let output = harness.answer(1, &calls, &many(1_000));
     assert!(output.misbehaved() && output.answered().is_empty());

@@ -13,7 +13,7 @@ pub(crate) struct AppliedState {
     pub(crate) index: u64,
     /// Number of updates ordered so far.
     pub(crate) forced: u64,
-    /// HLC time of the last ordered update.
+    /// HLC time of the last update ordered by consensus.
     pub(crate) time: u64,
     /// The HLC time of the last barrier. New updates with this or an earlier time are refused.
     pub(crate) fence: u64,
@@ -21,7 +21,7 @@ pub(crate) struct AppliedState {
     pub(crate) fenced: u64,
     /// The last barrier that was decided or aborted.
     pub(crate) round: BarrierId,
-    /// The updates that a member must execute before it accepts calls after that barrier.
+    /// The updates that a member must execute before it accepts calls again after the last barrier.
     pub(crate) found: Timestamp,
     /// The members of the store.
     pub(crate) replicas: Replicas,
@@ -103,7 +103,7 @@ impl<A: Application> Replica<A> {
         cx.note(format_args!("the members are {:?}", replicas.members));
         self.members.change(cx.me, replicas);
         if self.has_no_state() && !self.is_receiving() {
-            // A newly admitted replica fetches a snapshot.
+            // A newly admitted replica has no state yet, so it fetches a snapshot.
             self.recover(cx);
         } else if self.is_fenced() {
             self.announce(cx);

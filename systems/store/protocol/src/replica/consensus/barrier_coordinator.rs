@@ -76,7 +76,7 @@ struct BarrierWork<A: Application> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 struct Removal {
     peer: PeerId,
-    /// Whether this is an eviction: the member takes no part, and the updates that only it holds are lost.
+    /// Whether this is an eviction: the member skips the barrier, and updates that only it holds are lost.
     #[serde(rename = "is_lost")]
     is_eviction: bool,
 }
@@ -89,7 +89,7 @@ struct ActiveBarrier<A: Application> {
     began_at: Instant,
     #[serde(rename = "agenda")]
     work: BarrierWork<A>,
-    /// Members that have not stopped yet.
+    /// Members that have not acknowledged the barrier yet.
     missing: BTreeSet<PeerId>,
     /// The reports of the members that have stopped.
     #[serde(rename = "standings")]
@@ -107,9 +107,9 @@ pub(crate) struct StopReport {
     /// The member's incarnation.
     #[serde(rename = "line")]
     pub(crate) slot: Slot,
-    /// Its replica timestamp.
+    /// The member's replica timestamp.
     pub(crate) held: Timestamp,
-    /// The greatest HLC time that it has seen.
+    /// The greatest HLC time that the member has seen.
     pub(crate) time: u64,
 }
 
@@ -180,7 +180,7 @@ impl<A: Application> Replica<A> {
         let asked =
             before.map(|coordinator| (coordinator.work, coordinator.active.filter(|active| !active.is_proposed)));
         if let Some((next, active)) = asked {
-            // Work that was never proposed cannot commit, so it is safe to refuse.
+            // Calls that were never proposed to Raft cannot commit, so it is safe to refuse them.
             let active = active.map(|active| active.work);
             active.into_iter().chain([next]).for_each(|work| self.fail(cx, work, Refusal::NotPrimary(None)));
         }
@@ -243,7 +243,7 @@ impl<A: Application> Replica<A> {
         Ok(())
     }
 
-    /// Begins a barrier if work is queued, or proposes its result once all have stopped. Returns `true` on progress.
+    /// Starts a barrier for queued work, or proposes its result once all members have stopped. Returns whether it did.
     pub(in crate::replica) fn advance_barriers(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
         let Some(coordinator) = self.consensus.coordinator.as_deref() else { return false };
         match &coordinator.active {
@@ -336,7 +336,7 @@ impl<A: Application> Replica<A> {
         true
     }
 
-    /// Answers the queries of this member's barrier, once it is decided and its updates are executed.
+    /// Replies to the queries of the barrier that this member ran, once it is decided and its updates are executed.
     pub(super) fn answer_barrier_queries(&mut self, cx: &mut Context<'_, Store<A>>, barrier: BarrierId) {
         let Some(coordinator) = self.consensus.coordinator.as_deref_mut() else { return };
         let Some(active) = coordinator.active.take_if(|active| active.barrier == barrier) else { return };
@@ -375,7 +375,7 @@ impl<A: Application> Replica<A> {
         Some(raft::Request::Propose(LogCommand::Over(barrier)))
     }
 
-    /// Schedules a refused abort for the next tick, because members stay stopped until it commits.
+    /// Handles Raft refusing a barrier abort. It is retried on the next tick, as members stay stopped until it commits.
     pub(super) fn on_abort_refused(&mut self, barrier: BarrierId) {
         if let Some(coordinator) = self.consensus.coordinator.as_deref_mut() {
             coordinator.pending_abort = coordinator.pending_abort.max(Some(barrier));
@@ -418,7 +418,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Returns the streams of which this member holds or awaits updates. An awaited update may not exist at any member.
+    /// Returns the update streams from which this member has or awaits updates. An awaited update may exist nowhere.
     fn known_streams(&self) -> BTreeSet<Slot> {
         let waited_for = self.waiting.lacks().into_iter().map(|(slot, _)| slot);
         let streams = self.log.held().parts().map(|(slot, _)| slot).chain(waited_for);
@@ -440,7 +440,7 @@ impl<A: Application> Replica<A> {
         if has_ended && coordinator.last_attempt_at.is_none_or(|at| cx.now.since(at) >= pause) {
             coordinator.last_attempt_at = Some(cx.now);
             coordinator.work.has_dead_incarnations = true;
-            // A decided barrier may be stuck on lost dependencies, which only the next barrier can resolve.
+            // A decided barrier may be blocked on permanently lost updates, which only the next barrier can resolve.
             let decided = self.consensus.cursor.round;
             let is_blocked = |it: &mut ActiveBarrier<A>| it.barrier <= decided && cx.now.since(it.began_at) >= pause;
             if let Some(blocked) = coordinator.active.take_if(is_blocked) {

@@ -28,7 +28,7 @@ impl<A: Application> Replica<A> {
         self.consensus.deferred.len() < MAX_UNORDERED
     }
 
-    /// Defers an answer until its call is ordered. Returns whether the call was already pending.
+    /// Defers the reply to a call until consensus has ordered it. Returns whether the call was already pending.
     pub(super) fn defer_until_ordered(&mut self, deferred: DeferredAnswer) -> bool {
         let is_known = self.consensus.deferred.contains_key(&deferred.id);
         let waiting = self.consensus.deferred.entry(deferred.id).or_default();
@@ -106,7 +106,7 @@ impl<A: Application> Replica<A> {
         self.answer_ordered(cx, (slot, number), &ts, deferred);
     }
 
-    /// Answers the front ends that wait for an ordered call, at once or after its execution.
+    /// Replies to the front ends that wait for an ordered call, either immediately or once it is executed.
     fn answer_ordered(
         &mut self,
         cx: &mut Context<'_, Store<A>>,

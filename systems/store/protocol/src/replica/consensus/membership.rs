@@ -77,7 +77,7 @@ impl<A: Application> Replica<A> {
             Some(_) => return Err(Refusal::Overloaded),
             None => {}
         }
-        // Prefer the join request: the peer may have joined under an earlier primary and lost its disk since.
+        // Prefer the incarnation in the join request: the peer may have lost its disk since an earlier join.
         let Some(newcomer) = join_request.or(member) else { return Err(Refusal::Missing(peer)) };
         let is_in_group = member == Some(newcomer);
         coordinator.joining = Some(Joining { peer, is_in_group, is_proposed: false });
@@ -168,7 +168,7 @@ impl<A: Application> Replica<A> {
             let change = raft::Request::Change(Change::Remove(gone));
             self.drive_raft(cx, |raft, cx| raft.on_request(cx, change));
         }
-        // A fenced replica cannot order calls.
+        // A fenced replica cannot order calls, so it gives up leadership.
         if self.is_fenced() {
             self.transfer_leadership(cx);
         }

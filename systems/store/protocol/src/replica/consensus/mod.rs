@@ -54,7 +54,7 @@ pub(super) struct ConsensusGroup<A: Application> {
     pub(super) raft: Raft<LogCommand<A>>,
     /// The state produced by the applied commands.
     pub(super) cursor: AppliedState,
-    /// Deferred answers to the calls that this replica is ordering as the primary.
+    /// Deferred replies to the calls that this replica, as the primary, is still ordering.
     #[serde(rename = "owed")]
     deferred: BTreeMap<CallId, SmallVec<[DeferredAnswer; 1]>>,
     /// The time of the last message from each member.
@@ -62,7 +62,7 @@ pub(super) struct ConsensusGroup<A: Application> {
     last_heard: BTreeMap<PeerId, Instant>,
     /// Set while this member is stopped for a barrier.
     stop: Option<barrier_participant::Stop>,
-    /// Calls that arrived while it was stopped.
+    /// Calls that arrived while this member was stopped for a barrier.
     delayed: barrier_participant::Delayed<A>,
     /// The barrier coordinator, present while this member is the primary.
     #[serde(rename = "chair")]
@@ -72,7 +72,7 @@ pub(super) struct ConsensusGroup<A: Application> {
     join_requests: BTreeMap<PeerId, Member>,
     /// The start of this member's lease, on its own clock.
     leased_at: Option<Instant>,
-    /// Whether this incarnation has joined the group. Until then, commands about this peer refer to an earlier one.
+    /// Whether this incarnation is in the Raft group. Until it is, commands about this peer refer to an earlier one.
     counts: bool,
     /// Whether this peer has been removed. It then discards its state after handling the current event.
     leaving: bool,
@@ -269,7 +269,7 @@ impl<A: Application> Replica<A> {
             self.adopt_members(cx, metadata.cursor.replicas.clone());
             self.on_barrier_decided();
         }
-        // An earlier incarnation of this member may also have stopped for that barrier.
+        // Stop for the snapshot's undecided barrier, which an earlier incarnation of this member may have acknowledged.
         if let Some(barrier) = metadata.stopped.filter(|&barrier| barrier > self.consensus.cursor.round) {
             self.stop(cx, barrier);
         }
@@ -287,7 +287,7 @@ impl<A: Application> Replica<A> {
         Member { peer: cx.me, incarnation: self.consensus.raft.incarnation() }
     }
 
-    /// Tells Raft that the snapshot is on disk, so that its log continues after it.
+    /// Tells Raft that the snapshot is on disk, so that the Raft log continues from the snapshot's index.
     pub(super) fn install_raft_snapshot(&mut self, cx: &mut Context<'_, Store<A>>, metadata: SnapshotMetadata) {
         let is_further = |mark: &raft::SnapshotMetadata| mark.index > self.consensus.raft.commit() && mark.is_sound();
         if let Some(mark) = metadata.mark.filter(is_further) {

@@ -26,7 +26,7 @@ fn by() -> impl Strategy<Value = i64> {
     prop_oneof![4 => -3_i64..4, 1 => prop::sample::select(vec![i64::MAX, i64::MIN, i64::MAX - 2])]
 }
 
-/// Generates updates, mostly of one key so that they conflict.
+/// Generates updates that mostly target the same key, so that they conflict.
 pub(super) fn update() -> impl Strategy<Value = Update> {
     let key = || prop_oneof![4 => Just(Bytes::from("k")), 1 => name()];
     prop_oneof![
@@ -42,7 +42,7 @@ pub(super) fn update() -> impl Strategy<Value = Update> {
     ]
 }
 
-/// Generates updates of one counter and one hash, so that no key has two kinds.
+/// Generates updates of one counter and one hash, so that each key keeps a single data type.
 pub(super) fn kind_update() -> impl Strategy<Value = Update> {
     let hash = || Just(Bytes::from("h"));
     prop_oneof![
@@ -72,7 +72,7 @@ fn model(updates: &[(u64, Update)]) -> Model {
     model
 }
 
-/// A disk to which only the changed parts are written.
+/// A simulated disk, to which only the changed parts of the state are written.
 #[derive(Default)]
 pub(super) struct Disk(BTreeMap<Vec<u8>, Vec<u8>>);
 
@@ -146,7 +146,7 @@ proptest! {
             let (time, update) = &updates[place];
             state.update(hlc(*time), update, &mut changed);
             if done >= at {
-                // No older update will follow.
+                // The low watermark is the time of the oldest update that has yet to be executed.
                 let low_watermark = order[done + 1..].iter().map(|&place| updates[place].0).min().unwrap_or(u64::MAX);
                 let before = (seen(&state), state.digest());
                 state.settle(low_watermark, &mut changed);

@@ -172,7 +172,7 @@ fn digest_includes_deadlines_and_ignores_expired_keys() {
 
 #[test]
 fn late_increments_with_a_sliding_ttl_avoid_quadratic_replay() {
-    // A replay for each late update would visit 10^10 writes.
+    // Replaying the key's history for each late update would visit 10^10 writes.
     let (mut state, count) = (KeyValue::default(), 50_000);
     let hit = Update::Transaction(vec![Op::Update(add("n")), Op::Update(expire("n", 1_000))]);
     for offset in [0, 1] {

@@ -89,7 +89,7 @@ impl Model {
     }
 }
 
-/// The model with deadlines, in milliseconds.
+/// The reference model, extended with expiry deadlines in milliseconds.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Timed {
     pub(super) model: Model,
