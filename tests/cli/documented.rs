@@ -83,7 +83,7 @@ fn documented_simulations_exit_with_expected_code() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// Each documented search for a bug finds and saves a counterexample. The slowest have separate tests.
+/// Each documented bug search finds and saves a counterexample. The slowest searches have their own tests.
 mod bug_searches {
     use super::*;
 

@@ -208,7 +208,7 @@ else: reply(m, offsets={})";
 
 #[test]
 fn a_failed_final_read_is_retried() {
-    // Only n0 has a client, so n1's first message is its final read. The nodes share the count through a file.
+    // Only n0 has a client, so n1's first message is its final read. The nodes share the counter through a file.
     let code = "\
 if me == 'n1' and n == 0: reply(m, type='error', code=11)
 elif b['type'] == 'add': open('count', 'a').write('1' * b['delta']); reply(m)
@@ -259,7 +259,7 @@ fn each_requested_fault_is_injected_and_listed() {
 
 #[test]
 fn inter_node_messages_are_held_until_init_completes() {
-    // n0 greets n1 at once. n1 first makes a round trip to a service, whose reply must be its next message.
+    // n0 messages n1 at once. Before it acknowledges `init`, n1 calls a service, and must receive that reply first.
     let node = format!(
         "{PRELUDE}\
 if me == 'n0': reply(init); send('n1', type='hello')

@@ -161,7 +161,7 @@ fn egoist_best_response_has_lower_cost_than_heuristic_policies() {
     assert_eq!(part["tables"].as_array().unwrap().len(), 1);
 }
 
-/// Runs one part of a quick reproduction (all parts in a full run), asserts its claims, and returns its results.
+/// Runs `reproduce --quick` on `part` (on all parts with `--full`), asserts that the claims hold, and returns the JSON.
 fn reproduced(name: &str, part: &str) -> Value {
     let folder = folder();
     let part = if is_full() { &[][..] } else { &[part] };

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::support::lab::Lab;
 use crate::support::{folder, root, run};
 
-/// A protocol that fails on any message. Its lock makes the state impossible to copy.
+/// A protocol that fails on any message. Its state contains a `threading.Lock`, so it cannot be copied.
 const FRAGILE: &str = r#"
 import threading
 from rumormill import Protocol, always_each
@@ -47,7 +47,7 @@ fn old_counterexample_finds_builtin_protocol() {
     replayed.expect_stdout(&["peer 1  lost push from peer 2", "identical", "Final states"]);
     run(folder.path(), ["run", "old.json", "--anti-entropy", "yes"]).expect(0);
 
-    // The property alone does not identify the protocol, because `election` has one of the same name.
+    // The property name does not identify the protocol, because `election` has a property of the same name.
     let raft = root().join("benches/bugs/counterexamples/raft-forgets-votes.json");
     let report = run(folder.path(), ["replay", raft.to_str().unwrap(), "--json"]).expect(1).json();
     assert_eq!(report["violations"][0]["property"], "two_leaders_in_a_term");

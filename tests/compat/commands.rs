@@ -117,7 +117,7 @@ fn snoop_reads_keys_from_the_environment() {
         let mut command = rumormill(directory.path());
         command.env_remove(TRACE).env_remove(SPY).env_remove(MESH).env(variable, "not-a-key");
         let child = command.args(["snoop", network, "--broker", &broker]).spawn().unwrap();
-        // The error for an invalid key begins with the variable that held it.
+        // The error for an invalid key begins with the name of the environment variable that held it.
         finish(child).expect(2).expect_stderr(&[&format!("{variable}: ")]);
     }
 }
@@ -159,7 +159,7 @@ fn a_launched_program_gets_five_arguments_and_a_scratch_directory() {
         parameters = [count("peers", 1), expression("messages", "3")],
     )"#;
     fs::write(directory.path().join("launched.star"), experiment).unwrap();
-    // The run fails because the program exits before it reports.
+    // The run fails because the program exits without reporting any event.
     run(directory.path(), ["run", "launched.star", "--no-record"]).expect(1);
     let arguments = fs::read_to_string(directory.path().join("arguments")).unwrap();
     assert!(arguments.trim().strip_prefix("1 1 3 3 ").is_some_and(|port| port.parse::<u16>().is_ok()), "{arguments}");

@@ -12,7 +12,7 @@ fn released_starlark_functions_produce_unchanged_plans() {
     let experiment = Experiment::read("functions", fixture::text("functions.star"), Some(path)).unwrap();
     assert_eq!((experiment.topic().as_str(), experiment.seed()), ("Tests", Some(7)));
     assert_eq!(experiment.variants(&Values::new()).len(), 2);
-    // These are also the JSON forms in run.json and in requests to the lab.
+    // The fixture's JSON format is also used in run.json and in requests to the lab.
     let (parameters, cases): (Parameters, Vec<(Topology, bool, u64, Plan)>) =
         serde_json::from_str(&fixture::text("functions.json")).unwrap();
     assert_eq!(experiment.resolve(&Values::new()).unwrap().parameters, parameters);

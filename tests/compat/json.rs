@@ -21,7 +21,7 @@ struct Scenario {
 }
 
 impl Scenario {
-    /// Replaces `<root>`, `<server>` and `</json/pointer>`.
+    /// Substitutes the placeholders `<root>`, `<server>` and `</json/pointer>` in a word.
     fn expand(&self, word: &str) -> String {
         let Some((before, (name, after))) =
             word.split_once('<').and_then(|(it, rest)| Some((it, rest.split_once('>')?)))

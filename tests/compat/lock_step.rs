@@ -1,4 +1,4 @@
-//! A child that speaks version 1 of the lock-step protocol keeps working, with every command, effect and query.
+//! A child process that speaks version 1 of the lock-step protocol still works, with every command, effect and query.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -61,7 +61,7 @@ fn v1_child_reproduces_pinned_digest_and_effects() {
 #[test]
 fn search_reports_v1_child_verdicts_and_errors() {
     let project = project();
-    // The search is inconclusive, because the child's only client makes too few calls.
+    // The search is inconclusive, because the protocol's only client makes too few calls.
     let found = output(&project, "explore child --seeds 1..2 --threads 1", 3);
     assert_eq!((&found["held"], &found["inconclusive"]["gap"]), (&json!(2), &json!("no-success")));
     let failure = &output(&project, "explore batches --seeds 1..2 --threads 1 --pings-max 1", 1)["failure"];

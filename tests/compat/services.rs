@@ -73,14 +73,14 @@ fn old_store_directory_and_session_token_still_work() {
     stream.read_to_string(&mut response).unwrap();
     assert!(response.starts_with("HTTP/1.0 200") && response.contains("in the journal"), "{response}");
 
-    // Written before the flush.
+    // These values were written before the storage engine flushed its tables.
     assert_eq!(store.get("/v1/keys/colour")["value"], "blue 🦀");
     assert_eq!(store.get("/v1/keys/forced")["value"], "by consensus");
     assert_eq!(store.get("/v1/keys/user/fields")["fields"], json!([["name", "Ada"], ["visits", "3"]]));
     assert_eq!(store.get("/v1/keys/tags/members")["members"], json!(["a", "c"]));
     assert_eq!(store.get("/v1/movies/1")["title"], "Fixture");
     assert_eq!(store.get("/v1/movies/1/ratings/7")["stars"], 4.5);
-    // Written before the flush and changed after it.
+    // The counter was written before the table flush, and changed afterwards in the journal.
     assert_eq!(store.get("/v1/keys/counter")["value"], "42");
     assert_eq!(store.request("GET", "/v1/keys/filler", None).status, 404);
 

@@ -54,7 +54,7 @@ fn old_counterexample_still_reproduces_violation() {
     assert!(failure.to_string().contains("property eventual_delivery was violated"), "{failure}");
 }
 
-/// Builds the snapshotted chart. It has a region, history, a periodic timer, a deferred event and an outgoing event.
+/// Builds the fixture's chart, with a region, a history state, a periodic timer, and deferred and outgoing events.
 fn oven() -> Chart<u32, u32> {
     let lamp = Chart::build("lamp").state(State::new("dark").on("LIGHT").go("lit")).state(State::new("lit"));
     let start_timer = |cx: &mut Cx<'_, u32, u32>, event: &Event<u32>| {

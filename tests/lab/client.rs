@@ -61,7 +61,7 @@ impl Lab {
         self.serving.listen().to_string()
     }
 
-    /// Sends a raw request with this head (without the final empty line) and body.
+    /// Sends a raw request. `head` holds the request line and headers, without the final empty line.
     pub async fn raw(&self, head: &str, body: &str) -> Answer {
         let mut socket = TcpStream::connect(self.serving.listen()).await.unwrap();
         let request = format!("{head}\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}", body.len());
@@ -175,7 +175,7 @@ impl Live {
     }
 }
 
-/// Returns the last row received for each peer.
+/// Returns the latest status row received for each peer.
 pub fn peers(messages: &[Value]) -> std::collections::BTreeMap<u64, Value> {
     let rows = messages.iter().flat_map(|message| message["peers"].as_array().cloned().unwrap_or_default());
     rows.map(|row| (row[0].as_u64().unwrap(), row)).collect()

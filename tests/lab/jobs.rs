@@ -274,7 +274,7 @@ async fn the_shrunk_run_opens_at_the_violating_event() {
     let violation = &recorded["violations"][0];
     assert_eq!((&violation["property"], &violation["event"]), (&json!("hot"), &found["event"]), "{recorded}");
     assert_eq!((&recorded["outcome"], &violation["at_s"]), (&json!("violated"), &found["at_s"]));
-    // The event is the twelfth delivery, and it is the cause of the violation event.
+    // The violating event is the twelfth delivery, and the `violated` event names it as its cause.
     let delivered = read(&lab, run, "delivered", 12).await;
     assert_eq!(delivered[11]["id"], found["event"], "{delivered:?}");
     let violated = read(&lab, run, "violated", 1).await;

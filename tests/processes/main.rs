@@ -15,7 +15,7 @@ use serde_json::json;
 use support::processes::assert_all_exit;
 use support::{eventually, processes};
 
-/// A run that lasts long enough for a test to interfere, because its messages are sent at intervals.
+/// Arguments for a run that sends its messages at intervals, and so lasts long enough for a test to intervene.
 const LONG: [&str; 8] = ["run", "flood", "--as", "processes", "--peers", "10", "--messages", "100"];
 
 /// The request that the web UI sends to start a run with real processes.

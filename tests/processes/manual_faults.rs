@@ -79,7 +79,7 @@ impl Injector {
         });
     }
 
-    /// Returns the gaps in seconds between a peer's activations, counting both deliveries and timers.
+    /// Returns the intervals in seconds between a peer's consecutive events, counting deliveries and timers.
     fn gaps(&self, peer: u32, since: f64) -> Vec<f64> {
         let times = ["delivered", "timer"].map(|kind| self.events(&format!("kind={kind}&peer={peer}&from={since}")));
         // Either query may be truncated, so use only the time range that both cover.

@@ -36,7 +36,7 @@ impl Ledger {
         }
     }
 
-    /// Waits until all replicas have the same contents, with exactly these members.
+    /// Waits until all replicas have the same contents, and the Redis set has exactly the acknowledged members.
     fn check(&self, folder: &Path, store: &Store, when: &str) {
         let mut last = String::new();
         let converged = eventually(TIMEOUT, || {

@@ -52,7 +52,7 @@ pub struct Writer {
     connections: usize,
     /// The session token as of the last completed round.
     pub token: Option<String>,
-    /// The acknowledged members of this writer's set.
+    /// The members whose addition to this writer's set was acknowledged.
     pub acknowledged: BTreeSet<String>,
     /// The latest value read from each writer's counter.
     seen: Vec<u64>,

@@ -43,7 +43,7 @@ fn forced_increments_are_totally_ordered() {
         let all: Vec<_> = [0, 1, 0, 1].map(|front_end| scope.spawn(move || counting(front_end))).into();
         all.into_iter().map(|one| one.join().unwrap()).collect()
     });
-    // Each result is a position in the total order. Two causal increments could have returned the same value.
+    // Each result is a distinct position in the total order, whereas causal increments could return equal values.
     assert!(counted.iter().all(|own| own.is_sorted()), "{counted:?}");
     let all: BTreeSet<u64> = counted.into_iter().flatten().collect();
     assert!(all.into_iter().eq(1..=4 * EACH));
@@ -128,7 +128,7 @@ fn primary(store: &Store) -> u32 {
         let rows = store.rows();
         let primary = rows.iter().find_map(|row| row["primary"].as_u64())?;
         let running = store.processes();
-        // A replica that was killed earlier has a new process id.
+        // Search the running processes, because a restarted replica has a new process id.
         running.into_iter().find(|&pid| number_of(pid) == Some(primary))
     });
     found.expect("there is a primary")

@@ -90,7 +90,7 @@ fn nodejs_redis_libraries_work_with_default_settings() {
     assert_eq!(passed, "node-redis\nioredis\nconnect-redis\n");
 }
 
-/// Covers the commands that those libraries use, even when the libraries are not installed.
+/// Tests the commands that cache and session libraries use, even when the libraries are not installed.
 #[test]
 fn commands_used_by_cache_libraries_are_supported() {
     let folder = folder();

@@ -101,7 +101,7 @@ fn normalized(command: &str, reply: Reply) -> Reply {
 fn draw(rng: &mut Rng, templates: &str, nth: i64, now: i64) -> Vec<String> {
     let templates: Vec<&str> = templates.split(',').collect();
     let template = templates[rng.below(templates.len() as u64) as usize];
-    // No two deadlines are equal, so that GT and LT do not depend on timing.
+    // Make all deadlines distinct, so that the GT and LT options of EXPIRE do not depend on timing.
     let seconds = (rng.below(50) as i64 * 100_000 + nth + 1) * UNIT;
     let mut pick = |words: &[&str]| words[rng.below(words.len() as u64) as usize].to_string();
     let mut time = |valid: i64| {

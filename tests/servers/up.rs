@@ -179,7 +179,7 @@ fn a_killed_process_is_restarted() {
         Some(store.processes()).filter(|now| now.len() == 3 && !now.contains(&before[0]))
     });
     assert!(after.is_some(), "{before:?}, then {:?}", store.processes());
-    // The front end ran in the killed process.
+    // Reconnect, because the front end ran in the killed process.
     let mut client = eventually(Duration::from_secs(20), || Client::connect(&store.redis(0)).ok()).unwrap();
     assert_eq!((client.ask(&["SET", "a", "1"]), client.ask(&["GET", "a"])), ("+OK".into(), "1".into()));
 }

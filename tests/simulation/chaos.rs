@@ -20,7 +20,7 @@ pub fn last_victim(seed: u64) -> u32 {
     1 + (seed % 5) as u32
 }
 
-/// Generates random network and disk settings. A nemesis cannot slow peers down, so two of them are slow throughout.
+/// Generates random network and disk settings. A nemesis cannot slow peers down, so two peers are slow from the start.
 pub fn case(seed: u64) -> Case {
     let mut rng = Rng::new(seed);
     let victims = Peers::Numbers((1..=last_victim(seed)).collect());

@@ -10,8 +10,8 @@ use rumormill_sim::search::{Search, Subject};
 use crate::case::seeds;
 use crate::chaos::{self, MESSAGES, PEERS};
 
-/// Checks that every message `peer` holds was really created, and that each author numbered `first_author` or higher
-/// still holds its own. Authors push only durable messages, so a crash cannot lose one that a peer has received.
+/// Checks that `peer` holds no fabricated message, and that authors numbered `first_author` or higher still hold the
+/// ones that they wrote. Authors push only durable messages, so a crash cannot lose one that a peer has received.
 fn check_messages(peer: &Peer<'_, Flood>, world: &World<'_, Flood>, first_author: u32) -> Result<(), String> {
     let (held, mut created) = (peer.state.held(), 0_u64);
     for author in 1..=PEERS {

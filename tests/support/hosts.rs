@@ -55,7 +55,7 @@ impl Hosts {
         self.folder.path()
     }
 
-    /// Starts a host that is off.
+    /// Boots a host that is powered off.
     pub fn boot(&mut self, host: usize) {
         // The init process reaps orphans. It exits when its standard input closes, even if the test is killed.
         let script = format!(

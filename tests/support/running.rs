@@ -19,7 +19,7 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 /// A child process that ends when this value is dropped.
 pub struct Running {
     child: Child,
-    /// Lines of standard output, captured from the first read onward. The mutex lets threads share a `Running`.
+    /// Lines of standard output. Capture starts at the first read. The mutex lets threads share a `Running`.
     lines: Mutex<Option<Receiver<String>>>,
     is_graceful: bool,
 }

@@ -58,7 +58,7 @@ async function invalidJoin(lab, thermostat) {
   await lab.page.keyboard.press("Escape");
 }
 
-/** Each chart is drawn completely, and highlights the state that the program reports. */
+/** Checks that each chart is fully drawn and highlights the state that the program reports. */
 async function activeStates(lab, thermostat) {
   await joinNetwork(lab, thermostat);
   await holds("both charts are drawn, with their nested states", async () => {
@@ -117,7 +117,7 @@ async function messagesAndLog(lab, thermostat) {
   });
 }
 
-/** The run continues after the charts exit. Once stopped, it can be played back. */
+/** Checks that the run continues after the charts exit, and can be played back once stopped. */
 async function stoppedCharts(lab, thermostat) {
   await thermostat.stop();
   const { page } = lab;

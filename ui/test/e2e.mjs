@@ -39,7 +39,7 @@ function killGroup(child) {
   try {
     process.kill(-child.pid, "SIGKILL");
   } catch {
-    // Every process of the group has exited.
+    // Ignore the error: every process in the group has already exited.
   }
 }
 process.on("exit", () => running.forEach(killGroup));

@@ -134,7 +134,7 @@ function onScreen(lab, selector) {
   });
 }
 
-/** Downloads the report as a colleague would, and runs its replay command in a new folder. */
+/** Downloads the failure report, and runs its replay command in a new folder. */
 async function shared(lab, what) {
   const folder = mkdtempSync(join(sandbox, "colleague-"));
   addElection(join(folder, "experiments"));
@@ -226,7 +226,7 @@ async function election(lab) {
   await shared(lab, "a Python protocol");
 }
 
-/** A manual request to an idle election raises an exception, whose traceback is shown. */
+/** Checks that a traceback is shown when a manual request makes the election protocol raise. */
 async function traceback(lab) {
   await lab.load("#/experiment/election");
   await lab.fill("param-timeout", "3000");

@@ -42,7 +42,7 @@ class Graph extends Lab {
     await this.load(`#/run/${run}/graph${query}`);
     await this.page.waitForSelector(id("graph-canvas"));
   };
-  /** Returns [unit, x, y] for each unit, in layout coordinates. */
+  /** Returns [id, x, y] for each peer or group in the graph, in layout coordinates. */
   coords = () =>
     this.page.evaluate(() => {
       const { units, coords } = globalThis.rumormillGraph.placed;
@@ -56,7 +56,7 @@ class Graph extends Lab {
       return [x + box.left, y + box.top];
     }, peer);
   drawn = (key) => this.number("graph-canvas", key);
-  /** Waits until this layout has placed all units. */
+  /** Waits until this layout is active and has placed the given number of discs. */
   settled = (layout, units) =>
     holds(`the ${layout} layout places all units`, async () => {
       const is = await this.attribute("graph-canvas", "layout");

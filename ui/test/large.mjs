@@ -44,7 +44,7 @@ const WATCH = () => {
       type,
       (event) => {
         const channel = new MessageChannel();
-        // The message arrives after all listeners have run and requested their redraws.
+        // A posted message is handled after all event listeners have run and requested redraws.
         channel.port1.onmessage = () =>
           requestAnimationFrame(() => {
             globalThis.answers.push([type, performance.now() - event.timeStamp]);

@@ -277,7 +277,7 @@ async function panel(lab, run) {
   await lab.picture("network-link");
 }
 
-/** An event's effects are all events that name it as their cause, however much later they occur. */
+/** Checks that the inspector lists all direct effects of an event, however late they occur. */
 async function effects(lab, run) {
   const { trace } = run;
   const effectsOf = new Map();

@@ -138,7 +138,7 @@ export function cone(events, id, direction) {
   return seen;
 }
 
-/** Returns an event's causal chain from the last periodic timer. For runs without clients. */
+/** Returns an event's causal chain back to the last periodic timer. Assumes no clients. */
 export function path(events, id) {
   const known = byId(events);
   const out = [];

@@ -6,7 +6,7 @@ import { ask, install, openTrace } from "./perfetto.mjs";
 import { bin, runs } from "./sandbox.mjs";
 import { finish, holds, skip } from "./steps.mjs";
 
-/** Covers everything that an export can hold: lost and duplicated messages, crashes, timers and network notes. */
+/** Produces all exportable events: lost and duplicated messages, crashes, timers and notes. */
 const EXPERIMENT = `experiment(
     title = "For another viewer",
     about = "Messages are lost and doubled, and a peer crashes.",

@@ -42,7 +42,7 @@ function measuredAt(trace, t) {
   return of;
 }
 
-/** Returns the vector-clock entries of all replicas, in the page's order. */
+/** Returns the keys of all update streams in the trace, in the order that the UI shows them. */
 function streamsOf(trace) {
   const names = trace.filter((e) => e.kind === "measured").map((e) => e.name);
   const slots = names.flatMap((name) =>
@@ -104,7 +104,7 @@ async function bars(lab, run) {
   await lab.picture("replicas-past");
 }
 
-/** An update appears at one replica first, and later at the others. */
+/** Checks that an update appears at one replica first, and later at the others. */
 async function propagation(lab, run) {
   const { trace } = run;
   const taken = trace.filter((e) => e.kind === "measured" && e.name === `${HELD}1`);

@@ -34,7 +34,7 @@ async function start(lab, name, source, { peers, mode = "sim" }) {
 export const startEndless = (lab, mode) =>
   start(lab, "endless", flood("Endless", 10_000, "200ms", ""), { peers: 4, mode });
 
-/** Starts a flood that cannot finish until `release` resumes its paused last peer. */
+/** Starts a flood with its last peer paused, so that it cannot finish until `release`. */
 export const startHeld = (lab, peers) =>
   start(lab, "held", flood("Held", 3, "20ms", 'at("1ms", pause(peers(p.peers)))'), { peers });
 

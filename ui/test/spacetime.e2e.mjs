@@ -29,7 +29,7 @@ class Diagram {
   }
 
   async open(query = "") {
-    // Wait for any pending URL update, which would write the old range or cursor into the new URL.
+    // Wait for any pending URL update, which would overwrite the new URL's range or cursor.
     await addressSettled(this.lab.page);
     await this.lab.page.evaluate((hash) => {
       location.hash = hash;
@@ -41,7 +41,7 @@ class Diagram {
   async settled() {
     const { page } = this.lab;
     const idle = `${id("spacetime-stage")}[aria-busy="false"] [data-rows]:not([data-rows=""])`;
-    // The page delays each request by 70 ms, and one answer can trigger another request.
+    // The page debounces requests by 70 ms, and one response can trigger another request.
     do {
       await page.waitForSelector(idle);
       await flush(page, 80);

@@ -13,7 +13,7 @@ use crate::failures::{self, Failure};
 pub const PROFILE: &str = "suite";
 
 /// A shell script that runs a command with stderr merged into stdout, then writes its CPU time to stderr. Each command
-/// is timed separately, because steps run concurrently and xtask's own child CPU time covers all of them.
+/// is timed separately, because xtask's total CPU time for child processes cannot tell concurrent steps apart.
 const TIMED: &str = r#""$@" 2>&1; status=$?; times >&2; exit $status"#;
 
 /// The root of the checkout.

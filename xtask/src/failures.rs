@@ -77,7 +77,7 @@ struct Format {
     is_end: fn(&str) -> bool,
 }
 
-/// The recognized formats. Only the first match is used, because a test's message may quote another tool's output.
+/// The recognized formats. Only the first that matches is used, because a failure may quote another tool's output.
 const FORMATS: [Format; 6] = [
     // nextest. It prints a failed test's status line twice: when the test ends, and with its output after the summary.
     Format {

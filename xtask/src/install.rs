@@ -9,8 +9,8 @@ use anyhow::{Context, Result, ensure};
 
 use crate::command::{Runner, cargo, find, npm, root, target};
 
-/// The Python modules that our statecharts are compared with, and the packages that provide them.
-/// miros-rabbitmq does not work with later versions of pika.
+/// The miros modules, which tests use as a reference statechart implementation, and the packages that provide them.
+/// pika is pinned because miros-rabbitmq does not work with later versions.
 const MIROS: [(&str, &[&str]); 2] =
     [("miros", &["miros==4.2.1"]), ("miros_rabbitmq", &["miros-rabbitmq==0.2.0", "pika==0.13.1"])];
 
@@ -155,7 +155,7 @@ fn python_runs(python: impl AsRef<Path>, code: &str) -> bool {
 
 fn node_packages(runner: &mut Runner) -> Result<()> {
     let lock = fs::read(root().join("ui/package-lock.json")).context("cannot read ui/package-lock.json")?;
-    // The marker is a copy of the lock file, written only after a successful installation.
+    // The marker file is a copy of package-lock.json, written only after a successful installation.
     let marker = root().join("ui/node_modules/.rumormill-lock");
     if fs::read(&marker).is_ok_and(|installed| installed == lock) {
         return Ok(());

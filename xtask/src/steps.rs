@@ -79,7 +79,7 @@ impl Step {
         }
     }
 
-    /// Returns the foreground step during which this step runs in the background, if both are planned.
+    /// Returns the foreground step that this background step runs concurrently with, if both are planned.
     fn host(self) -> Option<Self> {
         match self {
             Self::Install | Self::Page | Self::Dist => Some(Self::Build),
@@ -212,7 +212,7 @@ fn summary(outcomes: &[Outcome], wall: Duration) -> String {
     let cpu = outcomes.iter().map(|outcome| outcome.runner.cpu).sum();
     lines.push(row("total", [passed, failed, skipped], wall, cpu, ""));
     if failed > 0 {
-        // A step that passed may have recovered from a failed command, such as an installation.
+        // Skip steps that passed: they may have recovered from a failed command, such as an installation.
         let failing = outcomes.iter().filter(|outcome| outcome.tally.failed > 0);
         let failures =
             failing.flat_map(|it| it.runner.failures.iter().map(|failure| (it.step.name(), failure.clone())));

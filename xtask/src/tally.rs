@@ -33,7 +33,7 @@ impl Tally {
         }
     }
 
-    /// Counts the tests in `report`, which has `name<TAB>reason` lines, as skipped rather than passed, once each.
+    /// Recounts each test listed in `report` as skipped instead of passed. Its lines are `name<TAB>reason`.
     pub fn reclassify(&mut self, report: &str) {
         let mut tests: Vec<(&str, &str)> = report.lines().filter_map(|line| line.split_once('\t')).collect();
         tests.sort_unstable();

@@ -8,7 +8,7 @@ const ENDLESS: &str = "rumormill explore flood-faults --seeds 1..100000000 --on 
 #[test]
 fn slurm_searches_and_sweeps_match_local_results() {
     let Some(cluster) = Cluster::new() else { return };
-    // The default of 12 shards exceeds MaxArraySize.
+    // The default of 12 shards exceeds this Slurm cluster's `MaxArraySize`.
     assert_eq!(cluster.equals_local(EXPLORE, "slurm", 0)["held"], 12);
     let failing = "rumormill explore flood-faults --peers 4 --set anti_entropy=false --set nemesis=0s --seeds 1..8";
     assert!(cluster.equals_local(failing, "slurm --shards 4", 1)["failure"].is_object());

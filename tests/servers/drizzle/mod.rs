@@ -14,8 +14,8 @@ use nodes::{Ours, Theirs, send_command};
 /// The time allowed for the ring to repair itself after a node crashes.
 const HEALED_WITHIN: Duration = Duration::from_secs(30);
 
-/// Reserves 24 consecutive peer ports and their local ports, which are 10,000 higher. Each block starts at a multiple
-/// of 1,000 below the ephemeral range. There are ten blocks; an eleventh would overlap the first one's local ports.
+/// A reserved block of 24 peer ports and their client ports, which are 10,000 higher. Each block starts at a multiple
+/// of 1,000 below the ephemeral range. There are ten blocks; an eleventh would overlap the first one's client ports.
 struct Ports {
     first: u16,
     _claim: TcpListener,
@@ -88,7 +88,7 @@ fn ring_interoperates_with_bitdrizzle_model() {
 fn mixed_ring(source: &Path) {
     assert!(source.join("bit_drizzle_cmd_line.py").is_file(), "BitDrizzle is not in {}", source.display());
     let (folder, ports) = (folder(), Ports::claim());
-    // Start them one at a time: a node joins the first node that it finds, even one that is not in a network yet.
+    // Start nodes one at a time: each joins the first node that it finds, even if that node has not joined a ring yet.
     let mut theirs = vec![Theirs::start(source, ports.first)];
     for _ in 0..2 {
         let mut node = Theirs::start(source, ports.first);
@@ -113,7 +113,7 @@ fn mixed_ring(source: &Path) {
     all_read(&mut theirs, &ours, &all);
     in_pieces(theirs[1].local());
 
-    // One node of each kind leaves. A BitDrizzle node does not hand off its values, so they are lost.
+    // One node of each implementation leaves. A BitDrizzle node does not hand off its values, so they are lost.
     let left: Vec<_> = all.into_iter().filter(|(key, _)| owner(&ours[0], key) != theirs[2].port()).collect();
     assert_eq!(theirs[2].send_line("LN"), "Left network");
     drop(theirs.remove(2));
@@ -121,7 +121,7 @@ fn mixed_ring(source: &Path) {
     all_count(&mut theirs, &ours, 4);
     all_read(&mut theirs, &ours, &left);
 
-    // One node of each kind crashes. Our node's values survive on their replicas.
+    // One node of each implementation crashes. The Rumormill node's values survive on their replicas.
     let left: Vec<_> = left.into_iter().filter(|(key, _)| owner(&ours[0], key) != theirs[1].port()).collect();
     drop(theirs.remove(1));
     await_ring_size(&ours[0], 3);

@@ -17,7 +17,7 @@ const LIMIT: Duration = Duration::from_secs(30);
 
 const PROMPT: &str = "Enter a command or type H for help: ";
 
-/// Sends a command to a node's local port, as BitDrizzle's command line does, and returns the answer.
+/// Sends a command to a node's local port, as BitDrizzle's command line does, and returns the reply.
 #[track_caller]
 pub fn send_command(port: u16, command: &str) -> String {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
@@ -28,7 +28,7 @@ pub fn send_command(port: u16, command: &str) -> String {
     String::from_utf8(bytes[..count].to_vec()).unwrap()
 }
 
-/// Returns a value's key, as text.
+/// Returns a value's ring key (its MD5 hash) as text.
 pub fn md5(value: &str) -> String {
     rumormill_dht_service::drizzle::Key::of(value).to_string()
 }
@@ -49,12 +49,12 @@ impl Ours {
         Self { line: child.json_line(), child }
     }
 
-    /// The port for other nodes.
+    /// The port on which the node listens for other nodes.
     pub fn port(&self) -> u16 {
         self.local() - 10_000
     }
 
-    /// The port for programs on this machine.
+    /// The port on which the node listens for local clients.
     pub fn local(&self) -> u16 {
         self.line["local"].as_str().unwrap().rsplit_once(':').unwrap().1.parse().unwrap()
     }
@@ -98,12 +98,12 @@ impl Theirs {
         node
     }
 
-    /// The port for other nodes.
+    /// The port on which the node listens for other nodes.
     pub fn port(&self) -> u16 {
         self.port
     }
 
-    /// The port for programs on this machine.
+    /// The port on which the node listens for local clients.
     pub fn local(&self) -> u16 {
         self.port + 10_000
     }
@@ -121,7 +121,7 @@ impl Theirs {
     }
 }
 
-/// Sends the output between consecutive prompts to the channel.
+/// Splits `output` at each prompt, and sends the text between prompts to `sender`.
 fn answers(mut output: impl Read, sender: &mpsc::Sender<String>) {
     let (mut bytes, mut piece) = (Vec::new(), [0; 4_096]);
     while let Ok(count @ 1..) = output.read(&mut piece) {

@@ -17,7 +17,7 @@ fn logging(folder: &Path, arguments: &[&str]) -> Node {
     Node::with_stderr(folder, arguments, File::create(folder.join("log")).unwrap()).ready()
 }
 
-/// Starts a node that must be refused.
+/// Runs a node that tries to join through `through`, and asserts that it fails.
 fn join(folder: &Path, through: &str, more: &[&str]) -> CommandOutput {
     run(folder, [&["ring", "node", "--listen", "127.0.0.1:0", "--join", through], more].concat()).expect(1)
 }

@@ -91,7 +91,7 @@ fn own_binary_runs_counterexample_of_test() {
     let folder = tempfile::tempdir().unwrap();
     let settings = |seed| Settings { time_limit: Duration::from_micros(1), ..Settings::new(seed, 2) };
     Search::new::<Gossip>(1..=1, settings).save_to(folder.path()).check().unwrap_err();
-    // Without a PATH, the protocol cannot come from `cargo test`.
+    // With an empty PATH, the binary cannot run `cargo test`, so it must use its own linked protocol.
     let output = Command::new(LAB).current_dir(&folder).env("PATH", "").args(["run", "gossip-seed-1.json"]).output();
     let printed = String::from_utf8_lossy(&output.as_ref().unwrap().stdout);
     assert!(printed.starts_with("gossip: seed 1") && printed.contains("hops: "), "{output:?}");

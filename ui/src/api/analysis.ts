@@ -32,7 +32,7 @@ export interface Total {
   name: string;
   unit: string;
   values: (number | null)[];
-  /** Ratio of each value to the first run's. */
+  /** The metric's value in each run, divided by its value in the first run. */
   ratios: (number | null)[];
 }
 
@@ -66,14 +66,14 @@ export interface Exploration {
   failing: number[];
   shrink: Shrinking | null;
   found: ShrunkFailure | null;
-  /** Present once all seeds have run. */
+  /** What the search covered. Present once all seeds have run. */
   summary?: Coverage | null;
   error?: string | null;
   values?: Record<string, Value>;
   time_limit_s?: number | null;
 }
 
-/** Progress of shrinking a failing run. Each pair is [original, current]. */
+/** Progress of shrinking a failing run. Each pair is [original count, current count]. */
 export interface Shrinking {
   tries: number;
   state: string;

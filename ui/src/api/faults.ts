@@ -38,7 +38,7 @@ export type Parameter =
   | { flag: boolean }
   | { text: string }
   | { span: Span }
-  /** Run-length encoded values, starting at peer 1. */
+  /** A parameter's per-peer values, run-length encoded and starting at peer 1. */
   | { per_peer: [number, number][] };
 
 /** A fault of a simulated disk. */

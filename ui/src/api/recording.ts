@@ -9,14 +9,14 @@ export type MarkKind = "fault" | "crash" | "restart" | "target" | "note" | "viol
 export interface Mark {
   t: number;
   kind: MarkKind;
-  /** 0 if the marker applies to the whole run. */
+  /** The peer number, or 0 if the marker applies to the whole run. */
   peer: number;
   name: string;
   text: string;
   event: string | null;
 }
 
-/** A run's activity, in columns of equal duration. */
+/** A run's activity over time, aggregated into columns (time buckets) of equal duration. */
 export interface Timeline {
   from: number;
   to: number;
@@ -34,7 +34,7 @@ export interface Timeline {
   done: number[];
   met: number[];
   marks: Mark[];
-  /** Number of markers omitted because of the limit. */
+  /** Number of markers omitted because the timeline has too many. */
   marks_hidden: number;
 }
 
@@ -47,7 +47,7 @@ export type Tree =
 
 /** A message, timer or request that a peer has yet to handle. */
 export interface Pending {
-  /** Due time in seconds of run time, or null if it is already queued at the peer. */
+  /** When the input is due, in seconds of run time. Null if it is already queued at the peer. */
   at: number | null;
   what: "message" | "timer" | "request";
   from: number | null;
@@ -104,7 +104,7 @@ export interface Cone {
 
 /** Why a run failed. */
 export interface Explanation {
-  /** Null for an error or a time limit. */
+  /** The violated property, or null if the run failed with an error or hit its time limit. */
   property: string | null;
   event: string | null;
   peers: number[];

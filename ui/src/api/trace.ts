@@ -23,7 +23,7 @@ interface SpacetimeBase {
   /** The time range covered, in seconds. */
   from: number;
   to: number;
-  /** Number of events in the range at the visible peers. */
+  /** Number of events in the time range, counting only the peers that are shown. */
   total: number;
   /** Number of events in the range, including those at hidden peers. */
   total_all?: number;
@@ -94,7 +94,7 @@ export interface ChartTransition {
   from: string | null;
   to: string | null;
   count: number;
-  /** The message kinds and timer names that triggered this transition, with counts. */
+  /** The message kinds and timers that triggered this transition, and how often each did. */
   triggers: [name: string, count: number][];
 }
 

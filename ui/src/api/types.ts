@@ -105,7 +105,7 @@ export interface Run extends RunState {
   id: string;
   /** The run's stable name, which the UI uses in URLs and as its id. */
   link?: string;
-  /** A speed factor or `"max"`. Set only while this lab is running the simulation. */
+  /** The simulation speed: a factor or `"max"`. Set only while this lab runs the simulation. */
   speed?: string | null;
   name: string;
   experiment: string;
@@ -135,7 +135,7 @@ export interface Violation {
   property: string;
   at_s: number;
   event: string | null;
-  /** 0 if the violation applies to the whole run. */
+  /** The peer number, or 0 if the violation applies to the whole run. */
   peer: number;
   text: string;
 }
@@ -178,9 +178,9 @@ export interface Hello {
   past?: boolean;
 }
 
-/** [target, current, goal] */
+/** A peer's progress toward one target: [target index, current value, goal]. */
 export type TargetCell = [number, number, number];
-/** [peer, status, done, targets, communities, process id or 0] */
+/** A peer's state: [peer, status, done, targets, communities, process id or 0]. */
 export type PeerRow = [number, number, number, TargetCell[], number[], number];
 /**
  * [from, to, kind, community, count, bytes, lost, last] for the messages since the previous frame. `last` is the run
@@ -195,14 +195,14 @@ export type GroupRow = [number, number, number, number, number, number, number];
 /** [peer, gauge, value]. The value is null after the peer restarts. */
 export type GaugeRow = [number, number, number | null];
 
-/** [peer, relation, all its current neighbors in that relation] */
+/** A peer's current neighbors in one relation: [peer, relation index, neighbors]. */
 export type RelatedRow = [number, number, number[]];
 /** Per relation: [peers with at least one neighbor, total number of neighbors] */
 export type RelatedTotal = [number, number];
 /** [peer, the ring ranges it owns as [from, to]]. Positions run from 0 to 1, clockwise from the top. */
 export type RangeRow = [number, [number, number][]];
 
-/** [peer, note name, note text] */
+/** Data that a peer published in a trace note: [peer, note name, note text]. */
 export type PublishedRow = [number, string, string];
 export type OperationRow = [
   position: number,
@@ -215,7 +215,7 @@ export type OperationRow = [
   failed: boolean,
   id: string,
 ];
-/** [peers first reached after this many hops, earliest arrival time, latest arrival time] */
+/** Dissemination statistics for one hop count: [peers reached, first arrival, last arrival]. */
 export type HopRow = [peers: number, first: number, last: number];
 
 /** An incremental update: the changes to a run since the previous frame. */
@@ -239,7 +239,7 @@ export interface Frame {
   peers?: PeerRow[];
   labels?: Record<string, string>;
   edges?: EdgeRow[];
-  /** Delivered messages, summed over all kinds. */
+  /** Deliveries per link, summed over all message kinds. */
   deliveries?: EdgeRow[];
   published?: PublishedRow[];
   operations?: OperationRow[];
@@ -258,7 +258,7 @@ export interface Frame {
   /** Positions reported by the protocol: [peer, x, y], with coordinates from 0 to 1. */
   positions?: [number, number, number][];
   gauges?: GaugeRow[];
-  /** Number of gauge values dropped because of the limit. */
+  /** Number of gauge values that the lab dropped because there were too many. */
   gauges_left_out?: number;
   related?: RelatedRow[];
   related_totals?: RelatedTotal[];
@@ -269,7 +269,7 @@ export interface Frame {
 export interface CursorRow {
   /** Run time in seconds. */
   t: number;
-  /** Number of events up to the cursor, and total recorded so far. */
+  /** Number of events up to the cursor (`n`), out of all events recorded so far (`of`). */
   n: number;
   of: number;
   /** The last event at or before the cursor. */

@@ -41,7 +41,7 @@ export class ComparedRun {
     }
   }
 
-  /** Seeks to `t`. Null means the end of the run, or its live state. */
+  /** Seeks to `t`. If `t` is null, seeks to the end of the run or follows it live. */
   seek(t: number | null): void {
     this.seekTime = t;
     this.sendSeek();

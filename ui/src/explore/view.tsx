@@ -21,10 +21,10 @@ import "./explore.css";
 
 const EVERY_MS = 300;
 
-/** The job whose failure should open automatically. Cleared after use, so Back works. */
+/** The job whose failure opens automatically. Cleared after use, so the Back button works. */
 let jobToOpen: string | null = null;
 
-/** Starts an exploration, shows its progress, and then opens its failure. */
+/** Starts an exploration, shows its progress, and then opens the failing run that it finds. */
 export async function exploreAndOpen(order: Parameters<typeof analysis.explore>[0]): Promise<void> {
   jobToOpen = await analysis.explore(order);
   go({ at: "explore", job: jobToOpen });
@@ -186,7 +186,7 @@ function CoverageSummary({ of }: { of: Coverage }) {
   );
 }
 
-/** Shows "before → after" if a count shrank. Expanding a rate into faults can raise it. */
+/** Shows a count as "before → after" if shrinking reduced it. Fault counts can also grow. */
 function Pair({ name, of }: { name: string; of: [number, number] | undefined }) {
   if (!of?.some((size) => size > 0)) return null;
   return (

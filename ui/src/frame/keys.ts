@@ -51,7 +51,7 @@ function toMark(back: boolean): boolean {
   return true;
 }
 
-/** Returns the selected peer, or else the peers in the lasso. */
+/** Returns the selected peer or, if there is none, the peers selected with the lasso. */
 function selectedPeers(): number[] {
   const at = route.peek();
   if (at.at !== "run") return [];
@@ -153,7 +153,7 @@ function press(event: KeyboardEvent): boolean {
   return of?.() ?? false;
 }
 
-/** Installs the shortcuts. The focused view sees each key first. */
+/** Installs the shortcuts. The focused view gets to handle each key first. */
 export function installShortcuts(): void {
   addEventListener("keydown", (event) => {
     if (!event.defaultPrevented && press(event)) event.preventDefault();

@@ -289,7 +289,7 @@ function choose(viewport: Viewport, unit: number, more: boolean): void {
     toggleGroup(groupOfUnit(unit));
     return;
   }
-  // Clicking a cell selects its first peer.
+  // Clicking a group's cell selects the first peer of the group.
   const peer = unit > 0 ? unit : viewport.model.groups.range(groupOfUnit(unit))[0];
   if (more && selectedPeer.peek() !== null) goal.value = peer;
   else {

@@ -73,7 +73,7 @@ export class HopOverlay {
     name?.setAttribute("y", at(44)[1].toFixed(1));
   }
 
-  /** Returns an SVG path between two discs, curved to separate the two directions. */
+  /** Returns an SVG path between two discs. It curves so that opposite hops do not overlap. */
   private curve(from: number, to: number): string {
     const { viewport } = this;
     const [a, b] = [viewport.at(from), viewport.at(to)];

@@ -4,7 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import { fetchRecordedEvent, recording } from "../api/recording";
 import type { LogLine, Run } from "../api/types";
 
-/** Maximum number of hops drawn, counting from the end. The inspector shows the rest. */
+/** Only this many of a chain's last hops are drawn. The inspector shows the earlier ones. */
 const HOPS_MAX = 60;
 
 export interface Hop {
@@ -16,7 +16,7 @@ export interface Hop {
 
 const MESSAGE_EVENTS: readonly string[] = ["sent", "delivered", "dropped"];
 
-/** Returns the message hops that end a causal chain, or all its hops if `isOperation`. */
+/** Returns the unbroken run of messages at a causal chain's end, or all if `isOperation`. */
 export function hopsOf(path: readonly LogLine[], isOperation = false): Hop[] {
   const before = isOperation
     ? -1

@@ -3,9 +3,9 @@
 import type { Viewport } from "./viewport";
 import type { Unit } from "./worker-messages";
 
-/** Gap between a disc and its ring. */
+/** Gap between a disc and its hover or selection ring. */
 const GAP_PX = 4;
-/** Corner radius of the ring around a cell. */
+/** Corner radius of the hover or selection outline around a group's cell. */
 const CORNER_PX = 3;
 
 export class Overlay {

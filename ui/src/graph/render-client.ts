@@ -57,7 +57,7 @@ export class RenderClient {
     this.post({ type: "plan", plan });
   }
 
-  /** Sets the groups whose peers are shown individually. */
+  /** Sets the groups whose peers are shown individually in a very large run. */
   focus(groups: number[]): void {
     this.model.focus(groups);
     this.post({ type: "focus", groups });

@@ -24,15 +24,15 @@ export const bar = computed<string | null>(() => routeOption("bar"));
 
 /** Indices of the hidden neighbor relations. */
 export const hiddenRelations = signal<ReadonlySet<number>>(new Set());
-/** The expanded groups. */
+/** Indices of the groups that the user has expanded into individual peers. */
 export const opened = signal<number[]>([]);
 /** The destination of the path drawn from the selected peer. */
 export const goal = signal<number | null>(null);
 /** Indices of the hidden message kinds. */
 export const hiddenKinds = signal<ReadonlySet<number>>(new Set());
-/** Incremented to request zoom to fit. */
+/** Incremented to make every graph zoom to fit. */
 export const fitRequests = signal(0);
-/** The peer to bring into view. Each request is a new object. */
+/** The peer to bring into view. Wrapped in an object so that repeating a request has effect. */
 export const peerToReveal = signal<{ peer: number } | null>(null);
 
 export const toggleKind = (kind: number) => toggle(hiddenKinds, kind);

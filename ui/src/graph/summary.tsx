@@ -51,7 +51,7 @@ function Drawn({ model, report }: { model: RunModel; report: Report }) {
   );
 }
 
-/** Shows the neighbor link counts if some are not drawn, and the largest gauge value. */
+/** Shows the neighbor link counts if some links are not drawn, and the largest gauge value. */
 function RelationSummary({ model, report }: { model: RunModel; report: Report }) {
   const { names, totals } = model.relations;
   const { drawn, known } = report.related;
@@ -141,7 +141,7 @@ function PartitionSummary({ sides }: { sides: readonly number[] }) {
   );
 }
 
-/** Legend of the link fault markers, with counts over the observed links. */
+/** Legend of the link fault markers. Its counts include only links that have carried traffic. */
 function NetworkSummary({ networkState }: { networkState: NetworkReport }) {
   const { isBroken, cut, worse, conditions, everywhere } = networkState;
   if (!isBroken && !everywhere) return null;

@@ -47,7 +47,7 @@ export function layoutOf(model: RunModel, chosen: Layout | null): Layout {
   return chosen && offered.includes(chosen) ? chosen : (offered[0] ?? "ring");
 }
 
-/** Whether the dissemination view replaces the grid of groups. It is the default when available. */
+/** Whether to show the hop-count view instead of the group grid. It is the default if available. */
 export function showsSpread(model: RunModel): boolean {
   return hasSpread(model) && layout.value === null;
 }

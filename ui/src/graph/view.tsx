@@ -104,7 +104,7 @@ function Tile({ model, community, layout: now, first }: TileProps) {
   );
 }
 
-/** Returns the communities that get a graph. Null stands for all peers together. */
+/** Returns the communities that each get a graph. A null entry is one graph of all peers. */
 function shownCommunities(count: number, one: number): (number | null)[] {
   if (one >= 0) return [one];
   if (count < 2) return [null];

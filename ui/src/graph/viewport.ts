@@ -11,7 +11,7 @@ import type { LinkSummary, Placed, Report, Style, ToWorker, Unit } from "./worke
 
 /** Approximate width of one caption character. */
 const CAPTION_CHARACTER_PX = 5.8;
-/** Width below which a graph is treated as one of several tiles, which have no toolbar. */
+/** Width below which a graph is assumed to be one of several side by side, with no toolbar. */
 const TILE_PX = 460;
 /** Space for the gauge bars, including the gap before them. */
 const BARS_PX = 44;
@@ -28,7 +28,7 @@ const NOTHING: Placed = {
   ...{ gap: 1, inner: null, isNew: true },
 };
 
-/** Returns two opposite corners of the square around the points' origin-centred circle. */
+/** Returns two opposite corners of a square that bounds the points at any rotation about (0, 0). */
 function cornersAround(coords: Float32Array): Float32Array {
   let far = 0;
   for (let i = 0; i < coords.length; i += 2)
@@ -64,7 +64,7 @@ export class Viewport {
   private awaited: number | null = null;
   /** Space reserved for text below the graph, in pixels. */
   private below = 0;
-  /** Space reserved for bars around the graph, in pixels. */
+  /** Space reserved for the gauge bars around the graph, in pixels. */
   private bars = 0;
   /** Whether captions are disabled. */
   private plain = false;
@@ -157,7 +157,7 @@ export class Viewport {
     const { units } = this.placed;
     const groups = this.report?.groups ?? [];
     if (this.model.aggregated) return { x: 40, y: 84 };
-    // The bars take the place of the captions.
+    // Gauge bars are drawn instead of captions, so reserve space only for them.
     if (this.bars > 0) return { x: this.bars + 24, y: this.bars + 44 };
     if (this.size.width < TILE_PX || this.plain) return { x: 26, y: 30 };
     if (!captioned(units.length, this.size.width)) return { x: 36, y: 58 };
@@ -282,7 +282,7 @@ export class Viewport {
     this.pendingProbes.delete(probeId);
   }
 
-  /** Returns the units inside a lasso given in screen coordinates. */
+  /** Returns the peers and groups inside a lasso given in screen coordinates. */
   within(lasso: readonly [number, number][]): Unit[] {
     const out: Unit[] = [];
     this.placed.units.forEach((unit, i) => {

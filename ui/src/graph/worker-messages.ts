@@ -23,7 +23,7 @@ export interface Style {
   palette: Palette;
   layout: Layout;
   collapse: Collapse;
-  /** The expanded groups. */
+  /** Indices of the groups that are expanded into individual peers. */
   opened: number[];
   hiddenKinds: number[];
   /** Palette indices of the message kinds and of the roles. */
@@ -95,7 +95,7 @@ export interface LinkSummary {
   kinds: [number, number, number][];
 }
 
-/** Faults on the observed links. Each direction counts separately. */
+/** Faults on the links that have carried traffic. Each direction counts separately. */
 export interface NetworkReport {
   /** Whether any link is cut or degraded, including links that have carried no traffic. */
   isBroken: boolean;
@@ -103,11 +103,11 @@ export interface NetworkReport {
   worse: number;
   /** The conditions of the degraded links, if they are all the same. */
   conditions: Conditions | null;
-  /** The conditions of all other links, if a fault has changed them. */
+  /** The default link conditions, if a fault has changed them. */
   everywhere: Conditions | null;
 }
 
-/** Counts of drawn and known relation lines. */
+/** Number of neighbor links drawn, and number known. */
 export interface RelationReport {
   drawn: number;
   known: number;

@@ -10,7 +10,7 @@ const SKEW_S = 1;
 
 export interface Effects {
   lines: LogLine[];
-  /** Whether there may be more, because the result limit or the scan limit was reached. */
+  /** Whether there may be more effects, because the result limit or scan limit was reached. */
   more: boolean;
 }
 

@@ -1,4 +1,4 @@
-// Fault injection buttons for peers and links. At a past time, they add faults to a new branch.
+// Fault injection buttons for peers and links. With the cursor in the past, they edit a new branch.
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";

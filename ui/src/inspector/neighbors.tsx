@@ -4,7 +4,7 @@ import type { RunModel } from "../model/run";
 import { updateRoute } from "../state/route";
 import { exact, plural } from "../text/format";
 
-/** Maximum number of peers listed per relation. The rest are counted. */
+/** Maximum number of neighbors listed per relation. The rest are shown only as a count. */
 const SHOWN = 12;
 
 export function Neighbors({ model, id }: { model: RunModel; id: number }) {

@@ -30,7 +30,7 @@ export function usePeerState(run: string, peer: number, at: CursorRow | null): P
   });
   const moves = at !== null && (at.live || at.speed > 0);
   const position = at ? queryPosition(at) : null;
-  // While the cursor moves, keep the key constant and poll on a timer instead of on every frame.
+  // While the cursor moves, keep the effect's key constant, so we poll on a timer, not per frame.
   const key =
     position === null ? "" : moves ? "moves" : `${position.event ?? ""} ${position.t ?? ""}`;
   const [tick, setTick] = useState(0);

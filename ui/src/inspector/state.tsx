@@ -11,7 +11,7 @@ import { bytes, exact, span } from "../text/format";
 import { usePeerState } from "./peer-state";
 import { StateTree } from "./tree";
 
-/** Maximum number of entries listed. The rest are counted. */
+/** Maximum number of entries listed. The rest are shown only as a count. */
 const SHOWN = 8;
 
 export function StateSection({ model, id }: { model: RunModel; id: number }) {

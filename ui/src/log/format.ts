@@ -10,7 +10,7 @@ export function kindLabel({ kind, name }: Pick<LogLine, "kind" | "name">): strin
   return kind === "fault" && name === "request" ? "request" : kind;
 }
 
-/** Returns the displayed name. A violation is named after its property. */
+/** Returns an event's displayed name. For a violation, this is the property's label. */
 export function nameLabel({ kind, name }: Pick<LogLine, "kind" | "name">): string {
   return kind === "violated" ? propertyLabel(name) : name;
 }

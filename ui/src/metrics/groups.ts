@@ -6,7 +6,7 @@ import type { Curve, PlotData } from "../plot/model";
 
 const DASHES = ["", "6 3", "2 3", "8 3 2 3"];
 
-/** Which messages the per-kind plots count. */
+/** Whether the per-kind plots count sent, delivered or lost messages. */
 export type Direction = "sent" | "delivered" | "lost";
 
 /** The series of one plot. */
@@ -18,7 +18,7 @@ export interface Group {
   spread?: { low: Series; middle: Series; high: Series };
 }
 
-/** Returns the start time of each column. */
+/** Returns the start time of each time bucket. */
 export function columns(of: Metrics): number[] {
   const many = Math.max(0, ...of.series.map((s) => s.values.length));
   return Array.from({ length: many }, (_, i) => of.from + i * of.dt);

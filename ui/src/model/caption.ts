@@ -1,4 +1,4 @@
-// Builds a peer's caption: its name or site, then its NAT type and role, or else its progress.
+// Builds a peer's caption: its name or site, followed by its NAT type and role or by its progress.
 
 import { hasNats, natOf } from "./nat";
 import { Status, statusLabel } from "./peers";

@@ -8,7 +8,7 @@ export class Gauges {
   /** Number of values that the lab dropped because of its limit. */
   leftOut = 0;
   private readonly values = new Map<number, Map<string, number>>();
-  /** The gauges that each peer has ever reported. Keeps its row visible after a rewind. */
+  /** The gauges that each peer has ever reported, so that it stays listed after a rewind. */
   private readonly ever = new Map<number, Set<string>>();
 
   /** Applies changed values. A null value means that the peer has restarted. */
@@ -28,7 +28,7 @@ export class Gauges {
     this.leftOut = 0;
   }
 
-  /** Returns all values as frame rows. */
+  /** Returns all gauge values in the row format of the lab's frames. */
   toRows(names: readonly string[]): GaugeRow[] {
     const rows = [...this.values].map(([peer, values]) =>
       [...values].map(([name, value]): GaugeRow => [peer, names.indexOf(name), value]),

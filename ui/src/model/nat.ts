@@ -13,7 +13,7 @@ interface NatFault {
   kind: string;
 }
 
-/** Each plan's NAT faults in time order. Captions need them for every peer in every frame. */
+/** Caches each plan's NAT faults in time order, as every caption needs them on every frame. */
 const cache = new WeakMap<Timed[], NatFault[]>();
 
 function natFaults({ run }: RunModel): NatFault[] {
@@ -55,11 +55,11 @@ export const Reach = {
   Never: "never",
 } as const;
 
-/** Returns the condition for a peer with NAT type `from` to contact one with type `to`. */
+/** Returns when a peer behind NAT type `from` can contact a peer behind NAT type `to`. */
 export function reachOf(from: string, to: string): (typeof Reach)[keyof typeof Reach] {
   if (to === PUBLIC) return Reach.Always;
   if (to === "full-cone") return Reach.AfterAnySend;
-  // A symmetric NAT uses a new port per destination, which a port-filtering NAT has not opened.
+  // A symmetric NAT uses a new port per destination, which a port-filtering NAT then blocks.
   const filtersByPort = (kind: string) => kind === "port-restricted" || kind === "symmetric";
   const ends = [from, to];
   return ends.includes("symmetric") && ends.every(filtersByPort)

@@ -14,7 +14,7 @@ export interface NetworkState {
   cuts: { from: PeerPredicate; to: PeerPredicate }[];
   /** Per-link conditions, where null restores the defaults. The last matching entry wins. */
   links: { from: PeerPredicate; to: PeerPredicate; conditions: Conditions | null }[];
-  /** The conditions of all other links, or null if the plan does not specify them. */
+  /** The default link conditions, or null if the plan does not specify them. */
   everywhere: Conditions | null;
   /** Whether a fault has changed `everywhere` from its initial value. */
   isChanged: boolean;
@@ -25,7 +25,7 @@ export interface LinkState {
   /** Whether a partition separates the link's endpoints. */
   apart: boolean;
   cut: boolean;
-  /** The link's own conditions, if any. */
+  /** Conditions set for this specific link, if any. */
   own: Conditions | null;
 }
 
@@ -83,7 +83,7 @@ export class NetworkHistory {
   /** Number of faults at or before the cursor. */
   private past = -1;
 
-  /** Moves to time `t` and returns whether the state changed. `size` 0 omits per-peer data. */
+  /** Moves to time `t`. Returns whether the state changed. A `size` of 0 omits per-peer data. */
   seek(plan: unknown, t: number, size: number): boolean {
     if (plan !== this.plan || size !== this.size) {
       const faults = (plan as { faults?: Timed[] } | null | undefined)?.faults ?? [];

@@ -3,7 +3,7 @@
 import { type Fault, type Peers, secondsOf, type Timed } from "../api/faults";
 
 export interface Sides {
-  /** The side of each peer, indexed by peer number. Peers in no group form the last side. */
+  /** Each peer's partition side, by peer number. Peers that no group lists form the last side. */
   of: Int16Array;
   /** Number of peers on each side. The last side is omitted if it is empty. */
   counts: number[];

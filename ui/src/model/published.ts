@@ -18,7 +18,7 @@ export interface Log {
   runs: { count: number; text: string }[];
 }
 
-/** Values by peer, then by column. */
+/** A published table: maps each peer to its values by column name. */
 export type Table = Map<number, Map<string, string>>;
 
 export interface Operation {
@@ -112,13 +112,13 @@ export class Published {
     return this.operations.find((it) => it.invoked[0] === event || it.completed?.[0] === event);
   }
 
-  /** Returns the requests that a peer accepts. High-numbered peers reuse the last list. */
+  /** Returns the requests that a peer accepts. Peers past the last publisher share its list. */
   requestsAt(peer: number): readonly Request[] {
     const last = Math.max(...this.requests.keys());
     return this.requests.get(Math.min(peer, last)) ?? [];
   }
 
-  /** Returns the roles as frame rows, for the render worker. */
+  /** Returns the roles in the row format of the lab's frames, for the render worker. */
   roleRows(): PublishedRow[] {
     return [...this.roles].map(([peer, { name, detail }]) => [peer, "role", `${name}\t${detail}`]);
   }

@@ -65,7 +65,7 @@ export class Relations {
     return this.ranges.get(peer) ?? NO_RANGES;
   }
 
-  /** Returns the whole state as frame fields. */
+  /** Returns the whole state in the format of the lab's frames. */
   toFrame(): Pick<Frame, "related" | "related_totals" | "ranges"> {
     const related = [...this.known].flatMap(([peer, known]) =>
       [...known].map(([name, others]): [number, number, number[]] => [peer, name, [...others]]),

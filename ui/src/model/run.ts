@@ -213,7 +213,7 @@ export class RunModel {
     return this.aggregated ? this.members.has(id) : id <= this.peers.size;
   }
 
-  /** Whether deliveries are counted per link, which excludes aggregated and send-only runs. */
+  /** Whether deliveries are counted per link. False for aggregated and send-only runs. */
   get countsDeliveries(): boolean {
     return !this.aggregated && this.run.messages.delivered > 0;
   }

@@ -4,7 +4,7 @@ import type { CursorRow, Frame, Hello, PeerRow, Run } from "../api/types";
 import type { Edge } from "./edges";
 import { RunModel } from "./run";
 
-/** Values per link and kind: from, to, kind, community, count, bytes, lost, last. */
+/** Numbers per packed traffic row: from, to, kind, community, count, bytes, lost, last. */
 const PER_CELL = 8;
 
 /** The part of the run model that the graph needs. */

@@ -149,7 +149,7 @@ function PlotLegend({ data }: { data: PlotData }) {
   );
 }
 
-/** Returns the caption of a sampled table, which shows one row out of each `every` rows. */
+/** Returns the caption of a table that shows only a sample of its rows (1 in `every`). */
 export function sampleSentence(every: number, rows: number): string {
   return every > 1 ? `Showing 1 row in ${every}; the CSV file has all ${rows}.` : "";
 }

@@ -92,7 +92,7 @@ export function nearest(x: readonly number[], at: number): number {
   return before !== undefined && at - before < (x[low] ?? 0) - at ? low - 1 : low;
 }
 
-/** Returns the index of the step that contains `at`. */
+/** Returns the index of the last x value at or before `at`, for a step plot. */
 export function column(x: readonly number[], at: number): number {
   const near = nearest(x, at);
   return near > 0 && (x[near] ?? 0) > at ? near - 1 : near;

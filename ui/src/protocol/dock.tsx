@@ -1,4 +1,4 @@
-// The panel beside the graph: the NATs, and the protocol's matrices, tables and operations, one at a time.
+// The panel beside the graph. It shows the NAT types or one of the protocol's published views.
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";

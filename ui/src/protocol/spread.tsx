@@ -5,7 +5,7 @@ import type { RunModel } from "../model/run";
 import { watchRun } from "../state/open-run";
 import { exact, outOf, percent, span } from "../text/format";
 
-/** Returns whether hop counts are informative: fewer than half of the peers are origins. */
+/** Returns whether hop counts are worth showing: fewer than half of the peers are at hop 0. */
 export function hasSpread({ spread, size }: RunModel): boolean {
   return spread[0] !== undefined && spread[0][0] < size / 2;
 }

@@ -10,7 +10,7 @@ import { theme } from "../state/preferences";
 import { updateRoute } from "../state/route";
 import { exact } from "../text/format";
 
-/** Highest peer number that publishes tables. */
+/** Only peers up to this number publish tables. */
 const PEERS_MAX = 100;
 const MATRIX_PX = 240;
 
@@ -130,7 +130,7 @@ export function Matrix({ model, table }: Props) {
   );
 }
 
-/** Lists matrix cells by column, then by row: "peer 7 (by 2, 3), peer 9 (by 12 peers)". */
+/** Lists matrix cells by subject and reporter: "peer 7 (by 2, 3), peer 9 (by 12 peers)". */
 function describeCells(cells: { peer: number; of: number }[]): string {
   const subjects = [...Map.groupBy(cells, (cell) => cell.of)].sort(([a], [b]) => a - b);
   const parts = subjects.slice(0, 4).map(([of, by]) => {

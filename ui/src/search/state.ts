@@ -12,7 +12,7 @@ export const PAGE = 500;
 /** Maximum number of results loaded. */
 export const RESULTS_MAX = 10_000;
 
-/** A matching event or, for a two-event pattern, a pair. `second` is null if none matched. */
+/** A matching event, or a pair for a two-event pattern. `second` is null if there is no pair. */
 export type Result = readonly [first: LogLine, second: LogLine | null];
 
 export interface Search {

@@ -182,7 +182,7 @@ const SETTINGS = ["seed", "time_limit_s", "peers_per_process"];
 function RunButton() {
   const button = useRef<HTMLButtonElement>(null);
   const name = experiment.value?.name;
-  // Focus Run if nothing else has focus, so that Enter starts the run.
+  // Focus the Run button if nothing else has focus, so that Enter starts the run.
   useEffect(() => {
     if (document.activeElement === document.body && check.value?.ok) button.current?.focus();
   }, [name, check.value]);

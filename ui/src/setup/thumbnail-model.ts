@@ -88,7 +88,7 @@ export function thumbnailOf(of: Experiment): Thumbnail {
   return {
     peers: Array.from({ length: peers }, (_, i) => {
       const [x, y] = positionOf(topology, peers, i);
-      // Mark every third peer, so that crashed peers are not adjacent.
+      // Show only every third peer as crashed, so that crashed peers are not adjacent.
       return { x, y, down: i % 3 === 1 && Math.floor(i / 3) < downs };
     }),
     links: pairs(topology, peers).map(([from, to]) => ({ from, to, lost: random() < loss })),

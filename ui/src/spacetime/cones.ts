@@ -1,9 +1,10 @@
-// An event's causal cones, stored as two frontiers. Events between the frontiers are concurrent with the event.
+// An event's causal past and future (its cones), each stored as one boundary event per peer. Events
+// between the two boundaries are concurrent with the event.
 
 import type { Cone } from "../api/recording";
 import { countOf, eventAt, peerOf, type Scene } from "./scene";
 
-/** Maximum number of frontier events whose times are fetched. */
+/** Maximum number of cone boundary events whose times are fetched. */
 const LOOKED_UP_MAX = 400;
 
 export interface Cones {
@@ -17,11 +18,11 @@ export interface Cones {
   pastEvents: number;
   futureEvents: number;
   path: Cone["path"];
-  /** The known times of frontier events, by id. */
+  /** The known times of the cones' boundary events, by event id. */
   times: ReadonlyMap<string, number>;
 }
 
-/** Converts the lab's response into maps that show quickly whether an event is in a cone. */
+/** Converts the lab's response into maps for fast cone membership tests. */
 export function conesOf(answer: Cone): Cones {
   return {
     ...{ event: answer.event.id, t: answer.event.t, path: answer.path },
@@ -43,7 +44,7 @@ export function inFuture(cones: Cones, id: string): boolean {
   return countOf(id) >= (cones.future.get(peerOf(id)) ?? Number.POSITIVE_INFINITY);
 }
 
-/** Returns the IDs of the displayed peers' frontier events that still lack a timestamp. */
+/** Returns the ids of the displayed peers' cone boundary events whose times are unknown. */
 export function unknownFrontier(cones: Cones, scene: Scene): string[] {
   const ids: string[] = [];
   for (const peer of scene.peers)
@@ -56,13 +57,13 @@ export function unknownFrontier(cones: Cones, scene: Scene): string[] {
   return ids.slice(0, LOOKED_UP_MAX);
 }
 
-/** Where a row's causal past ends and its causal future begins. Null if it has none. */
+/** The times at which the causal past ends and the future begins at one peer. Null if empty. */
 export interface Reach {
   past: number | null;
   future: number | null;
 }
 
-/** Returns the cones' extent on each row. Unknown frontier times are estimated from the loaded events. */
+/** Returns the cones' extent on each row, estimating unknown boundaries from loaded events. */
 export function reaches(cones: Cones, scene: Scene): Reach[] {
   return scene.peers.map((peer, row) => ({
     past: pastOf(cones, scene, peer, row),

@@ -76,7 +76,7 @@ function moveHighlight(key: string, props: KeyContext, viewport: Viewport, point
   const { scene } = props;
   if (!scene || scene.density) return false;
   const from = pointed(props, viewport);
-  // If the diagram was focused by mouse and nothing is selected, the arrows move the global cursor.
+  // If the diagram was focused by mouse and nothing is selected, arrow keys move the time cursor.
   if (!from && !document.activeElement?.matches(":focus-visible")) return false;
   const next = from ? neighbor(scene, from, key) : firstVisible(scene, props.span);
   if (!next) return true;

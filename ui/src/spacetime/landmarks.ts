@@ -14,7 +14,7 @@ export interface Landmarks {
   /** The intervals from each crash or stop to the next restart, by peer. */
   down: ReadonlyMap<number, readonly Span[]>;
   paused: ReadonlyMap<number, readonly Span[]>;
-  /** Whether the limit was exceeded. */
+  /** Whether some events were omitted because of `LANDMARKS_MAX`. */
   more: boolean;
 }
 
@@ -38,7 +38,7 @@ export async function loadLandmarks(run: string, signal: AbortSignal): Promise<L
   };
 }
 
-/** Returns the faults, excluding requests, and the violations, in time order. */
+/** Returns the events drawn as flags, in time order: violations, and faults except requests. */
 export function flags({ faults, violated }: Landmarks): LogLine[] {
   return [...faults.filter(({ name }) => name !== "request"), ...violated].sort(inTime);
 }
@@ -78,7 +78,7 @@ export function pausedSpans(faults: readonly LogLine[]): Map<number, Span[]> {
   return paused;
 }
 
-/** Returns the event's peer, or parses a list such as "peers 2, 3 and 5 pause", ignoring "and 11 more". */
+/** Returns the peers that a fault event names, as in "peers 2, 3 pause". Ignores "and 11 more". */
 function listedPeers(event: LogLine): number[] {
   if (event.peer > 0) return [event.peer];
   const list = /^peers? (\d+(?:(?:, | and )\d+)*) (?!more )/.exec(event.text)?.[1];

@@ -82,7 +82,7 @@ export class SceneLoader {
       if (flight.signal.aborted) return;
       this.scene = sceneOf(answer, this.kinds());
       this.listener.loaded(this.scene, wanted);
-      // Now that the event count is known, a request without prefetching may avoid aggregation.
+      // Now that the event count is known, a narrower request may return individual events.
       this.request(this.latest);
     } catch (error) {
       if (flight.signal.aborted) return;
@@ -104,7 +104,7 @@ export class SceneLoader {
     return { ...query, from, to };
   }
 
-  /** Pads the range by half its length on each side, unless that would force aggregation. */
+  /** Pads the range by half its length on each side, unless it would then have too many events. */
   private padded([from, to]: Span): Span {
     const half = (to - from) / 2;
     const wide: Span = [Math.max(0, from - half), to + half];

@@ -1,4 +1,4 @@
-// Parses, formats and extends the list of peers that have rows.
+// Parses, formats and extends the list of peers shown as rows in the space-time diagram.
 
 import { plural } from "../text/format";
 

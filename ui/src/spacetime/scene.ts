@@ -4,7 +4,7 @@ import type { Spacetime, TraceEvent } from "../api/trace";
 
 /** A message between two rows. */
 export interface Arrow {
-  /** The ids of the events at both ends. */
+  /** The ids of the send event and of the delivery or drop event. */
   sent: string;
   end: string | null;
   from: number;
@@ -55,7 +55,7 @@ export interface Scene {
   /** Number of messages drawn between rows, out of `of` in total. */
   shown: number;
   of: number;
-  /** Number of messages drawn as stubs because one end has no row. */
+  /** Number of messages drawn as short arrows because their sender or receiver is hidden. */
   stubs: number;
   hidden: number;
   quiet: number;

@@ -114,7 +114,7 @@ export function useFrontierTimes(
         for (const event of events) more.set(event.id, event.t);
         setTimes({ of: cones, known: more });
       })
-      // Without these times, the shading stops at the last visible event, which is still correct.
+      // Ignore errors: the cones' shading then stops at the last visible event, which is correct.
       .catch(() => undefined);
     return () => stop.abort();
   }, [run, cones, scene]);

@@ -23,7 +23,7 @@ import { useLandmarks, useVisibleRange, type VisibleRange } from "./visible-rang
 /** Margin around a causal chain, as a fraction of its duration. */
 const PATH_MARGIN = 0.15;
 
-/** The cursor's position after playback scrolls the diagram, as a fraction of its width. */
+/** Where the cursor lands when playback scrolls the diagram, as a fraction of the width. */
 const PLAYED_SHARE = 0.1;
 
 const NOTHING = { rows: null, event: null };
@@ -42,7 +42,7 @@ export function SpacetimeView({ model }: { model: RunModel }) {
   useSearchKey();
   useDrawer(at.event);
 
-  // Give the selected event's peer a row, and bring the event into view.
+  // Add a row for the selected event's peer if needed, and bring the event into view.
   useEffect(() => {
     const event = highlights.selected?.event;
     if (!event || !range.scene) return;
@@ -53,7 +53,7 @@ export function SpacetimeView({ model }: { model: RunModel }) {
     if (row !== undefined) viewport.current?.reveal(row);
   }, [highlights.selected?.event.id, range.scene === null]);
   useFollow(range);
-  // Give both ends of a selected link a row.
+  // Add rows for the selected link's peers if they have none.
   const link = route.value.at === "run" ? route.value.link : null;
   useEffect(() => {
     const missing = link?.filter((peer) => range.scene && !range.scene.rowOf.has(peer)) ?? [];

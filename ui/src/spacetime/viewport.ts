@@ -25,7 +25,7 @@ import {
 import { type Hit, hit } from "./hit-test";
 import type { Scene } from "./scene";
 
-/** Time budget for arrows during interaction, which determines how many are drawn. */
+/** Time budget for drawing arrows while panning or zooming. It limits how many are drawn. */
 const ARROWS_MS = 14;
 const ARROWS_MIN = 250;
 const ARROWS_MAX = 20_000;
@@ -113,7 +113,7 @@ export class Viewport {
     this.invalidate();
   }
 
-  /** Zooms time around `x`. A hovered event stays at exactly the same pixel. */
+  /** Zooms the time axis around `x`. A hovered event stays at exactly the same pixel. */
   zoomTime(x: number, factor: number): void {
     const { hover } = this.overlay;
     const t = hover?.at === "event" ? hover.mark.event.t : timeAt(this.frame, x);

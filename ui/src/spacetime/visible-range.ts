@@ -77,7 +77,7 @@ export function useVisibleRange(model: RunModel): VisibleRange {
   }, [model, span?.[0], span?.[1], String(peers), rows, hideIdle.value, width]);
 
   useRefresh(model, () => {
-    // Let the lab pick the rows again if some peers had not started when it last did.
+    // Let the lab select the rows again, because more peers may have started since it last did.
     const some = order !== null && order.length < Math.min(rows, model.run.peers);
     source.current?.request(some && !at.rows ? { ...wanted, peers: null } : wanted, true);
   });

@@ -7,7 +7,7 @@ import { loadPreference, savePreference } from "./preferences";
 const NAMES_MAX = 64;
 const known = new Map<string, string[]>();
 
-/** Roles and matrix values with a conventional colour: green, amber, red and grey. */
+/** Palette indices of the status names with a conventional colour (green, amber, red, grey). */
 const STATUS_SLOTS = new Map(
   Object.entries({
     alive: 2,
@@ -51,7 +51,7 @@ export function roleSlots(model: RunModel): [role: string, slot: number][] {
   return [...names].map((name) => [name, slotOf("roles", model, name)]);
 }
 
-/** Returns the palette index of a matrix value. */
+/** Returns the palette index of a value in a published peer-by-peer matrix. */
 export function matrixSlot(model: RunModel, value: string): number {
   return slotOf("values", model, value);
 }

@@ -50,7 +50,7 @@ prefersReducedMotion.addEventListener("change", (event) => {
 
 isNarrow.addEventListener("change", ({ matches }) => {
   const isFolded = (key: string) => matches || loadPreference(key) === "folded";
-  // Set `narrow` in the same batch, so that this collapse is not saved as a preference.
+  // Set `narrow` in the same batch, so that collapsing the panels is not saved as a preference.
   batch(() => {
     narrow.value = matches;
     leftFolded.value = isFolded("rumormill-left");
@@ -78,7 +78,7 @@ export function followPreferences(): void {
     ["rumormill-right", rightFolded],
   ] as const)
     effect(() => {
-      // In a narrow window, the panels are collapsed for lack of space and not by choice.
+      // Do not save in a narrow window, where panels collapse for lack of space, not by choice.
       if (!narrow.value) savePreference(key, folded.value ? "folded" : null);
     });
 }

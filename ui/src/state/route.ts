@@ -24,7 +24,7 @@ export type Route =
       at: "run";
       run: string;
       view: View;
-      /** Whether the URL names no view, so that `view` should become the run's default. */
+      /** Whether the URL names no view, in which case the run's default view is selected. */
       automatic?: boolean;
       peer: number | null;
       /** The selected link, from sender to receiver. */

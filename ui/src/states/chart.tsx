@@ -13,7 +13,7 @@ import { arrowsOf, type Box, HEADER, INITIAL, type Layout, type Path } from "./l
 const CHIPS_MAX = 12;
 const CHIP_PX = 22;
 const CHIPS_PER_ROW = 6;
-/** Maximum length of a peer label in a round badge. Longer labels use the limits below. */
+/** Maximum length of a peer label in a round badge. Longer labels get wider badges. */
 const DIGITS_MAX = 4;
 const NAMES_MAX = 4;
 const NAMES_PER_ROW = 2;

@@ -63,7 +63,7 @@ export function useCharts(model: RunModel): ChartsAt {
   return now;
 }
 
-/** Copies the counts in `at` onto `whole`, keeping all states so the layout stays stable. */
+/** Copies the counts from `at` into `whole`, whose full set of states keeps the layout stable. */
 export function merged(whole: Charts, at: Charts): Charts {
   const charts = whole.charts.map((chart) => {
     const then = at.charts.find((c) => c.name === chart.name);

@@ -113,7 +113,7 @@ function useLayout(chart: Chart | null, tile: RefObject<HTMLElement | null>): La
       late = true;
     };
   }, [shape]);
-  // The old layout may lack some states until the new one is ready.
+  // Hide the old layout if it lacks some of the chart's states, until the new one is ready.
   const fits = layout && chart?.states.every((s) => layout.boxes.some((b) => b.name === s.name));
   return fits ? layout : null;
 }

@@ -3,7 +3,7 @@
 /** Width in viewBox units, which are stretched to the available space. */
 export const WIDE = 600;
 
-/** Returns an SVG path with one bar per value. The value `most` is `high` units tall. */
+/** Returns an SVG path with one bar per value. A bar of value `most` has height `high`. */
 export function columns(values: readonly number[], most: number, high: number): string {
   const wide = WIDE / Math.max(1, values.length);
   let path = "";
@@ -17,7 +17,7 @@ export function columns(values: readonly number[], most: number, high: number): 
   return path;
 }
 
-/** Returns the area under a step function with one step per value. */
+/** Returns an SVG path for the area under a step function with one step per value. */
 export function area(values: readonly number[], most: number, high: number): string {
   if (values.length === 0 || most <= 0) return "";
   const wide = WIDE / values.length;

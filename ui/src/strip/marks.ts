@@ -37,7 +37,7 @@ export interface MarkGroup {
   kind: MarkKind;
   /** Position on the timeline, from 0 to 1. */
   position: number;
-  /** Offset in pixels that avoids overlap with other groups. */
+  /** Horizontal offset in pixels that keeps this group from overlapping others. */
   aside: number;
   marks: Mark[];
 }

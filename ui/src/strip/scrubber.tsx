@@ -90,7 +90,7 @@ export function Scrubber({ of }: { of: RunModel }) {
 
 function Lanes({ data, of, end }: { data: Timeline; of: RunModel; end: number }) {
   watchRun();
-  // Scale the graph to the run's current length, which can differ from the loaded timeline's.
+  // Scale the chart to the run's current duration, which the loaded timeline may not match.
   const reach = end > 0 ? ((data.dt * data.sent.length) / end) * 100 : 100;
   const targets = Object.values(of.run.targets);
   const goals = targets.reduce((sum, target) => sum + target.peers, 0);

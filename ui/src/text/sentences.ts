@@ -28,7 +28,7 @@ export function noPeerSentence(wanted: string | number, peers: number): string {
   return `There is no peer ${wanted}: this run has ${peers === 0 ? "no peers yet" : plural(peers, "peer")}.`;
 }
 
-/** Describes the size of a causal cone. The counts exclude the selected event but include its peer. */
+/** Describes a causal cone's size. `events` excludes the selected event; `peers` counts its peer. */
 export function describeCone(events: number, peers: number): string {
   return events === 0 ? "empty" : `${plural(events, "event")} on ${plural(peers, "peer")}`;
 }
@@ -83,7 +83,7 @@ export function errorSentence(error: FieldError): string {
 
 /** Returns a run's title: "seed 42 · 10 peers · simulated". */
 export function runTitle(run: Run): string {
-  // Remote programs have no seed.
+  // A network of remote statecharts has no seed.
   if (isNetwork(run)) return plural(run.peers, "chart");
   const seed = run.seed == null ? [] : [`seed ${run.seed}`];
   return [...seed, describeSize(run), modeLabel(run.mode)].filter(Boolean).join(" · ");

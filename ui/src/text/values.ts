@@ -8,7 +8,7 @@ const IS_DEBUG = /^[A-Z]\w*(?: \{\s|\()/;
 
 export function formatDebugText(text: string): string {
   if (!IS_DEBUG.test(text)) return text;
-  // Pretty-printed text has a field on each line, and a string never spans lines.
+  // Join pretty-printed output into one line. This is safe because strings never span lines.
   const line = text
     .replace(/,\n *([)\]])/g, "$1")
     .replace(/,\n *\}/g, " }")

@@ -59,7 +59,7 @@ describe("a store's status", () => {
     expect(history.now()).toBeNull();
     history.record(0, [
       replica(1, { lines: [line(null, 4), line(2, 3, 2), line(1, 1), line(1, 5, 5, 0x3fa)] }),
-      // Includes a removed replica's stream, and the retired-stream counter, which holds no updates.
+      // These entries include a removed replica's stream and the counter of retired streams.
       replica(2, { lines: [line(2, 7), line(null, 9, 8, 0xb), line(3, 0), line(null, 2, 2, 1)] }),
     ]);
     expect(now(history).streams.map(({ slot, most }) => [slot, most])).toEqual([

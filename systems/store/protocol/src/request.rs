@@ -35,15 +35,15 @@ pub enum Request<A: Application> {
 /// One call, as a client submits it to a front end.
 #[derive(Clone, Debug)]
 pub struct ClientCall<A: Application> {
-    /// Request id, echoed in the answer.
+    /// Request id, echoed in the response.
     pub ticket: u64,
     /// The session, which is opened by its first call.
     pub session: SessionId,
     /// A token from another front end. The call depends on every update that the token covers. Usually `None`.
     pub seen: Option<Box<Token>>,
-    /// Requested order.
+    /// The ordering that the call requires: causal, forced or immediate.
     pub order: Order,
-    /// Whether an update's answer must include its result. If not, it is answered as soon as it is logged.
+    /// Whether the reply to an update must include its result. If not, the reply is sent once the update is logged.
     pub wait: bool,
     /// The operation.
     pub op: Op<A::Update, A::Query>,
@@ -120,7 +120,7 @@ pub enum Failure {
     /// No replica accepted the call, so it was not executed. A duplicate made by the network may still be executed.
     #[error("all servers are busy: try again later")]
     Busy,
-    /// The call timed out. An update may have been executed, or may still be.
+    /// The call timed out. If it is an update, it may have been executed already, or may be executed later.
     #[error("timed out: the outcome is unknown")]
     Unknown,
     /// The call timed out because this required replica does not respond. An update may still be executed.

@@ -56,7 +56,7 @@ impl RetiredIncarnations {
         self.get(*self.order.get(&nth)?)
     }
 
-    /// Returns the incarnations that retired after the first `passed`.
+    /// Returns the retired incarnations in order, skipping the first `passed` of them.
     pub(super) fn after(&self, passed: u64) -> impl Iterator<Item = Slot> {
         self.order.range(passed.saturating_add(1)..).map(|(_, &slot)| slot)
     }
@@ -101,7 +101,7 @@ impl RetiredIncarnations {
         }
     }
 
-    /// Removes the entries that the timestamp's count of retired incarnations already covers.
+    /// Prunes `timestamp`: removes the entries that its `Slot::RETIRED` count already covers.
     pub(super) fn shorten(&self, timestamp: &mut Timestamp) {
         let passed = timestamp.get(Slot::RETIRED);
         self.remove(timestamp, |ended, count| ended.nth <= passed && count <= ended.last);
@@ -166,7 +166,7 @@ mod tests {
         (1..=3).map(|nth| RetiredIncarnation { slot: slot(nth), last: 2, nth }).collect()
     }
 
-    /// Generates timestamps without lost updates.
+    /// Generates timestamps that cover no permanently lost updates.
     fn timestamps() -> impl Strategy<Value = Timestamp> {
         let parts = prop::collection::vec((1..5_u64, 0..=2_u64), 0..6);
         (parts, 0..=3_u64).prop_map(|(parts, passed)| {

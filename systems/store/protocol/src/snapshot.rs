@@ -13,7 +13,7 @@ pub enum Place {
     /// The header. Requesting it makes the sender take the snapshot.
     #[default]
     Head,
-    /// The application's parts after this key. `None` starts at the first part.
+    /// The key-value pairs of the application's state that follow this key. `None` starts at the first key.
     Parts(Option<Vec<u8>>),
     /// The call table's rows after this session. `None` starts at the first row.
     Calls(Option<SessionId>),
@@ -43,7 +43,7 @@ pub struct SnapshotChunk<A: Application> {
 pub enum Content<A: Application> {
     /// The snapshot's header.
     Head(Box<Head>),
-    /// Parts of the application's state, by key.
+    /// Key-value pairs of the application's state.
     Parts(Vec<(Vec<u8>, Vec<u8>)>),
     /// Rows of the call table, encoded.
     Calls(Vec<(SessionId, Vec<u8>)>),
@@ -60,7 +60,7 @@ pub struct Head {
     pub executed: Timestamp,
     /// The sender's replica timestamp.
     pub held: Timestamp,
-    /// Low watermark: no update before this time will be executed, so such updates may have been compacted.
+    /// Low watermark: no update older than this time will be executed in future, so older state may be compacted.
     #[doc(alias = "low_watermark")]
     pub floor: u64,
     /// The greatest HLC time that the sender has seen.

@@ -23,7 +23,7 @@ pub const MAX_TOKEN_BYTES: usize = 8 << 10;
 pub struct Token {
     /// The updates that the session may have seen.
     pub label: Timestamp,
-    /// Upper bound on the HLC times of those updates, in nanoseconds.
+    /// Upper bound on the HLC times of the updates in `label`, in nanoseconds.
     pub time: u64,
 }
 

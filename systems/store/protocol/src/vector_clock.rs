@@ -32,8 +32,8 @@ impl Slot {
     pub const FORCED: Self = Self { replica: PeerId(0), incarnation: 0 };
 
     /// The vector-clock entry that counts retired incarnations, in the order that the consensus group agreed on. A
-    /// count of n stands for all updates of the first n incarnations to retire. When an operation proceeds without a
-    /// dependency that was lost, this entry passes that fact on to the operation's dependents.
+    /// count of n stands for all updates of the first n incarnations to retire. When an operation skips a permanently
+    /// lost dependency, this entry records the skip for the operations that depend on it.
     pub const RETIRED: Self = Self { replica: PeerId(0), incarnation: 1 };
 }
 

@@ -54,7 +54,7 @@ struct Cluster {
     /// Pending timers, by deadline and then in the order in which they were set.
     timers: BTreeMap<(Instant, u64), (usize, Timer)>,
     set: u64,
-    /// The answers, with their labels.
+    /// The replies, with their labels.
     answers: Vec<(Reply<KeyValue>, Timestamp)>,
     primary: Option<PeerId>,
 }
@@ -166,7 +166,7 @@ impl Cluster {
         own.map(|((_, key), value)| (key.len() + value.len()) as u64).sum()
     }
 
-    /// Asserts that at quiescence only the written values remain in memory, and little more on disk.
+    /// Asserts that an idle replica keeps only the written values in memory, and little more than those on disk.
     fn assert_quiescent(&self) {
         let digest = self.inner(0).value().digest();
         for index in 0..3 {
@@ -185,7 +185,7 @@ impl Cluster {
 /// Three groups of sessions that move between replicas, and one session that makes forced updates.
 struct Callers {
     round: u64,
-    /// Each group's session label. The last is that of the session that makes forced updates.
+    /// The label of each of the three session groups, then that of the session that makes forced updates.
     seen: [Timestamp; 4],
     /// Numbers of calls made and answered.
     made: u64,
@@ -193,7 +193,7 @@ struct Callers {
 }
 
 impl Callers {
-    /// Returns a session id that includes the group's number, so that answers can be matched to the group.
+    /// Returns a session id that includes the group's number, so that replies can be matched to the group.
     fn session(group: usize, generation: u64, number: u64) -> SessionId {
         SessionId(u128::from(generation << 16 | number << 2 | group as u64) << 64)
     }
@@ -204,7 +204,7 @@ impl Callers {
         Some(CallId { session, number: round % GENERATION + 1 })
     }
 
-    /// Returns a group's calls for this round, which also acknowledge the previous round's answers.
+    /// Returns a group's calls for this round, which also acknowledge the previous round's replies.
     fn calls(&mut self, now: Instant, group: usize, order: Order, count: u64) -> Calls<KeyValue> {
         let call = |number: u64| {
             let id = self.id(group, number, 0).unwrap();
@@ -219,7 +219,7 @@ impl Callers {
         Calls { labels: vec![self.seen[group].clone()], calls, finished, knows: 0 }
     }
 
-    /// Merges the answers' labels into their groups.
+    /// Merges each reply's label into the label of its session group.
     fn record_answers(&mut self, answers: Vec<(Reply<KeyValue>, Timestamp)>) {
         for (reply, label) in answers {
             assert!(reply.result.is_ok(), "{reply:?}");

@@ -50,7 +50,7 @@ pub(crate) struct BackupHeader {
     pub settings: Settings,
     /// See [`Replica::latest_time`].
     pub time: u64,
-    /// The format of the parts; absent in format 1.
+    /// The on-disk format version of the application's state. Version 1 backups lack this field.
     #[serde(default)]
     pub disk_format: u32,
 }

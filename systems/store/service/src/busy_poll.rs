@@ -59,7 +59,7 @@ mod tests {
 
     use super::*;
 
-    /// Calls `until` `chances` times, and returns the indices of the calls that polled.
+    /// Calls `BusyPoll::until` repeatedly (`chances` times), and returns the indices of the calls that polled.
     async fn polls(busy_poll: &mut BusyPoll, chances: u32, finds_work: bool) -> Vec<u32> {
         let mut taken = Vec::new();
         for chance in 0..chances {

@@ -21,14 +21,14 @@ const MAX_BYTES: u64 = 1 << 20;
 /// Maximum number of nodes in each role: replica, front end or spare.
 pub const MAX_PLACES: usize = 64;
 
-/// Upper limit for [`Settings::busy_poll_us`]. Wake-up latency is negligible compared with a longer idle period.
+/// Upper limit for [`Settings::busy_poll_us`]. For longer idle periods, the wake-up latency saved is negligible.
 pub const MAX_BUSY_POLL_US: u64 = 1_000;
 
 /// Number of new updates that triggers gossip ahead of the next round. It is large enough to amortize the cost of a
 /// message, and small enough that executing the updates does not delay the receiver's calls for long.
 const GOSSIP_AFTER: usize = 512;
 
-/// Bytes of updates between checkpoints. This matches Redis's default, and a restart replays them in a second.
+/// Bytes of updates between checkpoints. This matches Redis's default, and takes about a second to replay on restart.
 const CHECKPOINT_AFTER: u64 = 64 << 20;
 
 /// The replicas' on-disk format. Version 2 adds transactions and deadlines, and reads version 1 without migration.
@@ -79,7 +79,7 @@ pub struct Place {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Settings {
-    /// Acknowledgement level: `memory`, `fsync`, or a number of further replicas.
+    /// Acknowledgement level: `memory`, `fsync`, or the number of additional replicas that must store an update.
     pub ack: Ack,
     /// Interval between gossip rounds, in milliseconds.
     pub gossip_ms: u64,
@@ -172,7 +172,7 @@ impl Cluster {
 
     /// Parses and validates the text of a cluster file.
     fn parse(text: &str) -> Result<Self, String> {
-        // A newer format may have fields that this one lacks, so its version is read first.
+        // Check the version first, because a newer format may have unknown fields that would fail to parse.
         let found = serde_json::from_str::<serde_json::Value>(text).ok().and_then(|it| it["disk_format"].as_u64());
         if let Some(found) = found.filter(|&found| found > DISK_FORMAT.into()) {
             return Err(format!(

@@ -36,7 +36,7 @@ pub(crate) struct CallOptions {
     /// A token from another front end, if any.
     pub seen: Option<Box<Token>>,
     pub order: Order,
-    /// Whether an update's answer must include its result.
+    /// Whether the reply to an update must include its result.
     pub wait: bool,
     pub timeout: Duration,
 }
@@ -48,7 +48,7 @@ pub(crate) struct Answer<A: Application> {
 }
 
 impl<A: Application> Answer<A> {
-    /// Moves the token and the result out of a front end's answer.
+    /// Moves the session token and the result out of `answered`.
     pub fn take(answered: &mut Answered<A>) -> Self {
         let result = std::mem::replace(&mut answered.result, Ok(None));
         Self { token: std::mem::take(&mut answered.token), result }
@@ -62,17 +62,17 @@ pub(crate) struct AdminReply {
     pub status: Status,
 }
 
-/// The recipient of an answer.
+/// The recipient of a call's result.
 pub(crate) enum Waiter<A: Application> {
     /// A connection, which may have closed, and the call's sequence number on it. Replies are sent in call order.
     Connection(Weak<dyn Connection<A>>, u64),
-    /// A task that waits for this one answer.
+    /// A task that waits for the result of a single call.
     Once(oneshot::Sender<Answer<A>>),
 }
 
 /// A client connection with calls in flight.
 pub(crate) trait Connection<A: Application> {
-    /// Stores the answer to call `number`. Returns true if a reply is ready; the caller must then call `write`.
+    /// Stores the result of call `number`. Returns true if a reply is ready; the caller must then call `write`.
     fn answered(&self, number: u64, answer: &mut Answered<A>) -> bool;
 
     /// Writes the replies that are ready.
@@ -90,11 +90,11 @@ pub(crate) struct PendingCalls<A: Application> {
     /// Administrative requests in flight, by ticket.
     admin_requests: RefCell<BTreeMap<u64, oneshot::Sender<AdminReply>>>,
     next_ticket: Cell<u64>,
-    /// Notified when a call or a close is queued.
+    /// Notified when a call is queued or a session is to be closed.
     queued: Notify,
     /// Whether calls are delayed to form larger batches.
     batches: bool,
-    /// Whether the last batch is still waiting for its first answer.
+    /// Whether no call of the last batch has completed yet.
     is_waiting: Cell<bool>,
     /// Notified when a call of the last batch is answered.
     answered: Notify,
@@ -242,7 +242,7 @@ impl<A: Application> PendingCalls<A> {
         };
         self.is_waiting.set(false);
         self.answered.notify_one();
-        // Write at the end, so that the replies to one client go out together.
+        // Defer the socket writes to the end, so that the replies to one client are sent together.
         let mut connections = Vec::new();
         for answered in &mut answers {
             let place = usize::try_from(answered.ticket).ok();

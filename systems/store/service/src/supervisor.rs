@@ -105,7 +105,7 @@ impl Supervisor {
         let spec = Arc::new(spec);
         let mut started = Vec::new();
         for nodes in cluster.processes(spec.apart) {
-            // Start all processes at once, but let none discard a damaged database until one is known to be intact.
+            // Start all processes at once, but forbid discarding a damaged database until an intact one is found.
             let child = spawn(&spec, cluster, &nodes, OnDamage::Refuse)?;
             started.push((nodes, child));
         }
@@ -334,7 +334,7 @@ mod tests {
     use super::*;
     use crate::cluster::{DISK_FORMAT, Settings};
 
-    /// Writes a script that reports ready and exits on its first run, and hangs on later runs.
+    /// Writes a script that prints a readiness line and exits on its first run, and hangs on later runs.
     fn program(folder: &std::path::Path) -> PathBuf {
         let ready = r#"{"role": "replica", "number": 1, "pid": 1, "address": "127.0.0.1:9"}"#;
         let text = format!(

@@ -197,7 +197,7 @@ fn emptied_or_unmounted_folder_does_not_propagate_deletions() {
     let all = setup.contents("a");
     fs::remove_dir_all(setup.at("a/files")).unwrap();
     assert_eq!(setup.once("a", &[]).expect(1).expect_stderr(&["--confirm-deletions"]).json()["held_deletions"], 12);
-    // The mass deletion stays blocked even when the missing files are no longer the majority.
+    // The mass deletion stays blocked even after new files make the missing ones a minority.
     (0..30).for_each(|number| setup.write(format!("a/more/{number}"), "more"));
     (0..2).for_each(|_| drop(setup.once("a", &[]).expect(1)));
     setup.sync("b");

@@ -4,7 +4,7 @@ import { pointAt } from "../../model/circle";
 
 /** Maximum space per disc, as a fraction of the circle's radius. */
 const SPACE_MAX = 0.135;
-/** Maximum number of concentric rows for evenly spread peers. Discs shrink to fit. */
+/** Number of concentric rows that evenly spread peers may fill. Discs shrink to fit in them. */
 const ROWS = 3;
 
 /** Returns the width available to each of `count` discs, relative to the circle's radius. */
@@ -12,7 +12,7 @@ export function spaceFor(count: number): number {
   return Math.min(SPACE_MAX, (ROWS * 2 * Math.PI) / Math.max(1, count));
 }
 
-/** Returns positions (x, y, x, y, ...) for peers at the given angles, measured in turns. */
+/** Returns positions (x, y, x, y, ...) for peers at the given angles, where 1 is a full turn. */
 export function beeswarm(turns: readonly number[]): Float32Array {
   const space = spaceFor(turns.length);
   const order = turns.map((_, i) => i).sort((a, b) => (turns[a] ?? 0) - (turns[b] ?? 0));

@@ -36,7 +36,7 @@ function distance(points: Float32Array, a: number, b: number): number {
   );
 }
 
-/** Number of separation passes. This is enough because few points overlap initially. */
+/** Number of passes in `separate`. This is enough because few points overlap initially. */
 const PASSES = 60;
 
 /** Pushes apart points that are closer than `least`. */

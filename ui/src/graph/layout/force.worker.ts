@@ -19,7 +19,7 @@ const REPORT_MS = 70;
 const PAUSE_MS = 10;
 const PAUSE_LARGE_MS = 60;
 const LARGE = 2000;
-/** Number of iterations for a new layout, and after a change of links or a drag. */
+/** Iteration counts: for a new layout, and (`STEPS_MORE`) after a link change or a drag. */
 const STEPS_FRESH = 500;
 const STEPS_MORE = 120;
 

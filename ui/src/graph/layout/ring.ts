@@ -55,7 +55,7 @@ export function grid(count: number): Float32Array {
 /** Number of points sampled to estimate the nearest-neighbor distance. */
 const SAMPLES = 96;
 
-/** Spacing, as a quantile of neighbor distances. Lower in small graphs, so fewer discs touch. */
+/** Quantile of nearest-neighbor distances used as disc spacing. Small graphs use a lower one. */
 const CROWDED = 0.8;
 const CROWDED_FEW = 0.6;
 const FEW = 120;

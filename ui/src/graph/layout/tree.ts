@@ -98,7 +98,7 @@ export function radial(branches: readonly Branch[], peers: ArrayLike<number>): F
   return out;
 }
 
-/** Staggers the peers on crowded rings. Returns each peer's inward offset, in ring gaps. */
+/** Staggers crowded rings. Returns each peer's inward offset as a fraction of the ring gap. */
 function staggered(
   nodes: Map<number, Node>,
   angles: Map<number, number>,

@@ -14,9 +14,9 @@ import type { Scene } from "./scene";
 
 /** The force layout is updated when the number of links has grown by this factor. */
 const RESTART_GROWTH = 1.1;
-/** Scales up the discs on a key ring so that they nearly touch. */
+/** Factor by which the discs on a key ring are enlarged, so that they nearly touch. */
 const DENSE = 1.45;
-/** Cap on the minimum distance between collapsed groups, relative to the circle's radius. */
+/** Largest distance enforced between collapsed groups, as a fraction of the layout's radius. */
 const GROUPS_APART = 0.5;
 
 export class Arrangement {
@@ -162,7 +162,7 @@ export class Arrangement {
   }
 }
 
-/** Returns a peer's angle in turns, or 0 (the top) if it has reported no position. */
+/** Returns a peer's angle as a fraction of a turn, or 0 (the top) if it reported no position. */
 function turnAt(positions: ReadonlyMap<number, [number, number]>, peer: number): number {
   const at = positions.get(peer);
   return at ? turnOf(at) : 0;

@@ -6,7 +6,7 @@ import { CELL_SHARE } from "../radius";
 import { pack, type Raster } from "./raster";
 import type { Scene } from "./scene";
 
-/** Minimum cell size for drawing a border. */
+/** Minimum cell size at which a border is drawn. */
 const RIM_PX = 8;
 
 /** Returns the side length of a cell in pixels. */

@@ -20,7 +20,7 @@ export class Density {
     private readonly height: number,
   ) {}
 
-  /** Adds a link whose weight fades toward its end. Coordinates are in device pixels. */
+  /** Adds a link, with a weight that decreases toward the receiver. Takes device pixels. */
   add(x0: number, y0: number, x1: number, y1: number, weight: number, color: Rgb): void {
     const { sums } = this.layer(color);
     const steps = Math.max(1, Math.round(Math.max(Math.abs(x1 - x0), Math.abs(y1 - y0))));

@@ -13,11 +13,11 @@ const STEPS = 48;
 const TICK_RADIUS = 11;
 /** Minimum radius for the progress ring. Smaller discs show progress by colour alone. */
 const GAUGE_RADIUS = 5;
-/** Contrast of the unfilled progress ring (0 to 1), enough to show on partition backgrounds. */
+/** Contrast (0 to 1) of a progress ring's unfilled part. It must show on partition tints. */
 const TRACK = 0.4;
 const SIZES_MAX = 24;
 
-/** A cached disc, as a bitmap for the canvas and as pixels for the raster. */
+/** A cached disc image: a bitmap for canvas drawing, and a sprite for the software rasterizer. */
 interface CachedDisc {
   bitmap: ImageBitmap;
   sprite: Sprite;

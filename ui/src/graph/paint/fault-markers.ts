@@ -26,7 +26,7 @@ export interface LinkFaults {
   report: Omit<NetworkReport, "everywhere">;
 }
 
-/** Finds the faulty links among `count` discs. A link between groups is cut only if all its edges are. */
+/** Finds faulty links among `count` discs. A merged link is cut only if all its parts are. */
 export function linkFaultsOf(
   links: readonly Link[],
   count: number,
@@ -113,7 +113,7 @@ function cut(
 ): void {
   const bar = (at: number, half: number) => {
     g.beginPath();
-    // Slanted, like the break symbol on a map.
+    // Slant the bar, like the break symbol on a map.
     g.moveTo(x + ux * (at - 1) - uy * half, y + uy * (at - 1) + ux * half);
     g.lineTo(x + ux * (at + 1) + uy * half, y + uy * (at + 1) - ux * half);
     g.stroke();

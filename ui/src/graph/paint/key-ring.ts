@@ -8,14 +8,14 @@ import type { Style } from "../worker-messages";
 import type { Scene } from "./scene";
 import type { Context2D } from "./strokes";
 
-/** The relation in which a peer lists the replicas of its owned range. */
+/** Name of the neighbor relation that lists the peers that replicate a peer's key range. */
 export const REPLICA_RELATION = "copy";
-/** Line width of an owned range. */
+/** Line width of the arc that marks a peer's key range. */
 const BAND_PX = 7;
 /** Maximum disc count for drawing stems (lines from discs to the ring). More discs would cover the stems. */
 const STEMS_MAX = 300;
 const BAR_PX = 38;
-/** Gap between the outermost discs and the bars. */
+/** Gap between the outermost discs and the gauge bars. */
 const GAP_PX = 5;
 
 export interface Ring {
@@ -73,7 +73,7 @@ function arc(g: Context2D, { camera, size }: Ring, [from, to]: Range): void {
   g.stroke();
 }
 
-/** Draws a faint sector to the centre, which makes a narrow range easy to find. */
+/** Shades the sector from a key range to the ring's centre, so a narrow range is easy to find. */
 function slice(g: Context2D, { camera, size, style }: Ring, [from, to]: Range): void {
   const [x, y] = toScreen(camera, size, 0, 0);
   const end = to > from ? to : to + 1;

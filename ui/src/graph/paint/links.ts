@@ -16,12 +16,12 @@ const STEPS = 512;
 export interface Link {
   from: number;
   to: number;
-  /** The underlying edges. There can be several if one end is a group. */
+  /** The peer-to-peer edges merged into this link. There can be several if an end is a group. */
   edges: Edge[];
-  /** Messages and bytes of the visible kinds. */
+  /** Message count and byte count, excluding hidden message kinds. */
   count: number;
   bytes: number;
-  /** The most frequent kind. */
+  /** The link's most frequent message kind. */
   kind: number;
   /** Run time of the last delivered message, in seconds. */
   last: number;
@@ -126,7 +126,7 @@ export function opacity(age_s: number): number {
   return OPACITY_MIN + (OPACITY_MAX - OPACITY_MIN) * 2 ** -Math.max(0, age_s);
 }
 
-/** Converts bytes to an equivalent message count when link width is based on bytes. */
+/** Number of bytes that count as one message when link width is based on bytes. */
 const BYTES_PER_MESSAGE = 128;
 
 /** Returns the width at the sender's end in pixels, logarithmic in the message or byte count. */

@@ -17,7 +17,7 @@ const PER_ROW_MAX = 2;
 const FLIGHT_MS = 420;
 /** Start times are spread over this interval, so that particles do not move in lockstep. */
 const STAGGER_MS = 110;
-/** Tail length, as a fraction of the link. */
+/** Length of a particle's tail, as a fraction of its link's length. */
 const TAIL = 0.09;
 /** Maximum number of cached particle sprites, over all colours and sizes. */
 const HEADS_MAX = 64;
@@ -66,7 +66,7 @@ export class Particles {
     this.flying = [];
   }
 
-  /** Starts particles for the messages of a frame. */
+  /** Starts a particle animation for the messages in a frame from the lab. */
   launch(
     rows: readonly EdgeRow[],
     now: number,
@@ -106,7 +106,7 @@ export class Particles {
   private adaptLimit(now: number): void {
     const since = now - this.drawnAt;
     this.drawnAt = now;
-    // A long interval means that the animation was idle, not slow.
+    // A long gap between frames means that the animation was idle, not that rendering is slow.
     if (since > 400) return;
     const factor = since > SLOW_MS ? 0.85 : since < FAST_MS ? 1.03 : 1;
     this.max = Math.min(PARTICLES_MAX, Math.max(PARTICLES_MIN, this.max * factor));

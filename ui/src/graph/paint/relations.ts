@@ -14,7 +14,7 @@ const LINES_MAX = 700;
 const SPARSE = 60;
 const STRONG = 0.75;
 const FAINT = 0.08;
-/** Opacity factor for the lines to every neighbor but the first. */
+/** Opacity factor for the lines to all but a peer's first neighbor in each relation. */
 const FURTHER = 0.4;
 /** Opacity factor for the other peers' lines while one peer is highlighted. */
 const ASIDE = 0.25;

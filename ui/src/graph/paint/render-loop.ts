@@ -26,13 +26,13 @@ const DRAW_EVERY_MS = 50;
 const DRAW_SHARE = 3;
 /** Minimum interval between recomputations of the groups. */
 const REGROUP_EVERY_MS = 400;
-/** After a seek, rendering pauses until all peers have been resent, for at most this long. */
+/** Maximum time that rendering pauses after a seek while the lab resends all peers. */
 const HOLD_MS = 200;
-/** Maximum time without a frame during repeated seeks. */
+/** Maximum time that the graph may stay frozen during repeated seeks. */
 const FREEZE_MS_MAX = 400;
 /** After this idle time, a complete frame with all links is rendered. */
 const IDLE_MS = 200;
-/** Maximum time spent rendering that complete frame before yielding to other work. */
+/** Length of each time slice when rendering all links while idle. */
 const STEP_MS = 10;
 /** Number of links drawn between checks of the clock. */
 const BATCH = 250;
@@ -152,7 +152,7 @@ export class RenderLoop {
         this.refresh();
         this.requestFrame(false);
       }, wait + 1);
-    // Community membership is incomplete while a seek is loading.
+    // Skip this while a seek is loading, because community membership is then incomplete.
     if (this.before === null) this.syncUnits();
     if (this.hasMoved && this.style.layout === "own")
       this.placed(this.arrangement.place(this.scene, "own"));

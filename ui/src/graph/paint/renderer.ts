@@ -73,7 +73,7 @@ function alphaOf(scene: Scene, lit: ReadonlySet<number> | null, index: number): 
 /** Owns the canvas and raster buffers of one graph. */
 export class Renderer {
   readonly particles = new Particles();
-  /** Statistics of the last frame: the relation line counts and the value of the longest bar. */
+  /** Statistics of the last frame: neighbor links drawn, and the largest gauge bar's value. */
   related: RelationReport = { drawn: 0, known: 0 };
   longest = 0;
   private readonly canvas = new OffscreenCanvas(1, 1);

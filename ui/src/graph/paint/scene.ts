@@ -17,7 +17,7 @@ import {
 
 export interface Appearance {
   status: number;
-  /** Progress toward the targets, from 0 to 1, or -1 if there are none. */
+  /** Progress toward the peer's or group's targets, from 0 to 1, or -1 if it has none. */
   progress: number;
   done: boolean;
 }
@@ -79,7 +79,7 @@ export class Scene {
     return this.units.length;
   }
 
-  /** Returns the disc at which a peer's links end, or -1 if the peer is not in this graph. */
+  /** Returns the index of a peer's disc or its group's disc, or -1 if it is not in this graph. */
   indexOf(peer: number): number {
     if (this.model.aggregated) return this.model.groups.of(peer);
     return this.indexByPeer[peer] ?? -1;
@@ -203,7 +203,7 @@ function groupAppearance(group: Group | undefined): Appearance {
   };
 }
 
-/** Returns the groups and peers to draw. Expanded groups and groups of one become peers. */
+/** Returns the groups and peers to draw. Expanded and single-peer groups are drawn as peers. */
 export function unitsOf(
   model: RunModel,
   community: number | null,

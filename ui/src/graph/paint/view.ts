@@ -17,7 +17,7 @@ import type { StrokeContext } from "./stroke-style";
 const NAMES_MAX = 60;
 /** Disc spacing at which captions appear when the user zooms in. */
 const CAPTION_SPACING_PX = 64;
-/** Maximum neighbor count for drawing highlight rings. With more rings, none would stand out. */
+/** Maximum number of neighbors that get a highlight ring. With more, none would stand out. */
 const RINGS_MAX = 400;
 /** Opacity factor for links in the tree layout, where the tree edges matter most. */
 const TREE_DIM = 0.25;
@@ -95,7 +95,7 @@ export function viewOf(parts: Parts): View {
   const hasRelations = scene.model.relations.links > 0;
   const context: StrokeContext = {
     ...{ scene, camera, size, now, palette: style.palette, by: style.by },
-    // If peers report neighbor relations, those are highlighted instead of a peer's links.
+    // If peers report neighbor relations, highlight those instead of a peer's traffic links.
     ...{ focus: hasRelations ? -1 : chosen.hover, chosen: chosen.chosen, dim: dimOf(scene, tree) },
     radius: scene.model.aggregated ? 0 : radiusFor(gap * camera.scale),
     selected: style.selected === null || hasRelations ? -1 : scene.indexOf(style.selected),
@@ -125,7 +125,7 @@ function dimOf(scene: Scene, tree: boolean): number {
   return tree ? TREE_DIM : 1;
 }
 
-/** Returns the discs that stay bright during a hover, or null if nothing is dimmed. */
+/** Returns the discs that are not dimmed while one is hovered, or null if nothing is dimmed. */
 function lit({ scene, style, chosen, path }: Parts): Set<number> | null {
   const onCell = scene.model.aggregated && (scene.units[chosen.hover] ?? 0) < 0;
   if (chosen.hover < 0 || onCell) return null;
@@ -159,7 +159,7 @@ function neighborhoodOf(
   return out;
 }
 
-/** Returns highlight rings for the selected peer's neighbors, the lasso and the path. */
+/** Returns highlight rings for the selected peer's neighbors, lassoed peers and path peers. */
 function rings({ scene, style, chosen, path }: Parts): [number, string][] {
   const { accent, quiet } = style.palette;
   const out = new Map<number, string>();

@@ -6,12 +6,12 @@ import { type Line, lineOf } from "../hit-test";
 import type { Arrow, Scene } from "../scene";
 import { arrowColor, type DrawOptions, faded } from "./options";
 
-/** With more visible arrows than this, heads are omitted. */
+/** Number of visible arrows above which arrowheads are omitted. */
 const HEADS_MAX = 900;
 const HEAD_PX = 5;
 const CROSS_PX = 3;
 
-/** A message's relation to the selected event or link, or `none` if nothing is selected. */
+/** How a message relates to the selected event or link, or `none` if nothing is selected. */
 export type Side = "none" | "past" | "future" | "link" | "beside";
 
 /** Classifies a message as in the event's causal past or future, on the selected link, or unrelated. */

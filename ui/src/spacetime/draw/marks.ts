@@ -11,7 +11,7 @@ import { check, diamond, dot, hexagon, ring, strokes, triangle } from "./shapes"
 const APART_PX = 2.5;
 /** Minimum row height at which a state's label is drawn above the line. */
 const FLAG_ROW_PX = 34;
-/** Minimum space for a state's name. */
+/** Minimum width needed to draw a state's name. */
 const NAME_PX_MIN = 26;
 
 type Shape =
@@ -46,7 +46,7 @@ export function shapeOf(mark: Pick<Mark, "event">): Shape | null {
     case "indicated":
       return "report";
     case "note":
-      // Positions and ranges are only shown in the graph.
+      // Notes about ring positions and key ranges are shown only in the graph view.
       return name === "position" || name === "ranges" ? null : "note";
     case "fault":
       return "note";
@@ -185,7 +185,7 @@ function drawShape(
   }
 }
 
-/** Draws the event of entering a state as a flag, with the state's name if it fits. */
+/** Draws a state-entry event as a flag, with the state's name if it fits. */
 function state(
   g: CanvasRenderingContext2D,
   mark: Mark,

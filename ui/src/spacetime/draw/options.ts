@@ -34,7 +34,7 @@ export interface DrawOptions {
   kindOf: (name: string) => number;
   /** Returns the palette index of a message kind. */
   slotOf?: (kind: number) => number | undefined;
-  /** The rows that the user has chosen explicitly. */
+  /** The peers whose rows the user has chosen explicitly. */
   pinned: ReadonlySet<number>;
   /** The ends of the selected link. */
   link: readonly [number, number] | null;

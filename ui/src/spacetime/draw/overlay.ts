@@ -145,7 +145,7 @@ function drawHover(
     g.fill();
     return;
   }
-  // Mark the time that a click would seek to, or the time of a flag.
+  // Draw a vertical line at the hovered flag, or else at the time that a click would seek to.
   const t = hover.at === "flag" ? hover.event.t : hover.t;
   const x = Math.round(xOf(frame, t));
   g.fillStyle = faded(options.theme.accent, 0.4);

@@ -6,7 +6,7 @@ import { post, request } from "../../api/client";
 export type Subscription = "trace" | "spy" | "both";
 
 export interface JoinRequest {
-  /** A broker URL, or the join address that a program prints. */
+  /** A broker URL, or the join address that a statechart program prints. */
   place: string;
   hears: Subscription;
   key: string;

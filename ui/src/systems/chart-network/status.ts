@@ -9,7 +9,7 @@ export function isNetwork({ mode, experiment }: { mode: string; experiment: stri
   return mode === "reporter" && experiment === "snoop";
 }
 
-/** Returns the communities that get their own graph. A statechart network uses only one. */
+/** Returns the communities that get their own graph. A statechart network has a single graph. */
 export function graphedCommunities({
   run,
   communities,
@@ -17,7 +17,7 @@ export function graphedCommunities({
   return isNetwork(run) ? [] : communities;
 }
 
-/** Returns the network's current problem, if any. Rejections count only until a peer joins. */
+/** Returns the network's current problem, if any. Ignores rejected messages once a peer joins. */
 export function networkProblem(model: RunModel): string | null {
   if (!isNetwork(model.run)) return null;
   const last = (...names: string[]) =>

@@ -3,7 +3,7 @@
 import { exact } from "../../text/format";
 import type { Cell } from "./model";
 
-/** Maximum number of updates drawn as separate segments. More would resemble hatching. */
+/** Maximum number of updates drawn as separate segments. More would look like hatching. */
 const SEGMENTS_MAX = 12;
 
 interface Props {

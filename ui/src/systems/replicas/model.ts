@@ -24,7 +24,7 @@ export interface Cell {
 /** The progress of one replica. */
 export interface Row {
   peer: number;
-  /** One cell per stream, in the same order. */
+  /** The replica's progress in each update stream, in the order of `Replicas.streams`. */
   cells: Cell[];
   /** Sizes of the update log and the call table, or null if not reported. */
   log: number | null;
@@ -80,11 +80,11 @@ export function replicasOf(gauges: Gauges): Replicas {
   return { streams, rows: peers.map(([peer]) => rowOf(peer, gauges.of(peer), streams)) };
 }
 
-/** A retired stream's count is reset to zero, though a replica that is down may be stale. */
+/** Whether a replica reports a stream as retired (count 0). A replica that is down may not. */
 const isRetired = (values: ReadonlyMap<string, number>, slot: string) =>
   values.get(HELD + slot) === 0;
 
-/** Spares and removed replicas report `member` as 0. */
+/** Whether a replica is a member. Spares and removed replicas report `member` as 0. */
 const isMember = (values: ReadonlyMap<string, number>) => values.get("member") !== 0;
 
 function slotOf(name: string): string | null {

@@ -59,7 +59,7 @@ export function newestFirst(lines: readonly LogLine[]): LogLine[] {
   return [...lines].sort((a, b) => b.t - a.t || rank(b) - rank(a) || b.peer - a.peer);
 }
 
-/** Wrapper variants that are stripped from the applications' responses. */
+/** Matches the enum wrappers, such as `Ok(...)`, that are stripped from a response's text. */
 const WRAPPED = /^(?:Ok|Some|Kv|Ratings)\((.*)\)$/;
 
 /** Extracts the result from a response, omitting its request id and session token. */

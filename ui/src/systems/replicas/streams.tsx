@@ -30,7 +30,7 @@ export function StreamHeaders({ streams }: { streams: readonly UpdateStream[] })
   ));
 }
 
-/** Returns the text to show instead of bars, or null if there are bars. */
+/** Returns the text to show instead of a replica's progress bars, or null to show the bars. */
 function insteadOfBars(
   { member, silent, cells }: Row,
   streams: readonly UpdateStream[],

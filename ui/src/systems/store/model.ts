@@ -3,7 +3,7 @@
 import { type Cell, compareStreams, type Row, type UpdateStream } from "../replicas/model";
 import type { Availability, ReplicaStatus, StreamStatus } from "./api";
 
-/** Length of the rate history. */
+/** How much rate history is kept. */
 export const WINDOW_MS = 180_000;
 /** Minimum time range drawn, so that the first few seconds do not fill the chart. */
 const SPAN_MIN_MS = 30_000;
@@ -11,7 +11,7 @@ const SPAN_MIN_MS = 30_000;
 const SAMPLES_MAX = 200;
 /** Polls closer together than this update the progress but not the rates. */
 const APART_MS = 500;
-/** Consecutive polls at a barrier before a replica shows as blocked. Most barriers are brief. */
+/** A replica shows as blocked after this many consecutive polls at a barrier. Most are brief. */
 const STOPS_SHOWN = 2;
 /** How long the restart notice stays on a replica's row. */
 const FRESH_MS = 60_000;
@@ -71,14 +71,14 @@ interface ReplicaHistory {
   status: ReplicaStatus | null;
   at: number | null;
   reached: boolean;
-  /** Whether the replica was a member when last known. */
+  /** Whether the replica was a member according to the last poll that reported it. */
   member: boolean;
   /** Number of consecutive polls at which the replica was blocked at a barrier. */
   stops: number;
   /** The previous status and its time, from which the next rates are computed. */
   counted: { status: ReplicaStatus; at: number } | null;
   restartedAt: number | null;
-  /** The updates per stream that the other replicas had when this replica came back. */
+  /** The catch-up target: the updates per stream that the store had when this replica returned. */
   goal: Map<string, number> | null;
   samples: RateSample[];
 }
@@ -98,7 +98,7 @@ export class StoreHistory {
     for (const status of replicas) this.remember(sentAt, status, most);
   }
 
-  /** Marks all replicas as unreachable. Rates restart afterwards, and returning replicas must catch up. */
+  /** Marks all replicas as unreachable, so that no rate is computed across the outage. */
   pause(): void {
     for (const history of this.histories.values())
       Object.assign(history, { reached: false, counted: null });

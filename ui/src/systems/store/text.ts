@@ -12,7 +12,7 @@ const LABELS: Partial<Record<StoreRow["state"], string>> = {
   stopped: "blocked",
 };
 
-/** Returns a replica's status label. "up" avoids repeating the "Online" switch beside it. */
+/** Returns a replica's status label. Online is "up", as the adjacent switch says "Online". */
 export function statusText({ state }: StoreRow): string {
   return state === "online" ? "up" : (LABELS[state] ?? state);
 }

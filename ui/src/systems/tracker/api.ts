@@ -11,7 +11,7 @@ export interface NodeStatus {
   silent_s: number;
   /** Number of times the node has registered. */
   incarnation: number;
-  /** The nodes that have reported it as failed. */
+  /** The nodes that have reported this node as failed. */
   reporters: string[];
 }
 
@@ -29,7 +29,7 @@ export interface MembershipEvent {
   ago_s: number;
   node: string;
   event: NodeEvent;
-  /** The node that reported the event, or null if the affected node did so itself. */
+  /** The node that reported the event, or null if the affected node reported it itself. */
   by: string | null;
 }
 

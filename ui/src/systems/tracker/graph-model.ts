@@ -6,7 +6,7 @@ import { RunModel } from "../../model/run";
 import { overlayLayout } from "./layout";
 import { type OverlayState, timeoutRemaining } from "./model";
 
-/** Cost up to which links are drawn at full width. Width then falls logarithmically. */
+/** Links up to this cost are drawn at full width. Above it, width falls logarithmically. */
 const WIDE_MS = 0.2;
 const WIDEST = 400;
 

@@ -44,7 +44,7 @@ export class OverlayHistory implements StatusHistory<OverlayStatus, OverlayState
 /** Number of heartbeat intervals in the suspicion timeout. */
 const HEARTBEATS_PER_TIMEOUT = 3;
 
-/** Returns the remaining fraction of a node's timeout. It stays at 1 until a heartbeat is overdue. */
+/** Returns the fraction left of a node's suspicion timeout. It is 1 until a heartbeat is late. */
 export function timeoutRemaining(
   { silent_s }: Pick<NodeStatus, "silent_s">,
   silence_s: number,

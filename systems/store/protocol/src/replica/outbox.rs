@@ -1,4 +1,4 @@
-//! Buffers the answers produced while handling one event, batched per front end.
+//! Buffers the replies produced while handling one event, batched per front end.
 
 use std::collections::BTreeMap;
 
@@ -8,13 +8,13 @@ use crate::{
     Application, CallId, Message, Refusal, Replicas, Replies, Reply, RetiredIncarnation, Slot, Store, Timestamp,
 };
 
-/// Approximate maximum size of the answers in one message.
+/// Approximate maximum size of the replies in one message.
 const REPLIES_BYTES: usize = 1 << 20;
 
-/// Maximum number of answers in one message.
+/// Maximum number of replies in one message.
 const MAX_REPLIES: usize = 4096;
 
-/// Maximum size of one answer, chosen so that it still fits into a partly filled message.
+/// Maximum size of one reply, chosen so that it still fits into a partly filled message.
 const MAX_ANSWER_BYTES: usize = 2 << 20;
 
 /// Maximum encoded size of a vector-clock entry.
@@ -23,11 +23,11 @@ const PART_BYTES: usize = 25;
 #[derive(Clone, Debug)]
 pub(super) struct Outbox<A: Application> {
     pending: BTreeMap<PeerId, PendingReplies<A>>,
-    /// Expected number of answers per message, for preallocation.
+    /// Expected number of replies per message, for preallocation.
     expected: usize,
 }
 
-/// The pending answers to one front end.
+/// The pending replies to one front end.
 #[derive(Clone, Debug)]
 struct PendingReplies<A: Application> {
     labels: Vec<Timestamp>,
@@ -37,23 +37,23 @@ struct PendingReplies<A: Application> {
     value: Option<u32>,
     /// Maps the index of each request label to the index of its shared reply label.
     shared: Vec<Option<u32>>,
-    /// The membership, if the front end's is outdated.
+    /// The current membership, to be sent if the front end's copy is outdated.
     replicas: Option<Replicas>,
     /// Retired incarnations that the front end can drop from its labels.
     ended: BTreeMap<Slot, RetiredIncarnation>,
 }
 
-/// The label of an answer.
+/// The label (vector clock) to attach to a reply.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Seen<'a> {
-    /// The value timestamp when the message is sent. It may have advanced since the answer was computed, which is
-    /// harmless: a label may over-approximate.
+    /// The replica's value timestamp at the time of sending. It may have advanced since the reply was computed, which
+    /// is harmless: a label may cover more updates than necessary.
     Value,
     Exactly(&'a Timestamp),
     /// One reply label for all updates in a batch that arrived with the same label. Their timestamps differ only in the
-    /// update number, so all their answers can carry the greatest one.
+    /// update number, so all their replies can carry the greatest one.
     Shared {
-        /// Index of the label that they arrived with.
+        /// Index of the request label that the updates arrived with.
         from: u32,
         /// The update's own timestamp.
         ts: &'a Timestamp,
@@ -76,7 +76,7 @@ impl<A: Application> Default for PendingReplies<A> {
 }
 
 impl<A: Application> Outbox<A> {
-    /// Prepares for an incoming message with `count` calls. Label indices are per message, so sharing is reset.
+    /// Prepares for an incoming message with `count` calls. Resets label sharing, as label indices are per message.
     pub(super) fn next_calls(&mut self, front: PeerId, count: usize) {
         self.expected = count.min(MAX_REPLIES);
         if let Some(draft) = self.pending.get_mut(&front) {
@@ -94,8 +94,8 @@ impl<A: Application> Outbox<A> {
         self.pending.entry(front).or_default().ended.insert(ended.slot, ended);
     }
 
-    /// Adds an answer and returns whether to flush the outbox. An oversized query result becomes a refusal. An
-    /// oversized update result is omitted instead, because the update has already taken effect.
+    /// Adds a reply and returns whether to flush the outbox. An oversized query result becomes a refusal. An oversized
+    /// update result is omitted instead, because the update has already taken effect.
     pub(super) fn answer(
         &mut self,
         front: PeerId,
@@ -138,7 +138,7 @@ impl<A: Application> PendingReplies<A> {
     fn label(&mut self, seen: Seen<'_>) -> u32 {
         let next = self.labels.len() as u32;
         match seen {
-            // A refusal has no label, but its index must still be valid.
+            // A refusal needs no label, but it must still carry a valid label index.
             Seen::Nothing | Seen::Value => {
                 if self.value.is_none() {
                     self.labels.push(Timestamp::new());

@@ -1,4 +1,4 @@
-//! Parked calls: queries that wait for their dependencies, with the calls behind them, and deferred answers to updates.
+//! Parked calls: queries blocked on their dependencies, the calls queued behind them, and deferred replies to updates.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -15,12 +15,12 @@ const MAX_WAITING: usize = 1 << 18;
 #[serde(bound = "")]
 pub(super) struct Parked<A: Application> {
     chains: BTreeMap<u64, Chain<A>>,
-    /// For each session, the key of its chain in `chains`. Only a session's newest chain is kept.
+    /// For each session, the key in `chains` of its queue of blocked calls. Only the newest queue is kept.
     sessions: BTreeMap<SessionId, u64>,
     next: u64,
-    /// Total number of calls in the chains.
+    /// Total number of parked calls, over all sessions.
     calls: usize,
-    /// Deferred answers, keyed by the stream and update number of the log record that they wait for.
+    /// Deferred replies, keyed by the stream and update number of the log record that they wait for.
     #[serde(rename = "owed")]
     deferred: BTreeMap<(Slot, u64), SmallVec<[DeferredAnswer; 1]>>,
 }
@@ -36,12 +36,12 @@ pub(super) struct Chain<A: Application> {
     pub(super) calls: VecDeque<(Timestamp, Call<A>)>,
 }
 
-/// An answer that is withheld until a log record is executed or stable.
+/// A reply that is withheld until a log record is executed or stable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct DeferredAnswer {
     pub(super) front: PeerId,
     pub(super) id: CallId,
-    /// Whether the answer must include the update's result.
+    /// Whether the reply must include the update's result.
     pub(super) wait: bool,
 }
 
@@ -61,7 +61,7 @@ impl<A: Application> Parked<A> {
         self.len() >= MAX_WAITING
     }
 
-    /// Parks a chain, replacing the session's earlier one, and returns its number.
+    /// Parks a session's blocked calls, replacing any that it parked earlier. Returns the key of the new `Chain`.
     pub(super) fn park(&mut self, chain: Chain<A>) -> u64 {
         self.next += 1;
         if let Some((_, call)) = chain.calls.front()
@@ -76,7 +76,7 @@ impl<A: Application> Parked<A> {
         self.next
     }
 
-    /// Appends a call to a parked chain.
+    /// Appends a call to the parked `Chain` with this key.
     pub(super) fn follow(&mut self, number: u64, label: Timestamp, call: Call<A>) {
         if let Some(chain) = self.chains.get_mut(&number) {
             chain.calls.push_back((label, call));
@@ -84,7 +84,7 @@ impl<A: Application> Parked<A> {
         }
     }
 
-    /// Removes and returns a chain, or `None` if a newer one has replaced it.
+    /// Removes and returns the `Chain` with this key, or `None` if its session has since parked a newer one.
     pub(super) fn take(&mut self, number: u64) -> Option<Chain<A>> {
         let chain = self.chains.remove(&number)?;
         self.calls -= chain.calls.len();
@@ -94,13 +94,13 @@ impl<A: Application> Parked<A> {
         Some(chain)
     }
 
-    /// Returns the keys of the chains whose first call was made before `time`, and whose front ends have timed out.
+    /// Returns the key of each `Chain` whose first call was made before `time`.
     pub(super) fn older_than(&self, time: u64) -> Vec<u64> {
         let old = |chain: &Chain<A>| chain.calls.front().is_none_or(|(_, call)| call.time < time);
         self.chains.iter().filter(|(_, chain)| old(chain)).map(|(&number, _)| number).collect()
     }
 
-    /// Defers an answer until the record at this position is executed or stable.
+    /// Defers a reply until the log record `at` (stream, update number) is executed or stable.
     pub(super) fn defer_answer(&mut self, at: (Slot, u64), deferred: DeferredAnswer) {
         let waiting = self.deferred.entry(at).or_default();
         if !waiting.contains(&deferred) {
@@ -112,7 +112,7 @@ impl<A: Application> Parked<A> {
         self.deferred.clear();
     }
 
-    /// Removes and returns the answers that wait for this record and satisfy `which`.
+    /// Removes and returns the deferred replies that wait for the log record `at` and satisfy `which`.
     pub(super) fn due(
         &mut self,
         at: (Slot, u64),

@@ -48,7 +48,7 @@ impl<A: Application> Replica<A> {
                     mode = BootMode::Bootstrap(founders);
                 }
             }
-            // The only replica of a store has no peer to recover from. The injected bug skips recovery on any replica.
+            // A single-replica store has no peer to recover from. `ReusedIncarnation` skips recovery in any store.
             Ok(None)
                 if is_founder
                     || self.members.replicas.members == [cx.me]
@@ -89,7 +89,7 @@ impl<A: Application> Replica<A> {
         self.boot_consensus(cx, mode);
     }
 
-    /// Sets the undecodable records aside and recovers as after disk loss. Called once another replica reports updates.
+    /// Quarantines the undecodable records and recovers as after disk loss. Called once a peer is known to have data.
     pub(super) fn replace_unreadable_disk(&mut self, cx: &mut Context<'_, Store<A>>) {
         cx.warn("the undecodable records are set aside, and this replica recovers from the others");
         let founders = numbers(cx, self.seat, cx.config.replicas);
@@ -103,7 +103,7 @@ impl<A: Application> Replica<A> {
         self.announce(cx);
     }
 
-    /// Requests a snapshot if the local state includes updates that the members have agreed are lost.
+    /// Requests a snapshot if the local state includes updates that the members have declared permanently lost.
     pub(super) fn replace_tainted_state(&mut self, cx: &mut Context<'_, Store<A>>) {
         if self.is_tainted
             && !self.is_receiving()
@@ -173,7 +173,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Flushes buffered records. Members wait for every update reported to a barrier, so a crash must not lose one.
+    /// Flushes buffered records. Every member waits for the updates reported to a barrier, so they must be durable.
     pub(super) fn write_for_barrier(&mut self, cx: &mut Context<'_, Store<A>>) {
         if cx.config.ack == Ack::Memory {
             self.disk.write(cx);

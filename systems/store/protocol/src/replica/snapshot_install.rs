@@ -20,22 +20,22 @@ const RETRY_EVERY: Duration = Duration::from_millis(250);
 /// The number of unanswered requests after which another replica is asked.
 const MAX_UNANSWERED: u32 = 4;
 
-/// Number of attempts after which a replica stops looking for a better source, and accepts a snapshot that lacks
-/// records it has already truncated.
+/// Number of attempts after which a replica stops looking for a newer snapshot, and accepts one that lacks records
+/// already truncated from the local log.
 const MAX_REJECTED_SNAPSHOTS: u32 = 20;
 
 /// The state of a replica that is catching up from a snapshot, or has just installed one.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct Recovery<A: Application> {
-    /// Whether it lost its disk, and therefore accepts no calls until it has caught up.
+    /// Whether the replica lost its disk, and therefore accepts no calls until it has caught up.
     pub(super) fenced: bool,
     /// The snapshot being received, if any.
     #[serde(rename = "taking")]
     incoming: Option<Box<IncomingSnapshot<A>>>,
     /// False after disk loss, until a snapshot has been installed.
     installed: bool,
-    /// The members that it has caught up with since installing that state.
+    /// The members that this replica has caught up with since it installed the snapshot.
     #[serde(rename = "met")]
     caught_up_with: BTreeSet<PeerId>,
     /// Number of snapshots requested.
@@ -168,7 +168,7 @@ impl<A: Application> Replica<A> {
             return;
         }
         let (held, collected) = (&incoming.head.held, self.log.collected());
-        // Raft delivers an ordered update only once, so the snapshot must include any that this log has truncated.
+        // Raft delivers a forced update only once, so the snapshot must include any that this log has truncated.
         let is_outdated = held.get(Slot::FORCED) < collected.get(Slot::FORCED)
             || recovery.attempts < MAX_REJECTED_SNAPSHOTS && !self.members.ended.covers(held, collected);
         if is_outdated && incoming.place == Place::Head {
@@ -216,7 +216,7 @@ impl<A: Application> Replica<A> {
         }
         self.parked.clear_deferred();
         for record in records.into_iter().chain(old.entries().map(|entry| Arc::clone(&entry.record))) {
-            // Known records are skipped, as are records after a gap, which only gossip can fill.
+            // Skip records that are already in the log, and records after a gap, which only gossip can fill.
             if self.members.ended.get(record.slot).is_none_or(|ended| record.number <= ended.last) {
                 let _ = self.take(cx, record);
             }
@@ -250,7 +250,7 @@ impl<A: Application> Replica<A> {
         let is_admitted = is_in_group && self.is_member();
         let Some(recovery) = self.recovery.as_ref().filter(|recovery| !recovery.fenced || is_admitted) else { return };
         let others = self.members.others().len();
-        // A write quorum that includes this replica has `quorum - 1` other members. Any `needed` peers include one.
+        // A write quorum with this replica has `quorum - 1` other members. Any set of `needed` peers intersects it.
         let needed = match write_quorum(cx.config.ack) {
             1 => 1,
             quorum => (others + 2).saturating_sub(quorum),

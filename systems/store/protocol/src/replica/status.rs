@@ -31,7 +31,7 @@ pub(super) struct Measured {
     /// Number of metric reports since the last gossip round.
     #[serde(rename = "told")]
     reports: u32,
-    /// The last reported progress, as (completed, total) updates.
+    /// The last reported replication progress, as (fully replicated, total) update counts.
     spread: Option<(u64, u64)>,
 }
 
@@ -42,7 +42,7 @@ const MAX_REPORTS_PER_ROUND: u32 = 16;
 /// The name of the progress target, which counts the updates that are executed here and held by all members.
 const TARGET: &str = "spread";
 
-/// Formats a slot with the replica's user-facing peer number, or with its peer ID if it has no number.
+/// Formats a vector-clock key with the replica's user-facing number, or with its peer ID if it has no number.
 fn by_number<A: Application>(cx: &Context<'_, Store<A>>, seat: Seat, slot: Slot) -> String {
     let index = numbers(cx, seat, u32::MAX).iter().position(|&peer| peer == slot.replica);
     match index {
@@ -131,7 +131,7 @@ impl<A: Application> Replica<A> {
         for (name, reported, now) in
             [("replica timestamp", &mut measured.held, &held), ("value timestamp", &mut measured.value, &value)]
         {
-            // A retired stream's entry has been dropped, and is reported as 0.
+            // A retired stream no longer has a vector-clock entry, so report its count as 0.
             let gone = reported.parts().filter(|&(slot, _)| now.get(slot) == 0).map(|(slot, _)| (slot, 0));
             for (slot, count) in now.parts().filter(|&(slot, count)| reported.get(slot) != count).chain(gone) {
                 cx.measure(&format!("{name} {}", by_number(cx, self.seat, slot)), count);

@@ -45,7 +45,7 @@ pub(super) struct Row {
     pub(super) bytes_since_ack_request: usize,
     /// Whether some records did not fit into the last message to the member.
     pub(super) more: bool,
-    /// This replica's timestamp in the last message to the member.
+    /// The replica timestamp that was last gossiped to the member.
     #[serde(rename = "told")]
     pub(super) gossiped: Timestamp,
     /// When the last message was sent to the member.
@@ -56,7 +56,7 @@ pub(super) struct Row {
     pub(super) gossiped_low_watermark: u64,
     /// The time of the last pull request to the member.
     pub(super) pulled_at: Option<Instant>,
-    /// The member's low watermark. It advances only once the member's earlier updates have been executed here.
+    /// The member's low watermark. It advances only once all the member's updates below it have been executed here.
     #[serde(rename = "floor")]
     pub(super) low_watermark: u64,
     /// The next value of `low_watermark`, and the updates that must be executed first.
@@ -112,7 +112,7 @@ impl Members {
         self.rows.values().map(|row| row.held_of(slot, ended)).max().unwrap_or(0)
     }
 
-    /// Removes from each row's vector clocks the entries that its `Slot::RETIRED` count already covers.
+    /// Prunes each row's vector clocks: removes the entries that their `Slot::RETIRED` count already covers.
     pub(super) fn shorten(&mut self) {
         for row in self.rows.values_mut() {
             row.sent.raise(Slot::RETIRED, row.holds.get(Slot::RETIRED));

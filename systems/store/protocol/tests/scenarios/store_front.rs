@@ -59,7 +59,7 @@ fn answers(effects: &[EffectOf<Peer>]) -> impl Iterator<Item = &Answered<KeyValu
     })
 }
 
-/// Delivers all messages between the front end (peer 4) and the replicas, but no gossip. Returns the answers.
+/// Delivers all messages between the front end (peer 4) and the replicas, but no gossip. Returns the calls' outcomes.
 fn settle(peers: &mut [TestPeer<Peer>], first: Vec<EffectOf<Peer>>) -> Vec<Answered<KeyValue>> {
     let mut answered = Vec::new();
     let mut open = VecDeque::from([(4, first)]);
@@ -75,7 +75,7 @@ fn settle(peers: &mut [TestPeer<Peer>], first: Vec<EffectOf<Peer>>) -> Vec<Answe
     answered
 }
 
-/// A client tries each of three servers once, and each is overloaded one time in five.
+/// A call tries each of three replicas once, and each refuses it as overloaded with probability 0.2.
 #[test]
 fn calls_fail_as_often_as_all_replicas_are_overloaded() {
     let config = Config { overload: 0.2, ..config() };

@@ -74,7 +74,7 @@ impl RequestChannel {
                     Job::Call { op, options, answer } => {
                         let session = options.session;
                         pending.ask(*op, *options, Waiter::Once(answer));
-                        // A session lasts for one HTTP request. The client's token carries its dependencies.
+                        // A session lasts for one HTTP request. The token carries dependencies to later requests.
                         pending.close(session);
                     }
                     Job::Admin { replica, command, answer } => {

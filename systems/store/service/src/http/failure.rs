@@ -60,7 +60,7 @@ pub(super) fn stopped() -> Problem {
     Problem::new(StatusCode::SERVICE_UNAVAILABLE, message)
 }
 
-/// Builds the error for an answer whose type does not match the request.
+/// Builds the error for a result whose type does not match the request.
 pub(super) fn mismatched_response() -> Problem {
     let message = "the response does not match the request; the replicas and the front end have different versions";
     Problem::new(StatusCode::BAD_GATEWAY, message)

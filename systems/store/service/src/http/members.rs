@@ -101,7 +101,7 @@ struct Reconfiguration {
     has_begun: bool,
     /// Why the change has not completed yet.
     why: String,
-    /// Members that did not respond at the start.
+    /// Members that did not respond when the change was requested.
     silent: Vec<u32>,
 }
 
@@ -121,7 +121,7 @@ impl Reconfiguration {
         Self { number, member, to, has_begun: false, why: "no replica responds".into(), silent }
     }
 
-    /// Sends the request once. Returns the replica's status if the change is complete.
+    /// Makes one attempt to request the membership change. Returns the replica's status if the change is complete.
     async fn step(
         &mut self,
         channel: &RequestChannel,

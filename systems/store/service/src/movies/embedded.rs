@@ -139,7 +139,7 @@ impl Servers for Embedded {
     }
 }
 
-/// A store peer that keeps its answers until the next request, so that the caller can read them.
+/// A store peer that retains call results until the next request, so that the caller can read them.
 #[derive(Clone, Debug, Serialize)]
 struct RecordingPeer {
     store: Store<Bundle>,

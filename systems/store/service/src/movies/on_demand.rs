@@ -1,5 +1,5 @@
 //! Imports each movie's ratings on first use, for data sets that are too large for three in-process replicas.
-//! An import never overwrites a user's changes, so the answers are the same as after a full import.
+//! An import never overwrites a user's changes, so query results are the same as after a full import.
 
 use std::collections::BTreeSet;
 

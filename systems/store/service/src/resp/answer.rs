@@ -1,4 +1,4 @@
-//! Turns the store's answers into replies.
+//! Converts the store's results to Redis replies.
 
 use bytes::Bytes as Word;
 use rumormill_store_protocol::Failure;
@@ -8,11 +8,11 @@ use rumormill_store_protocol::apps::kv::Answer;
 
 use super::reply::Reply;
 
-/// How to convert a successful answer to a reply. Errors always become error replies.
+/// How to convert a successful result to a Redis reply. Failures always become error replies.
 pub(super) enum Format {
     /// Replies `OK` as soon as the update is logged.
     Logged,
-    /// Passes the answer through.
+    /// Replies with the result unchanged.
     Plain,
     /// Replaces a count with `OK`.
     Ok,
@@ -28,7 +28,7 @@ pub(super) enum Format {
 pub(super) enum Queued {
     /// The reply was computed locally, without calling the store.
     Known(Reply),
-    /// The reply is built from the command's result in the store's answer.
+    /// The reply is built from the command's part of the transaction's result.
     Asked(Format),
 }
 

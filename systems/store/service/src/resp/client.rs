@@ -30,9 +30,9 @@ pub(super) struct Client {
     pub session: SessionId,
     /// The ordering of subsequent commands: causal, forced or immediate.
     pub order: Order,
-    /// The tokens received through `SESSION SET`, merged. They are sent with the next call to the store.
+    /// The merge of the tokens received through `SESSION SET`. It is sent with the next call to the store.
     pub seen: Token,
-    /// The session's token as of the latest answer.
+    /// The session's token as of the most recently completed call.
     pub token: Token,
 }
 

@@ -20,10 +20,10 @@ pub(super) enum Effect {
     /// The command calls the store.
     Ask {
         op: Op<Update, Query>,
-        /// How the answer becomes the reply.
+        /// How to convert the store's result to the reply.
         format: Format,
     },
-    /// The reply depends on the answers to earlier commands.
+    /// The reply depends on the results of earlier commands.
     Deferred(fn(&mut Client) -> Reply),
     /// The connection closes.
     Quit,
@@ -227,17 +227,17 @@ fn add(key: &[u8], by: i64) -> Result<Effect, String> {
     update(Update::Add { key: own(key), by })
 }
 
-/// Returns the effect that sends an update to the store and replies with its answer.
+/// Returns the effect that sends an update to the store and replies with its result.
 pub(super) fn update(update: Update) -> Result<Effect, String> {
     Ok(Effect::Ask { op: Op::Update(update), format: Format::Plain })
 }
 
-/// Returns the effect that sends a query to the store and replies with its answer.
+/// Returns the effect that sends a query to the store and replies with its result.
 pub(super) fn query(query: Query) -> Result<Effect, String> {
     Ok(Effect::Ask { op: Op::Query(query), format: Format::Plain })
 }
 
-/// Copies a word into the store's byte string.
+/// Copies a command argument into the store's `Bytes` type.
 pub(super) fn own(word: &[u8]) -> Bytes {
     Bytes::from(word)
 }

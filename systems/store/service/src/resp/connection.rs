@@ -136,7 +136,7 @@ fn execute(words: &[&[u8]], length: usize, writer: &Rc<Writer>, pending: &Pendin
             let number = replies.open(version, format, length + queued);
             let waiter = Waiter::Connection(Rc::downgrade(writer) as Weak<dyn Connection<Bundle>>, number);
             let options = client.options(matches!(op, Op::Update(_)), wait);
-            // Release the borrow first: if too many calls are pending, the answer is delivered synchronously.
+            // Release the borrow first: if too many calls are pending, the failure is delivered synchronously.
             drop(client);
             pending.ask(op, options, waiter);
         }
@@ -149,7 +149,7 @@ fn execute(words: &[&[u8]], length: usize, writer: &Rc<Writer>, pending: &Pendin
 }
 
 /// Returns whether a command's first word looks like HTTP. Any web page can make a browser send an HTTP request with
-/// Redis commands in its body. Redis closes the connection on the same words.
+/// Redis commands in its body. Redis blocks this attack by checking for the same words.
 fn is_http(word: &[u8]) -> bool {
     word.eq_ignore_ascii_case(b"post") || word.eq_ignore_ascii_case(b"host:")
 }

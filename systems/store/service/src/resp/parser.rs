@@ -25,7 +25,7 @@ pub(crate) struct ProtocolError(String);
 pub(crate) struct Found<'a> {
     /// The command name and arguments. Empty for a blank line.
     pub words: SmallVec<[&'a [u8]; 4]>,
-    /// Its length in bytes.
+    /// The command's encoded length in bytes.
     pub length: usize,
 }
 
@@ -41,7 +41,7 @@ pub(crate) struct CommandParser {
 /// The validated prefix of a command.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Scanned {
-    /// Its length in bytes.
+    /// The length of the prefix in bytes.
     at: usize,
     /// Number of array elements that remain, once the array's header is read.
     left: usize,
@@ -110,7 +110,7 @@ fn array(bytes: &[u8], scanned: &mut Scanned) -> Result<Extent, ProtocolError> {
     Ok(Extent::Whole(scanned.at))
 }
 
-/// Returns the number after the type byte at `at` and the end of its line, or `None` if the line is incomplete.
+/// Parses the header line at offset `at`. Returns its number and its end offset, or `None` if it is incomplete.
 fn header(bytes: &[u8], at: usize) -> Result<Option<(i64, usize)>, ProtocolError> {
     const LONGEST: usize = 24;
     let line = &bytes[at + 1..bytes.len().min(at + 1 + LONGEST)];

@@ -20,11 +20,11 @@ use crate::pending::Answer;
 /// Maximum number of pending commands: enough for one full batch of 256 calls in flight and another queued.
 const MAX_WAITING: usize = 512;
 
-/// Maximum estimated memory of the pending commands. If maximum-size answers (2 MiB) follow short ones, the estimate is
+/// Maximum estimated memory of the pending commands. If maximum-size results (2 MiB) follow short ones, the estimate is
 /// too low, and actual use can reach [`MAX_WAITING`] times 2 MiB.
 const MAX_BYTES: usize = 8 << 20;
 
-/// Initial estimate of an answer's size.
+/// Initial estimate of a result's size.
 const INITIAL_ESTIMATE: usize = 64 << 10;
 
 /// The pending replies, in command order.
@@ -36,7 +36,7 @@ pub(super) struct Replies {
     known: Cell<usize>,
     /// Estimated memory use of the pending replies.
     bytes: Cell<usize>,
-    /// Estimated size of the next answer: a decaying maximum of recent ones.
+    /// Estimated size of the next result: a decaying maximum of recent result sizes.
     estimate: Cell<usize>,
 }
 
@@ -65,7 +65,7 @@ impl Replies {
         Self { first, waiting, known, bytes, estimate: Cell::new(INITIAL_ESTIMATE) }
     }
 
-    /// Stores the answer to command `number`. Returns true if that command is at the head of the queue.
+    /// Stores the result of command `number`. Returns true if that command is at the head of the queue.
     pub fn answered(&self, number: u64, answer: &mut Answered<Bundle>, client: &mut Client) -> bool {
         let index = number.wrapping_sub(self.first.get()) as usize;
         let mut waiting = self.waiting.borrow_mut();
@@ -90,7 +90,7 @@ impl Replies {
         index == 0
     }
 
-    /// Extends the ready prefix up to the next unanswered command.
+    /// Prepares the replies at the front of the queue for writing, up to the first command that has no result yet.
     fn advance(&self, waiting: &mut VecDeque<Slot>, client: &mut Client) {
         while let Some(slot) = waiting.get_mut(self.known.get()) {
             let reply = match std::mem::replace(&mut slot.state, State::Open(Format::Plain)) {
@@ -147,7 +147,7 @@ impl Replies {
         self.push(version, State::Known(reply), weight);
     }
 
-    /// Appends a reply that depends on the earlier answers.
+    /// Appends a reply that depends on the results of earlier commands.
     pub fn defer(&self, version: Version, reply: fn(&mut Client) -> Reply, client: &mut Client) {
         self.push(version, State::Deferred(reply), weight::OVERHEAD);
         self.advance(&mut self.waiting.borrow_mut(), client);

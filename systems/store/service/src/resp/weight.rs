@@ -8,13 +8,13 @@ use rumormill_store_protocol::apps::kv::Answer as KvAnswer;
 use super::answer::{Format, Queued};
 use super::reply::Reply;
 
-/// Fixed overhead of each answer or reply.
+/// Fixed memory overhead of each result or reply.
 pub(super) const OVERHEAD: usize = 256;
 
 /// Overhead of each item in a collection.
 const ITEM: usize = 64;
 
-/// Estimates the size of an answer. Redis clients never receive answers from the ratings application.
+/// Estimates the size of a result. Redis clients never receive results from the ratings application.
 pub(super) fn of_answer(result: &Result<Option<BundleAnswer>, Failure>) -> usize {
     OVERHEAD
         + match result {

@@ -7,7 +7,7 @@ fn ordered(order: Order, call: Call<Ledger>) -> Message<Ledger> {
     calls(&Timestamp::new(), vec![Call { order, ..call }])
 }
 
-/// Sends a call, delivers all resulting messages and returns the answers.
+/// Sends a call, delivers all resulting messages and returns the replies.
 fn ask(replicas: &mut [Replica], index: usize, message: Message<Ledger>) -> Vec<(Reply<Ledger>, Timestamp)> {
     let effects = replicas[index].message(FRONT, message);
     answers(&deliver(replicas, index, effects))
@@ -335,7 +335,7 @@ fn the_status_reports_an_expired_lease() {
     assert_eq!(status(Duration::from_secs(1)), Some((false, true)));
 }
 
-/// The first barrier retires only one of the two lost incarnations, so a second barrier must retire the other.
+/// Two incarnations have lost updates. The first barrier retires only one, so a second barrier must retire the other.
 #[test]
 fn dependencies_on_two_lost_incarnations_do_not_deadlock() {
     let (mut replicas, mut label) = (three(Ack::Memory), Timestamp::new());
@@ -356,7 +356,7 @@ fn dependencies_on_two_lost_incarnations_do_not_deadlock() {
     assert!(replicas.iter().map(inner).all(|replica| !replica.is_stopped() && replica.value().len() == 1));
 }
 
-/// All members wait for a barrier's updates, so these must survive a crash even with memory acknowledgements.
+/// All members wait for the updates reported to a barrier, so those must survive a crash even with `Ack::Memory`.
 #[test]
 fn updates_reported_to_a_barrier_survive_a_crash() {
     let mut replicas = three(Ack::Memory);

@@ -12,7 +12,7 @@ fn tick(replica: &mut Replica, span: Duration) -> Effects {
     replica.timer(crate::Timer::Replica(super::super::Timer::Gossip))
 }
 
-/// Finishes the checkpoint in progress, slice by slice.
+/// Runs the checkpoint in progress until all its slices are written.
 fn save(replica: &mut Replica) -> Effects {
     let mut effects = Vec::new();
     while inner(replica).active_checkpoint.is_some() {
@@ -59,7 +59,7 @@ fn a_crash_during_a_checkpoint_loses_no_updates() {
     }
 }
 
-/// One update arrives before each slice is written.
+/// One update arrives before each slice of the checkpoint is written.
 #[test]
 fn a_checkpoint_includes_concurrent_updates() {
     let mut replica = replica(1, Ack::Fsync);
@@ -73,7 +73,7 @@ fn a_checkpoint_includes_concurrent_updates() {
     let mut number = 20;
     while inner(&replica).active_checkpoint.is_some() {
         number += 1;
-        // Alternate between keys before and after the next slice, both existing and new.
+        // Write existing and new keys, on both sides of the checkpoint's current position.
         put(&mut replica, number, [1, 255, 100, 5][number as usize % 4]);
         replica.timer(crate::Timer::Replica(super::super::Timer::Save));
     }
@@ -175,7 +175,7 @@ fn a_chunked_snapshot_is_consistent_despite_concurrent_updates() {
     replicas[2].host.disk.borrow_mut().clear();
     let mut open = reboot(&mut replicas[2]);
     let (mut pieces, mut extra) = (0, 0);
-    // Only replica 1 is asked. It gets each request twice, and keeps accepting updates meanwhile.
+    // Send each chunk request twice to replica 1, which keeps accepting updates meanwhile.
     while let Some(place) =
         open.iter().position(|e| matches!(e, Effect::Send { message: Message::WantPiece { .. }, .. }))
     {

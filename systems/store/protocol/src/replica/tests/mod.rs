@@ -115,7 +115,7 @@ fn record(slot: Slot, number: u64, prev: Timestamp, call: CallId) -> Record<Ledg
     Record { prev, slot, number, stamp: hlc, order: Order::Causal, update }
 }
 
-/// Returns the answers among these effects, each with its label.
+/// Returns the replies among these effects, each with its label.
 fn answers(effects: &Effects) -> Vec<(Reply<Ledger>, Timestamp)> {
     let replies = effects.iter().filter_map(|effect| match effect {
         Effect::Send { to: FRONT, message: Message::Replies(replies) } => Some(replies),
@@ -128,14 +128,14 @@ fn answers(effects: &Effects) -> Vec<(Reply<Ledger>, Timestamp)> {
     replies.flat_map(each).collect()
 }
 
-/// Returns the label of the only answer.
+/// Returns the label of the only reply among these effects.
 fn label_of(effects: &Effects) -> Timestamp {
     let [(reply, label)] = &answers(effects)[..] else { panic!("{effects:?}") };
     assert!(reply.result.is_ok(), "{reply:?}");
     label.clone()
 }
 
-/// Returns the number of ledger entries in the answer to a read. Panics unless there is exactly one answer.
+/// Returns the number of ledger entries in the reply to a read. Panics unless there is exactly one reply.
 fn shown(effects: &Effects) -> usize {
     match &answers(effects)[..] {
         [(Reply { result: Ok(Some(Answer::Entries(entries))), .. }, _)] => entries.len(),

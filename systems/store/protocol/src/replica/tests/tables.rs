@@ -76,7 +76,7 @@ fn call_table_retains_calls_until_low_watermark_passes() {
     assert_eq!(table.len(), 0);
 }
 
-/// A long-lived session does not accumulate gaps, because calls below the low watermark never arrive.
+/// Gaps in a session's call numbers can be closed, because calls below the low watermark never arrive.
 #[test]
 fn compaction_closes_call_number_gaps_below_low_watermark() {
     let mut table = CallTable::default();

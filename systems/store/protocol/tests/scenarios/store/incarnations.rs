@@ -105,7 +105,7 @@ fn replicas_converge_after_repeated_crashes_with_memory_acks() {
         let mut simulation = store(seed, "memory");
         let most = crash(&mut simulation, seed, DiskFate::Kept);
         assert!(most < 20, "seed {seed}: timestamps had up to {most} parts");
-        // A client stops at its first call that depends on a lost update, so fewer incarnations accept updates.
+        // A client stops at its first call that depends on an update lost in a crash, so expect fewer incarnations.
         let wrong = end(&mut simulation, seed, scaled(3, 12));
         // Updates that were only in memory are lost while their dependents may survive, which breaks the session
         // guarantees. Replicas must still converge and execute nothing twice.

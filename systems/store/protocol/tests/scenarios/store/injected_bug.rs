@@ -13,8 +13,8 @@ type Update = <KeyValue as Application>::Update;
 type Query = <KeyValue as Application>::Query;
 type Answer = <KeyValue as Application>::Answer;
 
-/// Selects the bug: `true` drops a late removal, and `false` applies it as if it were the newest update. This is a
-/// static because a type parameter would instantiate the whole store again for a single test.
+/// Selects the bug: `true` drops a set removal that arrives late, and `false` applies it as if it were the newest
+/// update. This is a static because a type parameter would instantiate the whole store again for a single test.
 pub static LOSES: AtomicBool = AtomicBool::new(false);
 
 /// A key-value store with the bug that `LOSES` selects.

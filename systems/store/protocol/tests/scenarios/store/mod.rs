@@ -184,7 +184,7 @@ fn forced_and_immediate_ordering_survives_disk_loss() {
     check(up_to(300), world);
 }
 
-/// Adds two spares and these membership changes.
+/// Adds two spare replicas, and schedules these membership changes.
 fn changing(world: World, changes: &str) -> World {
     world
         .with("peers", Value::Count(7))
@@ -217,7 +217,7 @@ fn a_removed_replica_can_rejoin() {
     check(up_to(150), world);
 }
 
-/// With `f+1`, evicting a dead replica loses no update.
+/// With acknowledgement level `f+1`, evicting a dead replica loses no update.
 #[test]
 fn dead_member_can_be_evicted_and_replaced() {
     let world = |seed: u64| {
@@ -249,7 +249,7 @@ fn succeeded(simulation: &Simulation<Store<KeyValue>>) -> Vec<bool> {
     typed.map(|entry| entry.end.as_ref().unwrap().result.is_ok()).collect()
 }
 
-/// Manual calls have a shorter timeout than synthetic ones, and their failures are reported to the user.
+/// Manual calls time out sooner than those of the synthetic load, and their failures are reported to the user.
 #[test]
 fn failed_manual_call_is_not_a_violation() {
     let away = Fault::Cut { from: one(4), to: Peers::Numbers(vec![1, 2, 3]), both: true };

@@ -44,7 +44,7 @@ fn draw(rng: &mut Rng, nth: i64) -> OpOf<KeyValue> {
 
 /// Runs one seed and checks it. Returns how many conditional writes took effect, and how many did not.
 fn check(seed: u64) -> [usize; 2] {
-    // The synthetic clients only read. They keep the run going until compaction has passed the last write.
+    // The synthetic clients only read. They keep the run going until the last write has been compacted.
     let world = World::new().with_unreliable_network().with_random_faults(seed).with("updates", Value::Number(0.0));
     let world = world.with("clients", Value::Count(1)).with("think", Value::Span(seconds(2)));
     let (mut simulation, mut rng) = (world.simulation::<KeyValue>(seed), Rng::new(seed));

@@ -73,7 +73,7 @@ impl World {
         self
     }
 
-    /// Adds a nemesis and skews the replicas' clocks. Front ends timestamp the history, so their clocks stay exact.
+    /// Adds a nemesis and skews the replicas' clocks. Front ends keep exact clocks, because they timestamp the history.
     pub fn with_random_faults(mut self, seed: u64) -> Self {
         let mut rng = Rng::new(seed ^ 0x0073_746f_7265);
         let ms = 1_000_000_i64;
@@ -88,7 +88,7 @@ impl World {
         self.at(millis(300), Fault::Nemesis(Nemesis { kinds, settle: Duration::ZERO, ..Nemesis::new(seconds(3)) }))
     }
 
-    /// Makes one replica lose its disk some time after `after`, and uses `f+1` so that its updates survive.
+    /// Wipes one replica's disk shortly after the time `after`. Sets `ack` to `f+1`, so that its updates survive.
     pub fn with_lost_disk(mut self, seed: u64, after: Duration) -> Self {
         let mut rng = Rng::new(seed ^ 0x6469_736b);
         let peers = one(1 + rng.below(3) as u32);
@@ -146,7 +146,7 @@ fn history<'a, A: Workload>(world: &property::World<'a, Store<A>>, front_end: u3
     front.history()
 }
 
-/// Fails when a migration or a crash duplicates or loses a call.
+/// Checks that no call is duplicated or lost when a client moves to another front end, or in a crash.
 fn each_call_is_made_once<A: Workload>(world: &property::World<'_, Store<A>>) -> Result<(), String> {
     let load = world.config.load.as_ref().unwrap();
     (1..=2 * u64::from(load.clients)).try_for_each(|client| {

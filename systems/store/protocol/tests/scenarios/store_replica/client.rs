@@ -34,7 +34,7 @@ pub struct Client {
     pub acknowledged: Vec<CallId>,
     /// Number of updates whose outcome is unknown.
     pub unknown: u64,
-    /// Number of previously seen updates that were missing from later answers.
+    /// Number of previously seen updates that were missing from later replies.
     pub backwards: u64,
     /// Number of calls refused because no replica knew their dependencies.
     pub unknown_dependencies: u64,

@@ -17,7 +17,7 @@ pub struct Ledger {
     /// The highest low watermark that the replica has passed to the application.
     #[serde(rename = "floor")]
     pub low_watermark: u64,
-    /// Number of updates executed below that watermark.
+    /// Number of updates executed with a timestamp below `low_watermark`.
     #[serde(rename = "below_floor")]
     pub below_low_watermark: u64,
 }
@@ -46,7 +46,7 @@ pub struct Write {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Read(pub u8);
 
-/// The answer to a write or a read.
+/// The result of a write or a read.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Answer {
     /// The write was executed.

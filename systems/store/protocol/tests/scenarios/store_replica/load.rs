@@ -55,7 +55,7 @@ fn answers(effects: &[EffectOf<Store<Cells>>]) -> Vec<(Timestamp, Option<Answer>
     each.collect()
 }
 
-/// Delivers messages until none remain. Returns the answers sent by replica `first`, and the message count.
+/// Delivers messages until none remain. Returns the replies sent by replica `first`, and the message count.
 fn deliver(
     replicas: &mut [Replica],
     first: usize,
@@ -77,8 +77,8 @@ fn deliver(
     (said, count)
 }
 
-/// A session's updates alternate between two replicas, so each depends on one in the other stream. A third replica
-/// that has received none of them then gets a query that depends on all.
+/// A session's updates alternate between two replicas, so each depends on an update at the other replica. A third
+/// replica that has received none of them then gets a query that depends on all of them.
 #[test]
 fn catch_up_batches_large_backlog_into_few_messages() {
     const UPDATES: u64 = 100_000;
@@ -96,7 +96,7 @@ fn catch_up_batches_large_backlog_into_few_messages() {
         if let Some((seen, _)) = answers(&effects).pop() {
             label.merge(&seen);
         } else {
-            // The update is blocked on the other stream, so compute its label instead of waiting for the answer.
+            // The update waits for the other replica's updates, so there is no reply yet. Compute its label instead.
             let slot = label.parts().map(|(slot, _)| slot).find(|slot| slot.replica.0 == number % 2 + 1);
             let slot =
                 slot.unwrap_or(rumormill_store_protocol::Slot { replica: PeerId(number % 2 + 1), incarnation: 0 });

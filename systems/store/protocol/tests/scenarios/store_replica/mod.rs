@@ -131,7 +131,7 @@ struct Case {
     bug: Option<InjectedBug>,
 }
 
-/// The effect of crashes on disks.
+/// What happens to a replica's disk when it crashes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Restarts {
     /// No replica crashes.
@@ -263,7 +263,7 @@ impl Run {
             if value.digest() != first.value().digest() {
                 return Err(format!("replica {peer} has {} updates, replica 1 {}", value.len(), first.value().len()));
             }
-            // A delayed retry can resubmit an update that a crash lost, after its dependents were executed without it.
+            // An update lost in a crash can be resubmitted by a delayed retry after its dependents have executed.
             let was_lost = |hlc| may_lose && self.clients().any(|client| client.lost.contains(hlc));
             let too_early = value.too_early().filter(|&hlc| !was_lost(hlc)).count();
             if (value.twice, too_early, value.below_low_watermark) != (0, 0, 0) {

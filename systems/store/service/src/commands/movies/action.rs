@@ -51,7 +51,7 @@ fn quoted(title: &str) -> String {
     format!("{shown:?}")
 }
 
-/// Lists the movies that match a title. At a prompt they are numbered; on the command line they are chosen by id.
+/// Lists the movies that match a title. The user picks one by list number at the prompt, or by id on the command line.
 pub(super) fn which(title: &str, found: &[(Movie, Average)], total: u32, is_prompt: bool) -> String {
     let line = |((movie, average), nth): (&(Movie, Average), u32)| {
         let (id, ratings) = (movie.id.0, output::plural(average.count, "rating"));

@@ -52,7 +52,7 @@ enum PromptError {
 pub(super) struct Shell {
     servers: Shared,
     editor: Editor<Completion, MemHistory>,
-    /// The history of the action prompt. Number prompts use the editor's own history, which stays empty.
+    /// The input history of the action prompt. Numeric prompts use the editor's built-in history, which stays empty.
     words: MemHistory,
     movies: MemHistory,
 }

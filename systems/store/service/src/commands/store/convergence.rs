@@ -15,7 +15,7 @@ const POLL_EVERY: Duration = Duration::from_millis(50);
 /// How long to wait without progress before assuming that a replica is down or too slow.
 const STALL_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Timeout of a request. A front end waits two seconds for an unresponsive replica.
+/// Timeout of a status request. It allows for the two seconds that a front end waits for an unresponsive replica.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The response of `GET /v1/replicas`.
@@ -28,7 +28,7 @@ struct ReplicaList {
 struct Replica {
     replica: u32,
     reached: bool,
-    /// `None` if no replica was reached.
+    /// Whether the replica is a member of the store. `None` if no replica was reached.
     #[serde(default)]
     member: Option<bool>,
     #[serde(default)]
