@@ -56,7 +56,7 @@ fn a_message_is_forwarded_once_with_bounded_fanout() {
 }
 
 #[test]
-fn a_member_is_done_after_creating_its_messages() {
+fn a_member_reports_done_once_it_has_all_messages() {
     let mut member = member(&[3, 0], "yes", 1, &[2]);
     member.start();
     for created in 1..=3_u64 {
@@ -131,7 +131,7 @@ fn invalid_sequence_numbers_and_summaries_are_reported() {
 }
 
 #[test]
-fn a_flood_without_messages_is_done_immediately() {
+fn a_flood_with_zero_messages_completes_immediately() {
     assert!(member(&[0, 0], "yes", 1, &[2]).start().contains(&Effect::Done));
 }
 

@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn node_id_lookup_visits_every_intermediate_node() {
+    fn lookup_of_a_node_id_walks_the_ring_one_successor_at_a_time() {
         let rings = rings(24);
         for ring in &rings {
             assert_eq!(path(&rings, ring.succ(), &ring.pred().id.into()).len(), 23);
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn setting_a_neighbor_drops_intervening_members() {
+    fn setting_a_neighbor_forgets_the_members_in_between() {
         let mut ring = rings(5).remove(2);
         let [first, second, third, fourth] = &ring.members.clone()[..] else { panic!("four others") };
         assert_eq!(ring.second_pred(), Some(third));

@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn surplus_copies_are_dropped_after_two_rounds() {
+    fn surplus_replicas_are_dropped_after_two_stabilization_rounds() {
         let mut state = state();
         let mut others: Vec<Contact> = (2..12).map(|port| Contact::new("127.0.0.1", port)).collect();
         others.sort_by_key(|node| (node.id < state.ring().me.id, node.id));

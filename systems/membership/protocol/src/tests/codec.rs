@@ -133,7 +133,7 @@ fn oversized_or_malformed_messages_are_rejected() {
 }
 
 #[test]
-fn message_enumerates_all_referenced_peers() {
+fn a_message_lists_every_peer_id_that_it_contains() {
     let mut named = Vec::new();
     let message = Message { body: Body::PingReq { number: 1, target: PeerId(5) }, ..gossip(&[suspect(3, 0, 2)]) };
     message.mentions(&mut |peer| named.push(peer.0));

@@ -74,7 +74,7 @@ fn probe_timeout_declares_failure_when_suspicion_is_disabled() {
 }
 
 #[test]
-fn a_relay_pings_the_target_and_forwards_the_ack() {
+fn a_ping_req_is_forwarded_to_the_target_and_its_ack_relayed_back() {
     let mut peer = member(&[2, 3, 4], quiet_config());
     let request = plain_message(Body::PingReq { number: 77, target: PeerId(3) });
     let effects = peer.message(PeerId(2), request.clone());

@@ -99,7 +99,7 @@ fn a_partitioned_group_merges_after_healing() {
 }
 
 #[test]
-fn a_split_persists_when_partition_recovery_is_disabled() {
+fn a_partitioned_group_stays_split_when_partition_recovery_is_disabled() {
     let halves = vec![Peers::Share { from: 0.0, to: 0.5 }, Peers::Share { from: 0.5, to: 1.0 }];
     let group = Scenario::new(20, 240).with("reconnect_every", Value::Span(Duration::ZERO));
     let result = group.at(15.0, Fault::Partition { groups: halves }).at(100.0, Fault::Heal).run(1);

@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn generated_networks_are_complete_and_deterministic() {
+    fn generated_networks_are_deterministic_and_have_a_cost_for_every_pair() {
         let planetlab = planetlab();
         for costs in [&planetlab, &brite(1, 50), &internet(1), &loads(50, 1), &from_coordinates(&planetlab, 1)] {
             assert!(costs.len() == 50 && costs.iter().all(|line| line.len() == 50));

@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn probe_rounds_track_minimum_delay_and_liveness() {
+    fn ping_rounds_record_the_minimum_delay_and_detect_down_nodes() {
         let (near, gone) = (PeerId(1), PeerId(2));
         let mut distances = Distances::default();
         for (turn, round_trip) in [100, 20, 40, 60].into_iter().enumerate() {

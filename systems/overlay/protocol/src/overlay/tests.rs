@@ -168,7 +168,7 @@ fn a_node_rewires_for_small_gains_only_during_warm_up() {
 }
 
 #[test]
-fn links_are_not_biased_towards_the_first_responders() {
+fn neighbor_selection_is_not_biased_towards_the_first_nodes_to_respond() {
     let policy = ("policy".into(), Value::Text("random".into()));
     let parameters = Parameters([("peers".into(), Value::Count(40)), policy].into());
     let config = <Overlay as Launch>::config(&parameters).unwrap();
@@ -270,7 +270,7 @@ fn a_ping_triggers_rediscovery_of_a_forgotten_node() {
 }
 
 #[test]
-fn the_ring_is_ordered_by_peer_number() {
+fn the_topology_view_orders_nodes_by_peer_number() {
     let parameters =
         [("peers", Value::Count(4)), ("degree", Value::Count(1)), ("policy", Value::Text("regular".into()))];
     let parameters = Parameters(parameters.map(|(name, value)| (name.to_string(), value)).into());

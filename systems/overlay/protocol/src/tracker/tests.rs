@@ -45,7 +45,7 @@ fn sweep(tracker: &mut Tracker, now: u64, answers: impl Fn(&Node) -> bool) {
 }
 
 #[test]
-fn only_crashed_nodes_are_removed_despite_false_reports() {
+fn only_crashed_nodes_are_removed_despite_false_failure_reports() {
     let node = {
         let nodes: Vec<Node> = (0..=10).map(node).collect();
         move |number: u64| nodes[number as usize].clone()
@@ -94,7 +94,7 @@ fn only_crashed_nodes_are_removed_despite_false_reports() {
 }
 
 #[test]
-fn a_crashed_node_with_two_reports_is_removed_within_150_seconds() {
+fn a_crashed_node_reported_by_two_peers_is_removed_within_150_seconds() {
     for phase in 0..50 {
         let mut tracker = registered(6);
         for now in 1..=150 {
@@ -114,7 +114,7 @@ fn a_crashed_node_with_two_reports_is_removed_within_150_seconds() {
 
 /// Regression test: egoTracker removed a live node after one report, and never removed an unreported crashed node.
 #[test]
-fn a_single_report_does_not_remove_a_live_node() {
+fn a_single_failure_report_does_not_remove_a_live_node() {
     let mut tracker = registered(6);
     tracker.hear("RMV@10.0.0.2:7000@10.0.0.3:7000", "10.0.0.3", at(10));
     assert_eq!(tracker.members()[&node(2)].standing, MemberState::Suspect);

@@ -172,7 +172,7 @@ fn a_stream_survives_crashes_of_intermediate_nodes() {
 }
 
 #[test]
-fn a_stream_to_a_crashed_node_eventually_breaks() {
+fn a_stream_to_a_crashed_node_eventually_fails() {
     let world = World::new(5, 6).at(200_050, Fault::Crash { peers: one(6) }).set("open", Value::Flag(true));
     let mut simulation = world.simulation::<Program>(900, StopRule::TimeLimit);
     simulation.run();

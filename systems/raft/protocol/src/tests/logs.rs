@@ -133,7 +133,7 @@ fn a_leader_enforces_backlog_and_command_size_limits() {
 }
 
 #[test]
-fn read_index_waits_for_a_fresh_heartbeat_round() {
+fn read_index_waits_for_a_heartbeat_round_started_after_the_request() {
     let mut group = Group::with_leader(3);
     group.propose(1, [7]);
     group.request(1, Request::Confirm { id: 1 });

@@ -153,7 +153,7 @@ fn with_uncommitted_member() -> (Group, Member) {
 }
 
 #[test]
-fn an_uncommitted_member_repeats_its_join_request() {
+fn a_member_whose_addition_is_uncommitted_repeats_its_join_request() {
     let (mut group, new) = with_uncommitted_member();
     group.timer(4, Timer::Patience);
     group.deliver();

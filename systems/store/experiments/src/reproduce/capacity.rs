@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn scaling_claims_fail_when_capacity_is_flat() {
+    fn scaling_claims_fail_when_more_replicas_add_no_capacity() {
         assert_eq!(holds(|replicas| replicas, 1.0), [true, true, true]);
         assert_eq!(holds(|_| 1, 1.0), [false, true, false]);
     }

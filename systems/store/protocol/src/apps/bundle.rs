@@ -219,7 +219,7 @@ mod tests {
     use crate::CallId;
 
     #[test]
-    fn bundle_state_round_trips_through_parts() {
+    fn bundle_state_round_trips_through_its_encoded_parts() {
         let (mut rng, mut state, mut changed) = (Rng::new(7), Bundle::default(), Changed::default());
         let mut disk = BTreeMap::new();
         for nth in 1..=2_000 {

@@ -62,7 +62,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn pruning_preserves_gains_above_epsilon(seed: u64, epsilon in 0.0..0.3, metric in 0..2, worst: bool) {
+        fn pruning_never_discards_a_rewiring_that_saves_more_than_epsilon(seed: u64, epsilon in 0.0..0.3, metric in 0..2, worst: bool) {
             let (mut rng, nodes) = (Rng::new(seed), 14);
             let metric = [Metric::Delay, Metric::Bandwidth][metric as usize];
             let mut cost = || metric.heard(1 + rng.below(100_000) as u32);

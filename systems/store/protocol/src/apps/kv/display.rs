@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn answers_are_formatted_readably() {
+    fn results_are_formatted_readably() {
         let bytes = |text: &str| Bytes::from(text.as_bytes());
         for (answer, words) in [
             (Answer::Value(Some(bytes("5"))), "\"5\""),

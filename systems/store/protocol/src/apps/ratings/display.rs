@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn answers_are_formatted_readably() {
+    fn results_are_formatted_readably() {
         let average = Average { sum: 784, count: 2 };
         let movie = Movie { id: MovieId(1), title: "Toy Story".into(), year: Some(1995), genres: Vec::new() };
         for (answer, words) in [

@@ -11,7 +11,7 @@ fn an_operation_above_the_size_limit_fails() {
 }
 
 #[test]
-fn messages_respect_the_size_limit_without_splitting_chains() {
+fn messages_respect_the_size_limit_without_splitting_a_session_batch() {
     let mut harness = Harness::new();
     let half = |session| client_call(0, session, Op::Update((1, vec![0; MAX_OPERATION_BYTES / 2 - 100])));
     let output = harness.submit((0..12).flat_map(|number| [half(number % 6), half(number % 6)]).collect());

@@ -157,7 +157,7 @@ fn redirects_to_the_primary_do_not_loop() {
 }
 
 #[test]
-fn only_queries_get_a_new_timestamp_when_refused_as_late() {
+fn only_queries_get_a_new_timestamp_when_refused_as_too_old() {
     let mut harness = Harness::new();
     let calls = harness.submit(vec![set(1, 7), get(2, 7)]).only().1.calls.clone();
     assert_eq!(harness.refuse(1, &calls, Refusal::Late).to(), 2, "the next replica's clock may accept the call");
@@ -172,7 +172,7 @@ fn only_queries_get_a_new_timestamp_when_refused_as_late() {
 }
 
 #[test]
-fn calls_with_lost_dependencies_fail_without_retry() {
+fn calls_that_depend_on_permanently_lost_updates_fail_without_retry() {
     let mut harness = Harness::new();
     let calls = harness.submit(vec![get(1, 7)]).only().1.calls.clone();
     let lost = Refusal::Lost(Slot { replica: PeerId(2), incarnation: 0 }, 5);
@@ -181,7 +181,7 @@ fn calls_with_lost_dependencies_fail_without_retry() {
 }
 
 #[test]
-fn an_oversized_answer_does_not_fail_other_queries() {
+fn an_oversized_result_does_not_fail_other_queries() {
     let mut harness = Harness::new();
     let calls = harness.submit(vec![get(1, 7), get(2, 7)]).only().1.calls.clone();
     let output = harness.refuse(1, &calls[..1], Refusal::Large);

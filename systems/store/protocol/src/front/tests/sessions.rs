@@ -26,7 +26,7 @@ fn a_call_carries_the_label_of_its_session() {
 }
 
 #[test]
-fn queued_calls_are_batched_into_the_next_chain() {
+fn calls_queued_behind_in_flight_calls_are_sent_as_one_batch() {
     let mut harness = Harness::new();
     let first = harness.submit(vec![set(1, 7)]).only().1.calls.clone();
     assert!(harness.submit(vec![set(2, 7), get(3, 7)]).sent().is_empty(), "the first is not answered yet");
@@ -48,7 +48,7 @@ fn queued_calls_are_batched_into_the_next_chain() {
 }
 
 #[test]
-fn answers_are_delivered_in_call_order() {
+fn results_are_delivered_in_call_order() {
     let mut harness = Harness::new();
     let calls = harness.submit(vec![set(1, 7), set(2, 7), get(3, 7)]).only().1.calls.clone();
     assert_eq!(harness.answer(1, &calls[1..], &label(&[(1, 1)])).answered(), []);

@@ -164,7 +164,7 @@ proptest! {
     }
 
     #[test]
-    fn parts_can_be_restored_in_any_order((updates, order, _) in cases(), seed: u64, compacted in 0_usize..14) {
+    fn state_parts_can_be_restored_in_any_order((updates, order, _) in cases(), seed: u64, compacted in 0_usize..14) {
         let mut state = KeyValue::default();
         for place in order {
             state.update(hlc(updates[place].0), &updates[place].1, &mut Changed::default());

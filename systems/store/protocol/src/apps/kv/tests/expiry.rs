@@ -129,7 +129,7 @@ proptest! {
     }
 
     #[test]
-    fn parts_can_be_restored_in_any_order((updates, order) in cases(), seed: u64) {
+    fn state_parts_can_be_restored_in_any_order((updates, order) in cases(), seed: u64) {
         let mut state = KeyValue::default();
         for index in order {
             state.update(hlc(updates[index].0), &updates[index].1, &mut Changed::default());
@@ -219,7 +219,7 @@ fn a_transaction_with_oversized_replies_still_applies_its_writes() {
 }
 
 #[test]
-fn decoding_rejects_nested_transactions_batches_and_answers() {
+fn decoding_rejects_nested_transactions_batches_and_result_lists() {
     fn check<T: crate::Operation>(leaf: T, list: fn(T) -> T) {
         let decode = |value: T| postcard::from_bytes::<T>(&postcard::to_stdvec(&value).unwrap()).ok();
         assert_eq!([list(list(leaf.clone())), list(leaf.clone())].map(decode), [None, Some(list(leaf))]);

@@ -37,7 +37,7 @@ fn error_messages_match_redis() {
 }
 
 #[test]
-fn out_of_order_updates_are_answered_from_the_visible_state() {
+fn out_of_order_updates_return_results_based_on_the_visible_state() {
     let mut state = KeyValue::default();
     at(&mut state, 10, &add("n", 5));
     assert_eq!(at(&mut state, 9, &add("n", 2)), Answer::Number(7));
@@ -113,7 +113,7 @@ fn a_hot_counter_has_bounded_part_size_and_compaction_work() {
 }
 
 #[test]
-fn malformed_parts_are_rejected() {
+fn restoring_malformed_state_parts_fails() {
     let mut state = KeyValue::default();
     let mut changed = Changed::default();
     state.update(hlc(1), &add("n", 1), &mut changed);
