@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn a_body_above_the_limit_is_refused() {
+    fn a_frame_with_an_oversized_body_is_rejected() {
         let bytes = encode_message(None, [], &[0; LIMIT + 1]);
         assert_eq!(Frame::decode(&bytes[4..], LIMIT), Err(FrameError::TooLong { bytes: LIMIT + 1, limit: LIMIT }));
     }

@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn cut_can_be_one_way_or_bidirectional() {
+    fn link_cut_blocks_one_or_both_directions() {
         let mut injector = ideal();
         let cut = |both| Fault::Cut { from: Peers::Numbers(vec![1]), to: Peers::Numbers(vec![2]), both };
         injector.apply(&cut(false));

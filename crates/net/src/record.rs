@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn record_address_count_is_bounded() {
+    fn a_peer_record_has_a_bounded_nonzero_number_of_addresses() {
         let identity = Identity::from_seed(&[5; 32]);
         assert_eq!(PeerRecord::new(&identity, 1, &[]).check(), Err(RecordError::Addresses { count: 0 }));
         let many = vec!["127.0.0.1:7000".parse().unwrap(); 30];

@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn orphan_event_is_released_after_timeout() {
+    fn event_with_a_missing_cause_is_released_after_a_timeout() {
         let (mut order, mut out) = (CausalOrder::default(), Vec::new());
         order.push(event(1, 0, 5, Some(EventId::new(2, 7))), &mut |event| out.push(event));
         order.advance(Instant::ZERO + WAIT / 2, &mut |event| out.push(event));

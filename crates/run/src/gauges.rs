@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_mean_uses_the_latest_value_of_each_peer() {
+    fn gauge_mean_uses_the_latest_value_of_each_peer() {
         let gauges = Gauges::default();
         for (peer, kind, value) in
             [(1, Kind::Measured, 9), (1, Kind::Measured, 2), (2, Kind::Measured, 5), (3, Kind::Note, 7)]

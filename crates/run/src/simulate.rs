@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn a_paced_run_sleeps_for_the_rest_of_each_tick() {
+    fn a_speed_limited_run_sleeps_for_the_rest_of_each_tick() {
         let mut pace = Pace::new(Speed::Times(0.0), Instant::ZERO);
         assert_eq!(pace.next(), Instant::ZERO);
         assert_eq!(pace.after(Duration::from_millis(5)), Some(Duration::from_millis(15)));

@@ -42,7 +42,7 @@ fn speed_for(seconds: f64) -> f64 {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn default_speed_scales_with_run_duration() {
+    fn default_playback_speed_scales_with_run_duration() {
         assert_eq!([0.06, 4.9, 22.0, 60.0, 128.0].map(super::speed_for), [0.005, 0.2, 1.0, 5.0, 10.0]);
     }
 }

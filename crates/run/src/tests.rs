@@ -93,7 +93,7 @@ fn replay_reproduces_recorded_digest() {
 }
 
 #[test]
-fn a_paced_run_can_be_stopped() {
+fn a_speed_limited_run_can_be_stopped() {
     let workbench = workbench();
     let order = Order { speed: Speed::Times(0.01), ..order(&[]) };
     let handle = workbench.start(workbench.resolve(order).unwrap(), Box::new(())).unwrap();
@@ -159,7 +159,7 @@ fn an_injected_bug_is_found_shrunk_and_saved() {
 }
 
 #[test]
-fn flood_under_faults_passes_for_every_seed() {
+fn flood_protocol_passes_under_faults_for_every_seed() {
     let folder = tempfile::tempdir().unwrap();
     let order = Order::new("flood-faults");
     let seeds = rumormill_test_kit::scaled(8, 30);

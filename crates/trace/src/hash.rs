@@ -59,7 +59,7 @@ mod tests {
     use std::collections::HashSet;
 
     #[test]
-    fn consecutive_ids_rarely_collide() {
+    fn hashes_of_consecutive_ids_rarely_collide() {
         let keyed = Keyed::default();
         let ids = (1..100_u64).flat_map(|peer| (0..100).map(move |count| peer << 40 | count));
         let hashes: HashSet<u64> = ids.map(|id| keyed.hash_one(id) >> 48 << 8 | keyed.hash_one(id) & 0xff).collect();

@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stale_lock_file_is_not_held() {
+    fn a_leftover_lock_file_does_not_count_as_locked() {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(path(folder.path()), "").unwrap();
         assert!(!is_held(folder.path()));

@@ -343,7 +343,7 @@ fn link_emits_up_and_down_events() {
 }
 
 #[test]
-fn idle_detection_requires_a_responsive_peer() {
+fn a_link_to_an_unresponsive_peer_does_not_count_as_idle() {
     local(async {
         let (mut one, mut two) = (side(1), side(2));
         one.knows(&two);

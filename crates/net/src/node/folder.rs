@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn locked_folder_issues_increasing_boot_numbers() {
+    fn folder_lock_is_exclusive_and_boot_numbers_increase() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("deep/node");
         let first = Folder::open(&path).unwrap();

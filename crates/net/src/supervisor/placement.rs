@@ -88,14 +88,14 @@ mod tests {
     }
 
     #[test]
-    fn crash_targets_get_dedicated_processes() {
+    fn peers_scheduled_to_crash_get_dedicated_processes() {
         let plan = crash(Peers::Numbers(vec![2, 5]));
         let seats = assign(&LaunchConfig { plan, ..launch(7, 3) }).unwrap();
         assert_eq!(seats, [vec![1, 3, 4], vec![6, 7], vec![2], vec![5]]);
     }
 
     #[test]
-    fn crash_targets_share_processes_in_large_runs() {
+    fn peers_scheduled_to_crash_share_processes_in_large_runs() {
         let seats = assign(&LaunchConfig { plan: crash(Peers::All), ..launch(200, 20) }).unwrap();
         assert_eq!(seats.len(), 10);
         let seats = assign(&LaunchConfig { plan: crash(Peers::All), ..launch(20, 20) }).unwrap();

@@ -255,7 +255,7 @@ async fn faults_target_individual_peers_in_a_shared_process() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn inject_returns_the_fault_activation_time() {
+async fn inject_returns_the_time_at_which_the_fault_takes_effect() {
     let mut supervisor = Supervisor::start(probes(100, |_| {})).await.unwrap();
     let remote = supervisor.remote();
     let trace = until(&mut supervisor, &[&booted(1), &booted(2), &booted(3)]).await;

@@ -52,7 +52,7 @@ fn in_memory_delivery_is_restricted_to_members() {
 }
 
 #[test]
-fn in_memory_delivery_falls_back_to_quic() {
+fn nodes_fall_back_to_quic_when_in_memory_delivery_is_unavailable() {
     local(async {
         let (system, loopback) = (System::new(2), Loopback::default());
         let mut one = start_in(&loopback, system.settings(1)).await;

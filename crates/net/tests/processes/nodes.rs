@@ -196,7 +196,7 @@ fn a_peer_is_refused_before_admission_and_after_removal() {
 }
 
 #[test]
-fn an_open_node_accepts_any_peer() {
+fn a_node_with_open_membership_accepts_non_members() {
     local(async {
         let system = System::new(2);
         let mut settings = system.settings(1);

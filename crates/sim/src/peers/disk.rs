@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn the_outbox_is_bounded() {
+    fn the_number_of_effects_waiting_for_the_disk_is_bounded() {
         let mut disk = Disk::default();
         (0..HELD_PER_PEER).for_each(|_| disk.hold(Held::Effect(())).unwrap());
         disk.hold(Held::Effect(())).unwrap_err();

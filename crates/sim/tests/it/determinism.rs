@@ -59,7 +59,7 @@ pub fn run_recorded(settings: Settings) -> (Report, Vec<Event>) {
 }
 
 #[test]
-fn the_digest_is_pinned() {
+fn the_digest_of_a_fixed_seed_matches_its_known_value() {
     let report = run(chaotic(7, 40));
     assert_eq!(report.outcome, Outcome::Completed, "{report:?}");
     assert_eq!((report.targets["heard"].met, report.up, report.done), (40, 40, 40));

@@ -108,14 +108,14 @@ fn with_faults(faults: &[(u64, DiskFault)]) -> Settings {
 }
 
 #[test]
-fn rollback_discards_writes_since_disk_copy() {
+fn rollback_discards_the_writes_made_after_the_disk_was_copied() {
     let faults = [(30, DiskFault::Copy), (50, DiskFault::RollBack { detected: true })];
     let (lost, kept) = lost_and_kept(Order::WriteFirst, with_faults(&faults));
     assert!((18..=22).contains(&lost) && kept == 0, "one write each millisecond: {lost}, {kept}");
 }
 
 #[test]
-fn lose_tail_discards_exactly_the_last_commits() {
+fn tail_loss_fault_discards_exactly_the_last_commits() {
     for commits in [1, 7, 16] {
         assert_eq!(
             lost_and_kept(Order::WriteFirst, with_faults(&[(50, DiskFault::LoseTail { commits })])),

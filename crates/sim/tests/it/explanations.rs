@@ -253,7 +253,7 @@ fn backtrace_is_printed_once_per_location() {
 }
 
 #[test]
-fn debug_text_is_split_into_fields() {
+fn debug_output_is_parsed_into_a_tree() {
     let value = (Backup { value: 1, highest: 2 }, BTreeSet::from(["a, \"(", "b: é"]), Some(']'));
     let tree = Tree::from_debug(&format!("{value:?}"));
     assert_eq!(tree.to_string(), r#"(Backup{value: 1, highest: 2}, ["a, \"(", "b: é"], Some(']'))"#);

@@ -130,7 +130,7 @@ fn injected_fault_is_ordered_after_simultaneous_events() {
 }
 
 #[test]
-fn request_fault_triggers_sends_on_live_peers() {
+fn a_scheduled_request_is_handled_only_by_live_peers() {
     let request = || Fault::Request { peers: Peers::Numbers(vec![3, 4, 5]), text: "ask all".into() };
     for threads in [1, 2] {
         let mut settings = Settings { threads, ..Settings::new(1, 8) };

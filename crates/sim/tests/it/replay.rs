@@ -56,7 +56,7 @@ fn replay_preserves_indications_that_wait_for_the_disk() {
 }
 
 #[test]
-fn seeking_and_watching_do_not_affect_a_replay() {
+fn seeking_and_capturing_peer_state_do_not_affect_a_replay() {
     let settings = slow_disk(4, 1);
     let report = Simulation::<Gossip>::new(config(&settings), settings.clone()).unwrap().run();
     let events = recorded(&settings);
@@ -98,7 +98,7 @@ fn heard(settings: &Settings, event: &Event) -> Option<Message> {
 }
 
 #[test]
-fn replay_can_stop_midway_through_a_backlog() {
+fn replay_can_stop_midway_through_a_resumed_peers_queued_input() {
     let settings = chaotic(7, 40);
     let events = recorded(&settings);
     // A paused peer handles its whole backlog at once when it resumes.

@@ -52,7 +52,7 @@ fn now(chart: &SeenChart) -> Vec<(&str, u64)> {
 }
 
 #[test]
-fn a_chart_is_reconstructed_from_entries_and_exits() {
+fn a_statechart_is_reconstructed_from_state_entries_and_exits() {
     let (_runs, run, _) = recorded(&lights().0, 2);
     let charts = run.charts(None);
     let [chart] = charts.charts.as_slice() else { panic!("{charts:?}") };

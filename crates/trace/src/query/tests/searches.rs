@@ -105,7 +105,7 @@ proptest! {
     }
 
     #[test]
-    fn a_search_by_cause_finds_the_direct_effects(steps in steps(), chosen: prop::sample::Index) {
+    fn a_search_by_cause_finds_the_directly_caused_events(steps in steps(), chosen: prop::sample::Index) {
         let (_runs, run, events) = recorded(&generate(&steps, 1), 1);
         prop_assume!(!events.is_empty());
         let cause = Some(events[chosen.index(events.len())].id);
@@ -128,7 +128,7 @@ fn search_in_related_events_matches_peer_numbers_exactly() {
 }
 
 #[test]
-fn legacy_label_matches_old_and_new_names() {
+fn search_for_a_former_label_matches_old_and_new_names() {
     let sent = |count, name: &'static str| {
         let mut event = Event::new(EventId::new(1, count), Instant::from_nanos(count), PeerId(1), Kind::Sent);
         event.name = name.into();

@@ -253,13 +253,13 @@ mod tests {
     }
 
     #[test]
-    fn removed_and_overwritten_entries_are_marked() {
+    fn removed_and_overwritten_log_entries_are_shown_as_truncated() {
         assert_eq!(truncated(&["1\t1\t4 a", "1\t1\t2 a"]), [3, 4]);
         assert_eq!(truncated(&["1\t1\t3 a", "1\t1\t2 a\t100 b"]), [3]);
     }
 
     #[test]
-    fn compacted_and_restored_entries_are_not_marked() {
+    fn compacted_and_restored_log_entries_are_not_shown_as_truncated() {
         assert!(truncated(&["1\t3\t4 a", "4\t3\t1 a"]).is_empty());
         assert_eq!(truncated(&["1\t1\t4 a", "1\t1\t2 a", "1\t1\t3 a"]), [4]);
     }
