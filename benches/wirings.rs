@@ -69,7 +69,7 @@ fn best_response(bencher: divan::Bencher<'_, '_>, (nodes, degree): (usize, usize
     bencher.counter(ItemsCount::new(nodes)).bench_local(choose);
 }
 
-/// Each node rewires once a minute, from a sample of twenty others.
+/// Each node reselects its neighbors once a minute, from a sample of twenty other nodes.
 #[divan::bench(sample_count = 1, sample_size = 1)]
 fn a_thousand_nodes_for_ten_hours(bencher: divan::Bencher<'_, '_>) {
     let nodes = 1_000;

@@ -21,7 +21,7 @@ use rumormill_store_protocol::{self as store, Store, apps::KeyValue};
 /// A search strategy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Strategy {
-    /// The same fixed list of faults for every seed.
+    /// A fixed list of faults that is the same for every seed.
     Listed,
     /// Random faults from a nemesis.
     Random,

@@ -18,7 +18,7 @@ use rumormill_sim::search::{Counterexample, Finding, Progress};
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// The distance between the first seeds of two searches.
+/// The offset between the seed ranges of consecutive searches for one bug.
 const SEED_STRIDE: u64 = 1_000_000_000;
 
 fn option(name: &str) -> Option<f64> {

@@ -36,7 +36,7 @@ trait Publish: Clone + Send + Sync + 'static {
     fn send_text(&self, text: String) -> impl Future<Output = Result<()>> + Send;
 }
 
-/// A subscriber that decodes the number in each message.
+/// A subscriber that returns the sequence number of each message it receives.
 trait Receive: Send {
     fn receive_number(&mut self) -> impl Future<Output = Result<usize>> + Send;
 }
@@ -54,7 +54,7 @@ struct Row {
     encrypted: &'static str,
     acknowledged: &'static str,
     pair: Box<dyn Measure>,
-    /// For each round: messages per second, and the p50 and p99 latency in milliseconds.
+    /// The results of each round: throughput in messages per second, then p50 and p99 latency in milliseconds.
     figures: Vec<[f64; 3]>,
 }
 
@@ -99,18 +99,18 @@ fn print(rows: &[Row]) {
     }
 }
 
-/// The padding after a message's number.
+/// The padding that follows the sequence number in each message.
 const PADDING: &str = match str::from_utf8(&[b'.'; 240]) {
     Ok(text) => text,
     Err(_) => panic!("points are text"),
 };
 
-/// Encodes a number as a 256-byte message.
+/// Builds a 256-byte message that carries a sequence number.
 fn text(number: usize) -> String {
     format!("{number:016}{PADDING}")
 }
 
-/// Decodes the number in a message.
+/// Parses a message's sequence number.
 fn number(text: &str) -> Result<usize> {
     Ok(text.get(..16).context("the message is too short to hold a number")?.parse()?)
 }

@@ -31,17 +31,17 @@ impl Load {
         ["set", "get", "incr", "hset"].into_iter().flat_map(of)
     }
 
-    /// The name that filters match, such as `set 50 16`.
+    /// Returns the name that command-line filters match against, such as `set 50 16`.
     pub fn name(self) -> String {
         format!("{} {} {}", self.call, self.clients, self.pipeline)
     }
 
-    /// Whether the name starts with the filter's words. `set 50 1` matches neither `hset 50 1` nor `set 50 16`.
+    /// Whether `filter` is a whole-word prefix of the name. `set 50 1` matches neither `hset 50 1` nor `set 50 16`.
     pub fn is_named(self, filter: &str) -> bool {
         format!("{} ", self.name()).starts_with(&format!("{} ", filter.trim()))
     }
 
-    /// Returns enough calls to last about a second, so that the measurement includes the server's periodic work.
+    /// Returns a call count that takes about a second, so that the measurement includes the server's periodic work.
     pub fn calls(self, scale: u64) -> u64 {
         let calls = match (self.clients, self.pipeline) {
             (1, _) => 2_000,

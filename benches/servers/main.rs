@@ -73,7 +73,7 @@ fn is_installed(kind: Kind) -> bool {
     missing.is_empty()
 }
 
-/// Prints a row for each workload and server, with the ratio to our configuration with the closest guarantee.
+/// Prints a row for each workload and server, and compares each server with the closest configuration of our store.
 fn print(figures: &BTreeMap<(Load, Kind), Vec<Figures>>, kinds: &[Kind]) {
     println!(
         "{:<5} {:>7} {:>8} {:<18} {:>9} {:>9} {:>8} {:>19}  guarantee",
@@ -98,7 +98,7 @@ fn print(figures: &BTreeMap<(Load, Kind), Vec<Figures>>, kinds: &[Kind]) {
     }
 }
 
-/// Formats the median and range of the throughput ratio `ours / theirs`. Pairing the repetitions cancels machine drift.
+/// Formats the median and range of `ours / theirs` throughput. Ratios are per repetition, to cancel out machine drift.
 fn ratio(ours: &[Figures], theirs: &[Figures]) -> String {
     let pairs = || ours.iter().zip(theirs).map(|(ours, theirs)| ours.per_second / theirs.per_second);
     let (least, most) = (pairs().fold(f64::MAX, f64::min), pairs().fold(0.0, f64::max));

@@ -48,7 +48,7 @@ impl Kind {
         }
     }
 
-    /// The guarantee for an acknowledged update.
+    /// Describes the durability and consistency guarantees of an acknowledged update.
     pub fn guarantee(self) -> &'static str {
         match self {
             Self::Fsync => "on one of 3 replicas' disks; causal sessions",
@@ -61,7 +61,7 @@ impl Kind {
         }
     }
 
-    /// Our configuration with the closest guarantee and, for a replicated server, the same replication factor.
+    /// Returns the configuration of our store with the closest guarantee and, if replicated, the same number of copies.
     pub fn ours(self) -> Option<Self> {
         match self {
             Self::Fsync | Self::FsyncTwo | Self::Memory | Self::MemoryTwo => None,

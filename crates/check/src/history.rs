@@ -69,10 +69,10 @@ pub type History = SessionHistory;
 pub struct Replica {
     /// The peer number shown in diagnostics. A replica that restarts without its disk counts as a new replica.
     pub replica: u64,
-    /// The steps that produced the replica's state, excluding unpersisted executions that were lost in a crash.
+    /// The executions and state transfers that produced the replica's state, excluding any lost in a crash.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<Step>,
-    /// A digest of its final state in quiescence, or `None` if it was down.
+    /// A digest of the replica's final state at quiescence, or `None` if the replica was down.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub digest: Option<String>,
 }
@@ -115,7 +115,7 @@ impl SessionHistory {
         Builder::default()
     }
 
-    /// Returns the history restricted to one ordering class.
+    /// Returns the history restricted to the operations with the ordering guarantee `order`.
     #[must_use]
     pub fn only(&self, order: Order) -> Self {
         let operations = self.operations.iter().filter(|operation| operation.order == order).cloned();

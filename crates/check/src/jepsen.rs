@@ -198,7 +198,7 @@ impl Analysis {
     }
 }
 
-/// A model's view of an operation. If keys are checked independently, the key is stripped from the values.
+/// An operation as passed to a model. If keys are checked independently, the key is stripped from its values.
 #[derive(Clone, Copy)]
 struct Entry<'a> {
     index: usize,

@@ -93,7 +93,7 @@ impl DeliveredWasSent {
     fn delivered(&mut self, event: &Event) -> Result<(), String> {
         let from = event.other.unwrap_or_default();
         let arrived = Message { from, to: Some(event.peer), name: event.name.clone() };
-        // A delivery has no `cause` event if its sender's trace is not recorded.
+        // A delivery has no `cause` if the sender's events are not being recorded.
         let Some(cause) = event.cause else { return Ok(()) };
         if let Some(message) = self.sent.get(&cause) {
             return arrived.is(message);

@@ -85,7 +85,7 @@ impl<W: Workload> Debug for Call<W> {
 /// One operation of a typed history.
 #[derive(Clone)]
 pub struct Record<W: Workload> {
-    /// `number` is the call's id. `session` groups calls that completed sequentially at one peer.
+    /// The operation's ID: `number` is the call's ID, and `session` groups calls completed sequentially at one peer.
     pub id: OperationId,
     /// The operation.
     pub operation: W::Operation,

@@ -114,7 +114,7 @@ impl Server {
         Self::at(&found.ok_or_else(|| Failure::Input(no_server()))?, within)
     }
 
-    /// Sends `what` to `path` as a JSON request body.
+    /// POSTs `what` to `path` as JSON.
     pub fn tell(&self, path: &str, what: &impl Serialize) -> Result<Response<Body>, ClientError> {
         let body = serde_json::to_string(what).map_err(anyhow::Error::new)?;
         self.answered(self.agent.post(format!("{}{path}", self.url)).content_type("application/json").send(body))

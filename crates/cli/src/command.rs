@@ -53,7 +53,7 @@ impl Context {
         })
     }
 
-    /// Builds the workbench on a remote host. Ignores that host's working directory, whose experiments are unrelated.
+    /// Builds the workbench for use on a remote host, ignoring any experiments in that host's working directory.
     pub(crate) fn remote_workbench(&self) -> Result<Workbench, Failure> {
         Ok(Workbench { gallery: self.gallery.clone(), ..self.workbench()? })
     }

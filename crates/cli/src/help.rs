@@ -12,12 +12,12 @@ use crate::{options, output};
 /// The maximum width of a help text, in columns.
 pub(crate) const WIDTH: usize = 100;
 
-/// Whether the argument may be a request for help.
+/// Whether the argument is `--help`, `-h` or `help`.
 pub(crate) fn is_request(argument: &OsString) -> bool {
     argument == "--help" || argument == "-h" || argument == "help"
 }
 
-/// Lists the commands of `table` under the headings that `group` gives their names.
+/// Groups the subcommands of `table` in its help text. `group` maps a subcommand's name to its heading.
 pub(crate) fn with_groups(table: Command, group: impl Fn(&str) -> &'static str) -> Command {
     let visible: Vec<_> = table.get_subcommands().filter(|command| !command.is_hide_set()).collect();
     let width = visible.iter().map(|command| command.get_name().len()).max().unwrap_or(0);
@@ -30,7 +30,7 @@ pub(crate) fn with_groups(table: Command, group: impl Fn(&str) -> &'static str) 
     ))
 }
 
-/// Prints the parameters of the experiment that the arguments name, if any.
+/// Prints the parameter help of the experiment named on the command line, if any.
 pub(crate) fn print_parameters(table: &Command, arguments: &[OsString], gallery: Gallery) {
     let arguments = arguments.iter().filter(|argument| !is_request(argument));
     let matches = table.clone().ignore_errors(true).try_get_matches_from(arguments).unwrap_or_default();
@@ -84,7 +84,7 @@ fn description(parameter: &Parameter, variants: &[Values]) -> String {
     text.trim_start().into()
 }
 
-/// Formats a value as on a command line.
+/// Formats a value as it would be typed on a command line.
 fn typed(value: &Json) -> String {
     match value {
         Json::Bool(flag) => if *flag { "yes" } else { "no" }.into(),
@@ -97,7 +97,7 @@ fn heading(text: &str) -> String {
     console::style(format!("{text}:")).bold().underlined().to_string()
 }
 
-/// Formats a help section of names and descriptions. They are given to clap as subcommands, which it aligns and wraps.
+/// Formats a help section of (name, description) rows. Passing them to clap as subcommands aligns and wraps them.
 fn section(title: &str, rows: impl Iterator<Item = (String, String)>) -> String {
     let list = Command::new("").subcommands(rows.map(|(name, about)| Command::new(name).about(about)));
     let list = list.disable_help_subcommand(true).max_term_width(WIDTH).help_template("{subcommands}").render_help();

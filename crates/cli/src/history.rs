@@ -129,7 +129,7 @@ fn check_all(args: &HistoryArgs, paths: &[String], is_json: bool, checker: &Chec
     ensure!(count == 1 || args.html.is_none(), "--html names the timeline of one history, but there are {count}");
     let (mut counts, mut documents, mut names) = ([0; 4], Vec::new(), BTreeSet::new());
     for file in &files {
-        // All tests in a Jepsen store use the same file names, so start the timeline's name with the folder's name.
+        // Every Jepsen test uses the same file names, so prefix the timeline's name with the test's folder name.
         let folder = file.parent().and_then(Path::file_name).map(|name| format!("{}-", name.display()));
         let mut name = folder.unwrap_or_default() + &timeline_name(file);
         if !names.insert(name.clone()) {
@@ -165,7 +165,7 @@ fn timeline_name(file: &Path) -> String {
     file.file_stem().filter(|stem| *stem != "-").map_or("history".into(), |stem| stem.display().to_string())
 }
 
-/// Checks one file, and returns its history, an exit code and, if `is_json`, the report. Otherwise prints the report.
+/// Checks one file, and returns its history and exit code. The report is returned if `is_json`, and printed otherwise.
 fn check_file(
     args: &HistoryArgs,
     is_json: bool,

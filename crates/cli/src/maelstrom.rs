@@ -16,7 +16,7 @@ use crate::{CommandResult, Context, Exit, Run, history, output};
 pub(crate) use args::Maelstrom;
 use args::TestArgs;
 
-/// The maximum number of nemesis steps in the summary.
+/// The maximum number of nemesis operations listed in the summary.
 const STEPS_MAX: usize = 12;
 
 const UNKNOWN: u8 = 2;

@@ -15,7 +15,7 @@ use crate::{Failure, parent};
 /// Number of attempts to bind port 0: the TCP port that the OS picks may be in use for UDP.
 const ANY_PORT_TRIES: usize = 32;
 
-/// Arranges to exit when the process `parent` does, and opens the node's folder: `dir`, or else a temporary one.
+/// Ties this process's lifetime to `parent`, and opens the node's data folder: `dir`, or else a temporary one.
 pub fn prepare(parent: Option<u32>, dir: Option<&Path>, system: &str) -> Result<Folder, Failure> {
     if let Some(pid) = parent {
         parent::tie_to(pid).map_err(Failure::run)?;

@@ -10,7 +10,7 @@ use crate::{Failure, explore::ExploreArgs, run::RunArgs};
 /// The subcommands that accept experiment parameters.
 pub(crate) const WITH_PARAMETERS: [&str; 2] = ["run", "explore"];
 
-/// Options added after the first release. A parameter of the same name takes precedence, unless `--on` is given.
+/// Options added after the first release. Without `--on`, an experiment parameter of the same name shadows them.
 const NEWER: [&str; 12] = [
     "account",
     "detach",
@@ -31,7 +31,7 @@ fn shadowed(command: &str, words: &[&str], gallery: &Gallery) -> Vec<&'static st
     let is_given = |name: &&str| {
         words.iter().any(|word| word.strip_prefix("--").and_then(|it| it.split('=').next()) == Some(name))
     };
-    // `--seed` was in the first release for `run`, but was added later for `explore`.
+    // `run` has had `--seed` since the first release, but `explore` gained it later.
     let mut given: Vec<&str> =
         NEWER.into_iter().chain((command == "explore").then_some("seed")).filter(is_given).collect();
     if given.is_empty() {
@@ -78,7 +78,7 @@ pub(crate) fn rewrite(arguments: Vec<OsString>, table: &Command, gallery: &Galle
         } else {
             let is_value = |next: &str| !next.starts_with("--") && next != "-h";
             let next = || rest.next_if(|next| next.to_str().is_some_and(is_value))?.to_str();
-            // An option without a value is a flag.
+            // An option without a value sets a boolean parameter to true.
             let value = value.or_else(next).unwrap_or("true");
             rewritten.push(format!("--set={}={value}", name.replace('-', "_")).into());
         }
@@ -86,7 +86,7 @@ pub(crate) fn rewrite(arguments: Vec<OsString>, table: &Command, gallery: &Galle
     rewritten
 }
 
-/// Adds a suggestion to each unknown parameter that resembles an option, if `command` accepts parameters.
+/// Adds a "did you mean" hint to each unknown-parameter error whose name resembles an option of `command`.
 pub(crate) fn with_suggestions(mut failure: Failure, command: &str) -> Failure {
     if WITH_PARAMETERS.contains(&command)
         && let Failure::Input(error) = &mut failure

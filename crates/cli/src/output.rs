@@ -17,7 +17,7 @@ pub fn line(text: &str) {
     raw(terminated(text, std::io::stdout().is_terminal()).as_bytes());
 }
 
-/// Appends a newline. On a terminal, also escapes control characters, except in text-style sequences.
+/// Returns `text` with a trailing newline. For a terminal, also escapes control characters, except ANSI style codes.
 fn terminated(text: &str, is_terminal: bool) -> String {
     if !is_terminal {
         return format!("{text}\n");
@@ -98,12 +98,12 @@ pub fn outcome(outcome: Outcome) -> String {
     }
 }
 
-/// Styles secondary text; the style applies only on a terminal.
+/// Dims text when it is printed to a terminal.
 pub fn quiet(text: &str) -> String {
     style(text).dim().to_string()
 }
 
-/// Styles emphasised text; the style applies only on a terminal.
+/// Emphasises text when it is printed to a terminal.
 pub fn strong(text: &str) -> String {
     style(text).bold().to_string()
 }

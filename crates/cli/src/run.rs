@@ -25,7 +25,7 @@ const RECORDED_PEERS_MAX: u32 = 10_000;
 /// Runs with at least this many peers are multi-threaded by default.
 const THREADED_PEERS_MIN: u32 = 5_000;
 
-/// Limits on explaining an unrecorded run: its maximum number of activations, and the timeout for its replays.
+/// Limits for explaining an unrecorded run's failure: the maximum number of activations, and a timeout for the replays.
 const EXPLAINED_EVENTS_MAX: u64 = 100_000;
 const EXPLAIN_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -138,7 +138,7 @@ impl Run for RunArgs {
         let mut resolved = workbench.resolve(order)?;
         print_notes(&resolved.experiment, &resolved.order.values);
         resolved.order.record = record(&self, &resolved, &context.folders);
-        // Recording is serialized through one thread, so more threads would not help.
+        // A single thread writes the recording, so a recorded run gains nothing from more threads.
         let threads = if resolved.order.record.is_some() { 1 } else { threads_for(resolved.setup.peers) };
         resolved.order.threads = self.choice.threads.unwrap_or(threads);
         if self.watch {
@@ -270,7 +270,7 @@ pub(crate) fn chosen(choice: &Choice) -> Result<Order, Failure> {
     Ok(Order { values, time_limit, threads, check: check(&choice.check), ..Order::new(&choice.experiment) })
 }
 
-/// Converts the values of `--check`. `None` keeps the experiment's properties.
+/// Converts the values of `--check` to property names. `None` means that the experiment's own list applies.
 fn check(requested: &[String]) -> Option<Vec<String>> {
     let name = |name: &String| if name == "all" { "*".to_string() } else { name.clone() };
     (!requested.is_empty()).then(|| requested.iter().filter(|value| *value != "none").map(name).collect())

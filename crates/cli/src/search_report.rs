@@ -68,7 +68,7 @@ fn counterexample(failure: &Failure, found: &Found, has_several: bool) {
     });
     failure.violation.iter().for_each(check::violation);
     failure.error.iter().for_each(|error| output::line(error));
-    // Show the original size only if it was larger: replacing a fault rate with individual faults can add faults.
+    // Show the original count only if shrinking reduced it: expanding a fault rate into single faults can raise it.
     let size = |now: usize, was: usize, noun| {
         output::plural(now as u64, noun) + &if was > now { format!(" (from {was})") } else { String::new() }
     };

@@ -109,7 +109,7 @@ impl Context {
     }
 }
 
-/// Returns the options of a single-run lab on a free port.
+/// Returns the options for a lab that shows a single run and listens on a free port.
 fn for_one_run(runs_dir: PathBuf, workbench: Workbench) -> LabOptions {
     let listen = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
     let services = ServiceOptions::default();

@@ -72,7 +72,7 @@ fn show(swept: &Swept) {
     }
 }
 
-/// Prints the peers' gauges in a separate table, because they differ between protocols.
+/// Prints the peers' gauges in a table of their own, because the set of gauges depends on the protocol.
 fn show_gauges(swept: &Swept) {
     let is_gauge = |name: &&String| {
         swept.points.iter().any(|point| point.measures.get(*name).is_some_and(|measure| measure.unit.is_empty()))

@@ -56,7 +56,7 @@ pub fn generate() -> anyhow::Result<String> {
     Ok(format!("{:032x}", u128::from_le_bytes(bytes)))
 }
 
-/// Loads the token saved in a service's folder, unless this process already has a token.
+/// Uses the token saved in a service's folder as this process's token, unless it already has one.
 pub fn adopt(folder: &Path) -> Result<(), Failure> {
     if current().is_none()
         && let Some(saved) = token::load(folder).map_err(Failure::input)?
@@ -66,7 +66,7 @@ pub fn adopt(folder: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Saves this process's token in a server's folder. If the process has none, loads the token saved there.
+/// Saves this process's token in a server's folder. If the process has no token, adopts the one saved there.
 pub fn protect(folder: &Path) -> Result<(), Failure> {
     match current() {
         None => adopt(folder),
@@ -78,7 +78,7 @@ pub fn protect(folder: &Path) -> Result<(), Failure> {
     }
 }
 
-/// Saves this process's token in a restored folder, or warns if there is none. Backups do not include the token.
+/// Saves this process's token in a folder restored from a backup, which has no token. Warns if the process has none.
 pub fn protect_restored(folder: &Path) -> Result<(), Failure> {
     if current().is_none() {
         output::warning(&format!(
@@ -89,7 +89,7 @@ pub fn protect_restored(folder: &Path) -> Result<(), Failure> {
     protect(folder)
 }
 
-/// Warns on standard error if other machines can reach `address` without a token. `can` says what they could do.
+/// Warns on standard error if other machines can reach `address` without a token. `can` names the exposed actions.
 pub fn warn_if_exposed(address: SocketAddr, can: &str) {
     if current().is_none() && !address.ip().to_canonical().is_loopback() {
         output::warning(&format!("{address} has no token: anyone who reaches it can {can}; set one with --token-file"));

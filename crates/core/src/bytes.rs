@@ -18,7 +18,7 @@ const SHORT: usize = 22;
 #[derive(Clone, PartialEq, Eq)]
 pub struct Bytes(Repr);
 
-/// The representation is canonical, so short values can be copied and compared as a few machine words.
+/// Each byte string has exactly one representation, so short ones can be copied and compared as a few machine words.
 #[derive(Clone, PartialEq, Eq)]
 enum Repr {
     /// The zero-padded bytes and their length.
@@ -39,7 +39,7 @@ impl Ord for Bytes {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
         let (Repr::Short(left, _), Repr::Short(right, _)) = (&self.0, &other.0) else { return self[..].cmp(other) };
-        // The two integers may share bytes, because the second is compared only if the first ones are equal.
+        // The two words overlap, which is harmless: the second is compared only if the first words are equal.
         let words = |bytes: &[u8; SHORT]| {
             (bytes.first_chunk().copied().map(u128::from_be_bytes), bytes.last_chunk().copied().map(u64::from_be_bytes))
         };

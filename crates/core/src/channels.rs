@@ -22,7 +22,7 @@ pub struct Packet<M> {
 }
 
 impl<M> Packet<M> {
-    /// Returns the epoch of the sender's channels.
+    /// Returns the epoch of the `Channels` that sent this packet.
     #[must_use]
     pub const fn epoch(&self) -> u64 {
         self.epoch
@@ -124,7 +124,7 @@ impl<M: Wire> Channels<M> {
         ready
     }
 
-    /// Resends unacknowledged messages that predate the previous `retransmit`. Call this at most once per round trip.
+    /// Resends messages that have been unacknowledged since before the previous call. Call at most once per round trip.
     pub fn retransmit<P: Protocol<Message = Packet<M>>>(&mut self, cx: &mut Context<'_, P>) {
         for (&to, channel) in &mut self.peers {
             let overdue = (channel.acknowledged..channel.overdue).zip(&channel.unacknowledged);

@@ -34,7 +34,7 @@ pub struct State {
     /// Whether this is a final state of its parent.
     #[serde(default)]
     pub is_final: bool,
-    /// The triggers of internal transitions, which do not exit the state.
+    /// The triggers of this state's internal transitions, which handle an event without exiting the state.
     #[serde(default)]
     pub hooks: Vec<Cow<'static, str>>,
 }

@@ -59,7 +59,7 @@ impl<P: Protocol> Context<'_, P> {
     }
 }
 
-/// The adapter that turns the inner protocol's effects into the outer's.
+/// An adapter that converts the inner protocol's effects into effects of the outer protocol.
 struct Lift<'a, Outer: Protocol, Inner: Protocol, M, T> {
     outer: &'a mut dyn Effects<Outer>,
     prefix: &'a str,

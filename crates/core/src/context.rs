@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use crate::effects::Observation;
 use crate::{Effects, Host, Instant, PeerId, Protocol, Rng, Signature};
 
-/// The key prefix of records that [`Context::set_aside`] moved. The time (8 bytes) and the original key follow.
+/// The key prefix of records quarantined by [`Context::set_aside`], followed by an 8-byte time and the original key.
 pub const SET_ASIDE: &[u8] = b"set-aside/";
 
 /// The inputs and effects of one activation. The runtime creates a context on the stack for each call of a handler.
@@ -62,7 +62,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.effects.send(to, message);
     }
 
-    /// Returns the id of the peer with this number, 1 to N. Ids equal numbers only in the simulator.
+    /// Returns the id of the peer with this number (1 to N). Only in the simulator is a peer's id equal to its number.
     #[must_use]
     pub fn peer_id(&self, number: u32) -> Option<PeerId> {
         self.host.peer_id(number)
@@ -102,7 +102,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.effects.set_timer(after, timer);
     }
 
-    /// Reports `indication` to the layer above and to the trace.
+    /// Delivers `indication` to the layer above, and records it in the trace.
     #[inline]
     pub fn indicate(&mut self, indication: P::Indication) {
         self.effects.indicate(indication);
@@ -209,7 +209,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.host.public_key(self.me)
     }
 
-    /// Returns another peer's public key. Every peer of a run knows all keys, unless it is a lock-step child process.
+    /// Returns another peer's public key. Peers know all keys of their run, except in a lock-step child process.
     #[must_use]
     pub fn public_key_of(&self, peer: PeerId) -> Option<[u8; 32]> {
         self.host.public_key_of(peer)
@@ -234,7 +234,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.effects.done();
     }
 
-    /// Returns whether the run is recorded. Use it only to skip trace-only work; behavior must not depend on it.
+    /// Returns whether a trace is being recorded. Use it only to skip tracing work; behavior must not depend on it.
     #[inline]
     #[must_use]
     pub fn is_recording(&self) -> bool {
@@ -275,7 +275,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
-    /// Like [`Context::place`], at `position` on a circle: 0 to 1, clockwise from the top.
+    /// Like [`Context::place`], but places the peer on a ring. `position` runs from 0 to 1, clockwise from the top.
     pub fn place_on_ring(&mut self, position: f64) {
         let angle = position * std::f64::consts::TAU;
         self.place(0.5 + libm::sin(angle) / 2.0, 0.5 - libm::cos(angle) / 2.0);
@@ -291,7 +291,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
-    /// Records the current value of a metric, which can be plotted over time. Use a few short names.
+    /// Records the current value of a metric, which can be plotted over time. Keep metric names short and few.
     #[inline]
     pub fn measure(&mut self, name: &str, value: u64) {
         if self.effects.recording() {
@@ -311,7 +311,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
-    /// Records that this peer joined a community. Each community is drawn in its own view.
+    /// Records that this peer joined a community (a sub-protocol or overlay). The lab draws each in its own view.
     #[inline]
     pub fn join(&mut self, community: &'static str) {
         if self.effects.recording() {

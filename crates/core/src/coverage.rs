@@ -25,13 +25,13 @@ pub struct Coverage<P: Protocol> {
 pub enum Probe<P: Protocol> {
     /// Whether any peer calls [`Context::reach`](crate::Context::reach) with this item's name.
     Reachable,
-    /// Whether the function ever reports a value.
+    /// Whether the abstraction function reports a value at least once.
     Sometimes(Arc<Abstraction<P>>),
-    /// The distinct values that the function reports.
+    /// The set of distinct values that the abstraction function reports.
     States(Arc<Abstraction<P>>),
 }
 
-/// A function that maps the activated peer and the global state to abstract states, and reports their hashes.
+/// An abstraction function: maps the activated peer and the global state to abstract states, and emits their hashes.
 pub type Abstraction<P> = dyn Fn(&Peer<'_, P>, &World<'_, P>, &mut dyn FnMut(u64)) + Send + Sync;
 
 impl<P: Protocol> Coverage<P> {

@@ -100,7 +100,7 @@ impl<P: Launch> Hosted for P {
     }
 }
 
-/// The state of one peer of any protocol. `T` says whether the erased values can move between threads.
+/// The type-erased state of one peer. `T` selects whether the erased values are `Send`.
 ///
 /// All erased values in a run must come from one protocol; otherwise the handlers and `downcast_ref` panic.
 pub struct Dynamic<T: Threading = Sendable>(Box<T::State>);
@@ -119,7 +119,7 @@ pub struct Timer<T: Threading = Sendable>(Box<T::Timer>);
 pub struct Request(Box<dyn AnyRequest>);
 
 impl<T: Threading> Dynamic<T> {
-    /// Erases a peer's state.
+    /// Type-erases a peer's state.
     pub fn new<P: Launch>(state: P) -> Self
     where
         T: Erase<P>,
@@ -140,7 +140,7 @@ impl<T: Threading> Dynamic<T> {
         cast(self.as_any())
     }
 
-    /// Clones the state of a `P`. Cloning is not part of the erased interface because it is optional for protocols.
+    /// Clones the state, which must be a `P`. The type-erased interface omits `Clone` because it is optional.
     #[must_use]
     pub fn clone_as<P: Launch + Clone + 'static>(&self) -> Self
     where
@@ -151,7 +151,7 @@ impl<T: Threading> Dynamic<T> {
 }
 
 impl<T: Threading> Config<T> {
-    /// Erases a configuration of `P`.
+    /// Type-erases a configuration of `P`.
     pub fn new<P: Launch>(config: P::Config) -> Self
     where
         T: Erase<P>,
@@ -168,7 +168,7 @@ impl<T: Threading> Config<T> {
 }
 
 impl<T: Threading> Message<T> {
-    /// Erases a message of `P`.
+    /// Type-erases a message of `P`.
     pub fn new<P: Launch>(message: P::Message) -> Self
     where
         T: Erase<P>,
@@ -185,7 +185,7 @@ impl<T: Threading> Message<T> {
 }
 
 impl<T: Threading> Timer<T> {
-    /// Erases a timer of `P`.
+    /// Type-erases a timer of `P`.
     pub fn new<P: Launch>(timer: P::Timer) -> Self
     where
         T: Erase<P>,
@@ -202,7 +202,7 @@ impl<T: Threading> Timer<T> {
 }
 
 impl Request {
-    /// Erases a request.
+    /// Type-erases a request.
     pub fn new(request: impl Debug + 'static) -> Self {
         Self(Box::new(request))
     }

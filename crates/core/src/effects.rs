@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{PeerId, Protocol};
 
-/// A receiver of effects: the simulator's queue, a socket, a model checker's list or a test's vector.
+/// A sink for effects, such as the simulator's queue, a socket, a model checker or a `Vec` in a test.
 pub trait Effects<P: Protocol> {
     /// Sends a message. It may be lost, and is delivered at most once unless the network duplicates it.
     fn send(&mut self, to: PeerId, message: P::Message);
@@ -68,9 +68,9 @@ pub enum Observation<'a> {
     Exited(&'a str),
     /// The peer's position in a layout defined by the protocol. Both coordinates are from 0 to 1.
     Placed {
-        /// From left to right.
+        /// The horizontal position, from left to right.
         x: f64,
-        /// From top to bottom.
+        /// The vertical position, from top to bottom.
         y: f64,
     },
     /// The ranges of a key ring that the peer owns.
@@ -94,7 +94,7 @@ pub enum Observation<'a> {
     },
     /// A human-readable note.
     Note(fmt::Arguments<'a>),
-    /// The peer reached this named point.
+    /// The peer reached the code location with this name.
     Reached(&'static str),
     /// A client's operation completed.
     Completed {
@@ -107,9 +107,9 @@ pub enum Observation<'a> {
     Published {
         /// One of the [`NOTES`](crate::view::NOTES).
         name: &'static str,
-        /// An operation's id, or 0.
+        /// The ID of the operation that the note refers to, or 0 if there is none.
         value: u64,
-        /// Fields separated by tabs.
+        /// The note's fields, separated by tabs.
         text: fmt::Arguments<'a>,
     },
 }
@@ -174,7 +174,7 @@ impl fmt::Debug for Signature {
 
 impl Serialize for Signature {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        // Serde supports arrays of up to 32 elements. Two halves encode to the same 64 bytes.
+        // Serde supports arrays of at most 32 elements, so serialize two halves, which encode to the same 64 bytes.
         let (low, high) = self.0.split_at(32);
         let halves: (&[u8; 32], &[u8; 32]) = match (low.try_into(), high.try_into()) {
             (Ok(low), Ok(high)) => (low, high),

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 pub enum Evidence {
     /// The run had events relevant to the property.
     Seen,
-    /// The run had no such events, so the property holds vacuously.
+    /// The run had no events relevant to the property, so the property holds vacuously.
     Absent,
     /// The client history lacks the operations that the string describes, such as "a successful read". If every run
     /// lacks them, the search is inconclusive.
@@ -40,7 +40,7 @@ impl Evidence {
 pub enum Gap {
     /// A property checks the clients' history, but no client made a call.
     NoClients,
-    /// The history lacks successful operations, either entirely or of a kind that a property needs.
+    /// The history has no successful operations, or none of a kind that a property needs.
     NoSuccess,
     /// The runs ended at time zero with timers or messages pending, or nothing happened after `on_start`.
     Idle,
@@ -49,10 +49,10 @@ pub enum Gap {
 }
 
 impl Gap {
-    /// All gaps.
+    /// All variants.
     pub const ALL: &[Self] = &[Self::NoClients, Self::NoSuccess, Self::Idle, Self::NoEvidence];
 
-    /// Returns the name in experiments and in JSON.
+    /// Returns the name used in experiment files and in JSON.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {

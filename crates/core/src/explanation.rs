@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::Instant;
 use crate::trace::EventId;
 
-/// The width at which [`Explanation::lines`] wraps changes and states.
+/// The line width at which [`Explanation::lines`] wraps state changes and final states.
 const WIDTH: usize = 120;
 
 /// The indentation of a step's details.
@@ -31,13 +31,13 @@ pub struct Explanation {
     pub turning_step: Option<usize>,
     /// The peers involved, in ascending order.
     pub peers: Vec<u32>,
-    /// The final states: a field's path, and its value at each of `peers`.
+    /// The peers' final states, as pairs of a field's path and its value at each of `peers`.
     pub states: Vec<(String, Vec<String>)>,
     /// Notes on what the explanation omits.
     pub remarks: Vec<String>,
 }
 
-/// An activation of a peer, or a fault.
+/// One step of an explanation: an activation of a peer, or a fault.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -66,9 +66,9 @@ pub struct Change {
     /// The dot-separated path of the field. Published [views](crate::view) are under `view`. If only part of a list
     /// changed, the path ends with that part's first index, as in `log[3..]`.
     pub path: String,
-    /// The old value, or `None` if `after` was added.
+    /// The old value, or `None` if the change added a value.
     pub before: Option<String>,
-    /// The new value, or `None` if `before` was removed.
+    /// The new value, or `None` if the change removed a value.
     pub after: Option<String>,
 }
 
@@ -139,7 +139,7 @@ fn wrap(text: &str, width: usize) -> Vec<String> {
     fill(words.iter().flat_map(|word| word.chunks(width.max(1))).map(String::from_iter).collect(), " ", width)
 }
 
-/// Packs whole items into lines.
+/// Joins items into lines of at most `width` characters, without splitting an item.
 fn fill(items: Vec<String>, separator: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for item in items {
@@ -153,7 +153,7 @@ fn fill(items: Vec<String>, separator: &str, width: usize) -> Vec<String> {
     lines
 }
 
-/// Returns the numbers in phrases such as "peer 3", "replica 2's" and "nodes 1, 2 and 4".
+/// Extracts the peer numbers from phrases such as "peer 3", "replica 2's" and "nodes 1, 2 and 4".
 #[must_use]
 pub fn named_peers(text: &str) -> BTreeSet<u32> {
     let (mut peers, mut expected) = (BTreeSet::new(), 0);

@@ -50,7 +50,7 @@ pub trait Launch: Protocol {
         None
     }
 
-    /// Returns the properties that must hold in every run. An experiment names those to check.
+    /// Returns the properties that must hold in every run. Each experiment selects which of them are checked.
     #[must_use]
     fn properties() -> Vec<Property<Self>> {
         Vec::new()
@@ -142,7 +142,7 @@ pub const MAX_PEERS: u32 = (1 << 24) - 1;
 /// A peer's number and the total number of peers in the run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Seat {
-    /// The peer's number, 1 to `peers`. This is `peerid` in an expression.
+    /// The peer's number, 1 to `peers`. Per-peer expressions in experiments refer to it as `peerid`.
     pub peerid: u32,
     /// The number of peers.
     pub peers: u32,
@@ -168,7 +168,7 @@ pub enum Value {
     Text(String),
     /// A duration.
     Span(Duration),
-    /// An expression's value for each peer, peer 1 first.
+    /// The values of a per-peer expression, starting with peer 1.
     PerPeer(#[serde(with = "runs_of_equals")] Arc<[u64]>),
 }
 
@@ -283,7 +283,7 @@ impl Parameters {
         }
     }
 
-    /// Returns an expression's value for each peer, peer 1 first.
+    /// Returns the values of a per-peer expression, starting with peer 1.
     ///
     /// # Errors
     /// When the parameter is missing or not an expression.

@@ -21,7 +21,7 @@ const REPORTERS_MAX: usize = 64;
 pub struct Rules {
     /// The silence timeout, after which a member is suspected. It is declared dead if it then fails a probe.
     pub silence: Duration,
-    /// The silence timeout that applies once two members have reported a failure (one, if there are fewer than four).
+    /// Replaces `silence` once two members have reported the member as failed (one, with fewer than four members).
     pub reported_silence: Duration,
     /// How long a departed member is remembered.
     pub remember: Duration,
@@ -73,7 +73,7 @@ pub struct EventRecord {
     pub at: Instant,
     /// The event.
     pub event: Event,
-    /// The reporter, if it was another member.
+    /// The member that reported the event, if it was reported by another member.
     #[serde(default)]
     pub by: Option<String>,
 }
@@ -93,15 +93,15 @@ pub struct Member<T> {
     /// Member state: alive or suspected.
     #[doc(alias = "state")]
     pub standing: MemberState,
-    /// When it was last known to be alive.
+    /// When the member was last known to be alive.
     pub last_alive: Instant,
-    /// The number of times that it has registered.
+    /// The number of times that the member has registered.
     pub incarnation: u64,
-    /// The members that have reported its failure since it was last heard from, and when.
+    /// The members that have reported this one as failed since it was last heard from, with the report times.
     pub reporters: BTreeMap<String, Instant>,
     /// Its most recent events.
     pub events: VecDeque<EventRecord>,
-    /// The metadata that it announced.
+    /// The metadata that the member announced.
     pub about: T,
 }
 

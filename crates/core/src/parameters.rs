@@ -69,7 +69,7 @@ pub fn flag(parameters: &Parameters, name: &str) -> Result<bool, ParameterError>
     if parameters.0.contains_key(name) { parameters.flag(name) } else { Ok(false) }
 }
 
-/// Returns a count, or `default` if the parameter is absent. The result must be in `range`.
+/// Returns an integer parameter, or `default` if it is absent. The result must be in `range`.
 pub fn count(
     parameters: &Parameters,
     name: &str,
@@ -95,7 +95,7 @@ pub fn span(parameters: &Parameters, name: &str, default: Duration) -> Result<Du
     Err(ParameterError::Range { name: name.into(), why: "must be at least 1ms".into() })
 }
 
-/// Returns the value in `named` that the parameter selects, or `None` if the parameter is absent or is `none`.
+/// Looks up a text parameter's value among the choices in `named`. Returns `None` if it is absent or is `none`.
 pub fn choice<T: Copy>(parameters: &Parameters, name: &str, named: &[(T, &str)]) -> Result<Option<T>, ParameterError> {
     let name = declared_name(parameters, name);
     let given = if parameters.0.contains_key(name) { parameters.text(name)? } else { "none" };

@@ -99,7 +99,7 @@ pub struct Regions {
     pub jitter: f64,
 }
 
-/// The conditions of a link other than its latency.
+/// A link's conditions other than its base latency, such as loss, duplication and bandwidth.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Conditions {
     /// The probability that a message is lost, 0 to 1.
@@ -135,7 +135,7 @@ impl Default for Disk {
     }
 }
 
-/// A fault and its time.
+/// A fault and the time at which it is injected.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Timed {
     /// The time since the start of the run.
@@ -163,7 +163,7 @@ pub enum Fault {
         /// Whether the other direction is cut too.
         both: bool,
     },
-    /// Ends every partition, cut and link condition.
+    /// Ends all partitions and cuts, and removes all per-link overrides of the network conditions.
     Heal,
     /// Overrides the network's conditions on the links from `from` to `to`.
     Link {
@@ -263,7 +263,7 @@ pub enum Fault {
         trigger: Trigger,
         /// The peers to watch for the trigger.
         peers: Peers,
-        /// Which occurrence of the trigger injects the faults, counting from 1.
+        /// The 1-based occurrence of the trigger at which the faults are injected.
         nth: u32,
         /// The faults, timed relative to the trigger. [`Peers::Triggering`] names the peer at which it occurred.
         #[serde(deserialize_with = "targeting::nested")]
@@ -297,7 +297,7 @@ pub enum NatKind {
     Restricted,
     /// Like [`NatKind::Restricted`], but the source port must match too, which excludes senders behind a symmetric NAT.
     PortRestricted,
-    /// Like [`NatKind::PortRestricted`], but uses a separate external port per destination, known only to that peer.
+    /// Like [`NatKind::PortRestricted`], but each destination gets its own external port, which only it knows.
     Symmetric,
 }
 
@@ -388,7 +388,7 @@ pub enum Peers {
     Random {
         /// The sample size. All peers are selected if there are fewer.
         count: u32,
-        /// Identifies the sample.
+        /// Identifies the sample: selections with the same `draw` and `count` pick the same peers.
         draw: u32,
     },
     /// The peers that are up and in this [state](crate::Context::enter) at the fault's time, such as `leader`.
@@ -416,9 +416,9 @@ pub enum Churn {
         /// No peer leaves after this time. Absent peers still return.
         until: Duration,
     },
-    /// An explicit list of absences.
+    /// An explicit list of the intervals in which peers are down.
     Schedule {
-        /// The absences, as (peer number, start, end).
+        /// The downtime intervals, as (peer number, start, end).
         absences: Vec<(u32, Duration, Duration)>,
         /// Whether a returning peer keeps its disk.
         disk: DiskFate,

@@ -48,11 +48,11 @@ pub struct Property<P: Protocol> {
     pub name: &'static str,
     /// A one-sentence description.
     pub about: &'static str,
-    /// What is checked, and when.
+    /// What the property checks, and when.
     pub rule: Rule<P>,
 }
 
-/// What a property checks, and when. A check's error explains the violation.
+/// What a property checks, and when. A failing check returns an error that explains the violation.
 #[non_exhaustive]
 pub enum Rule<P: Protocol> {
     /// Checks a peer after each of its activations.
@@ -63,7 +63,7 @@ pub enum Rule<P: Protocol> {
     Eventually(Arc<WorldCheck<P>>),
     /// Checks the trace, event by event.
     Trace(Arc<NewMonitor>),
-    /// Checks the global state after each activation, keeping state between checks. Each run gets its own copy.
+    /// A stateful check of the global state after each activation. Each run gets its own copy of the check's state.
     Incremental(Arc<dyn Invariant<P>>),
 }
 
@@ -126,12 +126,12 @@ pub trait Monitor {
         true
     }
 
-    /// Returns an independent copy, if supported, which lets a search branch from snapshots instead of replaying.
+    /// Clones the monitor, if supported, so that a search can branch from a snapshot instead of replaying the run.
     fn fork(&self) -> Option<Box<dyn Monitor + Send>> {
         None
     }
 
-    /// Returns whether the property was exercised. Ignored if the monitor saw no event that it [reads](Monitor::reads).
+    /// Returns whether the run exercised the property. Ignored if the monitor [read](Monitor::reads) no events.
     fn evidence(&self) -> Evidence {
         Evidence::Seen
     }
@@ -238,7 +238,7 @@ impl<P: Protocol> Property<P> {
         })
     }
 
-    /// Creates a trace property, checkable in every mode and on recorded runs. `monitor` is called once per run.
+    /// Creates a trace property, which works in every mode and on recordings. `monitor` creates one monitor per run.
     #[must_use]
     pub fn on_trace<M: Monitor + Send + 'static>(
         name: &'static str,
@@ -321,7 +321,7 @@ impl<E: fmt::Display> CheckResult for Result<(), E> {
 
 /// The return type of a check for a bad state: `bool`, or an `Option` that describes what was found.
 pub trait Sighting {
-    /// Returns what was found, if anything. An empty text selects the property's default message.
+    /// Describes the bad state, or returns `None` if there is none. An empty string selects the default message.
     fn sighting(self) -> Option<String>;
 }
 
@@ -337,9 +337,9 @@ impl<T: fmt::Display> Sighting for Option<T> {
     }
 }
 
-/// A property's view of one peer.
+/// One peer's state, as passed to a property's check.
 pub struct Peer<'a, P: Protocol> {
-    /// The peer's number and the number of peers.
+    /// The peer's number and the total number of peers.
     pub seat: Seat,
     /// Whether the peer is up. A crashed peer keeps its last state until it restarts.
     pub is_up: bool,

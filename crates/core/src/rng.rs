@@ -101,7 +101,7 @@ impl Rng {
     }
 }
 
-/// For libraries that use `rand` 0.10.
+/// Lets libraries that use `rand` 0.10 draw from this generator.
 impl rand_core::TryRng for Rng {
     type Error = std::convert::Infallible;
 
@@ -119,7 +119,7 @@ impl rand_core::TryRng for Rng {
     }
 }
 
-/// For libraries that use `rand` 0.9.
+/// Lets libraries that use `rand` 0.9 draw from this generator.
 impl rand_core_09::RngCore for Rng {
     fn next_u32(&mut self) -> u32 {
         (Self::next_u64(self) >> 32) as u32

@@ -25,9 +25,9 @@ pub struct Event {
     pub cause: Option<EventId>,
     /// The message kind, or the name of the target, state, timer, indication or fault.
     pub name: Cow<'static, str>,
-    /// The current value of a target.
+    /// The event's numeric value, such as the current progress towards a target.
     pub value: u64,
-    /// The goal of a target.
+    /// For a progress event, the value at which the target is met.
     pub goal: u64,
     /// The size of a message's body in bytes.
     pub bytes: u64,
@@ -84,20 +84,20 @@ pub fn related_peers(text: &str) -> impl Iterator<Item = PeerId> {
 #[serde(transparent)]
 pub struct EventId(pub u64);
 
-/// The note name for a peer's layout position. The text is `x y`, each from 0 to 1, with the origin at the top left.
+/// The name of the trace note for a peer's layout position. Its text is `x y`, each from 0 to 1, from the top left.
 pub const POSITION: &str = "position";
 
-/// The note name for the ring ranges a peer owns. The text is (start, end) pairs, from 0 to 1 clockwise from the top.
+/// The name of the trace note for a peer's ring ranges. Its text is (start, end) pairs, 0 to 1 clockwise from the top.
 pub const RANGES: &str = "ranges";
 
-/// The note name for a peer's display name, which is shown instead of its number.
+/// The name of the trace note that sets a peer's display name, which is shown instead of its number.
 pub const LABEL: &str = "label";
 
-/// The note name for a [reached](crate::Context::reach) point. The text is the point's name.
+/// The name of the trace note for a [reached](crate::Context::reach) code location. Its text is the location's name.
 pub const REACHED: &str = "reached";
 
-/// The note name for a [completed](crate::Context::complete) client operation. The value is the operation's id, and the
-/// text is its full result.
+/// The name of the trace note for a [completed](crate::Context::complete) client operation. Its value is the
+/// operation's id, and its text is the full result.
 pub const COMPLETED: &str = "completed";
 
 /// The maximum number of ranges in one note.
@@ -110,7 +110,7 @@ pub const RELATED_MAX: usize = 256;
 pub const BODY_BYTES_MAX: usize = 256;
 
 impl EventId {
-    /// The number of bits for a peer's event counter. The remaining bits hold its number (up to 16 million).
+    /// The number of ID bits for the per-peer event counter. The other bits hold the peer's number (up to 16 million).
     pub const COUNT_BITS: u32 = 40;
 
     /// Returns the id of the `count`th event of peer `peerid`.

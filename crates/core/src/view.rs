@@ -10,29 +10,29 @@ use crate::effects::Observation;
 use crate::trace::LABEL;
 use crate::{Context, PeerId, Protocol};
 
-/// The note name for a peer's role. Fields: role, detail.
+/// The name of the trace note that publishes a peer's role. Fields: role, detail.
 pub const ROLE: &str = "role";
-/// The note name for a log. Fields: title, first index, commit index, then `COUNT TEXT` per run of equal entries.
+/// The name of the trace note for a log. Fields: title, first index, commit index, run-length-encoded `COUNT TEXT`s.
 pub const LOG: &str = "log";
-/// The note name for a table cell. Fields: title, column, value.
+/// The name of the trace note that publishes a table cell. Fields: title, column, value.
 pub const CELL: &str = "cell";
-/// The note name for a matrix cell. Fields: title, the other peer's number, value.
+/// The name of the trace note that publishes a matrix cell. Fields: title, the other peer's number, value.
 pub const MATRIX: &str = "matrix";
-/// The note name for an invocation. The value is the operation's id. Fields: description, optional ring position.
+/// The name of the trace note for an invocation. Value: operation id. Fields: description, optional ring position.
 pub const INVOKED: &str = "invoked";
-/// The note name for a successful operation. The value is its id, and the text is its result.
+/// The name of the trace note for a successful operation. Its value is the operation's id, and its text the result.
 pub const RETURNED: &str = "returned";
-/// The note name for a failed operation. The value is its id, and the text is the error.
+/// The name of the trace note for a failed operation. Its value is the operation's id, and its text the error.
 pub const FAILED: &str = "failed";
-/// The note name for the requests a peer accepts. Fields: an example and a description per request.
+/// The name of the trace note that lists the requests a peer accepts. Fields: an example and a description for each.
 pub const REQUESTS: &str = "requests";
-/// The note name for the default view. The text names a [`View`].
+/// The name of the trace note that selects the default view. Its text names a [`View`].
 pub const VIEW: &str = "view";
 
 /// The names of all notes that a protocol can publish.
 pub const NOTES: [&str; 10] = [LABEL, ROLE, LOG, CELL, MATRIX, INVOKED, RETURNED, FAILED, REQUESTS, VIEW];
 
-/// The highest peer number that publishes logs, tables, matrices and requests.
+/// Only peers numbered up to this limit publish logs, tables, matrices and example requests.
 pub const PEERS_MAX: u32 = 100;
 
 /// The maximum number of log entries in one note. Older entries are omitted.
@@ -147,7 +147,7 @@ impl<P: Protocol> Context<'_, P> {
         }
     }
 
-    /// Chooses the view in which a run opens. Only peer 1's choice counts.
+    /// Selects the view that the web UI shows first for this run. Ignored on all peers except peer 1.
     pub fn show_view(&mut self, view: View) {
         let name = match view {
             View::Graph => "graph",

@@ -19,13 +19,13 @@ pub trait Wire: Serialize + DeserializeOwned + Clone + std::fmt::Debug {
         "message"
     }
 
-    /// Returns the kind that earlier releases used for this message. Faults can select messages by either kind.
+    /// Returns the name that earlier releases used for this message's kind. Faults can select it by either name.
     #[doc(hidden)]
     fn former_kind(&self) -> &'static str {
         self.kind()
     }
 
-    /// Returns the message's community, or `""` for the protocol's default community.
+    /// Returns the community (sub-protocol or overlay) of this message, or `""` for the protocol's default one.
     fn community(&self) -> &'static str {
         ""
     }
@@ -36,7 +36,7 @@ pub trait Wire: Serialize + DeserializeOwned + Clone + std::fmt::Debug {
         let _ = visit;
     }
 
-    /// Returns whether a real link may lose this message. Such messages can be sent as datagrams.
+    /// Returns whether this message tolerates loss on a real network, so that it can be sent as a datagram.
     fn may_be_lost(&self) -> bool {
         false
     }

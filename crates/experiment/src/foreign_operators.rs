@@ -1,6 +1,6 @@
 //! Recognizes operators of other languages in expressions and experiment files.
 
-/// Each operator and what to write instead. An operator comes before its prefixes.
+/// Operators from other languages, each with a suggested replacement. Longer operators precede their prefixes.
 const OPERATORS: [(&str, &str); 10] = [
     ("===", "write =="),
     ("!==", "write !="),

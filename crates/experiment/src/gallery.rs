@@ -61,7 +61,7 @@ impl Gallery {
         self
     }
 
-    /// Adds a directory, which need not exist. Its files replace earlier ones of the same name.
+    /// Adds a directory, which need not exist. Its experiments override earlier ones of the same name.
     #[must_use]
     pub fn with_folder(mut self, folder: impl Into<PathBuf>) -> Self {
         self.folders.push(folder.into());
@@ -81,7 +81,7 @@ impl Gallery {
         self
     }
 
-    /// Adds the result of [`Experiment::of_saved`], which is then found by its name or its path.
+    /// Adds an experiment created by [`Experiment::of_saved`], so that it can be looked up by name or path.
     #[must_use]
     pub fn with_saved(mut self, experiment: Experiment, setup: Setup) -> Self {
         self.saved.push((experiment, setup));

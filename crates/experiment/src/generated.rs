@@ -16,12 +16,12 @@ pub(crate) fn python_target(name: &str) -> Option<(&Path, &str)> {
     (class.is_empty() || class.starts_with(':') && !class.contains(['/', '.'])).then_some((Path::new(path), class))
 }
 
-/// Returns the default experiment of a Python protocol.
+/// Generates the default experiment for a protocol written in Python.
 pub(crate) fn python(path: &Path, class: &str) -> Result<Experiment, Problem> {
     let code = read_text(path, 16)?;
     let target = quote(&format!("{}{class}", resolved(path).file_name().unwrap_or_default().display()));
     let lines = code.lines().filter_map(|line| line.split('#').next());
-    // Use a fixed duration if the protocol never calls `done`, because waiting for it would fail every run.
+    // If the protocol never calls `done`, run for a fixed time: waiting for completion would fail every run.
     let stop = if lines.clone().any(|line| line.contains(".done(")) {
         r#"targets_met(within = "60s")"#
     } else {
@@ -59,7 +59,7 @@ pub(crate) fn python(path: &Path, class: &str) -> Result<Experiment, Problem> {
 }
 
 impl Experiment {
-    /// Whether this is the default experiment of a Python file.
+    /// Whether this experiment was generated as the default for a Python protocol file.
     #[must_use]
     pub fn is_python_default(&self) -> bool {
         self.path.as_ref().is_some_and(|path| path.extension().is_some_and(|it| it == "py"))

@@ -51,7 +51,7 @@ pub struct Experiment {
     pub title: String,
     /// A one- or two-sentence description.
     pub about: String,
-    /// The protocol's name in the registry, or that of its [program](Experiment::program).
+    /// The name of the registered protocol, or of the external [program](Experiment::program).
     pub protocol: String,
     /// The modes in which the experiment can run; all modes by default.
     pub modes: Vec<crate::Mode>,
@@ -133,7 +133,7 @@ impl Experiment {
         language::define(&self.file(), &self.source).ok()?.seed
     }
 
-    /// The file's `allow`: the evidence gaps that do not make a search inconclusive.
+    /// The file's `allow` argument: the kinds of missing evidence that a search accepts without being inconclusive.
     #[must_use]
     pub fn allowed_gaps(&self) -> Vec<rumormill_core::property::Gap> {
         language::define(&self.file(), &self.source).map(|definition| definition.allow).unwrap_or_default()

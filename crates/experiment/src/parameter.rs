@@ -29,7 +29,7 @@ pub struct Parameter {
     pub min: Option<f64>,
     /// The maximum value; in seconds for a duration.
     pub max: Option<f64>,
-    /// The allowed values of a choice.
+    /// The allowed values, if this is a choice parameter.
     pub choices: Vec<String>,
     /// The variables that an expression may use.
     pub variables: Vec<String>,

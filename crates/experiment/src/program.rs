@@ -50,7 +50,7 @@ impl Program {
     }
 
     fn named_by(source: &str) -> Option<Self> {
-        // Try a substring search first, because evaluating a file takes longer than most runs.
+        // Search for the function names first, because evaluating the file takes longer than most runs.
         ["python", "lock_step", "program"].iter().find(|function| source.contains(**function))?;
         language::define("", source).ok()?.program
     }

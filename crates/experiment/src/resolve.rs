@@ -33,7 +33,7 @@ pub struct Setup {
     pub plan: Plan,
     /// The stop condition.
     pub stop: Stop,
-    /// Each per-peer expression, summed over all peers.
+    /// The sum over all peers of each per-peer parameter.
     pub totals: BTreeMap<String, u64>,
 }
 

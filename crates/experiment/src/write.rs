@@ -168,7 +168,7 @@ fn latency(latency: &Latency) -> String {
     }
 }
 
-/// Formats link conditions as terms joined by `+`. The result is empty if there are none.
+/// Formats link conditions as function calls joined by `+`. Returns an empty string for a fault-free link.
 fn parts(conditions: &Conditions) -> String {
     let mut parts = Vec::new();
     if conditions.loss > 0.0 {

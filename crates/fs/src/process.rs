@@ -49,7 +49,7 @@ impl Drop for Watchdog {
 pub struct Process {
     /// The child handle, which provides the pid and pipes.
     pub child: Child,
-    /// The watchdog that kills the child's group. As group leader, it keeps the group id reserved until it is reaped.
+    /// The watchdog that kills the child's process group. As its leader, it reserves the group ID until reaped.
     leader: Option<Watchdog>,
     /// The watchdog that sends SIGTERM. It is disarmed when the child is reaped, because the pid may then be reused.
     terminator: Option<Watchdog>,

@@ -18,7 +18,7 @@ pub(crate) struct Rewinds(Mutex<VecDeque<Open>>);
 
 struct Open {
     run: String,
-    /// The plan that was re-executed. A manual fault changes the run's plan, which invalidates this entry.
+    /// The fault plan used for the re-execution. Injecting a fault changes the run's plan and invalidates this entry.
     plan: Plan,
     rewind: Arc<Mutex<Box<dyn Rewind>>>,
 }

@@ -8,7 +8,7 @@ use crate::PeerKey;
 use crate::capability::{CapabilityChain, CapabilityError, Granted, Right};
 use crate::clock::epoch_ns;
 
-/// Maximum number of cached chains. At the limit the cache is cleared; it refills as nodes reconnect.
+/// Maximum number of cached capability chains. At the limit the cache is cleared; it refills as nodes reconnect.
 const REMEMBERED_MAX: usize = 8_192;
 
 /// Maximum number of keys that one issuer can revoke.
@@ -25,7 +25,7 @@ pub struct AdmissionPolicy {
 struct State {
     /// Pairs of an issuer and a key that it has revoked.
     revoked: BTreeSet<(PeerKey, PeerKey)>,
-    /// The chain that each admitted key presented.
+    /// The capability chain that each admitted node presented, by the node's key.
     admitted: BTreeMap<PeerKey, CapabilityChain>,
 }
 
@@ -61,7 +61,7 @@ impl AdmissionPolicy {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Checks that `chain` belongs to this network and currently grants `holder` at least the right `needs`.
+    /// Checks that `chain` belongs to this network and currently grants `holder` the right `needs` or a higher one.
     ///
     /// # Errors
     /// When the chain is invalid, expired or revoked, or grants insufficient rights.

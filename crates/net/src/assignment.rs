@@ -29,7 +29,7 @@ pub struct Assignment {
     pub network: Network,
     /// The keys of all peers of the run; the first is peer number 1.
     pub members: Vec<PeerKey>,
-    /// The peers of this process.
+    /// The peers that this process runs.
     pub seats: Vec<AssignedSeat>,
     /// The address to bind sockets to: loopback, unless the run spans machines.
     pub listen: IpAddr,

@@ -15,9 +15,9 @@ pub const MAX_RECORDS: usize = 65_536;
 /// The source of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// The tracker. It sends each record to all peers, so the record need not be piggybacked on messages.
+    /// Received from the tracker, which sends each record to all peers, so it need not be piggybacked on messages.
     Tracker,
-    /// Another peer, which piggybacked the record on a message. The record may not have reached all peers.
+    /// Piggybacked on a message from another peer. Other peers may not have this record yet.
     Peer,
 }
 
@@ -95,7 +95,7 @@ impl AddressBook {
         self.entries.borrow().get(&id).map(|(record, _)| Rc::clone(record))
     }
 
-    /// Returns the newest record of `id`, if other peers may lack it.
+    /// Returns the newest record of `id` if it should be gossiped, that is, if it did not come from the tracker.
     #[must_use]
     pub fn gossip(&self, id: PeerId) -> Option<Rc<PeerRecord>> {
         let entries = self.entries.borrow();

@@ -43,7 +43,7 @@ struct Grant {
     right: Right,
     /// The expiry time in seconds since the Unix epoch, exclusive.
     until: u64,
-    /// Whether this is a bearer grant, which anyone who has the grantee's private key may delegate one level further.
+    /// Whether this is a bearer grant: any holder of the grantee's private key may issue one further grant from it.
     is_open: bool,
     /// Signed by the previous grantee, or by the founder if this is the first grant.
     signature: Signature,
@@ -65,7 +65,7 @@ pub struct Granted {
     pub until: u64,
 }
 
-/// The delegation rights of a key in a chain.
+/// What a key in a capability chain may delegate.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Issuer {
     /// May delegate its own right or a lower one, including as a bearer grant.
@@ -106,7 +106,7 @@ pub enum CapabilityError {
         /// The required right.
         needs: Right,
     },
-    /// The chain has no room for another grant.
+    /// The chain already has the maximum number of grants.
     #[error("the capability chain has reached its maximum length, so its holder cannot invite others")]
     Long,
     /// A fresh key could not be generated.
@@ -244,7 +244,7 @@ impl Invitation {
         Ok(Self { chain: chain.and(by, guest.key(), given, true)?, secret: *guest.seed() })
     }
 
-    /// Returns the chain, which ends at the invitation's own key. Revoking that key revokes all of the invitees.
+    /// Returns the chain, which ends at the invitation's own key. Revoking that key revokes everyone who redeemed it.
     #[must_use]
     pub const fn chain(&self) -> &CapabilityChain {
         &self.chain
@@ -263,7 +263,7 @@ impl Invitation {
         Identity::from_seed(&self.secret).key()
     }
 
-    /// Returns a chain for `key` that expires together with the invitation.
+    /// Redeems the invitation: returns a capability chain for `key` that expires when the invitation does.
     ///
     /// # Errors
     /// When the invitation is not valid, or its chain has no room for another grant.

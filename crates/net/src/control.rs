@@ -36,13 +36,13 @@ pub(crate) enum Up {
 pub(crate) enum Down {
     /// The run began at `start_ns` on the machine's monotonic clock. `past` holds the faults injected so far.
     Go { start_ns: u64, past: Vec<TimedFault> },
-    /// A fault that the process applies itself: a network fault, a slow peer or a skewed clock.
+    /// A fault that the peer process injects itself: a network fault, a slowdown or clock skew.
     Fault(TimedFault),
-    /// Crashes one peer in a shared process. A dedicated process gets a signal instead.
+    /// Crashes one of several peers in a process. A process with a single peer is sent a signal instead.
     Crash { peerid: u32 },
-    /// Restarts a crashed peer in a shared process.
+    /// Restarts a crashed peer in a process that hosts several peers.
     Boot { peerid: u32, incarnation: u32 },
-    /// Pauses or resumes one peer in a shared process.
+    /// Pauses or resumes one peer in a process that hosts several peers.
     Pause { peerid: u32, paused: bool },
     /// A user's request to a peer's protocol.
     Request { peerid: u32, text: String },

@@ -32,7 +32,7 @@ impl Builder {
         Session { build: self, session }
     }
 
-    /// Adds a replica that executed these calls, each given as (session, number), and ended in this state.
+    /// Adds a replica that executed the given (session, number) calls, and whose final state has this `digest`.
     pub fn replica(&mut self, replica: u64, executed: &[(u64, u64)], digest: &str) -> &mut Self {
         let replica = Replica { digest: Some(digest.into()), ..Replica::executed(replica, ids(executed)) };
         self.history.replicas.push(replica);
@@ -157,7 +157,7 @@ impl Session<'_> {
         self.last(|last| last.after = Some(OperationId { session, number }))
     }
 
-    /// Sets the ordering class of the last operation.
+    /// Sets the ordering guarantee of the last operation.
     pub fn order(&mut self, order: Order) -> &mut Self {
         self.last(|last| last.order = order)
     }
@@ -167,7 +167,7 @@ impl Session<'_> {
         self.last(|last| last.label = Some(Label(counters.to_vec())))
     }
 
-    /// Sets the version that the last operation wrote.
+    /// Sets the version of the last operation's write, using `clock` as its timestamp.
     pub fn version(&mut self, clock: u64) -> &mut Self {
         self.last(|last| last.version = Some(Version(clock, last.id.session, last.id.number)))
     }

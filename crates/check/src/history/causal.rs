@@ -56,7 +56,7 @@ fn check(history: &SessionHistory, further: impl Fn(&Relation<'_, '_>) -> Result
         Err(malformed) => return malformed.into(),
     };
     let checked = index.len();
-    // Check the unambiguous reads first, so that a reported violation never depends on a guessed source.
+    // Check the unambiguous reads first, so that a reported violation never depends on a guessed reads-from edge.
     let found = patterns(&index).and_then(|()| further(&order(&index)?));
     let found = found.and_then(|()| {
         let resolved = ambiguous::resolve(&index)?;
@@ -98,7 +98,7 @@ fn patterns(index: &Index<'_>) -> Result<(), Verdict> {
     })
 }
 
-/// Returns a write in the read's causal past that overwrites `source`, if there is one.
+/// Returns a write in the read's causal past that overwrites the value it read (`source`), if there is one.
 fn overwritten(order: &Relation<'_, '_>, read: Node, source: Source) -> Option<Node> {
     match source {
         Source::Initial => order.last_writes(read).next(),

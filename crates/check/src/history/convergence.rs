@@ -84,7 +84,7 @@ fn differ(history: &SessionHistory, one: &Replica, two: &Replica) -> Verdict {
     Verdict::violated("Divergence", text, &shown)
 }
 
-/// Returns the two replicas' calls at the first position where their executions differ.
+/// Returns the first pair of calls at which the execution orders of two replicas differ.
 fn first_swap(one: &Replica, two: &Replica) -> Option<(OperationId, OperationId)> {
     let executed = |replica: &Replica| -> Vec<OperationId> {
         let call = |step: &Step| match step {

@@ -110,7 +110,7 @@ fn check_reads(operations: &[&Operation], quiet: Option<Instant>) -> Result<usiz
         let is_final = quiet.is_some_and(|quiet| read.invoked >= quiet);
         let updates = updates.get(read.key()).map_or(&[][..], Vec::as_slice);
         let asked = updates.iter().filter(|update| update.invoked <= returned);
-        // A final read must reflect every update that was acknowledged before quiescence.
+        // A read after quiescence must reflect every update that was acknowledged before quiescence.
         let must = |update: &Operation| is_final && update.returned.is_some_and(|answered| Some(answered) <= quiet);
         match &read.kind {
             Kind::Total { total, .. } => counter(read, *total, asked.map(|update| (*update, must(update))))?,
@@ -127,7 +127,7 @@ fn check_reads(operations: &[&Operation], quiet: Option<Instant>) -> Result<usiz
     Ok(checked)
 }
 
-/// Checks that a counter's total is within bounds. The flags in `asked` mark updates that the read must reflect.
+/// Checks that a counter read is within bounds. `asked` pairs each update with whether the read must reflect it.
 fn counter<'a>(
     read: &'a Operation,
     total: i64,
@@ -155,7 +155,7 @@ fn counter<'a>(
     Err(Verdict::violated("WrongTotal", text, &[read]))
 }
 
-/// Checks that a final read is not stale. The flags in `asked` mark the updates that the read must reflect.
+/// Checks that a final register read is not stale. `asked` pairs each update with whether the read must reflect it.
 fn newest<'a>(
     read: &'a Operation,
     (value, from): (Option<&Value>, Option<OperationId>),
@@ -177,7 +177,7 @@ fn newest<'a>(
     Err(Verdict::violated("Lost", text, &[newest, read]))
 }
 
-/// Time bounds that determine which updates a set read may reflect and which it must.
+/// Time bounds that determine which updates a set read may reflect, and which updates it must reflect.
 struct TimeBounds {
     /// The read's response time.
     upto: Instant,
@@ -194,7 +194,7 @@ impl Knowledge for TimeBounds {
         update.operation.invoked <= self.upto
     }
 
-    /// Uses only session order, which can be determined without computing the causal order.
+    /// Orders updates by session order only, which avoids computing the causal order.
     fn is_before(&self, first: Update<'_>, second: Update<'_>) -> bool {
         let (first, second) = (first.operation, second.operation);
         first.is_answered() && first.id.session == second.id.session && first.id < second.id

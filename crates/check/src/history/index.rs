@@ -44,7 +44,7 @@ pub(super) struct Index<'a> {
     pub writes: Vec<Vec<(u32, Vec<Node>)>>,
     /// The possible sources of each ambiguous read. Each is a write or [`Source::Initial`].
     pub ambiguous: BTreeMap<Node, Vec<Source>>,
-    /// Maps each pending, unobserved update to its session predecessor. These updates are omitted from `operations`.
+    /// Updates that never returned and were never read, with their session predecessors. Omitted from `operations`.
     pub unseen: BTreeMap<OperationId, Option<Node>>,
     /// The inserts and removals of all sets, including unobserved ones.
     pub sets: Sets<'a>,

@@ -45,7 +45,7 @@ pub enum Order {
     Causal,
     /// Causal, and totally ordered with all other forced operations, identically at every replica.
     Forced,
-    /// Ordered relative to all operations, as on a single copy.
+    /// Totally ordered with respect to all other operations, as if the store were not replicated.
     Immediate,
 }
 

@@ -65,7 +65,7 @@ fn check(history: &SessionHistory, guarantee: Guarantee) -> Verdict {
 }
 
 impl Guarantee {
-    /// Runs the checks that do not depend on the sources of ambiguous reads.
+    /// Runs the checks that do not depend on which writes the ambiguous reads observed.
     fn certain(self, history: &SessionHistory, index: &Index<'_>) -> Result<(), Verdict> {
         match self {
             Self::ReadYourWrites | Self::MonotonicReads => self.labels(index)?,
@@ -79,7 +79,7 @@ impl Guarantee {
         observed::find(self, &order)
     }
 
-    /// Resolves each ambiguous read to its most likely write, then rechecks the values.
+    /// Assigns each ambiguous read its most likely source write, then checks the returned values again.
     fn probable(self, index: &Index<'_>) -> Result<(), Verdict> {
         if index.ambiguous.is_empty() {
             return Ok(());
@@ -93,7 +93,7 @@ impl Guarantee {
         })
     }
 
-    /// Checks that the label of each read covers the session's earlier labels.
+    /// Checks that each read's vector timestamp dominates the session's earlier timestamps.
     fn labels(self, index: &Index<'_>) -> Result<(), Verdict> {
         for chain in &index.chains {
             let mut last: Option<(Node, &Label)> = None;
@@ -112,7 +112,7 @@ impl Guarantee {
                     );
                     return Err(Verdict::violated(self.name(), text, &[known, operation]));
                 }
-                // Labels grow within a session that satisfies the guarantee, so the last one is the largest.
+                // While the guarantee holds, a session's timestamps only grow, so keeping the last one is enough.
                 if operation.is_update() == (self == Self::ReadYourWrites) {
                     last = Some((node, label));
                 }

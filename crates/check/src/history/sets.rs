@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use super::index::Node;
 use super::{Kind, Operation, OperationId, Value, Version};
 
-/// An insert or removal, and its node if it is in the index.
+/// An insert into or removal from a set, and its operation index if the `Index` includes it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Update<'a> {
     pub operation: &'a Operation,
@@ -51,7 +51,7 @@ pub(super) enum Reason<'a> {
     None(Option<Update<'a>>),
 }
 
-/// The known order of updates relative to one set read.
+/// What is known about the order of updates relative to one set read.
 pub(super) trait Knowledge {
     /// Returns whether the update certainly precedes the read.
     fn is_known(&self, update: Update<'_>) -> bool;
@@ -81,7 +81,7 @@ impl<'a> Sets<'a> {
         sets
     }
 
-    /// Assigns each update its node.
+    /// Sets each update's `node` by looking up its operation ID.
     pub fn number(&mut self, node: impl Fn(OperationId) -> Option<Node>) {
         for (_, updates) in self.keys.values_mut().flatten() {
             for update in updates.inserts.iter_mut().chain(&mut updates.removals) {
@@ -188,7 +188,7 @@ impl<'a> Contradicting<'a> {
         ask && self.all.iter().filter(lacks_version).any(|other| knowledge.is_before(update, *other))
     }
 
-    /// Returns the update to show in a witness.
+    /// Returns the contradicting update to report: the one with the highest version, or else the last one.
     fn newest(&self) -> Option<Update<'a>> {
         self.newest.map(|(_, update)| update).or(self.all.last().copied())
     }

@@ -35,13 +35,13 @@ pub fn one_order(history: &SessionHistory) -> Verdict {
     found.err().unwrap_or(Verdict::Holds { judged: checked })
 }
 
-/// The known prefix of the forced order.
+/// The part of the total order of forced updates that has been reconstructed so far.
 struct Sequence<'a> {
     /// The forced and immediate updates.
     calls: BTreeMap<OperationId, &'a Operation>,
     order: Vec<OperationId>,
     place: BTreeMap<OperationId, usize>,
-    /// For each position, the first replica seen to execute that update.
+    /// For each position in the order, the first replica that was seen to execute the update at that position.
     names: Vec<u64>,
 }
 
@@ -122,7 +122,7 @@ impl<'a> Sequence<'a> {
         }
     }
 
-    /// Checks that the updates in a transferred state are a prefix of the sequence, and returns their number.
+    /// Checks that the updates in a state transfer form a prefix of the total order, and returns the prefix's length.
     fn receive(&self, replica: &Replica, calls: &[OperationId]) -> Result<usize, Verdict> {
         let Some(&last) = calls.iter().max_by_key(|call| self.place[call]) else { return Ok(0) };
         let missing = self.order[..self.place[&last]].iter().find(|call| !calls.contains(call));

@@ -88,7 +88,7 @@ impl Verdict {
     }
 }
 
-/// Replaces each `prefix` and the number after it (digits and dots) with the result of `replace`, if it is `Some`.
+/// Replaces each `prefix` and its following number (digits and dots) with `replace(number)`, unless that is `None`.
 pub(crate) fn replace_numbers(text: &str, prefix: &str, mut replace: impl FnMut(&str) -> Option<String>) -> String {
     let mut parts = text.split(prefix);
     let first = parts.next().unwrap_or_default().to_string();

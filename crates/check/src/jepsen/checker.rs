@@ -17,9 +17,9 @@ pub struct Checker {
     /// Whether each key is checked independently. Keys come from the `key` field or from `[key value]` pairs. For
     /// registers, pairs are detected automatically.
     pub is_independent: bool,
-    /// The expected sum of a bank's balances. Defaults to the sum in the first read.
+    /// For `bank`: the expected sum of all balances. Defaults to the sum in the first read.
     pub total: Option<i64>,
-    /// Whether a bank's balances may be negative.
+    /// For `bank`: whether balances may be negative.
     pub allows_negative_balances: bool,
     /// The initial value of every register, string or counter. For transactions, it may be a map from key to value.
     pub initial: Datum,
@@ -117,7 +117,7 @@ impl Checker {
         }
     }
 
-    /// Makes the verdict undecided if it changes when the events are ordered by their `time` field.
+    /// Repeats the check with events sorted by their `time` field, and reports undecided if the verdict changes.
     fn recheck_by_time(
         &self,
         by_time: &ByTime,
@@ -158,7 +158,7 @@ impl Checker {
         }
     }
 
-    /// Returns the initial value of a transaction's key.
+    /// Returns the initial value of `key` in a transactional history.
     pub(super) fn initial_of(&self, key: &Datum) -> &Datum {
         // The keys of a JSON object are strings.
         let is_key = |known: &Datum| known == key || known.text().is_some_and(|name| name == key.to_string());

@@ -18,7 +18,7 @@ pub struct EventCounts {
     pub used: usize,
     /// Nemesis events.
     pub ignored: usize,
-    /// The lines of a log that are neither events nor empty.
+    /// The number of non-empty log lines that are not events.
     pub other_lines: usize,
 }
 
@@ -86,7 +86,7 @@ impl Event {
     }
 }
 
-/// A count of occurrences, and the line of the first.
+/// Counts the occurrences of something in a file, and records the line number of the first.
 #[derive(Default)]
 pub(super) struct Tally {
     count: usize,
@@ -264,7 +264,7 @@ impl Pairing {
         if let Type::Completion(outcome) = kind {
             let is_nil_read = outcome == Outcome::Ok && !has_value && operation.is_read();
             history.complete(process, outcome, event.value, time);
-            // JSON writers often omit nulls, but an unknown field that the invocation lacks may be a misnamed `value`.
+            // JSON writers often omit nulls, but an unknown field only the completion has may be a misnamed `value`.
             let added = event.unknown & !self.fields[index].1;
             self.fields[index].1 |= event.unknown;
             if is_nil_read && added != 0 {

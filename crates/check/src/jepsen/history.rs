@@ -36,10 +36,10 @@ impl Outcome {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Operation {
-    /// The number in explanations, as `#ID`: the invocation's `index` in a file, the call's id in a simulation, or else
-    /// `invoked`.
+    /// The ID shown in explanations as `#ID`: the invocation's `index` field in a file, the call ID in a simulation, or
+    /// otherwise `invoked`.
     pub id: u64,
-    /// The client, which has one operation in flight at a time.
+    /// The client process. Each process has at most one operation in flight.
     pub process: i64,
     /// The function, such as `read`.
     pub f: String,
@@ -57,7 +57,7 @@ pub struct Operation {
     pub completed: Option<usize>,
     /// The invocation and completion times in nanoseconds, or 0 if unknown.
     pub times: [u64; 2],
-    /// The line of the invocation in its file, or 0.
+    /// The line number of the invocation in the history file, or 0 if unknown.
     pub line: usize,
     /// Whether the operation is marked `final?`.
     #[serde(skip)]
@@ -75,7 +75,7 @@ impl Operation {
         self.completed.filter(|_| self.outcome == Outcome::Ok)
     }
 
-    /// Describes the function and its value: `read 5`.
+    /// Formats the operation's function and value, as in `read 5`.
     #[must_use]
     pub fn label(&self) -> String {
         let is_filled_in = self.outcome == Outcome::Ok && self.result != Datum::Nil;

@@ -48,7 +48,7 @@ pub(super) fn partition<'a>(
     Ok(parts.into_values().collect())
 }
 
-/// Whether an operation on a register was invoked with `[key value]`.
+/// Whether a register operation's argument is a `[key value]` pair.
 fn is_pair(operation: &Operation) -> bool {
     operation.argument.pair().is_some_and(|(_, value)| match &*operation.f {
         "cas" => value.pair().is_some(),

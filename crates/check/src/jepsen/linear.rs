@@ -41,7 +41,7 @@ trait Specification<'a> {
     fn decide(&self, calls: &[Call<'_, Self::Access>], is_from_start: bool, limit: usize) -> Found;
 }
 
-/// An operation to linearize. If `completed` is `None`, it is optional: a linearization may omit it.
+/// An operation to linearize. If `completed` is `None`, its outcome is unknown and a linearization may omit it.
 struct Call<'a, A> {
     entry: &'a Entry<'a>,
     access: &'a A,
@@ -70,7 +70,7 @@ fn check_with<'a, S: Specification<'a>>(
 ) -> Result<(), BadInput> {
     let accesses = entries.iter().map(|entry| model.access(entry)).collect::<Result<Vec<_>, _>>()?;
     let calls = calls(entries, &accesses);
-    // One witness is enough.
+    // Stop at the first anomaly, because one witness is enough.
     if !analysis.anomalies.is_empty() {
         return Ok(());
     }
@@ -114,7 +114,7 @@ fn check_with<'a, S: Specification<'a>>(
     Ok(())
 }
 
-/// Searches for an order, which consists of indexes into the history.
+/// Searches for a linearization, expressed as indexes into the history.
 fn search<'c, A: 'c, M: linear::Model<Operation: 'c>>(
     model: &M,
     calls: impl Iterator<Item = (&'c Call<'c, A>, &'c M::Operation)>,
@@ -154,7 +154,7 @@ fn witness<'a, 'c, S: Specification<'a>>(
     let is_from_start = suffix.is_none();
     calls = suffix.unwrap_or(calls);
 
-    // Make reads optional first: most updates are then unobserved, which makes the remaining searches cheap.
+    // Relax reads to optional first: that leaves most updates unobserved, which makes the remaining searches cheap.
     let mut candidates: Vec<usize> = required(&calls).collect();
     candidates.drain(..candidates.len().saturating_sub(WITNESS_OPERATIONS_MAX));
     candidates.sort_by_key(|&index| !S::reads(calls[index].access));
@@ -173,7 +173,7 @@ fn calls<'a, A>(entries: &'a [Entry<'a>], accesses: &'a [A]) -> Vec<Call<'a, A>>
     calls.map(|(entry, access)| Call { entry, access, completed: entry.operation.acknowledged() }).collect()
 }
 
-/// Returns the completion that ends the shortest non-linearizable prefix.
+/// Returns the index of the completion event that ends the shortest non-linearizable prefix.
 fn first_failure<'a, S: Specification<'a>>(model: &S, calls: &[Call<'_, S::Access>], limit: usize) -> Option<usize> {
     let mut ends: Vec<usize> = calls.iter().filter_map(|call| call.completed).collect();
     ends.sort_unstable();

@@ -103,7 +103,7 @@ fn newlines(bytes: &[u8]) -> usize {
     bytes.iter().filter(|&&byte| byte == b'\n').count()
 }
 
-/// Parses event maps, which may be enclosed in lists or appear at the top level.
+/// Parses a sequence of events written as maps, either inside lists or at the top level.
 fn maps(text: &str, is_json: bool, events: &mut Events) -> Result<(), BadInput> {
     let mut reader = Reader::new(text, is_json);
     let (mut close, mut counted, mut line) = (None, 0, 1);

@@ -12,7 +12,7 @@ struct Element<'a> {
     /// The last-invoked read that returned the element, and the last one that did not.
     present: Option<&'a Entry<'a>>,
     absent: Option<&'a Entry<'a>>,
-    /// The latest final read that missed the element.
+    /// The last of the history's final reads that did not return the element.
     finally_absent: Option<&'a Entry<'a>>,
 }
 

@@ -56,7 +56,7 @@ impl<'a> Reader<'a> {
         self.rest().split(['\n', '\r']).next().unwrap_or_default()
     }
 
-    /// Parses a map or a record, calling `field` for each entry.
+    /// Parses an EDN map or Clojure record, calling `field` for each entry.
     pub(super) fn fields(&mut self, mut field: impl FnMut(&str, Datum) -> Result<(), String>) -> Result<(), String> {
         let start = self.at;
         if self.peek() == Some(b'#') && !self.rest().starts_with("#{") {

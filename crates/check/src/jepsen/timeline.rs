@@ -7,7 +7,7 @@ use rumormill_core::escape::xml;
 
 use super::{Analysis, Anomaly, History, Operation};
 
-/// The maximum numbers of witness operations and of other operations in one timeline.
+/// Limits on the number of witness operations, and of other operations, drawn in one timeline.
 const WITNESS_MAX: usize = 200;
 const CONTEXT_MAX: usize = 24;
 

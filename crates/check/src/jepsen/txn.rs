@@ -14,7 +14,7 @@ use cycles::{EDGES_MAX, Graph};
 
 const CYCLIC_VERSIONS: &str = "cyclic-versions";
 
-/// A micro-operation.
+/// A micro-operation: one read or write within a transaction.
 #[derive(Clone, Copy)]
 struct Step<'a> {
     key: u32,
@@ -42,7 +42,7 @@ struct Txns<'a> {
     keys: Vec<&'a Datum>,
     /// For each key, the writer of each value.
     writers: Vec<BTreeMap<&'a Datum, Writer>>,
-    /// The key and the transaction of each write.
+    /// The (key, transaction) of each write, indexed by version.
     versions: Vec<(u32, u32)>,
     /// Whether each transaction is known to have committed: it succeeded, or is indeterminate and its write was read.
     is_committed: Vec<bool>,
@@ -128,7 +128,7 @@ impl<'a> Txns<'a> {
         Ok(Self { entries, steps: all, keys, writers, versions, is_committed, graph, found, unknown: None })
     }
 
-    /// Moves the steps out, so that the caller can iterate over them while mutating `self`.
+    /// Takes the micro-operations out of `self`, so that the caller can iterate over them while mutating `self`.
     fn take_steps(&mut self) -> Vec<Vec<Step<'a>>> {
         std::mem::take(&mut self.steps)
     }

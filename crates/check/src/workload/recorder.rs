@@ -18,7 +18,7 @@ pub(super) struct Recorder<W: Workload> {
     check: Arc<Check<W>>,
     /// The operations, keyed by call id.
     records: BTreeMap<u64, Record<W>>,
-    /// The last operation that each peer completed, and when.
+    /// The ID and completion time of each peer's last completed operation.
     sessions: BTreeMap<u64, (OperationId, Instant)>,
 }
 

@@ -16,10 +16,10 @@ const NAMES: [&str; 5] = ["history.edn", "history.json", "history.jsonl", "histo
 /// Jepsen's binary files, which identify a test's folder but cannot be read here.
 const BINARY: [&str; 2] = ["test.jepsen", "test.fressian"];
 
-/// The memory that is set aside for the program itself and the search.
+/// The memory reserved for the program itself and for the checker's search.
 const RESERVE: u64 = 400 << 20;
 
-/// Returns `path` if it is a file, or else the history of each test below it.
+/// Returns `path` if it is a file, or else the history file of each Jepsen test under that directory.
 pub(super) fn find(path: &Path) -> anyhow::Result<Vec<PathBuf>> {
     if !path.is_dir() {
         return Ok(vec![path.into()]);

@@ -58,7 +58,7 @@ pub enum NewError {
     },
 }
 
-/// The path and contents of each file of a crate named `gossip`. `tests/template` compiles them unmodified.
+/// The path and contents of each template file, for a crate named `gossip`. `tests/template` compiles them unmodified.
 const TEMPLATE: [(&str, &str); 6] = [
     ("Cargo.toml", include_str!("template/Cargo.toml.in")),
     ("README.md", include_str!("template/README.md")),

@@ -31,7 +31,7 @@ pub struct Reproduction {
     pub about: &'static str,
     /// The approximate running time in seconds, without `--quick`.
     pub seconds: u32,
-    /// The parts that can be reproduced separately; empty if there is only one.
+    /// The names of the parts that can be run separately; empty if the reproduction has only one part.
     pub parts: &'static [&'static str],
     /// Runs the experiments and returns the results.
     #[serde(skip)]

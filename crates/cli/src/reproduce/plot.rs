@@ -21,7 +21,7 @@ const COLORS: [RGBColor; 6] = [
 
 type Failed = DrawingAreaErrorKind<io::Error>;
 
-/// The chart of a table. The first column is the x axis, and each distinct value of a text column is a curve.
+/// The line chart of a table. The first column is the x axis, and each distinct value in a text column gets a curve.
 struct Plot<'a> {
     table: &'a Table,
     /// The distinct values of the first column.

@@ -14,17 +14,17 @@ use crate::{
 
 /// Selects the trait objects of a [`Dynamic`] protocol: [`Sendable`] or [`Local`].
 pub trait Threading: Sized + 'static {
-    /// The erased state.
+    /// The type-erased peer state.
     type State: ?Sized + AnyState<Self>;
-    /// The erased configuration.
+    /// The type-erased configuration.
     type Config: ?Sized + AnyConfig<Self>;
-    /// The erased message.
+    /// The type-erased message.
     type Message: ?Sized + AnyMessage<Self>;
-    /// The erased timer.
+    /// The type-erased timer.
     type Timer: ?Sized + AnyTimer<Self>;
 }
 
-/// Implemented when the types of `P` meet the bounds of a [`Threading`].
+/// Boxes the values of `P` as trait objects. Implemented if their types meet the bounds of the [`Threading`].
 pub trait Erase<P: Launch>: Threading {
     /// Boxes a state.
     fn state(state: P) -> Box<Self::State>;
@@ -36,11 +36,11 @@ pub trait Erase<P: Launch>: Threading {
     fn timer(timer: TypedTimer<P>) -> Box<Self::Timer>;
 }
 
-/// Erased values that can move between threads, as the simulator requires.
+/// Selects type-erased values that can move between threads, as the simulator requires.
 #[derive(Debug)]
 pub enum Sendable {}
 
-/// Erased values that stay on one thread. Accepts every protocol.
+/// Selects type-erased values that stay on one thread. This works for every protocol.
 #[derive(Debug)]
 pub enum Local {}
 
@@ -106,14 +106,14 @@ pub enum Input {
     Stop,
 }
 
-/// A peer's state and handlers.
+/// The object-safe interface to a peer's state and handlers.
 pub trait AnyState<T: Threading> {
     fn as_any(&self) -> &dyn Any;
     fn activate(&mut self, cx: &mut Context<'_, Dynamic<T>>, input: Input);
     fn announce(&mut self, config: &Config<T>, next: Announcement<'_, Dynamic<T>>);
 }
 
-/// A configuration, and the static items of its protocol: see [`Hosted`](super::Hosted).
+/// The object-safe interface to a configuration and its protocol's associated functions: see [`Hosted`](super::Hosted).
 pub trait AnyConfig<T: Threading> {
     fn as_any(&self) -> &dyn Any;
     fn new_peer(&self, init: Init) -> Dynamic<T>;
@@ -125,7 +125,7 @@ pub trait AnyConfig<T: Threading> {
     fn batches(&self) -> bool;
 }
 
-/// A message: see [`Wire`].
+/// The object-safe interface to a message: see [`Wire`].
 pub trait AnyMessage<T: Threading> {
     fn as_any(&self) -> &dyn Any;
     fn into_any(self: Box<Self>) -> Box<dyn Any>;
@@ -140,7 +140,7 @@ pub trait AnyMessage<T: Threading> {
     fn measure(&self) -> Measure;
 }
 
-/// A timer.
+/// The object-safe interface to a timer.
 pub trait AnyTimer<T: Threading> {
     fn as_any(&self) -> &dyn Any;
     fn into_any(self: Box<Self>) -> Box<dyn Any>;
@@ -148,7 +148,7 @@ pub trait AnyTimer<T: Threading> {
     fn duplicate(&self) -> Timer<T>;
 }
 
-/// A request.
+/// The object-safe interface to a request.
 pub trait AnyRequest: Any + Debug {}
 
 impl<R: Any + Debug> AnyRequest for R {}
@@ -301,7 +301,7 @@ impl<P: Launch + 'static, T: Erase<P>> AnyTimer<T> for TypedTimer<P> {
     }
 }
 
-/// Erases the effects of `P` and passes them to the runtime.
+/// Type-erases the effects of `P` and forwards them to the runtime.
 struct Forward<'a, P, T: Threading>(&'a mut dyn Effects<Dynamic<T>>, PhantomData<P>);
 
 impl<P: Launch + 'static, T: Erase<P>> Effects<P> for Forward<'_, P, T> {

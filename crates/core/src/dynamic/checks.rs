@@ -7,7 +7,7 @@ use crate::Protocol;
 use crate::coverage::{Abstraction, Coverage, Probe};
 use crate::property::{Invariant, Peer, Peers, Property, Rule, World, WorldCheck};
 
-/// Converts a property of `P` into the same property of its erased form.
+/// Converts a property of `P` into the equivalent property of the type-erased protocol.
 #[must_use]
 pub fn property<P: Protocol + 'static>(property: &Property<P>) -> Property<Dynamic> {
     let over_world =
@@ -22,7 +22,7 @@ pub fn property<P: Protocol + 'static>(property: &Property<P>) -> Property<Dynam
     Property { name: property.name, about: property.about, rule }
 }
 
-/// Converts a coverage item of `P` into the same item of its erased form.
+/// Converts a coverage item of `P` into the equivalent item of the type-erased protocol.
 #[must_use]
 pub fn coverage<P: Protocol + 'static>(coverage: Coverage<P>) -> Coverage<Dynamic> {
     let erase = |abstraction: Arc<Abstraction<P>>| {
@@ -61,7 +61,7 @@ impl<P: Protocol + 'static> Invariant<Dynamic> for TypedInvariant<P> {
     }
 }
 
-/// Erased peers, viewed as their concrete type.
+/// A view of type-erased peers that downcasts them to their concrete type.
 struct TypedPeers<'a>(&'a dyn Peers<Dynamic>);
 
 impl<P: Protocol + 'static> Peers<P> for TypedPeers<'_> {

@@ -7,7 +7,7 @@ use super::*;
 use crate::testing::TestHost;
 use crate::{Activation, Effects, Instant, Observation, Seat};
 
-/// Not `Send`, so only [`Local`] can erase it.
+/// A protocol that is not `Send`, so it can be type-erased only with [`Local`].
 struct Probe(Rc<u64>);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -17,7 +17,7 @@ pub struct Nemesis {
     pub duration: Duration,
     /// The minimum length of the fault-free period that follows, in which liveness can be checked.
     pub settle: Duration,
-    /// The kinds from which each seed chooses.
+    /// The fault kinds to choose from. Each seed enables its own subset.
     pub kinds: Vec<FaultKind>,
     /// The peers that may crash, pause or have their clocks skewed. Network faults affect all peers.
     pub peers: Peers,

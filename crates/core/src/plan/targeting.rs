@@ -13,7 +13,7 @@ pub struct Messages {
     pub from: Peers,
     /// The receivers.
     pub to: Peers,
-    /// The [kind](crate::Wire::kind), or `None` for every kind.
+    /// The [message kind](crate::Wire::kind) to select, or `None` for all kinds.
     pub kind: Option<String>,
 }
 
@@ -45,7 +45,7 @@ pub enum Intercept {
     HoldFor(Duration),
     /// Holds all selected messages until [`Intercept::Release`].
     Hold,
-    /// Ends any hold with the same selection and delivers the held messages. [`Messages::ALL`] ends every hold.
+    /// Releases the messages held with the same selection, and stops holding them. [`Messages::ALL`] releases all.
     Release,
 }
 

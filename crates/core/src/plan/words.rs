@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::{Conditions, DiskFate, DiskFault, Fault, Intercept, Latency, Messages, Peers, Trigger};
 
-/// The marker before a request's text in its description. Checkers use it to find requests in a trace.
+/// The marker that precedes the request text in a fault's description. Checkers use it to find requests in a trace.
 pub const REQUEST: &str = " asked: ";
 
 /// The maximum number of peers that are listed individually.
@@ -33,7 +33,7 @@ pub fn trimmed(number: f64) -> String {
 }
 
 impl Fault {
-    /// Like `to_string`, but lists every side of a partition if it names peers by number and `peers` is at most 1,000.
+    /// Like `to_string`, but spells out every side of a partition given by peer numbers, for runs of up to 1,000 peers.
     #[must_use]
     pub fn describe(&self, peers: u32) -> String {
         let Self::Partition { groups } = self else { return self.to_string() };

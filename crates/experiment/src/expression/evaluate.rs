@@ -331,7 +331,7 @@ fn less(left: Number, right: Number) -> bool {
     }
 }
 
-/// Returns an item of a range. The item fits in an `i64` even if `step * index` does not, so wrapping is exact.
+/// Computes `first + step * index`. The result fits in an `i64` even if the product does not, so wrapping is exact.
 const fn range_item(first: i64, step: i64, index: i64) -> i64 {
     first.wrapping_add(step.wrapping_mul(index))
 }

@@ -19,7 +19,7 @@ pub(super) enum Kind {
     End,
 }
 
-/// Longer operators come first, so that `//` is not read as two divisions.
+/// The operator tokens, longest first, so that `//` is not lexed as two divisions.
 const OPERATORS: [&str; 26] = [
     "**", "//", "<<", ">>", "<=", ">=", "==", "!=", "+", "-", "*", "/", "%", "&", "|", "^", "~", "<", ">", "(", ")",
     "[", "]", ",", ".", ":",

@@ -111,7 +111,7 @@ fn count(number: Number) -> Result<u64, String> {
     }
 }
 
-/// Converts an error with a byte offset to a problem with a line and column.
+/// Converts an error's byte offset to a line and column, and returns it as a `Problem`.
 fn problem(source: &str, error: ExpressionError) -> Problem {
     let before = &source[..source.floor_char_boundary(error.at)];
     let line = before.matches('\n').count() + 1;

@@ -23,11 +23,11 @@ pub(super) enum Node {
     Variable(usize),
     Unary(Unary, Box<Spanned>),
     Binary(Binary, Box<[Spanned; 2]>),
-    /// The condition, the value if true, and the value if false.
+    /// A conditional expression: the condition, the value if true, and the value if false.
     If(Box<[Spanned; 3]>),
     And(Box<[Spanned; 2]>),
     Or(Box<[Spanned; 2]>),
-    /// The value and the list, and whether the test is negated (`not in`).
+    /// A membership test: the value, the list, and whether the test is negated (`not in`).
     In(Box<[Spanned; 2]>, bool),
     Index(Box<[Spanned; 2]>),
     List(Vec<Spanned>),
@@ -357,7 +357,7 @@ impl<'a> Parser<'a, '_> {
         }
     }
 
-    /// Reports a missing operand at the preceding token.
+    /// Builds the error for a missing operand, located at the preceding token.
     fn expected_expression(&self) -> ExpressionError {
         let token = self.peek();
         let Some(before) = self.position.checked_sub(1).map(|position| self.tokens[position]) else {
@@ -370,7 +370,7 @@ impl<'a> Parser<'a, '_> {
         ExpressionError::new(before.start, format!("expected an expression after \"{}\"", before.text)).next(EXAMPLE)
     }
 
-    /// Reports a token that follows a complete expression.
+    /// Builds the error for an unexpected token after a complete expression.
     fn unexpected_token(&self) -> ExpressionError {
         let token = self.peek();
         let error = ExpressionError::new(token.start, format!("unexpected \"{}\"", token.text));

@@ -72,7 +72,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
     }
 }
 
-/// Validates a value, unless it is a function of the parameters.
+/// Validates an argument, unless it is a function, whose result depends on the parameter values.
 fn validate<'v, T>(value: Option<Value<'v>>, check: impl FnOnce(Value<'v>) -> anyhow::Result<T>) -> anyhow::Result<()> {
     match value {
         Some(value) if !value.is_none() && !read::is_function(value) => check(value).map(drop),

@@ -120,7 +120,7 @@ impl Datum {
 #[derive(Clone, Debug)]
 pub(crate) struct Data(pub(crate) Datum);
 
-/// The struct field that holds the index.
+/// The name of the Starlark struct field that holds the index into `TABLE`.
 const NUMBER: &str = "_number";
 
 thread_local! {
@@ -156,7 +156,7 @@ impl<'v> AllocValue<'v> for Data {
     }
 }
 
-/// Returns `left + right` if both are network parts, and `None` otherwise.
+/// Returns `left + right` if both are network settings, and `None` otherwise.
 pub(crate) fn sum<'v>(left: Value<'v>, right: Value<'v>, heap: Heap<'v>) -> Option<anyhow::Result<Value<'v>>> {
     let (Datum::Network(left), Datum::Network(right)) = (Data::from_value(left)?.0, Data::from_value(right)?.0) else {
         return None;

@@ -134,7 +134,7 @@ fn read_scenario(file: &str, source: &str, values: &Parameters) -> Result<(Scena
     })
 }
 
-/// Returns whether a statement contains a `return`. Collects the names of functions that lack one in `procedures`.
+/// Returns whether a statement contains a `return`. Adds the names of functions without one to `procedures`.
 fn has_return(statement: &AstStmt, procedures: &mut Vec<String>) -> bool {
     let mut found = matches!(statement.node, StmtP::Return(_));
     statement.visit_stmt(|inner| found |= has_return(inner, procedures));
@@ -258,7 +258,7 @@ fn problem(file: &str, error: &starlark::Error) -> Problem {
     problem
 }
 
-/// Improves a syntax error caused by another language's operator. `column` may point into the middle of the operator.
+/// Rewords a syntax error that is caused by an operator from another language. `column` may point inside the operator.
 fn blame_foreign_operator(problem: &mut Problem, line: &str, column: usize) {
     let is_condition =
         problem.message.ends_with("'else'") || matches!(line.split_whitespace().next(), Some("if" | "elif"));

@@ -19,7 +19,7 @@ const NESTING_MAX: usize = 600;
 /// Maximum number of `elif` branches per file; the parser nests each one inside the previous.
 const ELIF_MAX: usize = 100;
 
-/// Methods whose result can be much larger than their input.
+/// The string and list methods whose result can be much larger than their input.
 pub(super) const GROWING: [&str; 6] = ["join", "replace", "format", "extend", "rjust", "ljust"];
 
 /// Returns the text to parse. Rejects files that are too long or too deeply nested, or could allocate excessively.
@@ -73,7 +73,7 @@ fn track_nesting(token: &Token, counts: &mut Vec<usize>, elifs: &mut usize) -> O
     if *elifs > ELIF_MAX {
         return Some(format!("there are more than {ELIF_MAX} elif branches"));
     }
-    // An open bracket weighs more than a token, because the parser recurses through every precedence level.
+    // Count each open bracket as several tokens, because the parser recurses through every precedence level for it.
     let weight = counts.iter().sum::<usize>() + 5 * counts.len();
     (weight > NESTING_MAX).then(|| "the code is nested too deeply".into())
 }

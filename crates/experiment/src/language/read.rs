@@ -57,7 +57,7 @@ pub(super) fn groups(values: &[Value<'_>]) -> anyhow::Result<Vec<Peers>> {
     Ok(groups)
 }
 
-/// Reads link conditions: network parts without a latency.
+/// Reads link conditions: any network settings except a latency model.
 pub(super) fn conditions(value: Value<'_>) -> anyhow::Result<Conditions> {
     let Some(Data(Datum::Network(parts))) = Data::from_value(value) else {
         anyhow::bail!("expected conditions such as loss(0.3) + delay(\"50ms\"), not {}", describe(value));
@@ -180,7 +180,7 @@ pub(super) fn explore(value: Option<Value<'_>>, parameters: &[Parameter]) -> any
     Ok(all)
 }
 
-/// Reads `allow`: the evidence gaps that do not make a search inconclusive.
+/// Reads the `allow` argument: the kinds of missing evidence that a search accepts without being inconclusive.
 pub(super) fn allow(value: Option<Value<'_>>) -> anyhow::Result<Vec<Gap>> {
     let named = |name: &String| {
         Gap::ALL.iter().copied().find(|gap| gap.name() == name).ok_or_else(|| {

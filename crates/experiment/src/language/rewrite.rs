@@ -34,7 +34,7 @@ pub(super) fn rewrite(source: &str, dialect: &Dialect) -> String {
             (Token::Dot, [(_, Token::Identifier(name), _), (_, Token::OpeningRound, open), ..])
                 if GROWING.contains(&name.as_str()) =>
             {
-                // In a method chain, the last call becomes the outermost.
+                // In a method chain, the last method call becomes the outermost function call.
                 let first = edits.iter().position(|(range, _)| *range == (*operand..*operand)).unwrap_or(edits.len());
                 edits.insert(first, (*operand..*operand, format!("_{name}(")));
                 edits.push((start..*open, format!(", {}", "\n".repeat(source[start..*open].matches('\n').count()))));

@@ -17,7 +17,7 @@ use super::bounded::LENGTH_MAX;
 /// Maximum number of lines kept from a file's `print` calls.
 const PRINTED_MAX: usize = 100;
 
-/// Maximum length of a container's string form. It also bounds the recursion into nested containers.
+/// Maximum length of a list or dict when formatted as a string. This also bounds recursion into nested containers.
 const CONTAINER_MAX: usize = 2_000;
 
 thread_local! {

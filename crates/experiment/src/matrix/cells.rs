@@ -4,7 +4,7 @@ use rumormill_table::{Notation, NumberError, Table};
 
 use super::SITES_MAX;
 
-/// Common markers for a pair that was not measured. A negative number means the same.
+/// Common placeholders for a pair of sites that was not measured. Negative numbers also count as missing.
 const MISSING_MARKERS: [&str; 13] =
     ["", "-", "–", "—", "?", "na", "n/a", "#n/a", "nan", "null", "none", "inf", "infinity"];
 

@@ -7,7 +7,7 @@ use super::cells::{Cell, Row, Time};
 
 pub(super) struct Grid {
     pub(super) sites: usize,
-    /// Empty unless the file names its sites.
+    /// The site names; empty if the file has none.
     pub(super) names: Vec<String>,
     /// The round-trip times, in row-major order.
     pub(super) times: Vec<Option<Time>>,
@@ -39,7 +39,7 @@ pub(super) fn grid(mut rows: Vec<Row>) -> Result<Grid, String> {
     if is_list(&rows) { list(&rows) } else { matrix(rows, &header) }
 }
 
-/// Whether the rows are `from, to, time`.
+/// Whether the file is an edge list, with rows of the form `from, to, time`.
 fn is_list(rows: &[Row]) -> bool {
     let is_site = |cell: &Cell| cell.text().is_some() || cell.integer().is_some();
     if !rows.iter().all(|row| matches!(&row.cells[..], [from, to, _] if is_site(from) && is_site(to))) {
@@ -152,7 +152,7 @@ fn has_numbered_header(rows: &[Row]) -> bool {
             is_sequence(columns)
         }
         [Cell::Empty] if inner(0, 0).is_some() => is_repeated,
-        // `0,1,2,3` is ambiguous. It is a header if, read as latencies, it grossly violates the triangle inequality.
+        // A row like `0,1,2,3` is a header only if, taken as latencies, it grossly violates the triangle inequality.
         _ => {
             let is_detour = |from, to| inner(from, to).is_some_and(|time| time > 2.0 * (from + to + 2) as f64);
             is_repeated && is_sequence(columns) && (0..rows.len()).any(|from| (0..from).any(|to| is_detour(from, to)))

@@ -25,11 +25,11 @@ pub struct Compared {
     pub totals: Vec<Total>,
     /// The first non-null entry of `differences`.
     pub difference: Option<Difference>,
-    /// For each run after the baseline, its first divergence; `null` if it does not diverge.
+    /// The first divergence of each non-baseline run from the baseline; `null` if there is none.
     pub differences: Vec<Option<Difference>>,
-    /// For each run after the baseline, the number of events that match the baseline.
+    /// For each non-baseline run, the number of its events that match the baseline's.
     pub same: Vec<u64>,
-    /// For each run after the baseline, how its events were aligned with the baseline's.
+    /// For each non-baseline run, how its events were aligned with the baseline's.
     pub aligned: Vec<Aligned>,
     /// The settings that differ between the runs.
     pub parameters: Vec<SettingDiff>,

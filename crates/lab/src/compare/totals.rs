@@ -67,7 +67,7 @@ pub(super) fn of(runs: &[(RunLine, Run)], meters: &mut [Meter]) -> Vec<Total> {
     totals
 }
 
-/// Returns the names that `part` extracts from the series IDs of all runs.
+/// Applies `part` to every series of every run, and returns the distinct names that it yields.
 fn names(metrics: &[Metrics], part: impl Fn(&Series) -> Option<&str>) -> BTreeSet<String> {
     metrics.iter().flat_map(|metrics| &metrics.series).filter_map(|series| part(series).map(str::to_owned)).collect()
 }
@@ -76,7 +76,7 @@ fn series<'a>(metrics: &'a Metrics, id: &str) -> Option<&'a Series> {
     metrics.series.iter().find(|series| series.id == id)
 }
 
-/// Returns a counter's total: its rate times the width of the one time bucket, which spans the whole run.
+/// Returns a counter's total. A single time bucket spans the whole run, so this is the rate times the bucket's width.
 fn counter_total(metrics: &Metrics, id: &str) -> Option<f64> {
     let rates = series(metrics, id)?.values.iter().flatten();
     // The count is an integer, so round away the floating-point error.

@@ -1,4 +1,4 @@
-//! The exploration job: reports each seed's status as a letter, then shrinks, records and saves the first failure.
+//! The exploration job: runs a range of seeds, reports each result, then shrinks, records and saves the first failure.
 
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
@@ -16,7 +16,7 @@ use rumormill_run::{Failure, Order, Search, Size, Step, Workbench};
 /// Maximum number of seeds per job.
 pub(crate) const SEEDS_MAX: u64 = 10_000;
 
-/// The status letter of a seed that has not been tried.
+/// The status character of a seed that has not run yet.
 const NOT_YET: u8 = b'.';
 
 pub(crate) struct ExploreJob {
@@ -62,7 +62,7 @@ impl ExploreJob {
         (status.done, status.outcomes.len() as u64)
     }
 
-    /// Runs all seeds, then shrinks, records and saves the lowest failing one.
+    /// Runs all seeds, then shrinks, records and saves the failure with the lowest seed.
     ///
     /// # Errors
     /// Fails if the exploration cannot run, is inconclusive or detects nondeterminism.

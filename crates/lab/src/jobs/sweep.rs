@@ -1,4 +1,4 @@
-//! The sweep job: runs a parameter sweep and reports each point's measurements as they arrive.
+//! The sweep job: runs a parameter sweep and reports the measurements for each parameter value as they arrive.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::Job;
 use rumormill_run::{RunOfSweep, Sweep, Workbench};
 
-/// Maximum number of points per sweep.
+/// Maximum number of parameter values per sweep.
 pub(crate) const POINTS_MAX: usize = 200;
 
 pub(crate) struct SweepJob {

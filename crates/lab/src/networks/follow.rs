@@ -80,7 +80,7 @@ impl NetworkSink {
         self.0.borrow().began
     }
 
-    /// Publishes a statechart. It applies to the events whose community is the chart's name.
+    /// Publishes a statechart, which describes the events whose `community` field equals the chart's name.
     pub fn publish(&self, chart: &Chart) {
         self.state().external.publish(chart);
     }
@@ -89,7 +89,7 @@ impl NetworkSink {
         self.0.borrow_mut()
     }
 
-    /// Releases the events older than the reorder window, and advances the run's clock.
+    /// Flushes buffered events that are older than the reorder window, and advances the run's clock.
     fn tick(&self) {
         let state = &mut *self.state();
         let until = state.external.now().since(Instant::ZERO).saturating_sub(REORDER_WINDOW);

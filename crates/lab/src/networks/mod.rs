@@ -73,7 +73,7 @@ pub struct JoinRequest {
     pub key: Secret,
 }
 
-/// Which of the statecharts' snoop (debugging) networks to listen to.
+/// Which of the statecharts' debug event streams (snoop networks) to listen to.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum SnoopMode {

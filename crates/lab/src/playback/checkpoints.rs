@@ -54,7 +54,7 @@ impl Checkpoints {
     /// Creates an empty list for a recording of about `events` events.
     pub fn new(events: u64) -> Self {
         let mut spacing = SPACING;
-        // Start with a spacing that stays within the count limit.
+        // Choose an initial spacing that keeps the number of checkpoints within `COUNT_MAX`.
         while events / spacing > COUNT_MAX as u64 {
             spacing *= 2;
         }
@@ -112,7 +112,7 @@ impl Checkpoints {
         (self.last_of(index), self.entries.get(index).map(|next| next.checkpoint.position.count()))
     }
 
-    /// Drops the checkpoints at or after `time`, which late events have invalidated.
+    /// Drops the checkpoints at or after `time`. Used when an out-of-order event invalidates them.
     pub fn truncate_at(&mut self, time: Instant) {
         self.entries.retain(|one| one.checkpoint.time < time);
     }

@@ -67,7 +67,7 @@ impl Playback {
         })
     }
 
-    /// Returns the run's parameters, plan and input values.
+    /// Returns the run's resolved parameters, its fault plan, and the parameter values that the user entered.
     pub fn settings(&self) -> Value {
         settings(self.lock().run.file())
     }
@@ -110,7 +110,7 @@ impl Playback {
     }
 }
 
-/// Returns a run's parameters, plan and input values for the web UI.
+/// Returns a run's resolved parameters, fault plan and user-entered parameter values, as JSON for the web UI.
 pub(crate) fn settings(file: &RunFile) -> Value {
     json!({ "parameters": file.parameters, "plan": random_draws::plan(file), "values": file.values })
 }

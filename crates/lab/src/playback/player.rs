@@ -48,7 +48,7 @@ pub(crate) struct Player {
     view: View,
     page: usize,
     events: Events,
-    /// The length of the recording when `events` was created.
+    /// The number of events in the recording when the `events` iterator was created.
     known_len: u64,
     /// The last event that was read.
     event: Event,
@@ -56,7 +56,7 @@ pub(crate) struct Player {
     speed: f64,
     /// Whether the playhead is at a time rather than an event. If so, late events up to that time are still applied.
     holds_time: bool,
-    /// Whether a `hello` message is due.
+    /// Whether the browser client must be sent a `hello` message before its next frame.
     needs_hello: bool,
     /// The position last sent to the browser client.
     last_sent: Option<Playhead>,
@@ -241,7 +241,7 @@ impl Player {
         }
     }
 
-    /// Returns the time of the next event. At the end of `events`, checks whether the recording has grown.
+    /// Returns the time of the next event. If `events` is exhausted, first checks whether the recording has grown.
     fn peek(&mut self) -> Option<Instant> {
         let next = self.events.peek_time();
         if next.is_some() || self.playback.lock().run.len() <= self.known_len {

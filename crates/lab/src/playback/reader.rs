@@ -25,7 +25,7 @@ pub(super) fn blank() -> Event {
     Event::new(EventId(0), Instant::ZERO, PeerId(0), Kind::Note)
 }
 
-/// Decoded events and the position after them. The two threads recycle batches.
+/// A batch of decoded events and the read position after them. Used batches return to the decoder thread for reuse.
 #[derive(Default)]
 struct Batch {
     events: Vec<Event>,
@@ -36,7 +36,7 @@ struct Batch {
 }
 
 impl Playback {
-    /// Reads until the run has ended and is fully read, or until the playback is closed.
+    /// Reads the recording until the run has ended and all its events are applied, or until the playback is closed.
     pub(super) fn read(&self) {
         let mut run = self.run();
         let mut damage: Vec<String> =

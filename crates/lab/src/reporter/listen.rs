@@ -118,7 +118,7 @@ impl Shared {
 struct Connection {
     client: Client,
     shared: Arc<Shared>,
-    /// The client's session, joined when its first record arrives.
+    /// The session that the client belongs to. It joins one when its first record arrives.
     live_session: Option<Arc<LiveSession>>,
     /// Whether the client has sent END.
     has_ended: bool,

@@ -13,7 +13,7 @@ use crate::run_manager::RunManager;
 /// The experiment name of reporter runs.
 const NAME: &str = "reporter";
 
-/// The session has ended, so a new client must join the next one.
+/// The error for a record that arrives after its session has ended. A new client then joins the next session.
 #[derive(Debug)]
 pub(super) struct SessionEnded;
 

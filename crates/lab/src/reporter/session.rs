@@ -26,7 +26,7 @@ pub struct Session {
     peers: Vec<Peer>,
     numbers: BTreeMap<i64, u32>,
     clients: BTreeMap<Client, Ids>,
-    /// Number of claimed peers (those that a client reports for) that have neither ended nor crashed.
+    /// Number of peers that a client reports for and that have neither sent END nor crashed.
     open: u32,
     /// Number of peers that sent END.
     ended: u32,
@@ -40,7 +40,7 @@ type Ids = BTreeSet<u32>;
 #[derive(Debug, Default)]
 struct Peer {
     events: u64,
-    /// Whether a client reports for this peer, rather than only naming it as a receiver.
+    /// Whether a client reports this peer's events, as opposed to only naming it as a message's receiver.
     claimed: bool,
     /// Whether the peer has sent END.
     ended: bool,
@@ -111,7 +111,7 @@ impl Session {
         }
     }
 
-    /// Returns the run's outcome once every claimed peer has sent END or crashed.
+    /// Returns the run's outcome once every peer that a client reports for has sent END or crashed.
     #[must_use]
     pub fn outcome(&self) -> Option<Outcome> {
         let any_claimed = self.peers.iter().any(|peer| peer.claimed);

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use rumormill_trace::{Meter, OpenError, Run, State};
 
-/// Maximum number of cached meters. Each uses at most a few megabytes.
+/// Maximum number of recordings whose metrics are cached. Each uses at most a few megabytes.
 const KEPT_MAX: usize = 8;
 
 /// Minimum interval between reads of a growing recording, as a multiple of the last read's duration.
@@ -17,13 +17,13 @@ const REREAD_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
 pub(crate) struct Meters {
-    /// Ordered from least to most recently used.
+    /// The cache entries, from least to most recently used.
     known: Mutex<VecDeque<Arc<Entry>>>,
 }
 
 struct Entry {
     name: String,
-    /// Held while the recording is read, so that concurrent requests read it only once.
+    /// The cached metrics. The lock is held while the recording is read, so that concurrent requests read it only once.
     read: Mutex<Option<Read>>,
 }
 
@@ -47,14 +47,14 @@ impl Read {
         Self { meter, events: run.len(), is_ended, when, duration: when.elapsed() }
     }
 
-    /// Whether the meter can be used without checking the recording again.
+    /// Whether the cached metrics can be used without checking the recording for new events.
     fn is_fresh(&self) -> bool {
         self.is_ended || self.when.elapsed() < self.duration * REREAD_FACTOR + REREAD_DELAY
     }
 }
 
 impl Meters {
-    /// Calls `work` with the recording's meter. Slow on a cache miss, which reads the whole recording.
+    /// Calls `work` with the recording's metrics. A cache miss is slow, because it reads the whole recording.
     ///
     /// # Errors
     /// Fails if there is no such recording.

@@ -45,7 +45,7 @@ struct Live {
 /// An active or ended run that this lab started.
 pub(crate) struct LiveRun {
     pub view: SharedView,
-    /// The run's description, including manual faults; `None` until it is known.
+    /// The run's metadata, including manually injected faults; `None` until it is known.
     file: Mutex<Option<RunFile>>,
     meter: Mutex<Meter>,
     stop: OnceLock<Box<dyn Fn() + Send + Sync>>,
@@ -104,7 +104,7 @@ impl RunManager {
         self.recordings.open(id).map(Found::Recorded)
     }
 
-    /// Lists this lab's runs, then the recorded ones, each newest first.
+    /// Lists the runs that this lab started, followed by the recorded runs. Each group is sorted newest first.
     pub fn list(&self) -> Vec<RunLine> {
         let live: Vec<Arc<LiveRun>> = self.lock().runs.values().rev().cloned().collect();
         let mut lines: Vec<RunLine> = live.iter().map(|run| run.view.lock().run().clone()).collect();
@@ -231,7 +231,7 @@ impl LiveRun {
         self.controller.get().ok_or(InjectError::Early)?.inject(fault)
     }
 
-    /// Returns the run's description, including manual faults, or `None` until it is known.
+    /// Returns the run's metadata, including manually injected faults, or `None` until it is known.
     pub fn file(&self) -> Option<RunFile> {
         self.lock_file().clone()
     }
@@ -240,7 +240,7 @@ impl LiveRun {
         *self.lock_file() = Some(file);
     }
 
-    /// Adds a manual fault to the run's plan and view.
+    /// Adds a manually injected fault to the run's fault plan and to its view.
     pub fn planned(&self, timed: &Timed) {
         if let Some(file) = &mut *self.lock_file() {
             file.plan.faults.push(timed.clone());
@@ -280,7 +280,7 @@ impl Found {
         }
     }
 
-    /// Returns the run's parameters, plan and input values.
+    /// Returns the run's resolved parameters, its fault plan, and the parameter values that the user entered.
     pub fn settings(&self) -> Value {
         match self {
             Self::Live(run) => run.file().as_ref().map(settings).unwrap_or_default(),

@@ -113,7 +113,7 @@ pub(crate) fn query_log(folder: &Path, filter: Filter, before: Option<u64>, limi
     Ok(query.answer())
 }
 
-/// Returns a recording's list entry, which carries the error if the recording is unreadable.
+/// Converts a recording to its entry in the run list. If the recording is unreadable, the entry carries the error.
 fn line(listed: Listed) -> RunLine {
     let folder = listed.folder.display().to_string();
     match listed.run {

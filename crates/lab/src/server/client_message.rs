@@ -8,7 +8,7 @@ use std::time::Duration;
 use crate::playback::{Player, Target};
 use crate::view::FOCUS_MAX;
 
-/// The range of playback speeds, in run seconds per wall-clock second.
+/// The range of playback speeds, in seconds of run time per wall-clock second.
 const SPEED: std::ops::RangeInclusive<f64> = 0.01..=1000.0;
 
 /// A request from a browser client that watches a run.
@@ -21,7 +21,7 @@ pub(super) enum ClientMessage {
     Pause,
     /// Leaves playback and follows the live run.
     Live,
-    /// Expands these groups into individual peers.
+    /// Expands these peer groups to show their individual peers.
     Focus(Vec<u32>),
 }
 

@@ -54,7 +54,7 @@ fn open(lab: &Lab, id: &str) -> Result<(RunLine, Run), ApiError> {
     Ok((line, run))
 }
 
-/// Returns the run's meter, from the live run or the cache.
+/// Returns the run's metrics, from the live run or from the cache of recordings.
 fn meter(lab: &Lab, id: &str) -> Result<Meter, ApiError> {
     match lab.manager.find(id)? {
         Found::Live(run) => Ok(run.meter().clone()),

@@ -48,7 +48,7 @@ pub(super) async fn start(
 }
 
 fn begin(lab: &Lab, new: NewExploration, mut order: Order) -> Result<Arc<Job>, ApiError> {
-    // Use only the first `explore` variant, so that the web UI can rerun any seed from the job's values.
+    // Pin the first combination of `explore` values, so that the web UI can rerun any seed with the job's values.
     if let Ok(experiment) = lab.workbench.gallery.find(&order.experiment) {
         order.values = experiment.variants(&order.values).into_iter().next().unwrap_or(order.values);
     }

@@ -32,7 +32,7 @@ fn to_json(property: Option<&str>, Explanation { event, peers, html, .. }: &Expl
     json!({ "property": property, "event": event.map(|event| event.0.to_string()), "peers": peers, "html": html })
 }
 
-/// `GET /api/runs/{id}/report.html`: downloads the report, regenerated so that even an old run's can be replayed.
+/// `GET /api/runs/{id}/report.html`: downloads the report. It is regenerated, so that old runs can be replayed too.
 pub(super) async fn report(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> Result<Response, ApiError> {
     let html = lab.work(move |lab| lab.history.run(lab, &id).map(|run| rumormill_trace::report(&run))).await??;
     Ok(([(CONTENT_DISPOSITION, "attachment; filename=\"report.html\"")], Html(html)).into_response())

@@ -27,7 +27,7 @@ pub(super) async fn experiments(State(lab): State<Arc<Lab>>) -> Result<Json<Valu
 fn entry(entry: Entry, registry: &Registry) -> Value {
     match entry.experiment {
         Ok(experiment) => {
-            // Listing does not start external programs, so their properties are unknown.
+            // Listing experiments does not start external programs, so the properties of such protocols are unknown.
             let program = experiment.program();
             let properties = program.as_ref().map_or_else(|| registry.properties(&experiment.protocol), |_| Vec::new());
             let checked = checks::resolve(&experiment.check, &properties).unwrap_or_default();
@@ -71,7 +71,7 @@ pub(super) struct Form {
 pub(super) struct Checked {
     ok: bool,
     errors: Vec<ProblemJson>,
-    /// Each per-peer expression, summed over all peers.
+    /// The sum over all peers of each per-peer parameter.
     totals: BTreeMap<String, u64>,
     warnings: Vec<Warning>,
 }

@@ -22,7 +22,7 @@ const RESPONSE_BYTES_MAX: usize = 4 << 20;
 
 #[derive(Default)]
 pub(super) struct History {
-    /// Ordered from least to most recently used.
+    /// The open recordings, from least to most recently used.
     open: Mutex<VecDeque<Arc<Run>>>,
     responses: Mutex<ResponseCache>,
     /// Incremental statechart readers for active runs, by run name, from least to most recently used.
@@ -31,7 +31,7 @@ pub(super) struct History {
 
 #[derive(Default)]
 struct ResponseCache {
-    /// Keyed by run name and query, from least to most recently used.
+    /// The cached responses, keyed by run name and query, from least to most recently used.
     all: VecDeque<(String, Bytes)>,
     bytes: usize,
 }
@@ -63,7 +63,7 @@ impl History {
         Ok(run)
     }
 
-    /// Returns the charts at the end of the recording. Active runs are read incrementally, because clients poll them.
+    /// Returns the statecharts as of the last recorded event. Active runs are read incrementally, as clients poll them.
     pub(super) fn charts(&self, run: &Run) -> Charts {
         let (name, mut followed) = (&run.file().name, lock(&self.followed));
         let known = followed.iter().position(|(known, _)| known == name).and_then(|index| followed.remove(index));

@@ -39,7 +39,7 @@ pub(super) struct Page {
     source: Source,
     /// The peer groups that the browser client has expanded.
     focus: Vec<u32>,
-    /// Whether the live view's `hello` message is due.
+    /// Whether the client must be sent the live view's `hello` message before its next frame.
     needs_hello: bool,
     /// When playback last advanced, or a client message was last handled.
     ticked: Instant,

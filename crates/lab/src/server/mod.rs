@@ -71,7 +71,7 @@ pub struct LabOptions {
     pub reporter: Option<SocketAddr>,
     /// The directory for recordings. It need not exist.
     pub runs_dir: PathBuf,
-    /// The experiments and protocols, and how to start peers.
+    /// The available experiments and protocols, and the means to launch peer processes.
     pub workbench: Workbench,
     /// How the lab discovers running stores and trackers.
     pub services: ServiceOptions,
@@ -223,7 +223,7 @@ impl Serving {
         format!("{}#/run/{link}", self.address())
     }
 
-    /// Returns the URL that opens this run's state view.
+    /// Returns the URL that opens this run's statechart view.
     #[must_use]
     pub fn address_of_states(&self, run: &str) -> String {
         format!("{}/states", self.address_of(run))

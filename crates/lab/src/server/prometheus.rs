@@ -43,7 +43,7 @@ impl Samples {
             Gauge::with_opts(opts).inspect(|it| it.set(value)).and_then(|it| self.0.register(Box::new(it)))
         };
         if let Err(error) = added {
-            // If two runs have the same labels, a scrape can include only one of them.
+            // Registration fails if two runs have identical labels, so only one of them is exported.
             tracing::debug!(%error, name, "skipped a sample");
         }
     }

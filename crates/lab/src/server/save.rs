@@ -98,7 +98,7 @@ fn write(lab: &Lab, file: &RunFile, new: &New) -> Result<(PathBuf, String), ApiE
 
 /// Converts the run to an experiment. The plan includes manual faults, and the run's values become the defaults.
 fn experiment(lab: &Lab, file: &RunFile, new: &New) -> Result<Written, ApiError> {
-    // Prefer the recorded source. If it refers to a matrix file, fall back to the gallery, which can resolve the path.
+    // Prefer the recorded source. It cannot load a latency matrix file, so fall back to the gallery's copy, which can.
     let known = Experiment::read(&file.experiment, file.source.as_str(), None);
     let mut experiment = known.or_else(|_| lab.workbench.gallery.find(&file.experiment))?;
     if let Some(title) = new.title.as_deref().map(str::trim).filter(|title| !title.is_empty()) {

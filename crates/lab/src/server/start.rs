@@ -42,7 +42,7 @@ pub(super) fn start(lab: &Lab, order: Order) -> Result<String, LabStartError> {
 
 /// Starts a run whose request is already resolved.
 pub(super) fn start_resolved(lab: &Lab, resolved: Resolved) -> Result<String, LabStartError> {
-    // Expand the plan first, because the web UI can display only concrete faults, not a nemesis.
+    // Expand any nemesis into concrete faults first, because the web UI cannot display a nemesis.
     let resolved = lab.workbench.with_concrete_plan(resolved);
     let run = lab.manager.begin(line(&resolved.run_file())).map_err(RunsFull)?;
     let id = run.view.lock().run().id.clone();

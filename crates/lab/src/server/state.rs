@@ -29,7 +29,7 @@ const ACTIVATION_EVENTS_MAX: u64 = 64;
 /// Maximum number of characters of a decoded message in a response.
 const TEXT_SHOWN_MAX: usize = 64 << 10;
 
-/// A run to inspect, and the latest time to which it may be re-executed.
+/// A run to inspect, and the time up to which it may be re-executed.
 pub(super) struct InspectedRun {
     pub file: RunFile,
     pub latest: Instant,
@@ -176,7 +176,7 @@ pub(super) async fn message(
     Ok(Json(response.await??))
 }
 
-/// Returns a message from the recording, which holds a prefix of its bytes.
+/// Returns a message as stored in the recording, which keeps only a prefix of the message's bytes.
 fn recorded(lab: &Lab, id: &str, file: &RunFile, event: EventId) -> Result<Value, ApiError> {
     let run = lab.history.run(lab, id)?;
     let find = |id: EventId| run.find(&[id]).into_iter().next();

@@ -26,7 +26,7 @@ pub(super) struct TreeParams {
 /// The tree of first deliveries. Its roots are the senders that have no parent.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Tree {
-    /// Each peer, its first sender, and the delivery time in seconds.
+    /// The tree's edges, as (peer, sender of its first message, delivery time in seconds).
     parents: Vec<(u32, u32, f64)>,
     /// Number of peers that have a parent, including those not listed.
     reached: u32,
@@ -67,7 +67,7 @@ fn grow(run: &Run, params: &TreeParams) -> Result<Tree, ReadError> {
         if is_known || peer == from || !fits(&params.name, &event.name) || !fits(&params.community, &event.community) {
             continue;
         }
-        // The first sender is the root, so later deliveries to it do not give it a parent.
+        // The first sender is the root. Mark it as reached, so that a later delivery to it does not give it a parent.
         if tree.reached == 0
             && let Some(root) = reached.get_mut(from as usize)
         {

@@ -17,7 +17,7 @@ impl View {
         self.peers.set_status(peerid, Status::Up) || moved
     }
 
-    /// Clears the relations and owned ranges of a peer that stopped or restarted.
+    /// Clears the overlay links and key ranges of a peer that stopped or restarted.
     fn forget(&mut self, peerid: u32) {
         self.relations.forget(peerid);
         self.ranges.forget(peerid);
@@ -85,7 +85,7 @@ impl View {
         let peerid = event.other.map_or(peerid, |other| number(other.0));
         let measures = &mut self.names.measures;
         let name = measures.number(&event.name);
-        // Names that exceed the table's count or length limit can collide, so their readings are skipped.
+        // Skip a reading whose name was truncated or did not fit in the name table: it could collide with another.
         if measures.list().get(usize::from(name)).is_some_and(|known| *known == event.name) {
             self.gauges.set(peerid, name, event.value);
         } else {
@@ -98,7 +98,7 @@ impl View {
         !matches!(self.peers.status(peerid), Some(Status::Waiting | Status::Up | Status::Paused))
     }
 
-    /// Records a published value. Grouped peers are not drawn individually, so only their operations are kept.
+    /// Records a value that a peer published. If peers are shown in groups, only their operations are kept.
     pub(super) fn note_published(&mut self, event: &Event, peerid: u32) {
         self.operations.add(event);
         if self.groups.is_some() || self.is_gone(peerid) {
@@ -110,7 +110,7 @@ impl View {
         }
     }
 
-    /// Records a peer's update of one of its relations, such as its neighbors.
+    /// Records a peer's new neighbor list in one overlay relation.
     pub(super) fn note_relation(&mut self, event: &Event, peerid: u32) {
         if self.is_gone(peerid) {
             return;
@@ -164,7 +164,7 @@ impl View {
             return;
         }
         let community = self.names.communities.number(&event.community);
-        // A drop was recorded at the receiver if its cause is another peer's event, and otherwise at the sender.
+        // A drop whose cause is another peer's event was recorded at the receiver; any other drop, at the sender.
         let at_receiver = event.cause.is_some_and(|cause| u64::from(cause.peerid()) != event.peer.0);
         let at_receiver = event.kind == Kind::Dropped && at_receiver;
         let (from, to) = if at_receiver { (other, peerid) } else { (peerid, other) };

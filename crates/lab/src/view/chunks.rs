@@ -13,7 +13,7 @@ const CHUNK: usize = 4096;
 pub(super) struct Chunks<T, const N: usize = CHUNK> {
     len: usize,
     chunks: Vec<Chunk<T>>,
-    /// A chunk of default values, shared by all unwritten chunks.
+    /// A chunk of default values, shared as the contents of every chunk that has not been written yet.
     blank: Arc<Vec<T>>,
 }
 

@@ -11,16 +11,16 @@ pub(super) const EDGES_MAX: usize = 2_000;
 /// Maximum number of links queued for later frames. Beyond the limit, the least busy links are dropped.
 pub(super) const EDGES_WAIT_MAX: usize = 100_000;
 
-/// Accumulated changes. The view collects one set for all browser clients, and each cursor holds those not yet sent.
+/// Pending changes. The view collects one set for all browser clients, and each cursor holds its own unsent set.
 #[derive(Debug)]
 pub(super) struct Changes {
     /// The peers, or groups of peers, that have changed.
     pub units: Dirty,
     /// The changed peers within expanded groups.
     pub members: Dirty,
-    /// New traffic per link.
+    /// The messages sent on each link since the last update.
     pub links: Links,
-    /// New deliveries per link.
+    /// The messages delivered on each link since the last update.
     pub deliveries: Links,
 }
 
@@ -40,31 +40,31 @@ impl Changes {
 pub(super) struct Cursor {
     /// The changes not yet sent.
     pub waiting: Changes,
-    /// Number of links omitted because of the limit. They may be sent later if they carry more traffic.
+    /// Number of links not sent because of the queue limit. They may be sent later if they carry more traffic.
     pub left_out: usize,
-    /// How many community, kind, target, measure and relation names have been sent.
+    /// The number of names already sent from each table: communities, message kinds, targets, gauges and relations.
     pub names: [usize; 5],
-    /// The message count last sent for each kind.
+    /// For each message kind, the message count that the client last received.
     pub kinds: Vec<u64>,
-    /// The event count last sent.
+    /// The event count that the client last received.
     pub events: u64,
     /// Number of peer labels sent.
     pub labels: usize,
-    /// The change counter of the peers' positions, as last sent.
+    /// The sequence number of the last peer position update sent.
     pub moves: u64,
-    /// The change counter of the owned ranges, as last sent.
+    /// The sequence number of the last key range update sent.
     pub ranges: u64,
-    /// The change counter of the published values, as last sent.
+    /// The sequence number of the last published value sent.
     pub published: u64,
-    /// Number of invocations and completions sent.
+    /// Number of operation invocations and completions already sent to the client.
     pub operations: u64,
-    /// The size of the dissemination tree, as last sent.
+    /// The number of peers reached by dissemination, as of the last frame.
     pub spread: u32,
-    /// The gauges' change counter and their count of untracked values, as last sent.
+    /// The sequence number of the last gauge update sent, and the number of dropped readings last reported.
     pub gauges: (u64, u64),
-    /// The relations' change counter and the total of each relation, as last sent.
+    /// The sequence number of the last neighbor list update sent, and the relation sizes last reported.
     pub relations: (u64, Vec<Total>),
-    /// The view version last sent; 0 if none.
+    /// The version of the view in the last frame sent; 0 before the first frame.
     pub version: u64,
     /// The groups that the browser client has expanded.
     pub focus: Vec<u32>,
@@ -101,7 +101,7 @@ impl Cursor {
         cursor
     }
 
-    /// Queues `busiest` and counts the other links as omitted. `links` is the total number of links.
+    /// Queues the `busiest` links for sending, and counts the rest as omitted. `links` is the total number of links.
     pub fn add_links(&mut self, links: usize, busiest: &[(LinkId, Traffic)]) {
         self.left_out += links - busiest.len();
         busiest.iter().for_each(|&(link, traffic)| self.waiting.links.add(link, traffic));

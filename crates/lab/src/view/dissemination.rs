@@ -15,7 +15,7 @@ pub(super) struct Spread {
     reached: Chunks<u8>,
     hops: Vec<Hop>,
     peers: u32,
-    /// The latest delivery and its sender. Only one is kept, because its effects directly follow it in the trace.
+    /// The latest delivery event and its sender. One is enough, because its effects directly follow it in the trace.
     delivery: (EventId, u32),
 }
 
@@ -28,7 +28,7 @@ impl Spread {
         self.delivery = (event, from);
     }
 
-    /// Records the hop count when a peer first makes progress: the sender's plus one, or 0 if no message caused it.
+    /// Records a peer's hop count at its first progress event: the sender's plus one, or 0 if no message caused it.
     pub fn progress(&mut self, event: &Event, peerid: u32) {
         if event.value == 0 || self.reached.get(peerid as usize) != Some(0) {
             return;

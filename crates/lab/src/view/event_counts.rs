@@ -9,7 +9,7 @@ use super::chunks::Chunks;
 /// The number of events received from each peer, by peer number. Index 0 counts network-wide events.
 #[derive(Clone, Debug)]
 pub(super) struct EventCounts {
-    /// [`OVERFLOW`] marks a count that is stored in the overflow map.
+    /// The per-peer counts. [`OVERFLOW`] means that the count is stored in the overflow map instead.
     counts: Chunks<u32>,
     overflow: BTreeMap<u32, u64>,
 }

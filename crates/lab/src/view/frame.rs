@@ -338,7 +338,7 @@ impl EdgeRow {
     }
 }
 
-/// Peer number, status, done flag, targets, communities and process ID.
+/// A peer's row in a frame: number, status, done flag, targets, communities and process ID.
 #[derive(Serialize)]
 struct PeerRow(u32, u8, u8, Vec<(u8, u64, u64)>, SmallVec<[u8; 8]>, u32);
 

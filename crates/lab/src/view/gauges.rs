@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-/// Maximum number of gauges tracked per run, one per peer and name; readings of further gauges are only counted.
+/// Maximum number of (peer, name) gauges tracked per run. Readings of further gauges are counted and dropped.
 pub const GAUGES_MAX: usize = 4_096;
 
 /// The latest gauge values, each with the sequence number of its last change.
@@ -43,7 +43,7 @@ impl Gauges {
         true
     }
 
-    /// Counts a reading that is not tracked.
+    /// Counts a reading that was dropped because its gauge is not tracked.
     pub fn leave_out(&mut self) {
         self.left_out += 1;
     }

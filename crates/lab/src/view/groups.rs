@@ -8,7 +8,7 @@ pub const PEERS_SHOWN_MAX: u32 = 20_000;
 /// Maximum number of groups per run.
 pub const GROUPS_MAX: u32 = 1024;
 
-/// Sums over the peers of a group.
+/// Totals over the peers of one group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Group {
     /// Number of peers.
@@ -19,9 +19,9 @@ pub struct Group {
     pub done: u32,
     /// Number of peers that have at least one target and have met all their targets.
     pub met: u32,
-    /// Sum of the targets' values.
+    /// The current progress values, summed over all targets of the group's peers.
     pub current: u64,
-    /// Sum of the targets' goals.
+    /// The goal values, summed over all targets of the group's peers.
     pub goal: u64,
 }
 

@@ -7,7 +7,7 @@ use std::hash::{BuildHasherDefault, Hasher};
 use rumormill_core::Instant;
 use rumormill_core::rng::mix;
 
-/// Maximum number of links tracked; traffic on further links is counted as hidden.
+/// Maximum number of links tracked individually. Traffic on further links is added to a single total.
 pub const LINKS_MAX: usize = 2_000_000;
 
 /// A directed link for one message kind and community, packed as 24 bits of sender, 24 bits of receiver, 8 bits of
@@ -58,7 +58,7 @@ impl std::ops::AddAssign for Traffic {
 pub struct Links {
     map: HashMap<LinkId, Traffic, BuildHasherDefault<Mix>>,
     limit: usize,
-    /// The traffic on links beyond the limit.
+    /// The combined traffic of the links that exceeded the limit and are not tracked individually.
     pub hidden: Traffic,
 }
 

@@ -21,7 +21,7 @@ pub(super) struct Lists {
 struct Tree {
     /// Each node's value and its parent's index.
     nodes: Vec<(u8, u32)>,
-    /// Maps a list and an appended number to the resulting list.
+    /// The trie's edges: maps a list's node and an appended value to the node of the extended list.
     longer: BTreeMap<(u32, u8), u32>,
 }
 
@@ -70,7 +70,7 @@ impl Lists {
             None => {
                 let tree = Arc::make_mut(&mut self.tree);
                 tree.nodes.push((number, *list));
-                // Fits in 32 bits: fewer than 2^24 peers each add at most 2^8 numbers.
+                // The node count fits in 32 bits: there are fewer than 2^24 peers, and each adds at most 2^8 values.
                 let longer = tree.nodes.len() as u32;
                 tree.longer.insert((*list, number), longer);
                 longer

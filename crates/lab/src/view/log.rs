@@ -10,7 +10,7 @@ use serde::Serialize;
 /// Maximum number of events kept in memory; older ones remain only in the run's recording, if any.
 pub const LINES_MAX: usize = 10_000;
 
-/// Number of events that a snapshot keeps.
+/// Number of recent events that a snapshot of the view keeps.
 const TAIL: usize = 40;
 
 /// Maximum number of lines that a query returns.
@@ -29,11 +29,11 @@ pub struct Log {
 /// A filter for log lines.
 #[derive(Clone, Debug, Default)]
 pub struct Filter {
-    /// Only this kind of event.
+    /// Matches only events of this kind.
     pub kind: Option<Kind>,
-    /// Only lines whose name or text contains this string, ignoring ASCII case.
+    /// Matches only events whose name or text contains this string, ignoring ASCII case.
     pub text: Option<String>,
-    /// Only lines that involve this peer, at either end.
+    /// Matches only events that involve this peer, at either end.
     pub peer: Option<u64>,
 }
 

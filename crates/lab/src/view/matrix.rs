@@ -12,7 +12,7 @@ use super::links::{LINKS_MAX, LinkId, Links, Traffic};
 /// Maximum number of tables, one per pair of message kind and community. Further pairs are stored in a map.
 const TABLES_MAX: usize = 4;
 
-/// Cells per chunk. It is small because in some runs a group sends only to its neighbors.
+/// Cells per copy-on-write chunk. Kept small because in some runs each group sends only to adjacent groups.
 const CHUNK: usize = 256;
 
 /// A bounded matrix of the traffic between groups.
@@ -26,7 +26,7 @@ pub(super) struct Matrix {
     links: usize,
     /// Traffic that a cell cannot hold: lost messages, and counts that overflow 32 bits.
     overflow: Links,
-    /// Links whose kind and community have no table.
+    /// The traffic of message kinds and communities that did not get a table because of `TABLES_MAX`.
     others: Links,
 }
 
@@ -153,7 +153,7 @@ impl Matrix {
         (group(from) * self.groups + group(to)) as usize
     }
 
-    /// Returns the first peers of the two groups at a cell index.
+    /// Converts a cell index to the first peer of the sending group and the first peer of the receiving group.
     fn ends(&self, index: usize) -> (u32, u32) {
         let first = |group: u32| group * self.size + 1;
         (first(index as u32 / self.groups), first(index as u32 % self.groups))

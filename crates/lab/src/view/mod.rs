@@ -87,18 +87,18 @@ pub struct View {
     links: Totals,
     /// Deliveries per link across all message kinds, stored in `Traffic::sent`. Empty if peers are grouped.
     deliveries: Links,
-    /// Whether link traffic is streamed to browser clients as it occurs.
+    /// Whether changes in link traffic are sent to browser clients as they occur.
     streams_links: bool,
     /// Messages and bytes sent, by kind.
     kinds: Vec<Traffic>,
-    /// Empty if peers are grouped.
+    /// The peers' latest gauge readings. Empty if peers are shown in groups.
     gauges: Gauges,
     relations: Relations,
     /// The ranges of the key ring that each peer owns.
     ranges: Ranges,
     published: Published,
     operations: Operations,
-    /// Present only if peers are grouped.
+    /// The histogram of dissemination hop counts. Present only if peers are shown in groups.
     spread: Option<Spread>,
     log: Log,
     timeline: Timeline,
@@ -109,7 +109,7 @@ pub struct View {
     epoch: u64,
     /// A change counter that starts at 1.
     version: u64,
-    /// The groups that any browser client has expanded.
+    /// The peer groups that at least one browser client has expanded.
     focused: Vec<u32>,
     /// The changes not yet distributed to the cursors; collected only while browser clients are watching.
     pending: Changes,
@@ -227,7 +227,7 @@ impl View {
         }
     }
 
-    /// Whether to count the run's totals from the trace. An ended run uses those that its runtime reported instead.
+    /// Whether the run's totals are counted from the trace. An ended run uses the totals that its runtime reported.
     fn counts_totals(&self) -> bool {
         self.is_playback || self.run.state != State::Ended
     }
@@ -391,7 +391,7 @@ impl View {
         }
     }
 
-    /// Runs `change`. If it returns `true`, updates the group's sums and marks the peer dirty.
+    /// Runs `change` and, if it returns `true`, updates the totals of the peer's group and marks the peer dirty.
     fn change(&mut self, peerid: u32, change: impl FnOnce(&mut Self) -> bool) {
         let before = self.groups.as_ref().and_then(|_| Share::of(&self.peers, peerid));
         if change(self) {
@@ -418,12 +418,12 @@ impl View {
         !self.cursors.is_empty()
     }
 
-    /// Returns the index under which a peer is displayed: its own, or its group's.
+    /// Returns the index that represents a peer in frames: its number, or its group's index if peers are grouped.
     fn unit(&self, peerid: u32) -> u32 {
         self.groups.as_ref().map_or(peerid, |groups| groups.of(peerid))
     }
 
-    /// Returns a peer's link endpoint: the peer itself, or the first peer of its group.
+    /// Returns the link endpoint that represents a peer: itself, or its group's first peer if peers are grouped.
     fn end(&self, peerid: u32) -> u32 {
         self.groups.as_ref().map_or(peerid, |groups| groups.first_of(peerid))
     }

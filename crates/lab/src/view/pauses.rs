@@ -31,7 +31,7 @@ impl Pauses {
         self.all.insert(index, (timed.at, paused, peers.clone()));
     }
 
-    /// Advances to the next pause (or resume) and returns its peers.
+    /// Consumes the next pause fault (or resume, if `paused` is false) and returns the peers that it affects.
     pub fn take(&mut self, paused: bool) -> Option<Peers> {
         let ahead = self.all.get(self.seen..)?;
         let next = ahead.iter().position(|(_, known, _)| *known == paused)?;
@@ -58,7 +58,7 @@ mod tests {
         assert_eq!(pauses.take(true), Some(Peers::Numbers(vec![5])));
         assert_eq!(pauses.take(false), None);
         assert_eq!(pauses.take(true), Some(Peers::Numbers(vec![9])));
-        // A restored checkpoint gets the current plan, but continues after the faults that it had already seen.
+        // A restored checkpoint receives the current plan, but skips the faults that it had already consumed.
         let mut again = earlier;
         again.set(&Plan { faults: vec![pause(9, 9), pause(1, 1), pause(5, 5)], ..Plan::default() });
         assert_eq!(again.take(true), Some(Peers::Numbers(vec![5])));

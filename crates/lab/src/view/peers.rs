@@ -78,7 +78,7 @@ pub struct Reach {
 /// million peers costs a few bytes per peer.
 #[derive(Clone, Debug)]
 pub struct Peers {
-    /// The status value, combined with flags such as [`DONE`].
+    /// Each peer's `Status`, combined with flag bits such as [`DONE`].
     states: Chunks<u8>,
     communities: Lists,
     /// A bitmap of peers per community, for constant-time membership tests.
@@ -87,7 +87,7 @@ pub struct Peers {
     /// The current value and the goal of each peer's first target.
     current: Chunks<u64>,
     goal: Chunks<u64>,
-    /// The current value and goal of all other targets, by peer and target.
+    /// The (current, goal) values of each peer's targets after its first, keyed by (peer, target).
     further: BTreeMap<(u32, u8), (u64, u64)>,
     pids: BTreeMap<u32, u32>,
     labels: Vec<(u32, String)>,
@@ -178,7 +178,7 @@ impl Peers {
         numbers.iter().enumerate().filter_map(progress).collect()
     }
 
-    /// Returns the process ID of a real peer.
+    /// Returns the peer's process ID, if it runs as a real process.
     #[must_use]
     pub fn pid(&self, peerid: u32) -> Option<u32> {
         self.pids.get(&peerid).copied()
@@ -371,7 +371,7 @@ impl Peers {
             return;
         }
         for (column, value) in [(&mut self.current, current), (&mut self.goal, goal)] {
-            // Skip unchanged values, such as most goals, so that their chunks stay shared.
+            // Do not rewrite unchanged values (goals rarely change), so that their chunks stay shared with clones.
             if column.get(index) != Some(value)
                 && let Some(known) = column.get_mut(index)
             {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rumormill_core::view::{CELL, LOG, MATRIX, PEERS_MAX, REQUESTS, ROLE, VIEW};
 
-/// The maximum number of values; further ones are dropped.
+/// The maximum number of published values kept per run; further ones are dropped.
 const VALUES_MAX: usize = 50_000;
 
 /// The maximum length of a note. A longer one would not fit into a frame.
@@ -14,10 +14,10 @@ const TEXT_BYTES_MAX: usize = 8 << 10;
 /// Maximum number of run-length-encoded segments kept per log.
 const RUNS_MAX: usize = 128;
 
-/// The name of the row that clears a peer's values.
+/// The name of the special frame row that tells the client to clear a peer's published values.
 const RESET: &str = "reset";
 
-/// The peer, the note's name, and the leading fields that identify the value.
+/// Identifies a published value: the peer, the trace note's name, and the note's leading fields.
 type Key = (u32, &'static str, Arc<str>);
 
 /// The latest text of each published value, with the sequence number of its last update.
@@ -28,7 +28,7 @@ pub(super) struct Published {
 }
 
 impl Published {
-    /// Stores the value that a note publishes. Other notes are ignored.
+    /// Stores the value published by a trace note. Notes that publish nothing are ignored.
     pub fn set(&mut self, peerid: u32, name: &str, text: &str) {
         let (name, key_fields) = match name {
             ROLE => (ROLE, 0),

@@ -16,7 +16,7 @@ pub struct Ranges {
 }
 
 impl Ranges {
-    /// Replaces a peer's ranges with space-separated pairs of numbers. Invalid numbers are skipped.
+    /// Replaces a peer's ranges with those in `text`: space-separated (start, end) pairs. Invalid numbers are skipped.
     pub fn set(&mut self, peerid: u32, text: &str) {
         let numbers = text.split(' ').take(2 * RANGES_MAX).filter_map(|number| number.parse::<f32>().ok());
         let shares: Vec<f32> = numbers.filter(|share| (0.0..=1.0).contains(share)).collect();

@@ -14,7 +14,7 @@ pub const RELATED_LINKS_MAX: usize = 200_000;
 /// Maximum number of relations per run; further ones are ignored.
 pub const RELATIONS_MAX: u8 = 16;
 
-/// Peers per block. Clones share their unchanged blocks.
+/// The number of peers per copy-on-write block. Clones share their unchanged blocks.
 const BLOCK: u32 = 64;
 
 /// Each peer's neighbors, by relation.
@@ -56,7 +56,7 @@ pub struct Related {
 
 #[derive(Clone, Debug, Default)]
 struct Block {
-    /// Keyed by peer and relation.
+    /// The neighbor lists, keyed by (peer, relation).
     known: BTreeMap<(u32, u8), Neighbors>,
     /// The sequence number of the block's last change.
     last: u64,
@@ -145,7 +145,7 @@ impl Relations {
         let other_block = |index: usize| other.and_then(|other| other.blocks.as_ref()?.get(index));
         let blocks = self.blocks.iter().flatten().enumerate();
         let own = blocks.filter(|&(index, block)| other_block(index).is_none_or(|other| !Arc::ptr_eq(other, block)));
-        // An overestimate: a changed block still shares its unchanged lists.
+        // This overestimates, because a changed block still shares its unchanged neighbor lists.
         let own = own.flat_map(|(_, block)| block.known.values()).map(|known| 64 + known.others.len() * 4);
         counts.sum::<usize>() + own.sum::<usize>()
     }

@@ -48,11 +48,11 @@ pub struct RunLine {
     pub virtual_seconds: f64,
     /// Elapsed wall-clock time in seconds.
     pub wall_seconds: f64,
-    /// Events so far.
+    /// Number of events so far.
     pub events: u64,
-    /// Messages so far.
+    /// The message counts so far.
     pub messages: Messages,
-    /// Targets by name.
+    /// The progress towards each target, by name.
     pub targets: BTreeMap<String, Target>,
     /// The simulation's digest, once it has ended.
     pub digest: Option<String>,

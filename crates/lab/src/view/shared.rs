@@ -35,7 +35,7 @@ pub struct Watcher {
     view: SharedView,
     cursor: usize,
     epoch: u64,
-    /// Whether the client has yet to receive the frame that tells it that it follows the live run.
+    /// Whether the client has yet to receive its first frame, which tells it that it is following the live run.
     is_new: bool,
 }
 

@@ -50,7 +50,7 @@ impl View {
         self.note_focus();
     }
 
-    /// Moves the browser clients that subscribe to `other` to this view, and resets each of them.
+    /// Transfers the subscribers of `other` to this view, and makes each of them start again from the full state.
     pub(crate) fn take_pages(&mut self, other: &mut Self) {
         let mut cursors = std::mem::take(&mut other.cursors);
         for page in cursors.iter_mut().flatten() {
@@ -68,7 +68,7 @@ impl View {
         self.epoch
     }
 
-    /// Queues the busiest links for every browser client, after links were withheld during loading.
+    /// Queues the busiest links for every browser client. Called after loading, during which links are not sent.
     pub(super) fn queue_links(&mut self) {
         if self.cursors.is_empty() {
             return;

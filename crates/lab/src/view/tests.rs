@@ -69,13 +69,13 @@ fn related(time_ns: u64, peer: u32, name: &str, others: &[u64]) -> Event {
 struct Page {
     peers: BTreeMap<u64, Value>,
     groups: BTreeMap<u64, Value>,
-    /// Messages, bytes, losses, and the time of the last message in microseconds.
+    /// For each link: messages, bytes, losses, and the time of the last message in microseconds.
     edges: BTreeMap<Vec<u64>, [u64; 4]>,
     kinds: BTreeMap<u64, (u64, u64)>,
-    /// Keyed by peer and name.
+    /// The gauge values, keyed by (peer, name).
     gauges: BTreeMap<(u64, u64), u64>,
     gauges_left_out: u64,
-    /// Keyed by peer and relation.
+    /// The neighbor lists, keyed by (peer, relation).
     related: BTreeMap<(u64, u64), Value>,
     related_totals: Value,
     dict: Value,

@@ -40,7 +40,7 @@ pub enum MarkKind {
 }
 
 impl MarkKind {
-    /// The limit for each kind of mark that can repeat. With the target and done marks, the total limit is 500.
+    /// The maximum number of marks of each repeatable kind. Together with target and done marks, the limit is 500.
     const MANY: [(Self, usize); 5] =
         [(Self::Violated, 60), (Self::Fault, 160), (Self::Crash, 80), (Self::Restart, 60), (Self::Note, 100)];
 
@@ -56,7 +56,7 @@ impl MarkKind {
     }
 }
 
-/// Maximum number of targets that get a mark.
+/// Maximum number of targets whose completion is marked on the timeline.
 const TARGET_MARKS_MAX: usize = 39;
 
 /// A marker for a notable event.
@@ -121,7 +121,7 @@ pub struct Timeline {
     done: Option<Mark>,
 }
 
-/// The first and last marks of one kind, and the number dropped between them.
+/// The earliest and latest marks of one kind, and the number of marks dropped in between.
 #[derive(Clone, Debug, Default)]
 struct BoundedMarks {
     first: Vec<Mark>,
@@ -167,14 +167,14 @@ impl Timeline {
             && (kind != MarkKind::Note
                 || !(NOTES.contains(&&*event.name) || [POSITION, RANGES].contains(&&*event.name)))
         {
-            // Mark client requests as notes, so that they cannot crowd out real faults.
+            // Classify client requests as notes, so that they cannot use up the limit on fault marks.
             let kind = if kind == MarkKind::Fault && event.name == "request" { MarkKind::Note } else { kind };
             let index = MarkKind::MANY.iter().position(|&(known, _)| known == kind).unwrap_or(0);
             self.marks[index].push(Mark::new(event, kind), MarkKind::MANY[index].1);
         }
     }
 
-    /// Marks this event as the target's completion if `is_met`; otherwise removes the target's mark.
+    /// If `is_met`, marks this event as the one at which all peers met the target. Otherwise removes that mark.
     pub fn target(&mut self, event: &Event, target: u8, is_met: bool) {
         if !is_met {
             self.targets.remove(&target);

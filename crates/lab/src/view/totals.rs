@@ -7,9 +7,9 @@ use super::matrix::Matrix;
 /// The traffic per link since the start of the run.
 #[derive(Clone, Debug)]
 pub(super) enum Totals {
-    /// A sparse map, because most pairs of peers never communicate.
+    /// Traffic between individual peers. A sparse map, because most pairs of peers never communicate.
     Peers(Links),
-    /// A dense matrix, because nearly all pairs of groups communicate.
+    /// Traffic between peer groups. A dense matrix, because nearly all pairs of groups communicate.
     Groups(Matrix),
 }
 

@@ -76,10 +76,10 @@ pub enum Request {
 pub enum Indication {
     /// The workload has finished.
     Done {
-        /// The round-trip time of each answered message, sorted.
+        /// The round-trip times of the messages that got a reply, sorted.
         latencies_ns: Vec<u64>,
     },
-    /// A call was answered.
+    /// The reply to the call with this number arrived.
     Answered(u64),
     /// The link to the other node is up.
     Up,

@@ -109,7 +109,7 @@ pub enum ClusterError {
         /// The cause.
         source: io::Error,
     },
-    /// The request is larger than the cluster, or the engine refused it.
+    /// The request exceeds the cluster's capacity, or Slurm or SSH refused it.
     #[error("{0}")]
     Refused(String),
     /// A host cannot be reached, or its agent does not start.
@@ -137,7 +137,7 @@ pub enum ClusterError {
     Io(#[from] io::Error),
 }
 
-/// An agent's first message.
+/// The first message that an agent sends to the coordinator.
 #[derive(Serialize, Deserialize)]
 struct Hello {
     host: String,

@@ -22,7 +22,7 @@ use crate::link::{Transport, open_endpoint};
 use crate::members::Trust;
 use crate::tls::{Handshakes, server_name};
 
-/// The message that `srun` prints, before it waits forever, when a request exceeds the partition's limits.
+/// The message that `srun` prints when a request exceeds the partition's limits. `srun` then waits forever.
 const BEYOND_LIMITS: &str = "Requested partition configuration not available";
 
 /// The initial and maximum interval for polling a queued job. The interval doubles after each poll.
@@ -37,7 +37,7 @@ pub(super) enum Notice {
     BeyondLimits,
     /// The job with this number is pending.
     Queued(u64),
-    /// Inside an allocation, the step cannot be created yet. The line has the reason.
+    /// A job step cannot be created yet within the existing allocation. Holds the output line with the reason.
     StepDelayed(String),
 }
 
@@ -53,7 +53,7 @@ impl Notice {
     }
 }
 
-/// Logs why `srun` is waiting. Returns only if it would wait forever.
+/// Logs the reasons why `srun` is waiting. Returns an error if it would wait forever, and otherwise never returns.
 async fn explain_wait(notices: &mut mpsc::UnboundedReceiver<Notice>, clusters: Option<String>) -> ClusterError {
     let (mut job, mut delay, mut reported) = (None::<String>, POLL_INTERVAL.0, BTreeSet::new());
     loop {

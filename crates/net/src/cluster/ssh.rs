@@ -12,7 +12,7 @@ use super::{Channel, ClusterError, Hello};
 /// How long a login may take, including a prompt for a passphrase.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Maximum number of concurrent logins. By default, a jump host's sshd drops unauthenticated connections beyond ten.
+/// Maximum number of concurrent logins. By default, a jump host's sshd drops connections beyond ten pending logins.
 const LOGINS_AT_ONCE: usize = 8;
 
 pub(super) async fn connect(

@@ -22,7 +22,7 @@ pub(super) fn separation() -> KvSeparationOptions {
     KvSeparationOptions::default().staleness_threshold(1.0 / f32::from(GARBAGE_DIVISOR)).age_cutoff(1.0)
 }
 
-/// The bytes that were overwritten or removed since the last compaction began.
+/// Counts the bytes that were overwritten or removed since the last compaction began.
 #[derive(Default)]
 pub(super) struct Garbage {
     bytes: AtomicU64,

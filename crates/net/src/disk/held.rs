@@ -30,7 +30,7 @@ impl<T> Held<T> {
         }
     }
 
-    /// Returns the next item, if its ticket is at most `durable`.
+    /// Releases the next item if the write that it waits for is durable, that is, its ticket is at most `durable`.
     pub fn release(&mut self, durable: u64) -> Option<T> {
         self.waiting.pop_front_if(|(ticket, _)| *ticket <= durable).map(|(_, item)| item)
     }

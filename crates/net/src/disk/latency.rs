@@ -5,7 +5,7 @@ use std::time::Duration;
 /// Commits that take less than this may run inline.
 const FAST: Duration = Duration::from_millis(1);
 
-/// Larger commits are neither sampled nor expected to be fast.
+/// Commits larger than this are assumed to be slow, and are excluded from the latency estimate.
 const MAX_BYTES: usize = 256 << 10;
 
 /// An estimate of the latency of small commits.
@@ -32,7 +32,7 @@ impl CommitLatency {
         bytes <= MAX_BYTES && self.estimate < FAST
     }
 
-    /// Records a commit. A slow one raises the estimate at once, and its effect decays over dozens of commits.
+    /// Records a commit's latency. A slow commit raises the estimate at once, which then decays over dozens of commits.
     pub fn record(&mut self, bytes: usize, took: Duration) {
         if bytes <= MAX_BYTES {
             self.estimate = took.max((7 * self.estimate + took) / 8);

@@ -19,7 +19,7 @@ pub(super) struct Mark(File);
 pub(super) struct Evidence {
     /// A lower bound on the number of commits that were durable.
     pub commits: u64,
-    /// Whether the folder is a copy of the one in which the mark was written.
+    /// Whether the data folder has been copied since the commit mark was written.
     pub is_copy: bool,
 }
 
@@ -31,7 +31,7 @@ impl Mark {
             read => read?,
         };
         Ok(match bytes.as_chunks::<8>().0 {
-            // The count is stored twice, so that a corrupt mark is not mistaken for a corrupt database.
+            // The count is stored twice, so that a corrupt commit mark is not mistaken for a corrupt database.
             [count, duplicate, recorded_origin @ ..] if count == duplicate => {
                 let is_copy = !origin(folder).is_ok_and(|origin| origin == recorded_origin);
                 Evidence { commits: u64::from_be_bytes(*count), is_copy }
@@ -56,7 +56,7 @@ impl Mark {
     }
 }
 
-/// Removes the origin file, so that the folder is treated as a copy when it is next opened.
+/// Removes the `disk.origin` file, so that the database is treated as a restored copy when it is next opened.
 pub(crate) fn forget_origin(folder: &Path) -> io::Result<()> {
     fs::remove_file(folder.join(ORIGIN)).and_then(|()| rumormill_fs::sync_directory(folder))
 }

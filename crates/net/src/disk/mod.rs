@@ -91,7 +91,7 @@ pub(crate) struct Disk {
     storage: StorageEngine,
     waiting: Vec<Write>,
     waiting_bytes: usize,
-    /// The ticket of the newest write that an effect must wait for.
+    /// The ticket (sequence number) of the latest write that effects must wait for.
     newest: u64,
     /// Whether any held effect depends on a write in `waiting`.
     is_awaited: bool,
@@ -128,7 +128,7 @@ impl Disk {
         Self { storage, waiting, waiting_bytes, newest, is_awaited, running, latency, commits: 0, writes: 0 }
     }
 
-    /// Lets fast commits run inline. Only for a peer that shares its thread with few others.
+    /// Lets fast commits block the calling thread. Use this only if few other peers share that thread.
     pub fn with_inline_commits(self) -> Self {
         Self { latency: Some(CommitLatency::default()), ..self }
     }
@@ -151,7 +151,7 @@ impl Disk {
         self.newest
     }
 
-    /// Queues writes without holding back any effects.
+    /// Queues writes without making any effects wait for their durability.
     pub fn write_behind(&mut self, writes: impl IntoIterator<Item = Write>) {
         let waiting_bytes = &mut self.waiting_bytes;
         self.waiting.extend(writes.into_iter().inspect(|write| *waiting_bytes += length(write)));
@@ -172,7 +172,7 @@ impl Disk {
         self.running.is_some() || !self.waiting.is_empty()
     }
 
-    /// Whether to commit the waiting writes inline. Write-behind writes alone never are, so they cannot block the peer.
+    /// Whether to commit the queued writes on this thread. Never true for write-behind alone, which must not block.
     fn is_fast(&self) -> bool {
         self.is_awaited && self.latency.as_ref().is_some_and(|latency| latency.is_fast(self.waiting_bytes))
     }
@@ -227,7 +227,7 @@ mod tests {
         (key.to_vec(), Some(value.to_vec()))
     }
 
-    /// Returns a commit's last ticket. `begun` is the result of its first poll; if that is `None`, waits for it.
+    /// Returns a commit's last ticket. `begun` is the result of polling the commit once; if `None`, awaits the commit.
     async fn first(disk: &mut Disk, begun: Option<Result<u64, DiskError>>) -> u64 {
         match begun {
             Some(ended) => ended.unwrap(),

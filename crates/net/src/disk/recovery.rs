@@ -18,7 +18,7 @@ use super::mark::{MARK, Mark};
 use super::storage::{FOLDER, ignore_not_found, remove};
 use super::{DiskError, ErrorKind, StorageEngine};
 
-/// The folder that holds the saved files while the database is being opened.
+/// The folder that holds a backup of the database's top-level files while the database is being opened.
 const SAVED: &str = "disk.saved";
 
 /// The temporary name of [`SAVED`] until the copy is complete.
@@ -31,7 +31,7 @@ pub(super) fn open(folder: &Path, cache_bytes: usize, accepts_loss: bool) -> Res
     let damaged = |why: String| DiskError { path: database.clone(), why, kind: ErrorKind::Damaged };
     let mut evidence = Mark::read(folder).map_err(failed)?;
     if database.exists() {
-        // A full disk must not keep an intact database from opening.
+        // A failed backup is only a warning: a full disk must not keep an intact database from opening.
         if let Err(error) = save(folder) {
             tracing::warn!("{}: cannot save its journal before opening it: {error}", database.display());
         }
@@ -83,7 +83,7 @@ pub(super) fn open(folder: &Path, cache_bytes: usize, accepts_loss: bool) -> Res
     Ok(storage)
 }
 
-/// Moves the database of a stopped node out of the way, and returns its new path.
+/// Renames a stopped node's database so that the node starts without it, and returns the new path.
 pub(crate) fn set_aside(folder: &Path) -> io::Result<PathBuf> {
     let kept = keep(folder, &folder.join(FOLDER))?;
     ignore_not_found(fs::remove_file(folder.join(MARK)))?;
@@ -122,7 +122,7 @@ fn save(folder: &Path) -> io::Result<()> {
     copied.and_then(|()| fs::rename(&saving, folder.join(SAVED))).inspect_err(|_| drop(remove(&saving)))
 }
 
-/// Moves the saved files back into the database.
+/// Restores the backed-up files to the database's folder.
 fn put_back(saved: &Path, database: &Path) -> io::Result<()> {
     for file in files(saved)? {
         File::open(&file)?.sync_all()?;
@@ -158,7 +158,7 @@ mod tests {
 
     const COMMITS: u8 = 6;
 
-    /// Returns a folder whose database has one key for each commit, and the journal's path and contents.
+    /// Creates a database with one key per commit. Returns its folder, and its journal's path and contents.
     fn written() -> (tempfile::TempDir, PathBuf, Vec<u8>) {
         let folder = tempfile::tempdir().unwrap();
         let storage = open(folder.path(), 1 << 20, false).unwrap();

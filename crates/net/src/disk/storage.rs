@@ -37,10 +37,10 @@ const COUNTER: &[u8] = b"c";
 pub(crate) struct StorageEngine {
     path: Arc<Path>,
     open: Arc<Mutex<Option<Open>>>,
-    /// The number of commits so far, and the file that records it outside the database.
+    /// The number of commits so far, and the commit mark file that records this number outside the database.
     commits: Arc<Mutex<(u64, Option<Mark>)>>,
     cache_bytes: usize,
-    /// Present if the database has large values.
+    /// The garbage counter that triggers compaction. Present only if key-value separation is enabled.
     pub(super) garbage: Option<Arc<Garbage>>,
     /// Whether the database has lost commits or was restored from a copy.
     pub is_rolled_back: bool,
@@ -95,7 +95,7 @@ impl StorageEngine {
         Ok(slot.insert(open.map_err(|error| self.failed(error))?).clone())
     }
 
-    /// Creates an empty database. A marker file flags an interrupted creation, which leaves the database unusable.
+    /// Creates an empty database. An interrupted creation leaves it unusable, so a marker file exists until it is done.
     fn create(&self) -> Result<Open, fjall::Error> {
         let marker = self.path.with_file_name(CREATING);
         let folder = self.path.parent().unwrap_or(&self.path);
@@ -177,7 +177,7 @@ impl std::fmt::Debug for StorageEngine {
     }
 }
 
-/// Prefixes a key: the database allows no empty keys, and the commit counter needs a key range of its own.
+/// Adds a prefix to a user key: the database rejects empty keys, and the commit counter needs its own key range.
 fn prefixed(key: &[u8]) -> Vec<u8> {
     [b"k", key].concat()
 }

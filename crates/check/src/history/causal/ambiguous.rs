@@ -12,7 +12,7 @@ use super::{explain, order, overwritten};
 /// An index in which every ambiguous read has been assigned a source.
 pub(in super::super) struct Resolved<'a> {
     pub index: Index<'a>,
-    /// The number of reads whose source was chosen among several possible ones.
+    /// The number of reads whose source write had to be guessed among several candidates.
     pub guessed: usize,
 }
 
@@ -41,7 +41,7 @@ pub(in super::super) fn resolve<'a>(index: &Index<'a>) -> Result<Resolved<'a>, V
     }
 }
 
-/// Returns the verdict for a history whose guessed sources are inconsistent.
+/// Returns the undecided verdict for a history in which the guessed reads-from edges cause a violation.
 pub(in super::super) fn undecided(guessed: usize) -> Verdict {
     let why = format!(
         "{guessed} reads have several possible source writes, and the likeliest ones do not fit; write unique \
@@ -50,7 +50,7 @@ pub(in super::super) fn undecided(guessed: usize) -> Verdict {
     Verdict::Undecided { why }
 }
 
-/// Removes each read's impossible candidates, and returns the reads that have exactly one left.
+/// Removes the impossible source writes of each ambiguous read, and returns the reads with exactly one candidate left.
 fn eliminate(order: &Relation<'_, '_>, open: &mut BTreeMap<Node, Vec<Source>>) -> Result<Vec<(Node, Source)>, Verdict> {
     let mut settled = Vec::new();
     for (&read, candidates) in open.iter_mut() {

@@ -66,7 +66,7 @@ pub(super) fn cycle(index: &Index<'_>, pattern: &'static str, cycle: &[Edge]) ->
     violation(index, pattern, text, cycle)
 }
 
-/// Explains a read that has no possible source.
+/// Explains a read for which every candidate source write has been ruled out.
 pub(super) fn no_possible_source(order: &Relation<'_, '_>, read: Node, candidates: &[Source]) -> Verdict {
     let index = order.index;
     if let Some(source) = candidates.iter().find(|source| super::overwritten(order, read, **source).is_some()) {

@@ -22,7 +22,7 @@ pub(super) fn find(order: &Relation<'_, '_>) -> Result<(), Verdict> {
 /// to the causal order.
 struct HappenedBefore<'o, 'i, 'a> {
     order: &'o Relation<'i, 'a>,
-    /// The session's reads that have a source write, each with that write's index in `read`.
+    /// The session's reads that observed a write, each paired with that write's index in the `read` field.
     reads: Vec<(Node, usize)>,
     /// The session's reads of initially absent keys.
     absent: Vec<Node>,
@@ -78,7 +78,7 @@ impl<'o, 'i, 'a> HappenedBefore<'o, 'i, 'a> {
         !self.contradicts && !self.absent.iter().any(unexpected)
     }
 
-    /// Orders the read's source after all other same-key writes in the read's past. Returns whether anything changed.
+    /// Orders the write that `read` saw after the key's other writes in its past. Returns whether anything changed.
     fn infer_from_read(&mut self, read: Node, place: usize) -> bool {
         let preferred = self.read[place];
         let mut others: Vec<Node> = self.order.last_writes_in(&self.known(read), read).collect();
@@ -99,14 +99,14 @@ impl<'o, 'i, 'a> HappenedBefore<'o, 'i, 'a> {
         more
     }
 
-    /// Propagates the source's past along `edge`, and records any cycle. Returns whether anything changed.
+    /// Adds the past of `edge.from` to that of `edge.to`, and records any cycle. Returns whether anything changed.
     fn apply_edge(&mut self, edge: Edge, place: usize) -> bool {
         let known = self.known(edge.from);
         self.contradicts |= self.order.is_in(edge.to, &known);
         self.extend_past(known, place)
     }
 
-    /// Merges `known` into the past of the write `self.read[place]`. Returns whether anything changed.
+    /// Merges the vector clock `known` into the past of `self.read[place]`. Returns whether anything changed.
     fn extend_past(&mut self, known: Vec<u32>, place: usize) -> bool {
         let past = self.past[place].as_deref().unwrap_or_else(|| self.order.past(self.read[place]));
         if known.iter().zip(past).all(|(known, past)| known <= past) {
@@ -117,7 +117,7 @@ impl<'o, 'i, 'a> HappenedBefore<'o, 'i, 'a> {
         true
     }
 
-    /// Returns an operation's past under the edges inferred so far.
+    /// Returns the vector clock of an operation's past, including the edges inferred so far.
     fn known(&self, node: Node) -> Vec<u32> {
         let mut known = self.order.past(node).to_vec();
         for (&write, past) in self.read.iter().zip(&self.past) {

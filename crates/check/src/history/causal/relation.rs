@@ -17,7 +17,7 @@ pub(in super::super) enum Why {
     Token,
     /// The second operation read the first one's write.
     Reads,
-    /// Both operations write the same key. The given read returned the second with the first in its causal past.
+    /// Two writes to one key: the given read had the first write in its causal past, but returned the second.
     Conflict(Node),
     /// Both operations write the same key, and the second has the higher version.
     Version,
@@ -38,7 +38,7 @@ pub(in super::super) struct Relation<'i, 'a> {
     pub index: &'i Index<'a>,
     /// The additional edges, indexed by target.
     further: Vec<Vec<Edge>>,
-    /// One vector clock per operation: the number of operations of each chain in its past, including itself.
+    /// One vector clock per operation. Each entry counts one chain's operations in its past, including itself.
     past: Vec<u32>,
 }
 
@@ -107,7 +107,7 @@ impl<'i, 'a> Relation<'i, 'a> {
         past[chain as usize] > place
     }
 
-    /// For each chain, returns the last write to `node`'s key in the past of `node`.
+    /// Returns each chain's last write that is in the causal past of `node` and has the same key.
     pub fn last_writes(&self, node: Node) -> impl Iterator<Item = Node> {
         self.last_writes_in(self.past(node), node)
     }
@@ -149,7 +149,7 @@ impl<'i, 'a> Relation<'i, 'a> {
         session.into_iter().chain(token).chain(reads).chain(self.further[at].iter().copied())
     }
 
-    /// Sorts the operations topologically (Kahn, CACM 5(11), 1962). The error marks the nodes reachable from a cycle.
+    /// Sorts the operations topologically (Kahn, CACM 5(11), 1962). On failure, flags the nodes reachable from a cycle.
     fn topological(&self) -> Result<Vec<Node>, Vec<bool>> {
         let mut next = vec![Vec::new(); self.index.len()];
         let mut waits_for = vec![0_u32; self.index.len()];
@@ -174,7 +174,7 @@ impl<'i, 'a> Relation<'i, 'a> {
         if order.len() == self.index.len() { Ok(order) } else { Err(stuck()) }
     }
 
-    /// Finds a cycle with few cross-session edges. The candidates are the edges into the nodes of an arbitrary cycle.
+    /// Finds a cycle with few cross-session edges, by trying to close each edge that enters some initial cycle.
     fn short_cycle(&self, stuck: &[bool]) -> Vec<Edge> {
         const TRIED_MAX: usize = 64;
         let mut best = Vec::new();
@@ -189,7 +189,7 @@ impl<'i, 'a> Relation<'i, 'a> {
         best
     }
 
-    /// Returns the nodes of some cycle. A backward walk among the `stuck` nodes must eventually repeat one.
+    /// Returns the nodes of any one cycle, by following edges backward among the `stuck` nodes until a node repeats.
     fn some_cycle(&self, stuck: &[bool]) -> Vec<Node> {
         let Some(start) = self.index.nodes().find(|&node| stuck[node as usize]) else { return Vec::new() };
         let (mut path, mut seen) = (vec![start], vec![false; self.index.len()]);

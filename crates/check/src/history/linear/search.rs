@@ -33,9 +33,9 @@ enum Event {
 /// A memoized configuration: the set of linearized completed operations, and the state after them.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Configuration<S> {
-    /// The first `upto` completed operations are all linearized.
+    /// The length of the prefix of completed operations that is fully linearized.
     upto: usize,
-    /// A bit set of the linearized operations after that prefix.
+    /// A bit set of the linearized operations beyond the first `upto`.
     further: Vec<u64>,
     state: S,
 }
@@ -66,7 +66,7 @@ struct Search<'s, M: Model> {
     /// The first completed operation that is not linearized.
     upto: usize,
     pending: Vec<usize>,
-    /// For each configuration, the sets of pending operations with which it was reached.
+    /// The memo table: for each visited configuration, the sets of pending operations linearized on the way to it.
     tried: BTreeMap<Configuration<M::State>, Vec<Vec<usize>>>,
     memory_used: usize,
 }
@@ -99,7 +99,7 @@ impl<'s, M: Model> Search<'s, M> {
     fn run(mut self, limit: usize) -> Found {
         let mut order: Vec<(usize, M::State)> = Vec::new();
         let mut state = self.model.start();
-        // Pending operations are tried in a second pass, so that configurations with fewer of them come first.
+        // Try pending operations in a second pass, so that configurations that need fewer of them are explored first.
         let (mut at, mut is_second_pass) = (self.events.first(), false);
         while self.upto < self.completed {
             if let Some(Event::Invoked(operation)) = self.events.event(at) {
@@ -120,7 +120,7 @@ impl<'s, M: Model> Search<'s, M> {
                 (at, is_second_pass) = (self.events.first(), true);
                 continue;
             }
-            // This is the response of an operation that is not linearized yet, so backtrack.
+            // The scan reached the response of an operation that is not linearized yet, so backtrack.
             loop {
                 let Some((operation, before)) = order.pop() else { return Found::NoOrder };
                 self.undo(operation);
@@ -207,7 +207,7 @@ impl<'s, M: Model> Search<'s, M> {
     }
 
     fn configuration(&self, state: M::State) -> Configuration<M::State> {
-        // Only operations that were invoked before the first unlinearized one returned can have been linearized.
+        // An operation can be linearized only if it was invoked before the first unlinearized operation returned.
         let end = self.overlap.get(self.upto).copied().unwrap_or(self.upto);
         let mut further = vec![0_u64; (end - self.upto).div_ceil(64)];
         for place in self.upto..end {
@@ -237,7 +237,7 @@ fn after<O>(operations: &[&Timed<O>]) -> Vec<Option<usize>> {
 /// A doubly linked list of events in time order. Removed operations must be restored in reverse order.
 struct List {
     events: Vec<Event>,
-    /// The links of each event. The sentinel head has the last index.
+    /// The linked-list pointers of each event. The sentinel head node has the last index.
     next: Vec<usize>,
     before: Vec<usize>,
     /// The indices of each operation's events.
@@ -280,7 +280,7 @@ impl List {
         self.next[at]
     }
 
-    /// Returns `None` at the sentinel.
+    /// Returns the event at index `at`, or `None` for the sentinel node.
     fn event(&self, at: usize) -> Option<Event> {
         self.events.get(at).copied()
     }

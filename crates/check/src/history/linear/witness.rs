@@ -8,7 +8,7 @@ use super::{Found, Model, Timed, search};
 /// The maximum number of operations listed before the offending one.
 const LISTED_MAX: usize = 4;
 
-/// Reports the first response that breaks linearizability, and the tail of a linearization of the history before it.
+/// Reports the first response that breaks linearizability, and the last few operations of a valid order up to it.
 pub(super) fn explain<M: Model>(model: &M, operations: &[Timed<&M::Operation>]) -> Verdict {
     let mut responses: Vec<usize> =
         (0..operations.len()).filter(|&place| operations[place].returned.is_some()).collect();

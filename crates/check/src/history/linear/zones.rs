@@ -78,7 +78,7 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    /// Returns whether the cluster has a forward zone: an interval in which the key has its value in any linearization.
+    /// Returns whether the cluster has a forward zone: an interval during which the key must hold its value.
     fn is_forward(&self) -> bool {
         self.first.0 < self.last.0
     }
@@ -88,7 +88,7 @@ impl<'a> Cluster<'a> {
     }
 }
 
-/// Returns two clusters that precede each other. At least one of them has a forward zone.
+/// Finds two clusters that must each precede the other. At least one of them has a forward zone.
 fn conflict<'c, 'a>(clusters: Vec<&'c Cluster<'a>>) -> Option<(&'c Cluster<'a>, &'c Cluster<'a>)> {
     let (mut forward, backward): (Vec<_>, Vec<_>) = clusters.into_iter().partition(|cluster| cluster.is_forward());
     forward.sort_by_key(|cluster| cluster.first.0);

@@ -7,7 +7,7 @@ use super::super::index::{Index, Node, Source};
 use super::super::{Order, Verdict};
 use super::Guarantee;
 
-/// For each (key, chain), the (operation, required write) pairs in chain order.
+/// Maps (key, chain) to pairs of an operation and the write that it obliges later reads to reflect, in chain order.
 type Accesses = BTreeMap<(u32, u32), Vec<(Node, Node)>>;
 
 struct Search<'o, 'i, 'a> {
@@ -16,7 +16,7 @@ struct Search<'o, 'i, 'a> {
     required: Accesses,
 }
 
-/// Searches for a read that is older than a required write, and for writes in the wrong order.
+/// Searches for a read that misses a write that the guarantee requires, and for writes in the wrong order.
 pub(super) fn find(guarantee: Guarantee, order: &Relation<'_, '_>) -> Result<(), Verdict> {
     let search = Search { guarantee, order, required: required(guarantee, order.index) };
     order.index.chains.iter().try_for_each(|chain| search.session(chain))

@@ -143,7 +143,7 @@ impl Store {
         self.call(session, node, kind, order);
     }
 
-    /// Draws a set operation. Some members are updated repeatedly, and others once.
+    /// Generates a random set operation. Some members are updated repeatedly, and others only once.
     fn with_set(&mut self) -> Kind {
         let (key, often) = ("set".to_string(), self.rng.below(3));
         let member = if often < 2 { Value(format!("m{often}")) } else { Value::from(self.updates.len() as u64) };
@@ -280,7 +280,7 @@ impl Store {
         }
     }
 
-    /// Delivers updates to a replica until it covers `label`.
+    /// Delivers updates to a replica until its vector timestamp dominates `label`.
     fn catch_up(&mut self, node: usize, label: &[u64]) {
         while !covers(&self.nodes[node].label, label) {
             let ready: Vec<usize> = (0..self.updates.len()).filter(|&place| self.is_ready(node, place)).collect();
@@ -291,7 +291,7 @@ impl Store {
         }
     }
 
-    /// Reaches quiescence, and then has every session read every key.
+    /// Delivers all remaining updates, and then makes every session read every key.
     fn end(&mut self) {
         for node in 0..self.nodes.len() {
             while let Some(place) = (0..self.updates.len()).find(|&place| self.is_ready(node, place)) {
@@ -319,7 +319,7 @@ impl Store {
     }
 }
 
-/// Returns the guarantees of this store. Causal memory is not one, because the store arbitrates concurrent writes.
+/// Returns the guarantees that this store provides. Causal memory is excluded: the store arbitrates concurrent writes.
 fn promised() -> impl Iterator<Item = Promise> {
     let not = [Promise::CausalMemory, Promise::Linearizability];
     Promise::ALL.into_iter().filter(move |promise| !not.contains(promise))
@@ -397,7 +397,7 @@ proptest! {
     }
 }
 
-/// Without reported sources, a read of a deleted key is ambiguous.
+/// If the store does not report which write a read observed, a read of a deleted key is ambiguous.
 #[test]
 fn missing_optional_data_causes_no_false_violation() {
     let (mut decided, mut checked) = (0, 0);

@@ -188,14 +188,14 @@ fn kind(request: &Request, response: &Response) -> Kind {
     }
 }
 
-/// A session's next invocation or response, as (session, request, takes effect at invocation, choice of stale state).
+/// A session's next event: (session, request, whether it takes effect at invocation, which stale state to read).
 type Move = (u64, Request, bool, Index);
 
 fn moves() -> impl Strategy<Value = Vec<Move>> {
     prop::collection::vec((0..4_u64, request(), any::<bool>(), any::<Index>()), 1..18)
 }
 
-/// Returns Stateright's verdict on these steps, and the equivalent history for our checker.
+/// Runs `moves`, and returns Stateright's verdict and the equivalent history for our checker.
 fn both(moves: &[Move]) -> (bool, SessionHistory) {
     let mut other = LinearizabilityTester::new(Machine::default());
     let (mut states, mut history) = (vec![Machine::default()], SessionHistory::default());

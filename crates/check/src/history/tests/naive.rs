@@ -127,7 +127,7 @@ impl Naive {
         !initial && (0..count).all(|one| !before[one][one])
     }
 
-    /// Returns whether the operation is a read, and `some` matches whether it found a value.
+    /// Returns whether the operation is a read that found a value (if `some`) or found the key absent (if not).
     fn reads(&self, operation: usize, some: bool) -> bool {
         matches!(&self.operations[operation].kind, Kind::Read { value, .. } if value.is_some() == some)
     }

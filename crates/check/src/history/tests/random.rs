@@ -13,7 +13,7 @@ enum Act {
     Write,
     /// Reads a written value or finds the key absent. If the flag is set, only earlier writes can be read.
     Read(bool, Index),
-    /// Reads the value written by this operation of the litmus history.
+    /// Reads the value written by the litmus history's operation at this index.
     Of(usize),
     Absent,
 }

@@ -46,7 +46,7 @@ fn the_forced_order_is_checked_across_state_transfers() {
     let order = |received: &[(u64, u64)], executed: &[(u64, u64)]| {
         verdict_text(Promise::OneOrder, |build| {
             forced(build);
-            // Replica 1 is listed first, but the order of its transferred updates is known only from replica 2.
+            // Replica 1 is checked first, but only replica 2 reveals the order of the updates in its state transfer.
             build.replica(1, &[], "").received(received, executed);
             build.replica(2, &[(1, 0), (2, 0), (3, 0)], "");
         })

@@ -8,7 +8,7 @@ use crate::history::{Kind, Operation, OperationId, Order, Promise, SessionHistor
 
 const MEMBERS: [&str; 2] = ["a", "b"];
 
-/// An update, its version, and its causal past as a bit set of update indices, including itself.
+/// An update's operation, its version, and its causal past (including itself) as a bit set of update indices.
 struct Update(Kind, Version, u16);
 
 /// Generates a small history in which sessions observe random updates, and some reads are corrupted.
@@ -153,7 +153,7 @@ proptest! {
     }
 }
 
-/// The checker may miss a violation if detecting it requires searching over which updates each read observed.
+/// The checker does not search over which updates each read observed, so it may miss a few violations.
 #[test]
 fn nearly_all_invalid_set_histories_are_detected() {
     let (mut wrong, mut found) = (0, 0);

@@ -7,7 +7,7 @@ use super::Entry;
 /// A register and the operations that may have taken effect on it, in invocation order.
 pub(super) struct Cell<'a> {
     pub(super) initial: &'a str,
-    /// (operation, value read, value written). The value read counts only if the operation succeeded.
+    /// Each access as (operation, value read, value written). The value read is valid only if the operation succeeded.
     pub(super) accesses: Vec<(&'a Entry<'a>, Option<&'a str>, Option<&'a str>)>,
 }
 
@@ -41,7 +41,7 @@ impl<'a> Cell<'a> {
             }
             ends.extend(end.zip(written.or(seen)).map(|(end, value)| (end, entry, value)));
         }
-        // Keep increasing invocation times only, so that a binary search finds the completed operation that began last.
+        // Keep only entries with increasing invocation times, so binary search finds the latest-invoked completed one.
         ends.sort_by_key(|(end, ..)| *end);
         ends.dedup_by(|later, kept| later.1.operation.invoked < kept.1.operation.invoked);
         self.reads().find_map(|(read, seen, read_end)| {
@@ -53,7 +53,7 @@ impl<'a> Cell<'a> {
         })
     }
 
-    /// Returns the first value read, if neither `initial` nor a write explains it. It may be the real initial value.
+    /// Returns the first value read if neither `initial` nor a write explains it, as a hint at the true initial value.
     pub(super) fn other_initial(&self) -> Option<&'a str> {
         let (read, value, end) = self.reads().min_by_key(|(.., end)| *end)?;
         let explains = |(entry, _, written): &(&Entry<'_>, _, Option<&str>)| {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{BadInput, Call, Cell, Checker, Datum, Entry, Specification, search};
 use crate::history::linear::{self, Found};
 
-/// A wildcard that matches every read.
+/// A wildcard register value that satisfies any read.
 const ANY: u32 = u32::MAX;
 
 /// A read or a write, with its key and value interned as integers.

@@ -13,7 +13,7 @@ pub struct Linearization {
     pub initial: String,
     /// The operations in order, each with the state after it.
     pub order: Vec<(usize, String)>,
-    /// The operation that cannot be placed.
+    /// The first operation that cannot be linearized.
     pub stuck: usize,
     /// The other operations on the key that overlap `stuck` and did not fail.
     pub concurrent: Vec<usize>,

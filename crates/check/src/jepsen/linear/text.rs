@@ -142,7 +142,7 @@ impl<'a> Specification<'a> for Register<'a> {
             let Access { requires, sets, appends } = call.access;
             (call, Access { requires: state(requires), sets: state(sets), appends: *appends })
         });
-        // An optional update that no operation observes can be omitted.
+        // An update with an unknown outcome can be omitted if no operation observes it.
         let mut longest: Vec<&str> = model.observed.iter().rev().copied().collect();
         longest.dedup_by(|shorter, longer| longer.starts_with(*shorter));
         let is_observed = |access: &Access<'_, State>| match access.appends {
@@ -213,7 +213,7 @@ impl<'a> linear::Model for Text<'a> {
         }
         let appended = access.appends.map(|suffix| self.append(state, suffix));
         let next = appended.or(access.sets).or(access.requires)?;
-        // Apply an optional operation only if it changes a known state to an observable one.
+        // Apply an indeterminate operation only if it changes a known state to one that some operation observes.
         (answered || next != state && next != State::Unobserved && state != State::Any).then_some((next, !answered))
     }
 

@@ -44,7 +44,7 @@ impl Consistency {
         self.orders & PROCESS != 0
     }
 
-    /// Returns the edge kinds that each key's version order must respect, because the model forbids stale reads.
+    /// Returns the edge kinds (process, real-time) that each key's version order must respect to rule out stale reads.
     pub(super) fn version_orders(self) -> u8 {
         if self.isolation >= Isolation::RepeatableRead { self.orders } else { 0 }
     }

@@ -11,7 +11,7 @@ pub(super) const RW: u8 = 4;
 pub(super) const PROCESS: u8 = 8;
 pub(super) const REALTIME: u8 = 16;
 
-/// The edge limit of `Graph::add_all`. If it is reached and no cycle is found, the verdict is undecided.
+/// The maximum number of edges for `Graph::add_all`. If it is reached and no cycle is found, the verdict is undecided.
 pub(super) const EDGES_MAX: usize = 1 << 24;
 
 /// The cycle search tries at most `max(CANDIDATES_MIN, VISITS_MAX / states)` starting edges.
@@ -48,7 +48,7 @@ struct Edge {
 pub(super) struct Graph {
     txns: u32,
     edges: Vec<Edge>,
-    /// The offset of each node's edges, once they are sorted.
+    /// For each node, the offset of its first edge in the sorted `edges`.
     starts: Vec<usize>,
     /// The edge count at which `add_all` drops further edges and sets `is_incomplete`.
     pub(super) limit: usize,
@@ -221,7 +221,7 @@ impl View<'_> {
         cycles.min_by_key(|cycle| cycle.iter().filter(|edge| edge.to < self.graph.txns).count())
     }
 
-    /// Finds a path through the fewest transactions, within one component.
+    /// Finds the path through the fewest transactions, staying within one strongly connected component.
     fn path(&self, from: usize, to: usize, kinds: u8, components: &[u32]) -> Option<Vec<Edge>> {
         let mut reached_by = vec![None; self.states()];
         let mut queue = VecDeque::from([from]);

@@ -10,7 +10,7 @@ use super::{Checker, Datum, Txns};
 #[derive(Clone, Copy)]
 struct Access {
     txn: u32,
-    /// The version read before the transaction's first write. `written` is the last version that it wrote.
+    /// The version that the transaction read before its first write. `written` is the last version that it wrote.
     read: Option<u32>,
     written: Option<u32>,
 }
@@ -25,7 +25,7 @@ impl Access {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Precedence {
     versions: [u32; 2],
-    /// Whether the second transaction read the second version rather than writing it.
+    /// Whether the later transaction read the later version, as opposed to writing it.
     is_read: bool,
     txns: [u32; 2],
 }
@@ -93,7 +93,7 @@ pub(super) fn infer(txns: &mut Txns<'_>, checker: &Checker) {
         Some(format!("anomalies that depend on an order of writes that does not follow from {}", sources.join(" or ")));
 }
 
-/// Checks each read in isolation, and returns the accesses to each key.
+/// Checks each read for anomalies that need no dependency graph, and returns the accesses to each key.
 fn accesses(txns: &mut Txns<'_>, checker: &Checker) -> Vec<Vec<Access>> {
     let mut accesses = vec![Vec::new(); txns.keys.len()];
     for (steps, txn) in txns.take_steps().iter().zip(0..) {

@@ -112,7 +112,7 @@ impl Drop for Announcement {
 #[must_use]
 pub fn announcements() -> Vec<PathBuf> {
     let session = std::env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from);
-    // Under `sudo`, the variable may still name another user's directory.
+    // Under `sudo`, `XDG_RUNTIME_DIR` may still point to another user's directory.
     let session = session.filter(|folder| folder.is_absolute() && is_private(folder));
     let temporary = std::env::temp_dir().join(format!("rumormill-{}", geteuid().as_raw()));
     let roots = session.map(|folder| folder.join("rumormill")).into_iter().chain([temporary]);

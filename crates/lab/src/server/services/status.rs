@@ -29,7 +29,7 @@ pub(crate) fn routes<S>() -> Router<S> {
     routes.with_state(Arc::new(Client::new()))
 }
 
-/// The request timeout. It must exceed the two seconds that a store's front end waits for an unresponsive replica.
+/// The request timeout. It must exceed a store front end's own two-second timeout for an unresponsive replica.
 const TIMEOUT: Duration = Duration::from_secs(6);
 
 /// Maximum number of concurrent requests; further ones wait for up to [`TIMEOUT`].

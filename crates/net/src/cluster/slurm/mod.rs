@@ -41,7 +41,7 @@ pub(super) fn options(cluster: &Cluster) -> Vec<String> {
     partition.chain(cpus).chain(cluster.slurm_options.iter().cloned()).collect()
 }
 
-/// Returns the last value given for an option, in its long, abbreviated or single-letter form.
+/// Returns the last value that the user gave for a Slurm option, in its long, abbreviated or single-letter form.
 fn option(cluster: &Cluster, long: &str, letter: char) -> Option<String> {
     options(cluster).iter().rev().find_map(|option| {
         let value = match option.strip_prefix("--").and_then(|option| option.split_once('=')) {
@@ -149,7 +149,7 @@ pub fn is_array_too_large(error: &str) -> bool {
     ["Invalid job array specification", "MaxSubmit", "job submit limit"].iter().any(|words| error.contains(words))
 }
 
-/// Submits a job array with these task ids, and returns the job's id. With `--clusters`, that is `NUMBER;CLUSTER`.
+/// Submits a job array with these task IDs, and returns the job ID. With `--clusters`, the ID is `NUMBER;CLUSTER`.
 ///
 /// # Errors
 /// When Slurm rejects the job.
@@ -196,7 +196,7 @@ pub struct ArrayState {
     pub exit_codes: Vec<u32>,
     /// The reason why the job can never start, if any.
     pub stuck: Option<String>,
-    /// The pending reason reported by Slurm, if no task is running.
+    /// Slurm's reason why the job is pending, if no task is running.
     pub pending: Option<String>,
 }
 
