@@ -522,7 +522,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn selecting_both_halves_covers_all_peers_without_overlap() {
+    fn half_selections_partition_the_peers() {
         for peers in 1..50 {
             let low = Peers::Share { from: 0.0, to: 0.5 }.resolve(1, peers);
             let high = Peers::Share { from: 0.5, to: 1.0 }.resolve(1, peers);

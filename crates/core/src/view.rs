@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn published_matrices_omit_peers_above_the_number_limit() {
+    fn show_matrix_ignores_peers_numbered_above_100() {
         let publish = |cx: &mut Context<'_, Publisher>| {
             cx.show_matrix("m", PeerId(101), "x");
             cx.show_matrix("m", PeerId(2), "y");

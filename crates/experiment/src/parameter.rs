@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_name_the_field() {
+    fn parse_errors_include_the_parameter_name() {
         let error_of = |kind, value: Json| parameter(kind).read(&value).unwrap_err().to_string();
         assert_eq!(error_of(Kind::Count, json!(0)), "it: 0 is not between 1 and 100");
         assert_eq!(

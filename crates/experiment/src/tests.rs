@@ -31,7 +31,7 @@ fn error_of(arguments: &str) -> String {
 inventory::submit!(crate::Experiments(rumormill_test_kit::FLOOD_EXPERIMENTS));
 
 #[test]
-fn chosen_values_override_defaults() {
+fn user_parameter_values_override_defaults() {
     let flood = Gallery::new().find("flood").unwrap();
     let chosen = Values::from([
         ("peers".to_string(), json!("4")),
@@ -130,7 +130,7 @@ fn experiment_round_trips_through_its_text_form() {
 }
 
 #[test]
-fn explore_varies_only_unset_parameters() {
+fn explore_does_not_vary_parameters_set_by_the_user() {
     let experiment = read(&file("seed = 9, explore = {\"peers\": [3, 5]}")).unwrap();
     let peers = |count: u64| Values::from([("peers".to_string(), json!(count))]);
     assert_eq!(experiment.variants(&Values::new()), [peers(3), peers(5)]);

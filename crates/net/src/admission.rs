@@ -138,7 +138,7 @@ mod tests {
     use crate::{Identity, Invitation};
 
     #[test]
-    fn issuer_can_revoke_only_downstream_keys() {
+    fn issuer_can_revoke_only_keys_after_it_in_the_capability_chain() {
         let [founder, admin, guest] = [1, 2, 3].map(|seed| Identity::from_seed(&[seed; 32]));
         let policy = AdmissionPolicy::new(CapabilityChain::founder(founder.key()));
         let granted = |right| Granted { right, until: now() + 1_000 };
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn admission_rejects_read_only_and_foreign_chains() {
+    fn admission_rejects_read_only_capabilities_and_other_networks() {
         let [founder, guest, stranger] = [1, 2, 3].map(|seed| Identity::from_seed(&[seed; 32]));
         let policy = AdmissionPolicy::new(CapabilityChain::founder(founder.key()));
         let granted = Granted { right: Right::Read, until: u64::MAX };

@@ -373,7 +373,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn chain_decodes_only_from_a_complete_encoding(bytes: Vec<u8>, cut in 0_usize..200) {
+        fn capability_chain_round_trips_and_rejects_truncation(bytes: Vec<u8>, cut in 0_usize..200) {
             fuzz_chain(&bytes);
             let chain = CapabilityChain::founder(identity(1).key()).and(&identity(1), identity(2).key(), given(Right::Read, 7), false);
             let chain = chain.unwrap();

@@ -112,7 +112,7 @@ fn operations_are_numbered_by_their_index_field() {
 }
 
 #[test]
-fn linearization_stops_at_first_impossible_result() {
+fn partial_linearization_stops_at_first_non_linearizable_operation() {
     let linearize = |model, text| checker(model).linearize(&sequential(text), 0);
     let found = linearize("cas-register", "write 1 | read 1 | cas [1 4] | read 1 | read 9").unwrap();
     assert_eq!(found.order, [(0, "1".into()), (1, "1".into()), (2, "4".into())]);

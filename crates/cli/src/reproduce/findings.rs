@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn findings_hold_only_if_all_claims_hold() {
+    fn one_failed_claim_fails_the_reproduction() {
         let mut table = Table::new("Costs", &[("replicas", Unit::Plain), ("ours", Unit::Number)]);
         table.row([Cell::from(3), Cell::from(2.5)]);
         table.claim("they fall", true);

@@ -36,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_recent_small_results_are_cached() {
+    fn cache_skips_large_results_and_evicts_old_entries() {
         let cache = Cache::new();
         let get = |key, value, bytes| cache.get(key, || Ok::<_, ()>((value, bytes))).unwrap();
         assert_eq!([get(0, "old", 0), get(0, "new", 0)], ["old", "old"]);

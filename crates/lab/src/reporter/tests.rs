@@ -126,7 +126,7 @@ async fn recorded_reporter_run_can_be_reopened() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn stopping_the_run_closes_connections_without_ok() {
+async fn stopping_the_run_disconnects_clients_without_an_ok_reply() {
     let lab = Lab::new().await;
     let mut client = lab.client().await;
     send(&mut client, "CON1,Flood;", 100).await;

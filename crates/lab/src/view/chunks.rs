@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clone_allocates_only_for_changed_chunks() {
+    fn clones_share_unmodified_chunks() {
         let mut vector = Chunks::<u64>::new(100 * CHUNK);
         let least = vector.bytes(None);
         assert!(least < 10_000, "{least} bytes for nothing");

@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn traffic_on_links_beyond_the_limit_is_only_aggregated() {
+    fn links_over_the_limit_are_merged_into_one_total() {
         let mut links = Links::new(2);
         let one = Traffic { sent: 1, bytes: 10, ..Traffic::default() };
         for to in 1..=5 {

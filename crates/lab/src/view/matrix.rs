@@ -193,7 +193,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_matrix_agrees_with_a_map_of_links(
+        fn dense_traffic_matrix_matches_sparse_map(
             messages in prop::collection::vec((1_u32..=30_000, 1_u32..=30_000, 0_u8..3, 0_u8..3, traffic()), 0..400),
         ) {
             let groups = Groups::new(30_000);

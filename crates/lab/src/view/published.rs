@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn reset_keeps_state_published_by_other_peers() {
+    fn resetting_a_peer_clears_only_its_own_published_values() {
         let mut published = Published::default();
         published.set(1, MATRIX, "m\t2\talive");
         published.set(1, MATRIX, "m\t3\talive");

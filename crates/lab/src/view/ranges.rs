@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_report_replaces_the_previous_ranges() {
+    fn setting_key_ranges_replaces_the_previous_ones() {
         let mut ranges = Ranges::default();
         ranges.set(3, "0.25 0.5 0.9 0.1");
         ranges.set(1, "2 0 x 0.5 1");

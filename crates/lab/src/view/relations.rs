@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_report_replaces_the_previous_neighbors() {
+    fn setting_a_neighbor_list_replaces_the_previous_one() {
         let mut relations = Relations::new(100, false);
         relations.set(2, 0, 2, "3 1");
         relations.set(70, 1, 1, "2");
@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn grouped_mode_keeps_only_link_totals() {
+    fn neighbor_lists_are_not_stored_when_peers_are_grouped() {
         let mut relations = Relations::new(1_000_000, true);
         (1..=1_000_000).for_each(|peerid| relations.set(peerid, 0, 8, "1 2 3 4 5 6 7 8"));
         relations.forget(1);

@@ -214,7 +214,7 @@ fn apply_event(view: &mut View, time_ns: u64, (peer, other, what, number): (u32,
 
 proptest! {
     #[test]
-    fn early_and_late_subscribers_converge_to_the_view(
+    fn subscribers_reach_the_same_state_whenever_they_join(
         events in proptest::collection::vec(any_event(), 0..300),
         opens in 0..300_usize,
         frames_every in 1..50_usize,
@@ -345,7 +345,7 @@ fn large_run_aggregates_peers_into_groups() {
 }
 
 #[test]
-fn an_expanded_group_shows_its_peers() {
+fn expanding_a_peer_group_sends_its_individual_peers() {
     let shared = SharedView::new(View::new(run(100_000)));
     let members = |watcher: &mut Watcher| {
         let frames = std::iter::from_fn(|| watcher.frame()).map(|frame| serde_json::from_str::<Value>(&frame).unwrap());
@@ -470,7 +470,7 @@ fn positions_and_ranges_are_sent_once_per_change() {
 }
 
 #[test]
-fn subscriber_gauges_converge_across_peer_restart() {
+fn subscriber_sees_current_gauges_after_a_peer_restarts() {
     let shared = SharedView::new(View::new(run(100)));
     let mut page = (shared.watch(), Page::default());
     let names: Vec<String> = (0..60).map(|slot| format!("replica timestamp {slot}")).collect();
@@ -515,7 +515,7 @@ fn process_measurements_are_attributed_to_the_peer() {
 }
 
 #[test]
-fn subscriber_relations_converge_across_peer_crash() {
+fn subscriber_sees_current_overlay_links_after_a_peer_crashes() {
     let shared = SharedView::new(View::new(run(1_000)));
     let mut page = (shared.watch(), Page::default());
     for peer in 1..=1_000 {

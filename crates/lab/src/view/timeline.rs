@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn target_mark_is_removed_when_progress_regresses() {
+    fn timeline_marker_is_removed_when_a_target_is_no_longer_met() {
         let mut timeline = Timeline::default();
         let kinds = |timeline: &Timeline| {
             timeline.course(Instant::ZERO, 10).marks.iter().map(|mark| (mark.kind, mark.t)).collect::<Vec<_>>()

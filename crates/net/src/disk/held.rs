@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn held_items_are_released_in_order_after_commit() {
+    fn held_effects_are_released_in_order_once_writes_are_durable() {
         let mut held = Held::default();
         assert_eq!(held.hold(None, 'a'), Some('a'));
         assert_eq!(held.hold(Some(1), 'b'), None);

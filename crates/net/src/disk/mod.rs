@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_fast_disk_commits_all_waiting_writes_inline() {
+    async fn a_fast_disk_commits_queued_writes_on_the_calling_thread() {
         let folder = tempfile::tempdir().unwrap();
         let mut disk = Disk::open(folder.path(), CACHE_BYTES).unwrap().with_inline_commits();
         disk.latency = Some(CommitLatency::fast());

@@ -109,13 +109,13 @@ fn bad_patterns_are_explained_in_the_witness() {
 }
 
 #[test]
-fn reading_future_write_creates_causal_cycle() {
+fn reading_a_later_write_of_the_same_session_is_a_causal_cycle() {
     let future = history(|build| _ = build.session(1).read("x", 1).write("x", 1));
     assert_eq!(found(&future), ["CyclicCO"; 3]);
 }
 
 #[test]
-fn a_session_token_carries_the_causal_past() {
+fn passing_a_session_token_creates_a_causal_dependency() {
     let handed = |covers: u64| {
         history(|build| {
             build.session(1).write("x", 1).write("x", 2);
@@ -245,7 +245,7 @@ proptest! {
 
     /// Histories with at most six writes are also checked by brute force over all write orders.
     #[test]
-    fn convergence_with_versions_matches_the_definition(history in with_versions()) {
+    fn convergence_checker_matches_the_definition_on_versioned_writes(history in with_versions()) {
         let (naive, verdict) = (Naive::new(&history), causal::convergence(&history));
         prop_assert_eq!(verdict.holds(), naive.convergence(), "{}", verdict);
         if history.operations.iter().filter(|operation| operation.is_update()).count() <= 6 {

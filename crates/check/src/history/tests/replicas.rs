@@ -42,7 +42,7 @@ fn forced_updates_have_the_same_order_at_every_replica() {
 }
 
 #[test]
-fn the_forced_order_is_checked_across_state_transfers() {
+fn total_order_of_forced_updates_is_checked_across_state_transfers() {
     let order = |received: &[(u64, u64)], executed: &[(u64, u64)]| {
         verdict_text(Promise::OneOrder, |build| {
             forced(build);
@@ -81,7 +81,7 @@ fn the_forced_order_must_respect_causality() {
 }
 
 #[test]
-fn versions_must_increase_along_forced_order() {
+fn forced_updates_must_execute_in_version_order() {
     let order = |versions: [u64; 3]| {
         verdict_text(Promise::OneOrder, |build| {
             for (session, version) in (1..).zip(versions) {
@@ -265,7 +265,7 @@ fn causal_delivery_is_transitive() {
 }
 
 #[test]
-fn a_history_can_be_restricted_to_one_ordering_class() {
+fn a_history_can_be_filtered_by_ordering_guarantee() {
     let mut build = SessionHistory::build();
     forced(&mut build);
     build.replica(1, &[(4, 0), (1, 0)], "").received(&[(4, 0), (1, 0)], &[(2, 0)]);

@@ -85,7 +85,7 @@ fn reordered_session_writes_violate_monotonic_writes() {
 }
 
 #[test]
-fn missing_read_dependency_violates_writes_follow_reads() {
+fn seeing_a_write_without_its_dependency_violates_writes_follow_reads() {
     let (found, text) = broken(|build| {
         build.session(1).write("x", 1);
         build.session(2).read("x", 1).write("y", 2);

@@ -168,7 +168,7 @@ fn transactions_may_omit_process_ids_and_read_values() {
 }
 
 #[test]
-fn initial_option_sets_initial_model_state() {
+fn initial_value_option_applies_to_each_model() {
     for (model, initial, history, without) in [
         ("cas-register", "0", "read 0 | cas [0 3]", "invalid: --initial"),
         ("cas-register", "0", "cas [0 3] | write 0", "invalid: --initial"),
