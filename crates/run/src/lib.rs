@@ -16,7 +16,7 @@ mod deprecated;
 mod explore;
 mod gauges;
 mod handle;
-mod launched;
+mod launched_programs;
 mod limits;
 mod memory;
 mod observer;

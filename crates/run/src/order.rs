@@ -157,7 +157,7 @@ impl Resolved {
         }
         let resolved = Self { order, experiment, setup };
         if protocol.program().is_some_and(|program| program.kind == ProgramKind::Reporter) {
-            crate::launched::check(&resolved, registry.cluster.is_some())?;
+            crate::launched_programs::check(&resolved, registry.cluster.is_some())?;
         }
         limits::check(&resolved, protocol.state_bytes(), registry.cluster.as_ref().map_or(1, |it| it.host_count()))?;
         protocol.check(&resolved.setup.parameters).map_err(|error| parameter_problem(&error))?;

@@ -14,17 +14,17 @@
 //! described in `docs/traces.md`.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod advice;
 mod batch;
 mod compare;
+mod completion;
 mod deprecated;
 mod disk;
-mod done;
 mod events;
 mod explanation_file;
 mod export;
 mod fuzz;
 mod hash;
+mod io_hints;
 mod links;
 mod list;
 mod lock;

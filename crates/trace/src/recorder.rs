@@ -10,8 +10,8 @@ use rumormill_core::Outcome;
 use rumormill_core::chart::Chart;
 use rumormill_core::trace::{Event, Sink};
 
-use crate::advice::remedy;
 use crate::batch::Batch;
+use crate::io_hints::remedy;
 use crate::lock::Lock;
 use crate::report::{Aggregates, page};
 use crate::retention::Retention;

@@ -15,14 +15,14 @@
 //! An operation that never returned is included only if its value was read. If a read has several possible sources, the
 //! checker guesses one; if the guess yields a bad pattern, the verdict is undecided.
 
-mod ambiguous;
+mod ambiguous_reads;
 mod convergence;
 pub(super) mod explain;
 mod memory;
 pub(super) mod relation;
 mod sets;
 
-pub(super) use self::ambiguous::{resolve, undecided};
+pub(super) use self::ambiguous_reads::{resolve, undecided};
 use self::relation::{NoOrder, Relation};
 pub(super) use self::sets::before;
 use super::index::{Index, Node, Source};
@@ -59,12 +59,12 @@ fn check(history: &SessionHistory, further: impl Fn(&Relation<'_, '_>) -> Result
     // Check the unambiguous reads first, so that a reported violation never depends on a guessed reads-from edge.
     let found = patterns(&index).and_then(|()| further(&order(&index)?));
     let found = found.and_then(|()| {
-        let resolved = ambiguous::resolve(&index)?;
+        let resolved = ambiguous_reads::resolve(&index)?;
         if resolved.guessed == 0 {
             return if index.ambiguous.is_empty() { Ok(()) } else { further(&order(&resolved.index)?) };
         }
         let fits = patterns(&resolved.index).and_then(|()| further(&order(&resolved.index)?));
-        fits.map_err(|_| ambiguous::undecided(resolved.guessed))
+        fits.map_err(|_| ambiguous_reads::undecided(resolved.guessed))
     });
     found.err().unwrap_or(Verdict::Holds { judged: checked })
 }

@@ -20,7 +20,7 @@ use super::delivery::{self, Needs};
 use super::index::{Index, Node, Source};
 use super::{Kind, Label, SessionHistory, Verdict, causal};
 
-mod observed;
+mod observed_values;
 mod sets;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,7 +76,7 @@ impl Guarantee {
         if self.is_own() {
             sets::find(self, &order)?;
         }
-        observed::find(self, &order)
+        observed_values::find(self, &order)
     }
 
     /// Assigns each ambiguous read its most likely source write, then checks the returned values again.
@@ -87,7 +87,7 @@ impl Guarantee {
         // A read without a possible source violates causal consistency, but not any single session guarantee.
         let resolved = causal::resolve(index).map_err(cyclic)?;
         let order = causal::order(&resolved.index).map_err(cyclic)?;
-        observed::find(self, &order).map_err(|violated| match resolved.guessed {
+        observed_values::find(self, &order).map_err(|violated| match resolved.guessed {
             0 => violated,
             guessed => causal::undecided(guessed),
         })

@@ -1,8 +1,8 @@
 //! Checks linearizability with cheap necessary conditions and the search in [`crate::history::linear`].
 
-mod cell;
 mod multi;
 mod prefix;
+mod register_prechecks;
 mod text;
 
 use rumormill_core::Instant;
@@ -10,8 +10,8 @@ use rumormill_core::Instant;
 use super::{Analysis, Anomaly, BadInput, Checker, Datum, Entry, Model, Outcome};
 use crate::history::OperationId;
 use crate::history::linear::{self, Found, REMEMBERED_MAX, Timed, search_within};
-use cell::Cell;
 pub use prefix::Linearization;
+use register_prechecks::Cell;
 
 /// Limits for shrinking a witness: memory per search in words, and the number of operations to try removing.
 const WITNESS_WORDS_MAX: usize = 1 << 18;

@@ -12,7 +12,7 @@ use starlark::values::float::UnpackFloat;
 use starlark::values::tuple::UnpackTuple;
 use starlark::values::{Heap, UnpackValue, Value};
 
-use super::bounded::native;
+use super::bounded_operations::native;
 use crate::units::{SPAN_MAX, span};
 
 /// Converts a duration string to nanoseconds. The string must have a unit.

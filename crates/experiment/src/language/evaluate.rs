@@ -15,7 +15,7 @@ use starlark_syntax::syntax::ast::{AstStmt, StmtP};
 
 use super::cache::Cache;
 use super::data::{Parts, Stop};
-use super::{adaptive, bounded, call, durations, functions, precheck, programs, read, text};
+use super::{adaptive, bounded_operations, call, durations, functions, precheck, programs, read, text};
 use crate::{Parameter, Problem, foreign_operators};
 
 /// Maximum number of steps per file: operators, function calls and loop iterations. Checked every thousand steps.
@@ -115,7 +115,7 @@ fn read_scenario(file: &str, source: &str, values: &Parameters) -> Result<(Scena
             let (result, function) = (eval.eval_function(value, &[values], &[])?, value.to_str());
             let function = function.rsplit('.').next().unwrap_or_default();
             if result.is_none() && procedures.iter().any(|known| known == function) {
-                return Err(bounded::native(&format!(
+                return Err(bounded_operations::native(&format!(
                     "{name}: {function}(p) returned None; it has no return statement"
                 )));
             }
@@ -162,7 +162,7 @@ fn run<R: Send>(
         let mut ast = AstModule::parse(file, source, &dialect)?;
         let mut procedures = Vec::new();
         has_return(ast.statement(), &mut procedures);
-        bounded::replace_operators(&mut ast);
+        bounded_operations::replace_operators(&mut ast);
         Module::with_temp_heap(|module| {
             let mut eval = Evaluator::new(&module);
             // Disable the garbage collector, which cannot see our references to the arguments of `experiment()`.
@@ -191,7 +191,7 @@ fn globals() -> &'static Globals {
     static GLOBALS: OnceLock<Globals> = OnceLock::new();
     GLOBALS.get_or_init(|| {
         GlobalsBuilder::standard()
-            .with(bounded::operations)
+            .with(bounded_operations::operations)
             .with(durations::operations)
             .with(text::functions)
             .with(functions::parameters)

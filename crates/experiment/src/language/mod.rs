@@ -5,7 +5,7 @@
 //! `faults = lambda p: [at("3s", crash(p.peers))]`.
 
 mod adaptive;
-mod bounded;
+mod bounded_operations;
 mod cache;
 mod call;
 mod data;

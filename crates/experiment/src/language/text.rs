@@ -12,7 +12,7 @@ use starlark::values::none::NoneType;
 use starlark::values::tuple::{TupleRef, UnpackTuple};
 use starlark::values::{Heap, UnpackValue, Value};
 
-use super::bounded::LENGTH_MAX;
+use super::bounded_operations::LENGTH_MAX;
 
 /// Maximum number of lines kept from a file's `print` calls.
 const PRINTED_MAX: usize = 100;

@@ -4,7 +4,7 @@
 //! a key into a network to listen to.
 
 mod deprecated;
-mod follow;
+mod live_run;
 
 use std::fmt;
 use std::future::Future;
@@ -15,8 +15,8 @@ use serde::{Deserialize, Deserializer};
 use rumormill_experiment::Problems;
 
 pub use deprecated::*;
-pub(crate) use follow::join;
-pub use follow::{JoinError, NetworkSink};
+pub(crate) use live_run::join;
+pub use live_run::{JoinError, NetworkSink};
 
 /// Resolves a user's join request to an external network.
 pub trait Networks: Send + Sync {

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::Lab;
 use super::error::ApiError;
-use super::history::{given, moment};
+use super::recording_queries::{given, moment};
 
 /// Maximum number of peers whose states are listed; the others are only counted.
 const PEERS_MAX: usize = 10_000;

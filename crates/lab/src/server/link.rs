@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::Lab;
 use super::error::ApiError;
-use super::history::{moment, number};
+use super::recording_queries::{moment, number};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]

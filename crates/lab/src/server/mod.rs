@@ -12,7 +12,6 @@ mod failure;
 mod faults;
 mod gallery;
 mod headers;
-mod history;
 mod link;
 mod live;
 mod log;
@@ -20,6 +19,7 @@ mod metrics;
 mod networks;
 mod observer;
 mod prometheus;
+mod recording_queries;
 mod routes;
 mod runs;
 mod save;
@@ -133,7 +133,7 @@ pub(crate) struct Lab {
     pages: Arc<Semaphore>,
     /// Limits the number of concurrent blocking tasks.
     workers: Semaphore,
-    history: history::History,
+    history: recording_queries::History,
     rewinds: crate::rewind::Rewinds,
     services: services::Services,
     networks: Arc<dyn Networks>,
@@ -184,7 +184,7 @@ pub async fn serve(options: LabOptions) -> Result<Serving, ServeError> {
         is_closing: watch::Sender::new(false),
         pages: Arc::new(Semaphore::new(live::PAGES_MAX)),
         workers: Semaphore::new(WORKERS),
-        history: history::History::default(),
+        history: recording_queries::History::default(),
         rewinds: crate::rewind::Rewinds::default(),
         services: services::Services::new(options.services),
         networks: options.networks,

@@ -12,7 +12,7 @@ use serde_json::json;
 
 use super::Lab;
 use super::error::ApiError;
-use super::history::{given, moment, number};
+use super::recording_queries::{given, moment, number};
 use super::spacetime::{event_id, kind_of};
 use crate::view::log::LogLine;
 use rumormill_experiment::Problem;

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 
 use super::Lab;
 use super::error::ApiError;
-use super::history::{given, moment, number};
+use super::recording_queries::{given, moment, number};
 use crate::view::log::LogLine;
 
 #[derive(Deserialize)]

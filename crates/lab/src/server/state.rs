@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use super::Lab;
 use super::error::ApiError;
-use super::history::{given, moment, number};
+use super::recording_queries::{given, moment, number};
 use crate::rewind::RewindStartError;
 use crate::run_manager::Found;
 use crate::view::log::LogLine;

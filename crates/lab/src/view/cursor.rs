@@ -1,7 +1,7 @@
 //! Tracks the changes that have not yet been sent to each browser client.
 
 use super::View;
-use super::dirty::Dirty;
+use super::dirty_set::Dirty;
 use super::links::{LINKS_MAX, LinkId, Links, Traffic};
 use super::relations::Total;
 

@@ -25,7 +25,7 @@ use serde::Serialize;
 use smallvec::SmallVec;
 
 use super::cursor::{Cursor, EDGES_MAX, EDGES_WAIT_MAX};
-use super::dirty::Dirty;
+use super::dirty_set::Dirty;
 use super::groups::Group;
 use super::links::{LinkId, Traffic};
 use super::log::LogLine;

@@ -5,10 +5,10 @@
 //! blocks no peer. However, two thread switches take about as long as a sync on a fast disk. A thread that serves few
 //! peers therefore commits inline while commits are [fast](CommitLatency).
 
+mod commit_mark;
 mod compaction;
-mod held;
+mod held_effects;
 mod latency;
-mod mark;
 mod recovery;
 mod storage;
 
@@ -18,9 +18,9 @@ use std::time::{Duration, Instant};
 
 use tokio::task::JoinHandle;
 
-pub(crate) use held::Held;
+pub(crate) use commit_mark::forget_origin;
+pub(crate) use held_effects::Held;
 use latency::CommitLatency;
-pub(crate) use mark::forget_origin;
 pub(crate) use recovery::set_aside;
 pub(crate) use storage::{StorageEngine, wipe};
 

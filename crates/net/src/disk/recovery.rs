@@ -14,7 +14,7 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 
-use super::mark::{MARK, Mark};
+use super::commit_mark::{MARK, Mark};
 use super::storage::{FOLDER, ignore_not_found, remove};
 use super::{DiskError, ErrorKind, StorageEngine};
 

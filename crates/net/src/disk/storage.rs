@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use fjall::{Database, Keyspace, KeyspaceCreateOptions, PersistMode};
 use rumormill_fs::{create_directories, sync_directory};
 
+use super::commit_mark::Mark;
 use super::compaction::{self, Garbage};
-use super::mark::Mark;
 use super::{DiskError, Write};
 
 /// The name of the database's folder in a peer's folder.

@@ -5,11 +5,11 @@
 //! [`MAX_QUEUED`] messages are queued for a link; newer ones are dropped (tail drop, traced as "link queue full"). A
 //! reader pauses while the peer's inbox is full, which applies back-pressure to the sender's queue.
 
+mod connection_slot;
 mod endpoint;
 mod frames;
 mod reader;
 pub(crate) mod refusal;
-mod slot;
 mod socket;
 #[cfg(test)]
 mod tests;
@@ -37,11 +37,11 @@ use crate::queue::Queue;
 use crate::tls::Handshakes;
 use crate::{Call, Identity, PeerRecord};
 
+use connection_slot::Slot;
 use endpoint::Socket;
 pub(crate) use endpoint::{Transport, open as open_endpoint};
 pub(crate) use frames::fuzz_stream;
 use refusal::{Refusal, RefusalLog};
-use slot::Slot;
 
 /// Maximum number of messages queued for one link.
 pub const MAX_QUEUED: usize = 1_024;

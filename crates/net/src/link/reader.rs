@@ -10,8 +10,8 @@ use rumormill_core::trace::Kind;
 use rumormill_core::{Link, PeerId};
 use tokio::time::{sleep, timeout};
 
+use super::connection_slot::{Established, Slot};
 use super::frames::Frames;
-use super::slot::{Established, Slot};
 use super::{CloseCode, HANDSHAKE, IDLE_AFTER, INBOX_FULL, Inner, Input, MAX_LINKS, Refusal};
 use crate::capability::{CapabilityError, MAX_CHAIN_BYTES};
 use crate::frame::{Frame, FrameError, Hello, PROTOCOL_VERSIONS, VERSION, encode_chain, limit};

@@ -11,8 +11,8 @@ use rumormill_core::PeerId;
 use tokio::task::{JoinHandle, spawn_local};
 use tokio::time::{sleep, timeout};
 
+use super::connection_slot::{Established, Slot};
 use super::reader::EstablishError;
-use super::slot::{Established, Slot};
 use super::{CloseCode, HANDSHAKE, IDLE_AFTER, Inner, Outgoing, TIMEOUT, reader};
 use crate::book::Contact;
 use crate::queue::Queue;

@@ -30,7 +30,7 @@ mod admin;
 pub mod datagram;
 mod folder;
 mod handle;
-mod offline;
+mod offline_access;
 mod settings;
 mod status;
 
@@ -57,7 +57,7 @@ use crate::{Identity, Loopback, PeerKey, PeerRecord};
 pub use admin::{Call, DiskReader};
 use folder::Folder;
 pub use handle::{Indications, MAX_INDICATIONS, MAX_REQUESTS, NodeHandle, RequestError, Stopped};
-pub use offline::OfflineDisk;
+pub use offline_access::OfflineDisk;
 pub use settings::{MAX_MEMBERS, Member, NodeError, NodeSettings};
 pub use status::{LinkStatus, NodeStatus};
 

@@ -12,10 +12,10 @@ use tokio::task::JoinSet;
 
 use super::agent::{FromAgent, ToAgent};
 use super::child::Running;
+use super::clock_offset::ClockOffset;
 use super::control::{MAX_COMMANDS, Notification, ProcessIncarnation, Router};
 use super::coordinator::{Condition, Coordinator, Placement};
 use super::machine::RunSpec;
-use super::offset::ClockOffset;
 use super::{LaunchConfig, MAX_BATCHES, StartError, lock, placement};
 use crate::clock::monotonic_ns;
 use crate::cluster::{Agent, Receiver, Sender};

@@ -9,6 +9,7 @@
 
 mod agent;
 pub(crate) mod child;
+mod clock_offset;
 mod control;
 mod coordinator;
 mod faults;
@@ -17,7 +18,6 @@ mod hosts;
 mod incarnations;
 mod machine;
 mod meter;
-mod offset;
 mod placement;
 mod progress;
 mod shutdown;

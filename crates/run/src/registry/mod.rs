@@ -1,9 +1,9 @@
 //! The registry, which maps names to type-erased protocols.
 
 mod checks;
+mod counterexample;
 mod lookup;
 mod program;
-mod saved;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};

@@ -4,7 +4,7 @@ use rumormill_core::trace::Kind;
 use rumormill_core::{Instant, PeerId};
 
 use super::tracks::{Fold, TrackId, Tracks};
-use crate::done::Done;
+use crate::completion::Done;
 use crate::peer_table::PeerTable;
 
 /// Maximum number of tracked peers, and of tracked (peer, target) pairs.

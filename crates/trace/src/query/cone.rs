@@ -7,8 +7,8 @@ use std::ops::ControlFlow;
 use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::view::INVOKED;
 
-use super::backwards::Backwards;
 use super::peers::PerPeer;
+use super::reverse_scan::Backwards;
 use super::{count, each};
 use crate::segment::Projection;
 use crate::{Operations, Run};

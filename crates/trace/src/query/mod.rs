@@ -4,7 +4,6 @@
 //! result and the number of peers, never to the number of events. Unreadable segments are skipped: see
 //! [`Run::damage`](crate::Run::damage).
 
-mod backwards;
 mod chart;
 mod cone;
 mod density;
@@ -14,6 +13,7 @@ mod link;
 mod messages;
 mod pattern;
 mod peers;
+mod reverse_scan;
 mod row_order;
 mod search;
 mod spacetime;

@@ -7,7 +7,7 @@ use rumormill_core::{Instant, PeerId};
 
 use super::{Slow, TargetCount};
 use crate::batch::{EventRef, Row};
-use crate::done::Done;
+use crate::completion::Done;
 use crate::peer_table::PeerTable;
 
 /// Maximum number of tracked targets, over all peers.

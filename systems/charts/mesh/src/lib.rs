@@ -26,6 +26,7 @@
 mod batch;
 mod broker;
 mod brokers;
+mod causal_metadata;
 mod dedup;
 mod deprecated;
 mod descriptor;
@@ -45,13 +46,13 @@ mod printer;
 mod publisher;
 mod session;
 mod snoop;
-mod stamp;
 mod trace_adapter;
 mod transport;
 
 pub use batch::fuzz_batch;
 pub use broker::{Broker, BrokerError, Network};
 pub use brokers::Brokers;
+pub use causal_metadata::{Cause, Stamp};
 pub use deprecated::*;
 pub use descriptor::ChartDescriptor;
 pub use diagram::Diagram;
@@ -67,7 +68,6 @@ pub use publisher::Publisher;
 pub use rumormill_net::Contact;
 pub use rumormill_net::lan::{NoMulticast, Presence};
 pub use snoop::{Snoop, SnoopEvent};
-pub use stamp::{Cause, Stamp};
 pub use trace_adapter::TraceAdapter;
 pub use transport::Transport;
 

@@ -14,9 +14,9 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::MissedTickBehavior;
 
+use crate::causal_metadata::Clock;
 use crate::dedup::Deduplicator;
 use crate::printer::LiveCallback;
-use crate::stamp::Clock;
 use crate::{
     Cause, ChartDescriptor, Colors, Keys, Listener, ListenerEvent, Message, Network, Publisher, Stamp, Transport,
     WAITING_MAX, descriptor, line, printer,

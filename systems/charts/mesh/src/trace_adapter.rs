@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 use rumormill_core::trace::{Event, EventId, Kind, Sink};
 use rumormill_core::{Instant, PeerId};
 
-use crate::stamp::{AHEAD_MAX, Cause, Stamp, micros};
+use crate::causal_metadata::{AHEAD_MAX, Cause, Stamp, micros};
 use crate::{ChartDescriptor, Line, Network, SnoopEvent, descriptor};
 
 /// Maximum number of charts. Further ones are ignored.

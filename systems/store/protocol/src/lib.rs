@@ -21,13 +21,13 @@ mod call;
 mod client_history;
 mod config;
 mod deprecated;
+mod encoded_record;
 mod execution_history;
 mod front;
 mod hlc;
 mod launch;
 mod log_command;
 mod message;
-mod packed;
 mod parameters;
 mod properties;
 mod replica;
@@ -49,6 +49,7 @@ pub use config::{Config, InjectedBug, Load};
 pub use deprecated::{
     Ask, Decree, Ended, Errand, Exercise, Flaw, Minutes, Piece, Roam, Round, Seal, Stamp, Trail, council,
 };
+pub use encoded_record::Packed;
 pub use execution_history::{Executed, ExecutionHistory};
 pub use front::membership_changes::{Change, Verb};
 pub use front::{End, Entry, FrontEnd};
@@ -58,7 +59,6 @@ pub use message::{
     Call, Calls, ClientMigration, Gossip, MAX_MESSAGE_BYTES, MAX_OPERATION_BYTES, Message, Record, Refusal, Replicas,
     Replies, Reply,
 };
-pub use packed::Packed;
 pub use parameters::consensus_config;
 pub use replica::{Replica, SnapshotMetadata, restored_disk};
 pub use request::{Answered, ClientCall, Failure, Indication, Request, Service};

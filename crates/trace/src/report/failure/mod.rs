@@ -1,8 +1,8 @@
 //! Renders the explanation of a failure as HTML, for both `report.html` and the lab's web UI. `failure.css` styles it.
 
 mod diagram;
+mod explanation;
 mod select;
-mod story;
 mod views;
 
 use std::fmt::{self, Display};
@@ -63,7 +63,7 @@ fn outcome(file: &RunFile) -> Option<Violation> {
 fn explain(run: &Run, violation: &Violation, is_first: bool) -> Explanation {
     let (mut evidence, story) = (Evidence::of(run, violation), is_first.then(|| run.explanation()).flatten());
     if let Some(story) = &story {
-        story::select(story, run, &mut evidence);
+        explanation::select(story, run, &mut evidence);
     }
     let until_s = witness_end(violation, &evidence).unwrap_or(violation.at_s);
     let views = Views::of(run.events().flatten(), &evidence.peers, until_s).with_causes(run);
@@ -94,7 +94,7 @@ fn section(violation: &Violation, evidence: &Evidence, views: &Views, story: Opt
         heading(f, violation, evidence)?;
         views.logs(f)?;
         views.quotes(f, story.map_or(&[], |story| &story.steps))?;
-        story.iter().try_for_each(|story| story::turning_point(f, story))?;
+        story.iter().try_for_each(|story| explanation::turning_point(f, story))?;
         if let Some(diagram) = Diagram::new(evidence) {
             let caption = "Events are in order from left to right, not to scale. A cross is a lost message or a crash, \
                            and a dashed line a fault.";
@@ -103,10 +103,12 @@ fn section(violation: &Violation, evidence: &Evidence, views: &Views, story: Opt
         story
             .iter()
             .filter(|_| views.truncations().next().is_none())
-            .try_for_each(|story| story::overview(f, story))?;
+            .try_for_each(|story| explanation::overview(f, story))?;
         views.tables(f)?;
         match story {
-            Some(story) => story::steps(f, story, evidence.focus.as_ref()).and_then(|()| story::states(f, story))?,
+            Some(story) => {
+                explanation::steps(f, story, evidence.focus.as_ref()).and_then(|()| explanation::states(f, story))?
+            }
             None => traced_steps(f, evidence)?,
         }
         writeln!(f, "</section>")

@@ -7,7 +7,7 @@ use rumormill_core::explanation::Step;
 use rumormill_core::trace::{Event, Kind};
 use rumormill_core::view::{CELL, ENTRIES_MAX, LOG, MATRIX, ROLE};
 
-use super::{describe, format_time, seconds, story};
+use super::{describe, explanation, format_time, seconds};
 use crate::Run;
 use crate::export::xml;
 
@@ -191,7 +191,7 @@ impl Views {
                 (Some(first), Some(last)) if first < last => format!("Entries {first} to {last} are"),
                 (first, _) => format!("Entry {} is", first.unwrap_or(&0)),
             };
-            let link = step_of(note).map(story::link).unwrap_or_default();
+            let link = step_of(note).map(explanation::link).unwrap_or_default();
             write!(f, r#"<div class="quote" data-event="{}">{link}"#, input.id.0)?;
             write!(f, "<p><b>{entries} truncated</b> when {}", xml(&describe(input)))?;
             if let Some(sent) = self.cause_of(input).filter(|sent| sent.kind == Kind::Sent) {

@@ -4,8 +4,8 @@
 use rumormill_core::chart::{Chart, State};
 
 use super::SvgError;
-use super::arrange::Group;
 use super::outline::{Outline, Part};
+use super::placement::Group;
 
 /// The height of a line of text, in pixels.
 pub(super) const LINE: f64 = 20.0;

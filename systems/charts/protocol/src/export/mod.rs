@@ -11,11 +11,11 @@
 //! # Ok::<(), rumormill_charts::ChartError>(())
 //! ```
 
-mod arrange;
 mod dot;
 mod layout;
 mod mermaid;
 mod outline;
+mod placement;
 mod scxml;
 mod svg;
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! One member's side of the community protocol.
 
-mod delayed;
+mod delayed_records;
 mod exchange;
 mod publish;
 mod receive;
@@ -47,7 +47,7 @@ pub struct Community {
     clock_checks: u64,
     cookie_key: [u8; 32],
     pull: Option<exchange::Pull>,
-    delayed: delayed::Delayed,
+    delayed: delayed_records::Delayed,
     replay_windows: BTreeMap<MemberKey, receive::ReplayWindow>,
     dropped: BTreeMap<Dropped, u64>,
     /// Hash of the candidate set last written to the trace, for change detection.

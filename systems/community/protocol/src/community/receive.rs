@@ -2,7 +2,7 @@
 
 use rumormill_core::{Bytes, PeerId};
 
-use super::delayed::{Wait, Waiting};
+use super::delayed_records::{Wait, Waiting};
 use super::{Community, Cx, Dropped, Event, TIME_MARGIN};
 use crate::database::Refusal;
 use crate::record::{self, ParseError, TIME_MAX};

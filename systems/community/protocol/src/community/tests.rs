@@ -3,7 +3,7 @@
 use rumormill_core::testing::{Effect, EffectOf, TestHost, TestPeer};
 use rumormill_core::{Host, Rng};
 
-use super::delayed::{RECORDS_MAX, UNIDENTIFIED_MAX};
+use super::delayed_records::{RECORDS_MAX, UNIDENTIFIED_MAX};
 use super::*;
 use crate::record::{self, Draft, PAYLOAD_MAX};
 use crate::{

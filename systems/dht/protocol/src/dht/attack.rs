@@ -69,7 +69,7 @@ fn forge(cx: &Context<'_, Dht>, key: Id, versions: &mut super::Versions) {
     let value = Value::from("forged");
     if key.is_an_authors() {
         // The attacker can sign only with its own key.
-        let signed = super::signed::Signed::new(cx, key, cx.now.as_nanos(), Some(value));
+        let signed = super::signed_values::Signed::new(cx, key, cx.now.as_nanos(), Some(value));
         *versions = super::Versions::of_signed(cx.now.as_nanos(), &signed, None);
         return;
     }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::range::Range;
 use super::range_digest::fingerprint;
-use super::signed::is_valid_under;
+use super::signed_values::is_valid_under;
 use super::version_vector::{Actor, Crowded};
 use super::{Dht, Value, Versions, Write};
 use crate::ring::Id;

@@ -26,7 +26,7 @@ mod range;
 mod range_digest;
 mod replica;
 mod request;
-mod signed;
+mod signed_values;
 #[cfg(test)]
 mod tests;
 mod version_vector;
@@ -49,7 +49,7 @@ pub use preference_list::PreferenceList;
 pub use range::Range;
 pub use range_digest::{Compared, RangeDigest};
 pub use request::{Content, Failure, HELD_MAX, Held, Indication, Options, Request, Status};
-pub use signed::signed_key;
+pub use signed_values::signed_key;
 pub use version_vector::{Actor, CallId, Dot, SIBLINGS_MAX, Sibling, Value, VersionVector, Versions, Write};
 
 use crate::ring::{self, Id, Phase, Ring};

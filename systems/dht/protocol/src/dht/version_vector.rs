@@ -10,7 +10,7 @@ use rumormill_core::{Duration, Instant};
 use serde::{Deserialize, Deserializer, Serialize};
 use smallvec::SmallVec;
 
-use super::signed::Signed;
+use super::signed_values::Signed;
 use crate::content::BLOCK_MAX;
 use crate::ring::Id;
 use rumormill_core::Bytes;

@@ -2,8 +2,8 @@
 //! and Motivala, DSN 2002; Dadgar, Phillips and Currey, DSN Workshops 2018.
 
 mod detection;
+mod false_positives;
 mod setting;
-mod slow;
 mod tally;
 
 use anyhow::anyhow;
@@ -48,13 +48,13 @@ const NOTES: [&str; 5] = [
 
 fn run(session: &Session<'_>) -> Result<Findings, Halt> {
     let experiment = Experiment::read("swim", EXPERIMENT, None).map_err(|problem| Halt::Broken(anyhow!(problem)))?;
-    let (crashing, slow) = (detection::runs(session.quick), slow::runs(session.quick));
+    let (crashing, slow) = (detection::runs(session.quick), false_positives::runs(session.quick));
     let orders = crashing.iter().chain(&slow).map(Setting::ordered).collect();
     let mut tallies = session.measure(&experiment, orders)?.into_iter();
     let mut measured =
         |runs: Vec<Setting>| -> Vec<(Setting, Tally)> { runs.into_iter().zip(tallies.by_ref()).collect() };
     let (crashing, slow) = (measured(crashing), measured(slow));
-    let tables = vec![detection::table(&crashing), detection::load_table(&crashing), slow::table(&slow)];
+    let tables = vec![detection::table(&crashing), detection::load_table(&crashing), false_positives::table(&slow)];
     Ok(Findings { tables, notes: NOTES.map(String::from).into() })
 }
 

@@ -9,7 +9,7 @@ use super::Replica;
 use super::call_table::Known;
 use super::log::MAX_LOG;
 use super::outbox::Seen;
-use super::parked::{Chain, DeferredAnswer};
+use super::parked_calls::{Chain, DeferredAnswer};
 use crate::{
     Ack, Application, Call, Calls, HlcTimestamp, Indication, InjectedBug, Op, Order, Ordered, Packed, Record, Refusal,
     RetiredIncarnation, Service, SessionId, Slot, Store, Timestamp,

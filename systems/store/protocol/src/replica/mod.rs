@@ -19,7 +19,7 @@ mod handle_calls;
 mod log;
 mod low_watermark;
 mod outbox;
-mod parked;
+mod parked_calls;
 mod range_set;
 mod recovery;
 mod snapshot_install;
@@ -64,7 +64,7 @@ pub struct Replica<A: Application> {
     waiting: dependencies::Waiting,
     /// Waiters that have been woken. Empty between events.
     ready: dependencies::Ready,
-    parked: parked::Parked<A>,
+    parked: parked_calls::Parked<A>,
     #[serde(skip)]
     outbox: outbox::Outbox<A>,
     relay: gossip::Relay,
@@ -146,7 +146,7 @@ impl<A: Application> Replica<A> {
             stable: Timestamp::new(),
             waiting: dependencies::Waiting::default(),
             ready: dependencies::Ready::default(),
-            parked: parked::Parked::default(),
+            parked: parked_calls::Parked::default(),
             outbox: outbox::Outbox::default(),
             relay: gossip::Relay::default(),
             low_watermarks: low_watermark::LowWatermarks::default(),

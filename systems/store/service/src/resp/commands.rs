@@ -5,10 +5,10 @@ use rumormill_store_protocol::Op;
 use rumormill_store_protocol::apps::kv::{Kind, Query, Update};
 use rumormill_store_protocol::apps::{self, Bytes};
 
-use super::answer::Format;
 use super::client::Client;
 use super::expiry::{self, EX, EXAT, PX, PXAT};
 use super::reply::Reply;
+use super::results::Format;
 use super::{connection_commands, scan, server_commands, transaction};
 
 pub(super) const SYNTAX_ERROR: &str = "ERR syntax error";

@@ -5,9 +5,9 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use rumormill_store_protocol::Op;
 use rumormill_store_protocol::apps::kv::{Deadline, ExpireIf, Put, Update};
 
-use super::answer::Format;
 use super::client::Client;
 use super::commands::{Effect, SYNTAX_ERROR, integer, own, shown, update};
+use super::results::Format;
 
 /// The unit of an expiry argument: milliseconds per unit, and whether the value is an absolute Unix time.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -1,20 +1,20 @@
 //! A subset of the Redis protocol (RESP). Translates commands to store operations, and results to replies.
 
-mod answer;
 mod client;
 mod commands;
 mod connection;
 mod connection_commands;
 mod expiry;
 mod fuzz;
+mod memory_use;
 mod parser;
 mod replies;
 mod reply;
+mod results;
 mod scan;
 mod server;
 mod server_commands;
 mod transaction;
-mod weight;
 mod writer;
 
 use std::io;

@@ -11,10 +11,10 @@ use bytes::BytesMut;
 use rumormill_store_protocol::Answered;
 use rumormill_store_protocol::apps::Bundle;
 
-use super::answer::Format;
 use super::client::Client;
+use super::memory_use;
 use super::reply::{Reply, Version};
-use super::weight;
+use super::results::Format;
 use crate::pending::Answer;
 
 /// Maximum number of pending commands: enough for one full batch of 256 calls in flight and another queued.
@@ -72,7 +72,7 @@ impl Replies {
         let Some(slot) = waiting.get_mut(index) else { return false };
         let State::Open(format) = &mut slot.state else { return false };
         let format = std::mem::replace(format, Format::Plain);
-        let weight = weight::of_answer(&answer.result) + weight::of_format(&format);
+        let weight = memory_use::of_answer(&answer.result) + memory_use::of_format(&format);
         self.bytes.set(self.bytes.get() - slot.weight + weight);
         let estimate = self.estimate.get();
         self.estimate.set(weight.max(estimate - estimate / 8));
@@ -143,19 +143,19 @@ impl Replies {
 
     /// Appends a reply that is already known.
     pub fn ready(&self, version: Version, reply: Reply) {
-        let weight = weight::of_reply(&reply);
+        let weight = memory_use::of_reply(&reply);
         self.push(version, State::Known(reply), weight);
     }
 
     /// Appends a reply that depends on the results of earlier commands.
     pub fn defer(&self, version: Version, reply: fn(&mut Client) -> Reply, client: &mut Client) {
-        self.push(version, State::Deferred(reply), weight::OVERHEAD);
+        self.push(version, State::Deferred(reply), memory_use::OVERHEAD);
         self.advance(&mut self.waiting.borrow_mut(), client);
     }
 
     /// Reserves a slot for the reply to a command that is `command` bytes long, and returns its sequence number.
     pub fn open(&self, version: Version, format: Format, command: usize) -> u64 {
-        self.push(version, State::Open(format), weight::OVERHEAD + command + self.estimate.get())
+        self.push(version, State::Open(format), memory_use::OVERHEAD + command + self.estimate.get())
     }
 
     fn push(&self, version: Version, state: State, weight: usize) -> u64 {

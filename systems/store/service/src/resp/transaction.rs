@@ -3,10 +3,10 @@
 use rumormill_store_protocol::apps::kv::{Answer, Query, Update};
 use rumormill_store_protocol::{MAX_OPERATION_BYTES, Op};
 
-use super::answer::{Format, Queued};
 use super::client::Client;
 use super::commands::Effect;
 use super::reply::Reply;
+use super::results::{Format, Queued};
 
 /// Upper bound on a command's encoding overhead, which counts toward the transaction's size limit.
 const COMMAND_BYTES: usize = 16;

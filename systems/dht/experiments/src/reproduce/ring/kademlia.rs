@@ -1,6 +1,6 @@
 //! `rumormill reproduce kademlia`: hop counts, and disjoint-path lookups among liars and failed nodes.
 
-use super::{Part, Run, Setting, liars, lookups, mean, tables};
+use super::{Part, Run, Setting, lookups, malicious_nodes, mean, tables};
 use rumormill_cli::reproduce::Reproduction;
 use rumormill_cli::reproduce::{Cell, Findings, Table, Unit};
 use rumormill_cli::reproduce::{Halt, Session};
@@ -32,8 +32,8 @@ const NOTES: [&str; 4] = [
 fn run(session: &Session<'_>) -> Result<Findings, Halt> {
     let parts: [Part; 3] = [
         (runs, table),
-        (|quick| liars::runs("kademlia", "liars", quick), |runs| liars::table("liars", 0.99, runs)),
-        (|quick| liars::runs("kademlia", "fail", quick), |runs| liars::table("fail", 0.99, runs)),
+        (|quick| malicious_nodes::runs("kademlia", "liars", quick), |runs| malicious_nodes::table("liars", 0.99, runs)),
+        (|quick| malicious_nodes::runs("kademlia", "fail", quick), |runs| malicious_nodes::table("fail", 0.99, runs)),
     ];
     let tables = tables(session, REPRODUCTION.parts, &parts)?;
     Ok(Findings { tables, notes: NOTES.map(String::from).into() })

@@ -7,7 +7,7 @@ mod churn;
 mod failures;
 mod kademlia;
 mod latency;
-mod liars;
+mod malicious_nodes;
 mod paths;
 mod setting;
 mod tally;
@@ -50,8 +50,8 @@ fn tables(session: &Session<'_>, names: &[&str], parts: &[Part]) -> Result<Vec<T
 
 /// Measures Chord's lookups under a misrouting attack.
 pub(super) fn misrouting_table(session: &Session<'_>) -> Result<Table, Halt> {
-    let [measured] = measure(session, [liars::runs("chord", "liars", session.quick)])?;
-    Ok(liars::table("liars", 0.9, &measured))
+    let [measured] = measure(session, [malicious_nodes::runs("chord", "liars", session.quick)])?;
+    Ok(malicious_nodes::table("liars", 0.9, &measured))
 }
 
 fn lookups(runs: &[Run]) -> Vec<Lookup> {

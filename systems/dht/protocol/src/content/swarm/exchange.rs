@@ -10,7 +10,7 @@ use super::choking::Choker;
 use super::contacts::Contacts;
 use super::index::{Found, Index};
 use super::message::{Held, Message};
-use super::missing::Missing;
+use super::missing_blocks::Missing;
 use super::neighbor::Neighbor;
 use super::{Behavior, OTHERS_MAX, Swarm, Timer, block_store};
 use crate::content::{Kind, Refused};

@@ -25,7 +25,7 @@ mod exchange;
 mod fetch;
 mod index;
 mod message;
-mod missing;
+mod missing_blocks;
 mod neighbor;
 mod properties;
 mod rarest_first;

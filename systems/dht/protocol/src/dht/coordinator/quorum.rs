@@ -9,7 +9,7 @@ use super::{Call, Operation, Outcome, Stage};
 use crate::dht::message::{IS_NEW, OVER_QUOTA, ReplicaState, Route};
 use crate::dht::preference_list::{Nodes, view};
 use crate::dht::range_digest::fingerprint;
-use crate::dht::signed::{Signed, is_valid_under};
+use crate::dht::signed_values::{Signed, is_valid_under};
 use crate::dht::version_vector::{CallId, Write};
 use crate::dht::{Config, Content, Dht, Failure, Indication, InjectedBug, Message, Timer, VersionVector, Versions};
 use crate::ring::{Id, Node};

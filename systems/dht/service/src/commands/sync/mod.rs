@@ -10,8 +10,8 @@ mod repair;
 mod rules;
 mod transfer;
 mod trash;
+mod trash_command;
 mod tree;
-mod undo;
 mod watcher;
 
 use std::collections::BTreeSet;
@@ -32,7 +32,7 @@ use metadata::Metadata;
 use remote::Remote;
 use rules::Rules;
 use transfer::Blocks;
-pub(crate) use undo::{TrashCommand, trash};
+pub(crate) use trash_command::{TrashCommand, trash};
 use watcher::Watcher;
 
 /// The interval for polling the ring for other devices' changes.

@@ -8,7 +8,7 @@ mod gc;
 #[cfg(feature = "jobs")]
 mod jobs;
 mod keys;
-mod lines;
+mod line_sets;
 mod shared;
 mod status;
 
@@ -96,7 +96,7 @@ fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(keys::content))
         .routes(routes!(keys::add_content))
         .routes(routes!(keys::add))
-        .routes(routes!(keys::read, keys::write, lines::add, keys::delete))
+        .routes(routes!(keys::read, keys::write, line_sets::add, keys::delete))
         .routes(routes!(keys::sign, keys::unsign))
         .routes(routes!(shared::all, shared::keep))
         .routes(routes!(shared::share, shared::unshare))

@@ -8,19 +8,19 @@
 //! A [`Policy`] chooses a node's links. [`BestResponse`] is the selfish policy and the others are baselines.
 //! [`explain`] reports the utility of each link.
 
-mod coverage;
 mod explain;
 mod graph;
 mod k_median;
 mod policy;
 mod pruning;
 mod sample;
+mod scoped_flooding;
 mod view;
 
-pub use coverage::Coverage;
 pub use explain::{Explanation, Reason, explain};
 pub use graph::{Graph, Metric, UNREACHABLE};
 pub use k_median::{Objective, Offers};
 pub use policy::{BestResponse, Closest, FullMesh, Policy, Random, Regular, VariableDegree};
 pub use sample::Sample;
+pub use scoped_flooding::Coverage;
 pub use view::View;

@@ -5,7 +5,7 @@ use std::ops::Deref;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
-use super::{Deadline, ExpireIf, Put, flat};
+use super::{Deadline, ExpireIf, Put, nesting_limit};
 use crate::Op;
 use crate::apps::Bytes;
 
@@ -81,7 +81,7 @@ pub enum Update {
     Clear,
     /// Executes operations as one update (MULTI, EXEC). A failed operation does not roll back the others. Nested
     /// transactions and batches are not allowed. Answer: [`Answer::Each`].
-    Transaction(#[serde(deserialize_with = "flat::steps")] Vec<Op<Self, Query>>),
+    Transaction(#[serde(deserialize_with = "nesting_limit::steps")] Vec<Op<Self, Query>>),
 }
 
 /// Keys or fields with their values. A single pair needs no allocation.
@@ -208,7 +208,7 @@ pub enum Query {
     /// and -2 if it does not exist.
     TimeToLive(Bytes),
     /// Evaluates several queries against the same state. Batches cannot be nested. Answer: [`Answer::Each`].
-    Batch(#[serde(deserialize_with = "flat::queries")] Vec<Self>),
+    Batch(#[serde(deserialize_with = "nesting_limit::queries")] Vec<Self>),
 }
 
 /// The result of a key-value update or query.
@@ -239,7 +239,7 @@ pub enum Answer {
     /// The operation failed and had no effect.
     Error(Error),
     /// The results of the operations in a transaction or batch.
-    Each(#[serde(deserialize_with = "flat::answers")] Vec<Self>),
+    Each(#[serde(deserialize_with = "nesting_limit::answers")] Vec<Self>),
 }
 
 /// The kind of a key's value.

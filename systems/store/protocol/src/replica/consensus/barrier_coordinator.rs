@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use super::super::Replica;
 use super::super::outbox::Seen;
-use super::super::parked::DeferredAnswer;
+use super::super::parked_calls::DeferredAnswer;
 use super::barrier_participant;
 use crate::{
     Application, BarrierId, BarrierResult, Call, CallId, LogCommand, Message, Op, Ordered, Refusal, Slot, Store,

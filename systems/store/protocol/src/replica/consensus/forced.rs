@@ -13,7 +13,7 @@ use super::super::Replica;
 use super::super::call_table::Known;
 use super::super::log::AppendError;
 use super::super::outbox::Seen;
-use super::super::parked::DeferredAnswer;
+use super::super::parked_calls::DeferredAnswer;
 use crate::{
     Application, CallId, HlcTimestamp, InjectedBug, LogCommand, Order, Ordered, Packed, Record, Refusal, Slot, Store,
     Timestamp,

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::Replica;
-use super::parked::DeferredAnswer;
+use super::parked_calls::DeferredAnswer;
 use crate::{Application, BarrierId, CallId, Config, Indication, LogCommand, Message, Refusal, Store};
 use rumormill_raft_protocol::{self as raft, Member, Raft};
 

@@ -5,7 +5,7 @@ mod disk;
 mod gossip;
 #[path = "../../../tests/scenarios/store_replica/ledger.rs"]
 mod ledger;
-mod orders;
+mod log_order;
 mod pitfalls;
 mod tables;
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::super::call_table::{CallTable, Known};
 use super::super::log::{AppendError, Entry, Log};
 use super::super::outbox::{Outbox, Seen};
-use super::super::parked::{Chain, DeferredAnswer, Parked};
+use super::super::parked_calls::{Chain, DeferredAnswer, Parked};
 use super::*;
 
 fn entry(slot: Slot, number: u64) -> Entry<Ledger> {

@@ -5,8 +5,8 @@ use rumormill_store_protocol::apps::Bytes;
 use rumormill_store_protocol::apps::bundle::Answer as BundleAnswer;
 use rumormill_store_protocol::apps::kv::Answer as KvAnswer;
 
-use super::answer::{Format, Queued};
 use super::reply::Reply;
+use super::results::{Format, Queued};
 
 /// Fixed memory overhead of each result or reply.
 pub(super) const OVERHEAD: usize = 256;
