@@ -38,6 +38,7 @@ mod topology;
 pub mod trace;
 pub mod view;
 mod wire;
+pub mod wrapping;
 
 pub use bytes::Bytes;
 pub use composition::Stacks;

@@ -128,4 +128,7 @@ pub enum WireError {
     /// The input is not an encoding of this message type.
     #[error("malformed message: {0}")]
     Malformed(#[from] postcard::Error),
+    /// The message type is [`Opaque`](crate::wrapping::Opaque).
+    #[error("an Opaque message cannot leave the simulator's process; give it a Codec and use Encoded")]
+    NoCodec,
 }

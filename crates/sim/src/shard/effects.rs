@@ -115,6 +115,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let wrong = match P::decode_message(&self.config, &self.encoded) {
             Ok(decoded) if decoded.measure() == measure => return decoded,
             Ok(decoded) => format!("decodes to {}", text_of(&decoded)),
+            Err(rumormill_core::WireError::NoCodec) => return message,
             Err(error) => error.to_string(),
         };
         self.failure.get_or_insert(format!("{} does not survive its codec: {wrong}", text_of(&message)));
