@@ -22,8 +22,10 @@ use crate::history::{Kind, Operation, OperationId, SessionHistory, Verdict, repl
 
 mod models;
 mod recorder;
+mod recovery;
 
 pub use models::{Counter, CounterOp, KeyValue, KeyValueOp, Register, RegisterOp, Set, SetOp};
+pub use recovery::recovers;
 
 /// Operations and their sequential specification. `Self` is the state, and `Self::default()` is the initial state.
 pub trait Workload: Clone + Default + Ord + Send + Sync + 'static {

@@ -135,6 +135,12 @@ pub trait Monitor {
     fn evidence(&self) -> Evidence {
         Evidence::Seen
     }
+
+    /// Returns true if a violation means that something did not happen. Shrinking then keeps the calls and recoveries
+    /// that gave the protocol its chance. Otherwise a search infers the kind of the property from prefixes of the run.
+    fn is_liveness(&self) -> bool {
+        false
+    }
 }
 
 impl<P: Protocol> Property<P> {

@@ -36,6 +36,9 @@ pub(super) fn is_liveness_failure(
     let Some(violation) = report.violations.first().filter(|violation| violation.event.is_none()) else {
         return report.outcome == Outcome::TimeLimit;
     };
+    if subject.declares_liveness(&violation.property) {
+        return true;
+    }
     let is_violated_by = |settings: &Settings, time_limit: Duration| {
         let violations = guarded(|| {
             let mut run = subject.start(&Settings { time_limit, ..settings.clone() }, Purpose::Audit)?;

@@ -134,6 +134,11 @@ impl Subject {
         self.audit.properties.iter().any(|property| property.name == name && matches!(property.rule, Rule::Trace(_)))
     }
 
+    pub(super) fn declares_liveness(&self, name: &str) -> bool {
+        let mut named = self.audit.properties.iter().filter(|property| property.name == name);
+        named.any(|property| matches!(&property.rule, Rule::Trace(monitor) if monitor().is_liveness()))
+    }
+
     pub(crate) fn names(&self) -> Vec<&'static str> {
         self.audit.properties.iter().map(|property| property.name).collect()
     }
@@ -143,10 +148,11 @@ impl Subject {
         self.checks.properties.iter().any(|property| !matches!(property.rule, Rule::Eventually(_) | Rule::Trace(_)))
     }
 
-    /// Returns whether a run reached its time limit or violated an `Eventually` property.
+    /// Returns whether a run reached its time limit or violated a property that is known to be about liveness.
     pub(super) fn lacks_liveness(&self, report: &Report) -> bool {
         let mut eventual = self.audit.properties.iter().filter(|property| matches!(property.rule, Rule::Eventually(_)));
         report.outcome == Outcome::TimeLimit
+            || report.violations.iter().any(|violation| self.declares_liveness(&violation.property))
             || eventual.any(|property| report.violations.iter().any(|violation| violation.property == property.name))
     }
 
