@@ -6,16 +6,29 @@ A handler must take its time, randomness and storage from the `Context`, and kee
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, is_dataclass, replace
+from enum import Enum
 from itertools import chain, groupby
 from random import Random
 from typing import Any, ClassVar, Literal
 
-__all__ = ["Call", "Context", "Property", "Protocol", "always", "always_each", "eventually", "eventually_each"]
+from rumormill._codec import encode as _encode
+from rumormill._codec import pack as _pack
+from rumormill._codec import unpack as _unpack
 
-_encode = json.JSONEncoder(separators=(",", ":"), allow_nan=False, check_circular=False).encode
+__all__ = [
+    "Call",
+    "Context",
+    "Coverage",
+    "Property",
+    "Protocol",
+    "always",
+    "always_each",
+    "eventually",
+    "eventually_each",
+    "incremental",
+]
 
 _SHOWN_PEERS = 100
 _SHOWN_ENTRIES = 128
@@ -40,11 +53,11 @@ class Protocol:
         """Called first, and after each restart."""
 
     def on_message(self, cx: Context, sender: int, message: Any) -> None:
-        """Called with a message, after its trip through JSON: tuples have become lists, and keys strings."""
+        """Called with a copy of a message. Outside of dataclasses and sets, tuples are now lists, and keys strings."""
         raise NotImplementedError("define on_message(self, cx, sender, message)")
 
     def on_timer(self, cx: Context, timer: Any) -> None:
-        """Called when a timer fires that the peer set since it last started."""
+        """Called when a timer fires that the peer set since it last started, and has not cancelled."""
         raise NotImplementedError("define on_timer(self, cx, timer)")
 
     def on_request(self, cx: Context, call: Call) -> None:
@@ -70,6 +83,9 @@ class _Peer:
     config: Mapping[str, Any]
     neighbors: tuple[int, ...] = ()
     disk: dict[str, str] | None = None
+    timers: dict[int, str] | None = None
+    """The pending timers, encoded, by the numbers under which the host knows them."""
+    last_timer: int = 0
 
 
 class Context:
@@ -123,34 +139,45 @@ class Context:
         return self._random
 
     def send(self, to: int, message: Any) -> None:
-        """Sends any JSON value. Its kind in the trace is its "type", its first item, or the string itself."""
+        """Sends a dataclass, a JSON value, an enum, a set or bytes, nested in any way.
+
+        Its kind in the trace is the name of its dataclass, its "type", its first item, or the string itself.
+        """
         if not isinstance(to, int):
             raise TypeError(f"expected a peer's number, not {to!r}")
-        self.send_all((to,), message)
+        if to < 0:
+            raise ValueError(f"peers are numbered from 1, not {to}")
+        self._effects.append(f'{{"send":[[{to:d}],"{_kind(message)}",{_pack(message)}]}}')
 
     def send_all(self, peers: Iterable[int], message: Any) -> None:
         """Sends a copy of the message to each of the peers."""
-        kind = message
-        if isinstance(message, dict):
-            kind = message.get("type")
-        elif isinstance(message, (list, tuple)) and message:
-            kind = message[0]
-        if not (isinstance(kind, str) and len(kind) <= 40 and kind.replace("-", "_").isidentifier()):
-            kind = "message"
         numbers = ",".join(map(int.__repr__, peers))
         if "-" in numbers:
             raise ValueError(f"peers are numbered from 1, not {numbers}")
-        self._effects.append(f'{{"send":[[{numbers}],"{kind}",{_encode(message)}]}}')
+        self._effects.append(f'{{"send":[[{numbers}],"{_kind(message)}",{_pack(message)}]}}')
 
     def set_timer(self, seconds: float, timer: Any = None) -> None:
-        """Calls `on_timer` once, with any JSON value. A timer cannot be cancelled, except by a crash."""
+        """Calls `on_timer` once with `timer`, which is a value as for `send`, unless it is cancelled first."""
         if not 0 <= seconds < 1e9:
             raise ValueError(f"a timer needs between 0 and 1e9 seconds, not {seconds!r}")
-        self._effects.append(f'{{"timer":[{round(seconds * 1e9)},{_encode(timer)}]}}')
+        peer, text = self._peer, _pack(timer)
+        if peer.timers is None:
+            peer.timers = {}
+        peer.last_timer += 1
+        peer.timers[peer.last_timer] = text
+        # The trace shows a plain string without its quotes, and any other timer as JSON.
+        shown = text if text[0] == '"' and "\\" not in text else _encode(text)
+        self._effects.append(f'{{"timer":[{round(seconds * 1e9)},{peer.last_timer},{shown}]}}')
+
+    def cancel_timer(self, timer: Any = None) -> None:
+        """Cancels all pending timers that were set with this value, if there are any."""
+        if self._peer.timers:
+            text = _pack(timer)
+            self._peer.timers = {number: it for number, it in self._peer.timers.items() if it != text}
 
     def persist(self, key: str, value: Any, *, wait: bool = True) -> None:
-        """Writes any JSON value to the disk. Without `wait`, other effects may overtake the write."""
-        self._write(key, _encode(value), wait)
+        """Writes a value to the disk, as for `send`. Without `wait`, other effects may overtake the write."""
+        self._write(key, _pack(value), wait)
 
     def forget(self, key: str) -> None:
         """Removes a key from the disk."""
@@ -159,7 +186,7 @@ class Context:
     def stored(self, key: str, default: Any = None) -> Any:
         """Returns the value that was last written and not lost in a crash."""
         text = (self._peer.disk or {}).get(key)
-        return default if text is None else json.loads(text)
+        return default if text is None else _unpack(text)
 
     def stored_keys(self) -> list[str]:
         """Returns the keys on the disk in order."""
@@ -267,11 +294,25 @@ class Context:
             self._publish("view", 0, view)
 
     def _publish(self, name: str, value: int, *fields: object) -> None:
-        text = "\t".join(_printable(str(field)[:200]).replace("\t", " ") for field in fields)
+        text = _printable("\t".join([str(field)[:200].replace("\t", " ") for field in fields]))
         self._effect("publish", [name, int(_natural(value)), text])
 
     def _effect(self, name: str, fields: object) -> None:
         self._effects.append(f'{{"{name}":{_encode(fields)}}}')
+
+
+def _kind(message: object) -> str:
+    """Returns the kind of a message in the trace."""
+    kind = message
+    if isinstance(message, dict):
+        kind = message.get("type")
+    elif isinstance(message, (list, tuple)) and message:
+        kind = message[0]
+    elif not isinstance(message, (str, Enum)):
+        return type(message).__name__ if is_dataclass(message) else "message"
+    if isinstance(kind, Enum) and not isinstance(kind, (str, int, float)):
+        kind = kind.name
+    return kind if isinstance(kind, str) and len(kind) <= 40 and kind.replace("-", "_").isidentifier() else "message"
 
 
 def _natural(number: int) -> str:
@@ -286,28 +327,71 @@ def _printable(text: str) -> str:
 
 @dataclass(frozen=True)
 class Property:
-    """A condition that must hold in every run. Its check returns a bool, or raises to explain a violation."""
+    """A condition that must hold in every run. Its check returns a bool, or consists of assertions."""
 
-    check: Callable[[Any], bool]
+    check: Callable[..., bool | None]
     at_end: bool
     of_each: bool
+    is_incremental: bool = False
 
 
-def always_each(check: Callable[[Any], bool]) -> Property:
+def always_each(check: Callable[[Any], bool | None]) -> Property:
     """Declares a method `(self)` that must be true after each handler."""
     return Property(check, at_end=False, of_each=True)
 
 
-def eventually_each(check: Callable[[Any], bool]) -> Property:
+def eventually_each(check: Callable[[Any], bool | None]) -> Property:
     """Declares a method `(self)` that must be true of every running peer at the end."""
     return Property(check, at_end=True, of_each=True)
 
 
-def always(check: Callable[[Any], bool]) -> Property:
+def always(check: Callable[[Any], bool | None]) -> Property:
     """Declares a static method `(peers)` that must be true after each handler. It gets running peers by number."""
     return Property(check, at_end=False, of_each=False)
 
 
-def eventually(check: Callable[[Any], bool]) -> Property:
+def eventually(check: Callable[[Any], bool | None]) -> Property:
     """Like `always`, at the end of the run."""
     return Property(check, at_end=True, of_each=False)
+
+
+def incremental(check: Callable[..., bool | None]) -> Property:
+    """Declares a method `(self, memory)` or `(self, memory, peers)` that must be true after each handler.
+
+    `memory` is a dict that starts empty in each run. All peers share it, and it survives their crashes.
+    """
+    return Property(check, at_end=False, of_each=True, is_incremental=True)
+
+
+@dataclass(frozen=True)
+class Coverage:
+    """A situation that a search should reach, or an abstract state that guides it. It cannot fail a run."""
+
+    kind: Literal["reachable", "sometimes", "states", "pairs"]
+    function: Callable[..., object] | None = None
+    point: str | None = None
+    is_after_changes: bool = False
+
+    @staticmethod
+    def reachable(point: str) -> Coverage:
+        """Returns a class attribute which asserts that some run calls `cx.reach(point)`."""
+        return Coverage("reachable", point=point)
+
+    @staticmethod
+    def sometimes(holds: Callable[[Any], bool]) -> Coverage:
+        """Declares a static method `(peers)` that should be true at some moment of some run."""
+        return Coverage("sometimes", holds)
+
+    @staticmethod
+    def states(state: Callable[..., object]) -> Coverage:
+        """Declares a method `(self)` or `(self, peers)` that returns an abstract state, without counters or ids."""
+        return Coverage("states", state)
+
+    @staticmethod
+    def pairs(relation: Callable[[Any, Any], object]) -> Coverage:
+        """Declares a method `(self, other)` that returns an abstract state of two peers, running or not."""
+        return Coverage("pairs", relation)
+
+    def after_changes(self) -> Coverage:
+        """Evaluates the item only after handlers that wrote to the disk or entered a role, which is faster."""
+        return replace(self, is_after_changes=True)

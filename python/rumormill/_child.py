@@ -10,18 +10,21 @@ import os
 import signal
 import socket
 import sys
-import traceback
 from collections.abc import Callable, Mapping
-from pathlib import Path
+from dataclasses import replace
 from random import Random
 from time import monotonic
-from types import MappingProxyType, ModuleType
+from types import MappingProxyType
 from typing import Any
 
-from rumormill import Call, Context, Property, Protocol, _encode, _Peer, _printable
+from rumormill import Call, Context, Coverage, Property, Protocol, _Peer, _printable
+from rumormill._checks import Check, Probe, World
+from rumormill._codec import TAG_IN_JSON, encode, parse, restore, unpack
+from rumormill._debugger import Terminal, refuse_breakpoint
 from rumormill._display import state_tree
-from rumormill._lint import Refusal, lint, refuse_lazy_result, refuse_truthy_result
-from rumormill._reason import of_assertion, of_result
+from rumormill._lint import Refusal, lint, refuse_lazy_result
+from rumormill._loader import load
+from rumormill._reason import describe
 
 OK = '{"ok":true}'
 NO_EFFECTS = '{"effects":[]}'
@@ -29,41 +32,8 @@ NO_EFFECTS = '{"effects":[]}'
 # The replies of a batch are sent this often, in seconds, so that the host can work on them meanwhile.
 FLUSH_EVERY = 0.0002
 
-
-def load(target: str) -> type[Protocol]:
-    """Imports `file.py` or `file.py:Class`."""
-    file, _, name = target.partition(":")
-    path = Path(file).resolve()
-    if not path.is_file():
-        sys.exit(f"{path} does not exist; the path is relative to the experiment file")
-    sys.path.insert(0, str(path.parent))
-    # Cached bytecode would hide an edit within the same second.
-    sys.dont_write_bytecode = True
-    module_name = path.stem if path.stem not in sys.modules else f"_{path.stem}_protocol"
-    module = sys.modules[module_name] = ModuleType(module_name)
-    module.__file__ = str(path)
-    try:
-        exec(compile(path.read_bytes(), path, "exec", dont_inherit=True), vars(module))
-    except Exception as error:
-        sys.exit(describe(error))
-    classes = {key: it for key, it in vars(module).items() if isinstance(it, type) and issubclass(it, Protocol)}
-    if name:
-        found = {it for key, it in classes.items() if key == name}
-    else:
-        found = {it for it in classes.values() if not it.__subclasses__() and it is not Protocol}
-    if len(found) != 1:
-        names = ", ".join(key for key, it in classes.items() if it is not Protocol) or "none"
-        sys.exit(f'{file} needs one subclass of rumormill.Protocol, or "{file}:Class" to name one; it has: {names}')
-    return found.pop()
-
-
-def describe(error: BaseException) -> str:
-    """Formats a traceback without the frames of this package."""
-    if isinstance(error, AssertionError) and not str(error).strip() and (reason := of_assertion(error, {})):
-        error.args = (reason,)
-    report = traceback.TracebackException.from_exception(error)
-    report.stack[:] = [frame for frame in report.stack if not frame.filename.startswith(("<rumormill", "<string"))]
-    return _printable("".join(report.format()).rstrip())
+# Each read allocates this much. From 128 KiB on, the C library would map and unmap memory for every read.
+READ_BYTES = 1 << 16
 
 
 def parameter(typed: dict[str, Any]) -> Any:
@@ -88,38 +58,71 @@ def parse_call(text: str) -> Call:
     return Call(None, first, value)
 
 
+class Channel:
+    """The socket to the host."""
+
+    def __init__(self, connection: socket.socket) -> None:
+        self.connection = connection
+        self.unread = b""
+        self.unsent: list[str] = []
+
+    def flush(self) -> None:
+        if self.unsent:
+            self.connection.sendall(("\n".join(self.unsent) + "\n").encode())
+            self.unsent.clear()
+
+    def receive(self) -> str:
+        """Returns all complete lines, at least one. Exits when the host has closed the socket."""
+        while b"\n" not in self.unread:
+            self.unread += self.connection.recv(READ_BYTES) or sys.exit()
+        lines, _, self.unread = self.unread.rpartition(b"\n")
+        return lines.decode()
+
+    def prompt(self, text: str | None) -> Any:
+        """Returns the host's input for a prompt. The commands of a batch that precede it stay unread."""
+        self.unsent.append(encode({"prompt": text}))
+        self.flush()
+        lines: list[str] = []
+        while not (inputs := [line for line in lines if line.startswith('{"input"')]):
+            lines += self.receive().split("\n")
+        lines.remove(inputs[0])
+        self.unread = "".join(f"{line}\n" for line in lines).encode() + self.unread
+        return json.loads(inputs[0])["input"]
+
+
 class Child:
     """Executes the host's commands. Each has a method of its name, which returns the reply if there is one."""
 
-    def __init__(self, protocol: type[Protocol]) -> None:
-        self.protocol = protocol
+    def __init__(self, protocol: type[Protocol], terminal: Terminal) -> None:
+        self.protocol, self.terminal = protocol, terminal
+        self.warnings = lint(protocol)
         attributes = {name: getattr(protocol, name) for name in dir(protocol) if not name.startswith("__")}
-        self.properties = [(name, it) for name, it in attributes.items() if isinstance(it, Property)]
+        self.checks = [Check(name, it) for name, it in attributes.items() if isinstance(it, Property)]
+        self.probes = [Probe(name, it) for name, it in attributes.items() if isinstance(it, Coverage)]
         self.configs: dict[int, Mapping[str, Any]] = {}
         self.peers: dict[int, _Peer] = {}
+        self.memories: dict[int, dict[Any, Any]] = {}
         self.copy_errors: dict[int, Exception] = {}
         self.printed = io.StringIO()
+        # Whether the commands that are being executed may hold values that need `restore`.
+        self.has_tags = False
+        self.watch({"checks": [], "coverage": [], "world": []})
 
     def hello(self) -> str:
-        """Returns the first line, or exits if the protocol is refused."""
-        try:
-            warnings = lint(self.protocol)
-        except Refusal as refusal:
-            sys.exit(str(refusal))
-        properties = []
-        for name, it in self.properties:
-            scope = "eventually" if it.at_end else "each" if it.of_each else "always"
-            properties.append({"name": name, "about": about(name, it), "scope": scope})
+        """Returns the first line."""
         hello = {
             "lock_step": 1,
-            "properties": properties,
+            "properties": [{"name": it.name, "about": it.about, "scope": it.scope} for it in self.checks],
+            "watches": [index for index, check in enumerate(self.checks) if check.can_be_watched()],
+            "coverage": [probe.info() for probe in self.probes],
             "workload": self.protocol.workload,
             "draws_operations": self.protocol.operation is not Protocol.operation,
+            "accepts_calls": self.protocol.on_request is not Protocol.on_request,
             "batches": True,
             "test": 'def test_regression(): rumormill.testing.run("{file}.star")',
-            "warnings": [_printable(warning) for warning in warnings],
+            "warnings": [_printable(warning) for warning in self.warnings],
         }
-        return _encode(hello)
+        return encode(hello)
 
     def configure(self, fields: list[Any]) -> str:
         self.configs[fields[0]] = MappingProxyType({name: parameter(it) for name, it in fields[1].items()})
@@ -134,34 +137,57 @@ class Child:
 
     def copy(self, fields: list[int]) -> None:
         source, target = fields
+        shared = {id(config): config for config in self.configs.values()}
         try:
+            if source in self.memories:
+                self.memories[target] = copy.deepcopy(self.memories[source], shared)
+                return
             peer = self.peer(source)
-            state = copy.deepcopy(peer.state, {id(config): config for config in self.configs.values()})
-            self.peers[target] = _Peer(state, peer.number, peer.config, peer.neighbors, copy.copy(peer.disk))
+            state = copy.deepcopy(peer.state, shared)
+            self.peers[target] = replace(peer, state=state, disk=copy.copy(peer.disk), timers=copy.copy(peer.timers))
         except Exception as error:
             self.copy_errors[target] = self.copy_errors.get(source, error)
 
     def drop(self, handle: int) -> None:
-        for table in (self.peers, self.configs, self.copy_errors):
+        for table in (self.peers, self.configs, self.memories, self.copy_errors):
             table.pop(handle, None)
 
     def peer(self, handle: int) -> _Peer:
         try:
             return self.peers[handle]
         except KeyError:
-            raise TypeError(f"the state cannot be copied: {self.copy_errors[handle]}") from None
+            raise TypeError(f"the state cannot be copied: {self.copy_errors.get(handle)}") from None
 
     def activate(self, handler: str, fields: list[Any], *arguments: Any) -> str:
         peer = self.peer(fields[0])
         cx = Context(peer, fields[1], fields[2])
         if (result := getattr(peer.state, handler)(cx, *arguments)) is not None:
             refuse_lazy_result(handler, getattr(peer.state, handler), result)
-        return self.effects(cx)
+        return self.effects(fields[0], cx)
 
-    def effects(self, cx: Context) -> str:
+    def effects(self, handle: int, cx: Context) -> str:
+        """Returns the reply to an activation, after the line with the answers to the watch if there is one."""
         if self.printed.tell():
             cx.note(self.take_printed())
-        return f'{{"effects":[{",".join(cx._effects)}]}}' if cx._effects else NO_EFFECTS
+        reply = f'{{"effects":[{",".join(cx._effects)}]}}' if cx._effects else NO_EFFECTS
+        if not self.is_watching or (self.watched_handles and handle not in self.watched_handles):
+            return reply
+        peer, world, violated, covered = cx._peer, self.watched_world, [], []
+        for index, check, memory in self.watched_checks:
+            if why := self.violation(check, peer, world, memory):
+                violated.append((index, why))
+        for index, probe in self.watched_probes:
+            if not probe.item.is_after_changes or '{"write":' in reply or '{"enter":' in reply:
+                try:
+                    covered.append((index, probe.values(peer, world)))
+                except (Exception, Refusal):
+                    # The world may be out of date. The host asks again with the right one, and then gets any error.
+                    continue
+        if self.printed.tell():
+            self.take_printed()
+        if violated or covered:
+            return f"{encode({'watched': {'violated': violated, 'covered': covered}})}\n{reply}"
+        return reply
 
     def take_printed(self) -> str:
         text = self.printed.getvalue()
@@ -180,12 +206,17 @@ class Child:
         handle, nanos, seed, sender, body = fields
         peer: Any = self.peers.get(handle) or self.peer(handle)
         cx = Context(peer, nanos, seed)
-        if (result := peer.state.on_message(cx, sender, body)) is not None:
+        if (result := peer.state.on_message(cx, sender, restore(body) if self.has_tags else body)) is not None:
             refuse_lazy_result("on_message", peer.state.on_message, result)
-        return self.effects(cx) if cx._effects or self.printed.tell() else NO_EFFECTS
+        return self.effects(handle, cx)
 
     def timer(self, fields: list[Any]) -> str:
-        return self.activate("on_timer", fields, fields[3])
+        text = (self.peer(fields[0]).timers or {}).pop(fields[3], None)
+        if text is not None:
+            return self.activate("on_timer", fields, unpack(text))
+        cx = Context(self.peer(fields[0]), fields[1], fields[2])
+        cx.note("this timer was cancelled")
+        return self.effects(fields[0], cx)
 
     def request(self, fields: list[Any]) -> str:
         return self.activate("on_request", fields, parse_call(fields[3]))
@@ -197,91 +228,89 @@ class Child:
         return self.activate("on_stop", fields)
 
     def accepts(self, text: str) -> str:
-        return _encode({"ok": self.protocol.on_request is not Protocol.on_request and bool(text.strip())})
+        return encode({"ok": self.protocol.on_request is not Protocol.on_request and bool(text.strip())})
 
     def operation(self, fields: dict[str, Any]) -> str:
         f, value = self.protocol.operation(Random(fields["random"]), fields["id"])
-        return _encode({"operation": [f"#{fields['id']} {_encode({'f': f, 'value': value})}", None]})
+        return encode({"operation": [f"#{fields['id']} {encode({'f': f, 'value': value})}", None]})
 
     def state(self, handle: int) -> str:
-        return _encode({"tree": state_tree(self.peer(handle).state)})
+        return encode({"tree": state_tree(self.peer(handle).state)})
+
+    def world(self, peers: list[list[Any]]) -> World:
+        return World((self.peer(handle), is_up) for handle, is_up in peers)
+
+    def watch(self, fields: dict[str, Any]) -> None:
+        self.watched_checks = [(index, self.checks[index], self.memory(memory)) for index, memory in fields["checks"]]
+        self.watched_probes = [(index, self.probes[index]) for index in fields["coverage"]]
+        self.watched_handles = {handle for handle, _ in fields["world"]}
+        self.watched_world = self.world([it for it in fields["world"] if it[0] in self.peers])
+        self.is_watching = bool(self.watched_checks or self.watched_probes)
+
+    def memory(self, handle: int) -> dict[Any, Any]:
+        return self.memories.setdefault(handle, {})
 
     def check(self, fields: dict[str, Any]) -> str:
-        name, rule = self.properties[fields["property"]]
-        handles = [handle for handle, is_up in fields["world"] if is_up] if fields["peer"] is None else [fields["peer"]]
-        states = {peer.number: peer.state for peer in map(self.peer, handles) if peer.state is not None}
-        cases: Mapping[int, object] = states if rule.of_each else {0: states}
-        for number, case in cases.items():
-            try:
-                holds = rule.check(case)
-                if holds is not True:
-                    refuse_truthy_result(name, rule.check, holds)
-                if holds:
-                    continue
-                if holds is None:
-                    why = f"{name} returned None; return True or False"
-                else:
-                    reason = of_result(rule.check, case, peer_names(states))
-                    why = expectation(name, rule) + (reason or f"{name} returned {holds!r}")
-            except AssertionError as error:
-                if not (why := str(error).strip()):
-                    reason = of_assertion(error, peer_names(states))
-                    why = expectation(name, rule) + reason if reason else describe(error)
-            self.take_printed()
-            return _encode({"error": _printable(f"peer {number}: {why}" if rule.at_end and number else why)})
+        check, peer = self.checks[fields["property"]], None if fields["peer"] is None else self.peer(fields["peer"])
+        why = self.violation(check, peer, self.world(fields["world"]), self.memory(fields["memory"]))
         self.take_printed()
-        return OK
+        return encode({"error": why}) if why else OK
 
+    def violation(self, check: Check, peer: _Peer | None, world: World, memory: object) -> str | None:
+        try:
+            why = check.violation(peer, world, memory)
+        except KeyboardInterrupt:
+            raise
+        except BaseException as error:
+            return self.failure(error)
+        return why and _printable(why)
 
-def about(name: str, rule: Property) -> str:
-    """Returns the first line of a property's docstring."""
-    return (rule.check.__doc__ or name).strip().split("\n")[0]
+    def cover(self, fields: dict[str, Any]) -> str:
+        probe = self.probes[fields["property"]]
+        try:
+            values = probe.values(self.peer(fields["peer"]), self.world(fields["world"]))
+        except Exception as error:
+            raise Refusal(f"the coverage item {probe.name} failed:\n{describe(error)}") from None
+        self.take_printed()
+        return encode({"state": values})
 
-
-def expectation(name: str, rule: Property) -> str:
-    """Returns the start of a reason, which quotes the property's docstring if it has one."""
-    return f'expected "{about(name, rule).removesuffix(".")}", but ' if rule.check.__doc__ else ""
-
-
-def peer_names(states: Mapping[int, Protocol]) -> dict[int, str]:
-    """Returns the names of the peers in a reason, by `id`. An empty name omits the dict of all peers."""
-    return {id(states): ""} | {id(state): f"peer {number}" for number, state in states.items()}
+    def failure(self, error: BaseException) -> str:
+        """Returns the text of the error that an exception causes."""
+        printed = self.take_printed()
+        refusal = error if isinstance(error, Refusal) else self.terminal.refusal_for(error)
+        if refusal:
+            return _printable(f"invalid program: {refusal}")
+        return describe(error) + (printed and f"\nIt printed: {_printable(printed)}")
 
 
 def main(target: str) -> None:
     """Serves the protocol until the host closes the socket that is the standard input."""
-    channel = socket.socket(fileno=os.dup(0))
+    channel = Channel(socket.socket(fileno=os.dup(0)))
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     signal.signal(signal.SIGINT, signal.default_int_handler)
-    child = Child(load(target))
-    sys.stdout = child.printed
+    sys.breakpointhook = refuse_breakpoint
+    try:
+        child = Child(load(target), Terminal(channel.prompt))
+    except Refusal as refusal:
+        sys.exit(str(refusal))
+    sys.stdout, sys.breakpointhook = child.printed, child.terminal.breakpoint
     # Full collections would walk the states of all peers again and again.
     gc.set_threshold(50_000, 20, 100)
-    channel.sendall(f"{child.hello()}\n".encode())
     methods: dict[str, Callable[[Any], str | None]] = {name: getattr(child, name) for name in vars(Child)}
-    replies: list[str] = []
-
-    def flush() -> float:
-        if replies:
-            channel.sendall(("\n".join(replies) + "\n").encode())
-            replies.clear()
-        return monotonic() + FLUSH_EVERY
-
-    decode = json.JSONDecoder().raw_decode
-    partial = b""
-    while chunk := channel.recv(1 << 17):
-        lines, _, partial = (partial + chunk).rpartition(b"\n")
+    replies = channel.unsent
+    replies.append(child.hello())
+    while True:
+        channel.flush()
+        lines = channel.receive()
+        child.has_tags = TAG_IN_JSON in lines
         due = monotonic() + FLUSH_EVERY
-        for command in decode("[" + lines.decode().replace("\n", ",") + "]")[0]:
+        for command in parse("[" + lines.replace("\n", ",") + "]")[0]:
             name, fields = command.popitem()
             try:
                 if reply := methods[name](fields):
                     replies.append(reply)
-            except Refusal as refusal:
-                replies.append(_encode({"error": _printable(f"invalid program: {refusal}")}))
             except BaseException as error:
-                printed = child.take_printed()
-                replies.append(_encode({"error": describe(error) + (printed and f"\nIt printed: {printed}")}))
+                replies.append(encode({"error": child.failure(error)}))
             if monotonic() > due:
-                due = flush()
-        flush()
+                channel.flush()
+                due = monotonic() + FLUSH_EVERY

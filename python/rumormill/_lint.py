@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import ast
+import builtins
 import inspect
+import linecache
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from difflib import SequenceMatcher, get_close_matches
 from pathlib import Path
 from typing import Any
 
-from rumormill import Property, Protocol
+from rumormill import Coverage, Property, Protocol
 
 # Each handler, and the words by which other frameworks know it.
 HANDLERS = {
@@ -28,8 +30,8 @@ SIMILARITY_MIN = 0.8
 PLAIN = "Write a plain function, without async or yield, and wait by setting a timer"
 
 
-class Refusal(Exception):
-    """The protocol's source is at fault, not its run."""
+class Refusal(BaseException):
+    """The protocol's source is at fault, not its run. The protocol's own `except Exception` does not catch this."""
 
 
 def lazy_kind(function: object) -> str | None:
@@ -40,8 +42,9 @@ def lazy_kind(function: object) -> str | None:
 
 
 def function_of(member: object) -> Any:
-    """Returns the function behind a property or a static method."""
-    check = member.check if isinstance(member, Property) else member
+    """Returns the function behind a property, a coverage item or a static method."""
+    check = member.function if isinstance(member, Coverage) else member
+    check = check.check if isinstance(check, Property) else check
     return getattr(check, "__func__", check)
 
 
@@ -68,11 +71,46 @@ def refuse_truthy_result(name: str, check: Callable[..., object], result: object
         raise Refusal(f"{place(function_of(check))}{name} returned a {kind}, which is always true. Return one bool")
 
 
+def only_asserts(name: str, function: Any) -> bool:
+    """Returns whether a check never returns a value, but can fail. One that cannot fail has lost its `return`."""
+    code = getattr(inspect.unwrap(function), "__code__", None)
+    source = ast.parse("".join(linecache.getlines(code.co_filename)) if code else "")
+    for node in ast.walk(source):
+        if not (code and isinstance(node, ast.FunctionDef)):
+            continue
+        if min([node.lineno, *(decorator.lineno for decorator in node.decorator_list)]) == code.co_firstlineno:
+            body = list(statements(node))
+            if any(isinstance(it, ast.Return) and it.value and ast.unparse(it.value) != "None" for it in body):
+                return False
+            if not __debug__:
+                raise Refusal(f"{place(function)}{name} needs its assertions, which Python skips; unset PYTHONOPTIMIZE")
+            return any(map(can_fail, body))
+    return False
+
+
+def statements(node: ast.AST) -> Iterator[ast.AST]:
+    """Yields the nodes of a function, without those of the functions inside it."""
+    for child in ast.iter_child_nodes(node):
+        if not isinstance(child, (ast.FunctionDef, ast.AsyncFunctionDef)):
+            yield child
+            yield from statements(child)
+
+
+def can_fail(statement: ast.AST) -> bool:
+    """Returns whether a statement asserts, raises, or calls a helper that may do so."""
+    match statement:
+        case ast.Expr(ast.Call(ast.Name(name))):
+            return not hasattr(builtins, name)
+        case ast.Expr(ast.Call(ast.Attribute(attr=name))):
+            return not any(hasattr(kind, name) for kind in (str, list, set, dict))
+    return isinstance(statement, (ast.Assert, ast.Raise))
+
+
 def lint(protocol: type[Protocol]) -> list[str]:
     """Raises `Refusal` for code that never runs although it must, and returns warnings about code that seems unused."""
     members = {name: getattr(protocol, name) for name in dir(protocol) if not name.startswith("__")}
     for name, member in members.items():
-        is_entry = name in HANDLERS or name == "operation" or isinstance(member, Property)
+        is_entry = name in HANDLERS or name == "operation" or isinstance(member, (Property, Coverage))
         if is_entry and (kind := lazy_kind(function_of(member))):
             raise Refusal(f"{place(function_of(member))}{name} is {kind}, so its body would never run. {PLAIN}")
     classes = [it for it in protocol.__mro__ if it is not Protocol and it is not object]
@@ -88,11 +126,10 @@ def lint(protocol: type[Protocol]) -> list[str]:
     own = {name: it for name, it in members.items() if not hasattr(Protocol, name) and not name.startswith("_")}
     warnings = [misspelling(protocol, name, member, used) for name, member in own.items() if name not in used]
     for module in modules:
-        strays = {name: it for name, it in vars(module).items() if isinstance(it, Property) and name not in used}
-        for name, it in strays.items():
-            warnings.append(
-                f"{place(function_of(it))}{name} is never checked; move it into the class {protocol.__name__}"
-            )
+        for name, it in vars(module).items():
+            if isinstance(it, (Property, Coverage)) and name not in used:
+                advice = f"move it into the class {protocol.__name__}"
+                warnings.append(f"{place(function_of(it))}{name} is never checked; {advice}")
     return [warning for warning in warnings if warning]
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import importlib
 import linecache
 import sys
 import traceback
@@ -13,10 +14,23 @@ from pathlib import Path
 from types import FrameType, ModuleType
 from typing import Any
 
+from rumormill import _printable
 from rumormill._display import line, shorten, tree
 
 VALUES_MAX = 8
 TEXT_MAX = 160
+
+# The beginnings of the file names whose frames a traceback omits.
+HIDDEN_FILES = ("<rumormill", "<string", "<frozen importlib", importlib.__file__, ast.__file__)
+
+
+def describe(error: BaseException) -> str:
+    """Formats a traceback without the frames of this package and of the import system."""
+    if isinstance(error, AssertionError) and not str(error).strip() and (reason := of_assertion(error, {})):
+        error.args = (reason,)
+    report = traceback.TracebackException.from_exception(error)
+    report.stack[:] = [frame for frame in report.stack if not frame.filename.startswith(HIDDEN_FILES)]
+    return _printable("".join(report.format()).rstrip())
 
 
 def of_assertion(error: AssertionError, names: Mapping[int, str]) -> str | None:
@@ -25,7 +39,7 @@ def of_assertion(error: AssertionError, names: Mapping[int, str]) -> str | None:
     return explain(frame, number, ast.Assert, names)
 
 
-def of_result(check: Callable[[Any], object], argument: object, names: Mapping[int, str]) -> str | None:
+def of_result(check: Callable[..., object], arguments: tuple[object, ...], names: Mapping[int, str]) -> str | None:
     """Explains a false result. Calls the check again to see where it returns, so that passing checks cost nothing."""
     returns: list[tuple[FrameType, int]] = []
 
@@ -36,7 +50,7 @@ def of_result(check: Callable[[Any], object], argument: object, names: Mapping[i
     previous = sys.getprofile()
     sys.setprofile(observe)
     try:
-        result = check(argument)
+        result = check(*arguments)
     except Exception:
         return None
     finally:

@@ -57,7 +57,7 @@ fn exception_is_reported_with_traceback_and_seed() {
         "e-seed-1.star",
     ];
     explore("print('oh'); {}['pong']").expect(1).expect_stdout(&words);
-    explore("cx.send(1, {1})").expect(1).expect_stdout(&["line 7", "set is not JSON serializable"]);
+    explore("cx.send(1, [1j])").expect(1).expect_stdout(&["line 7", "type complex cannot be sent"]);
     explore("cx.set_timer(-1)").expect(1).expect_stdout(&["line 7", "a timer needs"]);
     explore("sys.exit(3)").expect(1).expect_stdout(&["line 7", "SystemExit: 3"]);
 }
@@ -112,7 +112,7 @@ def on_start(self, cx): self.me = cx.me; cx.done()
 @always_each
 def small(self): return self.me < 3
 @eventually_each
-def silent(self): assert self.me > 0
+def silent(self): self.me > 0
 @always
 @staticmethod
 def few(peers): assert len(peers) < 2, f'{sorted(peers)} are up'; return True

@@ -202,6 +202,7 @@ impl Run for ReplayArgs {
         let mut progress = |now: std::time::Duration| {
             bar.set(now.as_millis() as u64, all, || format!("{} simulated", output::seconds(now.as_secs_f64())));
         };
+        rumormill_programs::lock_step::allow_breakpoints();
         let replayed = workbench.replay(file, threads, &mut progress, interrupt.flag());
         bar.clear();
         let Some(replayed) = replayed? else { return Ok(Exit::Interrupted) };

@@ -10,6 +10,7 @@ use rumormill_core::explanation::Explanation;
 use rumormill_experiment::{Experiment, Problem, Values};
 use rumormill_run::cluster::{Cluster, Engine, Work};
 use rumormill_run::{Mode, Order, Resolved, RunHandle, StartError, Sweep, Workbench};
+use rumormill_sim::lock_step::wire::REFUSED;
 use rumormill_trace::{Messages, RunFile, Target, Violation};
 use serde::Serialize;
 
@@ -187,13 +188,18 @@ pub(crate) fn execute(
     workbench: &Workbench,
     interrupt: &Interrupt,
 ) -> Result<(RunFile, Option<PathBuf>), Failure> {
+    rumormill_programs::lock_step::allow_breakpoints();
     let handle = workbench.start(resolved, Box::new(RunBar::new())).map_err(|error| match error {
         StartError::Record(error) => Failure::input(error),
         other => Failure::run(other),
     })?;
     interrupt.tell(handle.stopper());
     let folder = handle.folder().map(PathBuf::from);
-    Ok((RunHandle::wait(handle), folder))
+    let file = RunHandle::wait(handle);
+    if let Some((_, why)) = file.error.as_deref().and_then(|error| error.split_once(REFUSED)) {
+        return Err(Problem::new(why).into());
+    }
+    Ok((file, folder))
 }
 
 pub(crate) fn print_result(file: &RunFile, folder: Option<PathBuf>, json: JsonArgs, interrupt: &Interrupt) -> Exit {

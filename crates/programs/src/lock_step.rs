@@ -5,9 +5,12 @@
 //! fails, the handler unwinds as in a panic, with the error message as the payload.
 
 mod connection;
+mod debugger;
+mod extensions;
 mod properties;
 mod remote;
 mod values;
+mod watch;
 
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -18,6 +21,8 @@ use rumormill_sim::lock_step::wire::{Command, Greeting, Handle, Hello, Reply};
 
 use crate::Invocation;
 use connection::Connection;
+pub use debugger::allow_breakpoints;
+use extensions::Extensions;
 pub use remote::{Config, Remote};
 pub use values::{Message, Timer, fuzz, intern};
 
@@ -30,6 +35,7 @@ type Shared = Arc<Mutex<Connection>>;
 pub struct Host {
     invocation: Invocation,
     hello: Hello,
+    extensions: Extensions,
     warnings: Vec<String>,
     reports_evidence: bool,
     workload: Option<Checker>,
@@ -46,12 +52,12 @@ impl Host {
     /// When the program cannot start, exits, or does not speak the protocol. The error includes its last output.
     pub fn start(invocation: Invocation, timeout: Duration) -> Result<Arc<Self>, String> {
         let timeout = Arc::new(AtomicU64::new(timeout.as_millis().max(1) as u64));
-        let (connection, Greeting { hello, warnings, reports_evidence, .. }) =
+        let (connection, Greeting { hello, warnings, reports_evidence, .. }, extensions) =
             Connection::open(&invocation, Arc::clone(&timeout))?;
         let workload =
             hello.workload.as_deref().map(str::parse).transpose().map_err(|why| format!("workload: {why}"))?;
         let pool = Mutex::new(vec![Arc::new(Mutex::new(connection))]);
-        Ok(Arc::new(Self { invocation, hello, warnings, reports_evidence, workload, timeout, pool }))
+        Ok(Arc::new(Self { invocation, hello, extensions, warnings, reports_evidence, workload, timeout, pool }))
     }
 
     /// Returns the program's warnings about its own source.
@@ -74,8 +80,8 @@ impl Host {
             return Ok(Object::new(idle));
         }
         drop(pool);
-        let (connection, greeting) = Connection::open(&self.invocation, Arc::clone(&self.timeout))?;
-        if greeting.hello != self.hello {
+        let (connection, greeting, extensions) = Connection::open(&self.invocation, Arc::clone(&self.timeout))?;
+        if greeting.hello != self.hello || extensions != self.extensions {
             return Err("the program has changed since this command began; start it again".into());
         }
         let child = Arc::new(Mutex::new(connection));
@@ -107,7 +113,7 @@ impl Object {
 
     /// Sends a command that is not an activation.
     fn call(&self, command: &Command<'_>) -> Result<Reply, String> {
-        lock(&self.child).call(command, &|_| Vec::new())
+        lock(&self.child).call(command)
     }
 }
 

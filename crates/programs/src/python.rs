@@ -8,12 +8,17 @@ use serde::{Deserialize, Serialize};
 
 use crate::Invocation;
 
-/// The SDK's embedded modules. A child uses this copy, so it needs no installed package and versions always match.
-const MODULES: [(&str, &str); 6] = [
+/// The SDK's embedded modules, each after those that it imports. A child uses this copy, so it needs no installed
+/// package and versions always match.
+const MODULES: [(&str, &str); 10] = [
+    ("rumormill._codec", include_str!("../python/_codec.py")),
     ("rumormill", include_str!("../python/__init__.py")),
     ("rumormill._lint", include_str!("../python/_lint.py")),
     ("rumormill._display", include_str!("../python/_display.py")),
     ("rumormill._reason", include_str!("../python/_reason.py")),
+    ("rumormill._checks", include_str!("../python/_checks.py")),
+    ("rumormill._debugger", include_str!("../python/_debugger.py")),
+    ("rumormill._loader", include_str!("../python/_loader.py")),
     ("rumormill._child", include_str!("../python/_child.py")),
     ("rumormill.testing", include_str!("../python/testing.py")),
 ];
@@ -24,8 +29,9 @@ sys.path[:] = filter(None, sys.path)
 import json, os, types
 if sys.version_info < (3, 10):
     sys.exit('Python 3.10 or later is needed; name its interpreter in RUMORMILL_PYTHON')
+sys.modules['rumormill'] = types.ModuleType('rumormill')
 for name, source in json.loads(os.environ.pop('RUMORMILL_SDK')):
-    module = sys.modules[name] = types.ModuleType(name)
+    module = sys.modules.setdefault(name, types.ModuleType(name))
     exec(compile(source, '<' + name + '>', 'exec'), vars(module))
     setattr(sys.modules['rumormill'], name.split('.')[-1], module)
 sys.modules['rumormill._child'].main(sys.argv[1])

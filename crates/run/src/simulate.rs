@@ -6,6 +6,7 @@ use crate::{Checked, Simulated};
 use rumormill_core::explanation::Explanation;
 use rumormill_core::plan::Timed;
 use rumormill_core::{Instant, Outcome};
+use rumormill_sim::lock_step::wire::REFUSED;
 use rumormill_sim::{Settings, Status};
 use rumormill_trace::{Messages, RunFile, Target};
 
@@ -39,6 +40,10 @@ impl Running {
         };
         let (outcome, error) = self.drive(&mut *simulation);
         let report = simulation.report();
+        // An invalid program is an error in the input, not a bug that the run found.
+        if let Some(refusal) = report.violations.iter().find(|violation| violation.text.starts_with(REFUSED)) {
+            return End { outcome: Outcome::Failed, digest: None, error: Some(refusal.text.clone()) };
+        }
         self.file.violations = self.violations(&report);
         let mut progress = self.progress(&simulation.status());
         progress.virtual_seconds = report.virtual_time.as_secs_f64();

@@ -11,9 +11,11 @@ use std::time::{Duration, Instant};
 use rumormill_fs::process::{Process, Signal};
 use rumormill_sim::lock_step::wire::{Command, Greeting, Handle, LINE_BYTES_MAX, Octets, Query, Reply, VERSION};
 use rustix::event::PollFlags;
-use serde::de::DeserializeOwned;
+use serde::Serialize;
 
-use super::lock;
+use super::extensions::{Extensions, ExtraCommand, ExtraLine};
+use super::watch::{Answers, Question, Watch, Watched};
+use super::{debugger, lock};
 use crate::Invocation;
 use crate::process::{TAIL_BYTES, excerpt, ready, tail};
 
@@ -26,6 +28,24 @@ const GRACE: Duration = Duration::from_secs(2);
 
 /// The maximum size of a batch in bytes.
 const BATCH_BYTES_MAX: usize = 64 << 10;
+
+/// Commands of up to this many bytes fit in the buffer of any socket.
+const SMALL_BYTES_MAX: usize = 2 << 10;
+
+/// A line from the child after its greeting.
+enum Line {
+    Reply(Reply),
+    Extra(ExtraLine),
+}
+
+impl Line {
+    fn parse(line: &[u8]) -> serde_json::Result<Self> {
+        let extra = || serde_json::from_slice(line).map(Self::Extra);
+        let reply = || serde_json::from_slice(line).map(Self::Reply);
+        // A failed attempt formats an error, so start with the likely form.
+        if line.starts_with(br#"{"watched""#) { extra() } else { reply().or_else(|error| extra().or(Err(error))) }
+    }
+}
 
 pub(super) struct Connection {
     socket: BufReader<UnixStream>,
@@ -42,13 +62,22 @@ pub(super) struct Connection {
     batch: VecDeque<Handle>,
     batch_bytes: usize,
     /// Replies that have been read but not yet collected.
-    early: BTreeMap<Handle, Result<Reply, String>>,
+    early: BTreeMap<Handle, (Result<Reply, String>, Answers)>,
+    /// What the child evaluates after each activation. It changes only while no batch is outstanding.
+    watch: Arc<Watch>,
+    /// The answers that came with the activation whose reply was returned last.
+    pub(super) answers: Answers,
+    /// Whether the current run may stop at a breakpoint.
+    pub(super) is_interactive: bool,
     /// The error that ended the child, if any.
     failure: Option<String>,
 }
 
 impl Connection {
-    pub(super) fn open(invocation: &Invocation, timeout: Arc<AtomicU64>) -> Result<(Self, Greeting), String> {
+    pub(super) fn open(
+        invocation: &Invocation,
+        timeout: Arc<AtomicU64>,
+    ) -> Result<(Self, Greeting, Extensions), String> {
         let failed = |error| format!("cannot connect to {}: {error}", invocation.program());
         let (ours, theirs) = UnixStream::pair().map_err(failed)?;
         let (mut reader, writer) = std::io::pipe().map_err(failed)?;
@@ -79,13 +108,16 @@ impl Connection {
             batch: VecDeque::new(),
             batch_bytes: 0,
             early: BTreeMap::new(),
+            watch: Arc::default(),
+            answers: Answers::default(),
+            is_interactive: false,
             failure: None,
         };
-        let greeting = connection.greet(invocation.program())?;
-        Ok((connection, greeting))
+        let (greeting, extensions) = connection.greet(invocation.program())?;
+        Ok((connection, greeting, extensions))
     }
 
-    fn greet(&mut self, program: &str) -> Result<Greeting, String> {
+    fn greet(&mut self, program: &str) -> Result<(Greeting, Extensions), String> {
         let began = Instant::now();
         let is_ready = |timeout| ready([(self.socket.get_ref().as_fd(), PollFlags::IN)].into_iter(), timeout)[0];
         if !is_ready(Duration::from_secs(3)) {
@@ -97,9 +129,10 @@ impl Connection {
                 }
             }
         }
-        let greeting: Greeting = self.read()?;
+        let (greeting, extensions): (Greeting, _) =
+            self.read(|line| Ok((serde_json::from_slice(line)?, serde_json::from_slice(line)?)))?;
         match greeting.hello.lock_step {
-            VERSION => Ok(greeting),
+            VERSION => Ok((greeting, extensions)),
             other => {
                 Err(self.fail(format!("the program speaks version {other} of the lock-step protocol, not {VERSION}")))
             }
@@ -122,7 +155,7 @@ impl Connection {
     }
 
     /// Queues a command, to be flushed with the next command that expects a reply.
-    pub(super) fn push(&mut self, command: &Command<'_>) {
+    pub(super) fn push(&mut self, command: &impl Serialize) {
         if !self.is_broken() {
             // Serializing a command cannot fail.
             _ = serde_json::to_writer(&mut self.unsent, command);
@@ -146,48 +179,92 @@ impl Connection {
 
     /// Returns the reply to an announced activation. Meanwhile the child continues with the rest of the batch.
     pub(super) fn collect(&mut self, peer: Handle) -> Result<Reply, String> {
-        if self.batch.pop_front_if(|first| *first == peer).is_some() {
-            return self.reply(&|_| Vec::new());
-        }
-        if !self.early.contains_key(&peer) {
-            self.drain_batch();
-        }
-        self.early.remove(&peer).unwrap_or_else(|| Err("an announced activation has no reply".into()))
+        let reply;
+        (reply, self.answers) = if self.batch.pop_front_if(|first| *first == peer).is_some() {
+            self.reply_to_activation(peer, &|_| Vec::new())
+        } else {
+            if !self.early.contains_key(&peer) {
+                self.drain_batch();
+            }
+            let missing = || (Err("an announced activation has no reply".into()), Answers::default());
+            self.early.remove(&peer).unwrap_or_else(missing)
+        };
+        reply
     }
 
     /// Reads the replies to all announced activations.
     fn drain_batch(&mut self) {
         while let Some(peer) = self.batch.pop_front() {
-            let reply = self.reply(&|_| Vec::new());
+            let reply = self.reply_to_activation(peer, &|_| Vec::new());
             self.early.insert(peer, reply);
         }
     }
 
-    pub(super) fn call(
+    /// Sends an activation that was not announced, and returns its reply.
+    pub(super) fn activate(
         &mut self,
+        peer: Handle,
         command: &Command<'_>,
         answer: &dyn Fn(Query) -> Vec<Octets>,
     ) -> Result<Reply, String> {
         self.drain_batch();
         self.push(command);
-        self.reply(answer)
+        let reply;
+        (reply, self.answers) = self.reply_to_activation(peer, answer);
+        reply
     }
 
-    fn reply(&mut self, answer: &dyn Fn(Query) -> Vec<Octets>) -> Result<Reply, String> {
+    /// Sends a command that is not an activation, and returns its reply.
+    pub(super) fn call(&mut self, command: &impl Serialize) -> Result<Reply, String> {
+        self.drain_batch();
+        self.push(command);
+        self.reply(&|_| Vec::new()).map(|(reply, _)| reply)
+    }
+
+    /// Makes the child answer this question after each later activation.
+    pub(super) fn watch(&mut self, question: Question, world: &[(Handle, bool)]) {
+        self.set_watch(self.watch.with(question, world));
+    }
+
+    pub(super) fn set_watch(&mut self, watch: Watch) {
+        if *self.watch != watch {
+            self.drain_batch();
+            self.push(&ExtraCommand::Watch(&watch));
+            self.watch = Arc::new(watch);
+        }
+    }
+
+    fn reply_to_activation(
+        &mut self,
+        peer: Handle,
+        answer: &dyn Fn(Query) -> Vec<Octets>,
+    ) -> (Result<Reply, String>, Answers) {
+        match self.reply(answer) {
+            Ok((reply, watched)) => (Ok(reply), Answers::new(&self.watch, peer, watched)),
+            Err(why) => (Err(why), Answers::default()),
+        }
+    }
+
+    fn reply(&mut self, answer: &dyn Fn(Query) -> Vec<Octets>) -> Result<(Reply, Watched), String> {
+        let mut watched = Watched::default();
         loop {
-            match self.read()? {
-                Reply::Query(query) => self.push(&Command::Answer(answer(query))),
-                Reply::Error(text) if text.trim().is_empty() => {
+            match self.read(Line::parse)? {
+                Line::Extra(ExtraLine::Watched(answers)) => watched = answers,
+                Line::Extra(ExtraLine::Prompt(text)) => {
+                    self.push(&ExtraCommand::Input(debugger::answer(text.as_deref(), self.is_interactive)));
+                }
+                Line::Reply(Reply::Query(query)) => self.push(&Command::Answer(answer(query))),
+                Line::Reply(Reply::Error(text)) if text.trim().is_empty() => {
                     return Err("the program reported a failure without a message".into());
                 }
-                Reply::Error(text) => return Err(text),
-                reply => return Ok(reply),
+                Line::Reply(Reply::Error(text)) => return Err(text),
+                Line::Reply(reply) => return Ok((reply, watched)),
             }
         }
     }
 
     /// Flushes the queued commands and reads one line.
-    fn read<T: DeserializeOwned>(&mut self) -> Result<T, String> {
+    fn read<T>(&mut self, parse: fn(&[u8]) -> serde_json::Result<T>) -> Result<T, String> {
         if let Some(failure) = &self.failure {
             return Err(failure.clone());
         }
@@ -196,7 +273,7 @@ impl Connection {
             self.set_timeout(Duration::from_millis(timeout));
         }
         let why = match self.send(Duration::from_millis(timeout)).and_then(|()| self.read_line()) {
-            Ok(_) if self.line.ends_with(b"\n") => match serde_json::from_slice(&self.line) {
+            Ok(_) if self.line.ends_with(b"\n") => match parse(&self.line) {
                 Ok(value) => return Ok(value),
                 Err(error) => {
                     let line = excerpt(String::from_utf8_lossy(&self.line).trim_end());
@@ -222,6 +299,10 @@ impl Connection {
             return Ok(());
         }
         let (mut socket, mut sent) = (self.socket.get_ref(), 0);
+        // The usual case needs only one system call.
+        if self.batch.is_empty() && self.unsent.len() <= SMALL_BYTES_MAX {
+            return socket.write_all(&self.unsent).map(|()| self.unsent.clear());
+        }
         socket.set_nonblocking(true)?;
         let result = loop {
             match socket.write(&self.unsent[sent..]) {
@@ -250,6 +331,7 @@ impl Connection {
 
     fn set_timeout(&self, timeout: Duration) {
         _ = self.socket.get_ref().set_read_timeout(Some(timeout));
+        _ = self.socket.get_ref().set_write_timeout(Some(timeout));
     }
 
     /// Interrupts a hung child, so that it reports where it is stuck.
@@ -283,8 +365,8 @@ mod tests {
         let script = r#"echo '{"lock_step":1}' >&0; while read -r _; do echo '{"error":""}' >&0; done"#;
         let command = ["sh", "-c", script].map(String::from).into();
         let invocation = Invocation { command, folder: ".".into(), environment: Vec::new() };
-        let (mut connection, _) = Connection::open(&invocation, Arc::new(10_000.into())).unwrap();
-        let error = connection.call(&Command::State(1), &|_| Vec::new()).err();
+        let (mut connection, ..) = Connection::open(&invocation, Arc::new(10_000.into())).unwrap();
+        let error = connection.call(&Command::State(1)).err();
         assert_eq!(error.as_deref(), Some("the program reported a failure without a message"));
     }
 
@@ -295,7 +377,7 @@ mod tests {
             format!(r#"echo '{{"lock_step":1}}' >&0; while read -r _; do echo '{{"error":"{reply}"}}' >&0; done"#);
         let command = ["sh", "-c", &script].map(String::from).into();
         let invocation = Invocation { command, folder: ".".into(), environment: Vec::new() };
-        let (mut connection, _) = Connection::open(&invocation, Arc::new(10_000.into())).unwrap();
+        let (mut connection, ..) = Connection::open(&invocation, Arc::new(10_000.into())).unwrap();
         // Linux doubles this value to 8 KiB, the buffer size on macOS.
         socket2::SockRef::from(connection.socket.get_ref()).set_send_buffer_size(4 << 10).unwrap();
         let peers = 1..=3_000;

@@ -1,15 +1,20 @@
-//! A lock-step program's properties, which are evaluated in the child process.
+//! A lock-step program's properties and coverage items, which are evaluated in the child process.
 
 use std::borrow::Cow;
 use std::sync::Arc;
 
 use rumormill_core::Instant;
+use rumormill_core::coverage::{Abstraction, Coverage, Probe};
 use rumormill_core::property::{Evidence, Invariant, Monitor, Peer, Property, Rule, World};
 use rumormill_core::trace::{Event, Kind};
+use rumormill_sim::EXACT_PEERS;
 use rumormill_sim::lock_step::wire::{Check, Command, Handle, Reply, Scope};
 
+use super::extensions::{CoverageKind, ExtraCommand};
+use super::remote::fail;
 use super::values::intern;
-use super::{Config, Host, Object, Remote};
+use super::watch::Question;
+use super::{Config, Host, Object, Remote, lock};
 
 impl Host {
     /// Returns the program's own properties and its workload's property.
@@ -35,8 +40,48 @@ impl Host {
         });
         own.chain(self.workload.as_ref().map(|workload| workload.property())).collect()
     }
+
+    /// Returns the program's coverage items.
+    #[must_use]
+    pub fn coverage(&self) -> Vec<Coverage<Remote>> {
+        let items = self.extensions.coverage.iter().enumerate().map(|(item, info)| {
+            let abstraction: Arc<Abstraction<Remote>> =
+                Arc::new(move |peer, world, report| cover(item, peer, world, report));
+            let mut coverage = Coverage::reachable(intern(&info.name).unwrap_or("unnamed"));
+            coverage.is_after_changes = info.after_changes;
+            coverage.probe = match info.kind {
+                CoverageKind::Reachable => Probe::Reachable,
+                CoverageKind::Sometimes => Probe::Sometimes(abstraction),
+                CoverageKind::States => Probe::States(abstraction),
+            };
+            coverage
+        });
+        items.collect()
+    }
 }
 
+/// Builds the request for a check or a coverage item.
+fn request(
+    config: &Config,
+    time: Instant,
+    peer: Option<&Peer<'_, Remote>>,
+    world: Option<&World<'_, Remote>>,
+    property: usize,
+    memory: Handle,
+) -> Check {
+    let all = world.into_iter().flat_map(World::all);
+    Check {
+        property,
+        memory,
+        config: config.object.handle,
+        now: time.as_nanos(),
+        seed: world.map_or(0, |world| world.seed),
+        peer: peer.map(|peer| peer.state.object.handle),
+        world: all.map(|peer| (peer.state.object.handle, peer.is_up)).collect(),
+    }
+}
+
+/// Checks a property. Asks the child only if the verdict did not come with the last activation.
 fn ask(
     config: &Config,
     time: Instant,
@@ -45,16 +90,41 @@ fn ask(
     property: usize,
     memory: Handle,
 ) -> Result<(), String> {
-    let all = world.into_iter().flat_map(World::all);
-    verdict(config.object.call(&Command::Check(Check {
-        property,
-        memory,
-        config: config.object.handle,
-        now: time.as_nanos(),
-        seed: world.map_or(0, |world| world.seed),
-        peer: peer.map(|peer| peer.state.object.handle),
-        world: all.map(|peer| (peer.state.object.handle, peer.is_up)).collect(),
-    })))
+    let check = request(config, time, peer, world, property, memory);
+    let mut child = lock(&config.object.child);
+    // A watched property with an activated peer reads no other peer. It may have changed its memory, so it must not be
+    // checked a second time.
+    let read = if peer.is_some() { &[][..] } else { &check.world };
+    if let Some(verdict) = child.answers.verdict(property, memory, read) {
+        return verdict;
+    }
+    // In a larger run, most activations are not followed by a check of all peers.
+    if config.host.extensions.watches.contains(&property) && check.world.len() <= EXACT_PEERS as usize {
+        child.watch(Question::Check { property, memory }, &check.world);
+    }
+    verdict(child.call(&Command::Check(check)))
+}
+
+/// Reports the values of a coverage item. Asks the child only if they did not come with the last activation.
+fn cover(item: usize, peer: &Peer<'_, Remote>, world: &World<'_, Remote>, report: &mut dyn FnMut(u64)) {
+    let check = request(world.config, world.time, Some(peer), Some(world), item, 0);
+    let mut child = lock(&world.config.object.child);
+    if let Some(values) = child.answers.values(item, &check.world) {
+        return values.iter().copied().for_each(report);
+    }
+    // The activation that broke the child has already reported the failure.
+    if child.is_broken() {
+        return;
+    }
+    child.watch(Question::Cover { item }, &check.world);
+    let reply = child.call(&ExtraCommand::Cover(check));
+    drop(child);
+    let values: Option<Vec<u64>> = match reply.unwrap_or_else(|why| fail(why)) {
+        Reply::State(values) => serde_json::from_value(values).ok(),
+        _ => None,
+    };
+    let values = values.unwrap_or_else(|| fail("the program's reply to `cover` is not a list of numbers".into()));
+    values.into_iter().for_each(report);
 }
 
 fn verdict(reply: Result<Reply, String>) -> Result<(), String> {

@@ -15,11 +15,12 @@ use serde::{Serialize, Serializer};
 use serde_json::Value;
 
 use super::values::{Message, Text, Timer, intern};
+use super::watch::Watch;
 use super::{Host, Object, lock};
 
 /// A run's configuration, stored in the child that the run has leased.
 pub struct Config {
-    host: Arc<Host>,
+    pub(super) host: Arc<Host>,
     pub(super) object: Object,
     batches: bool,
 }
@@ -32,11 +33,22 @@ impl Host {
     /// When the child cannot start, or rejects the parameters.
     pub fn config(self: &Arc<Self>, parameters: &Parameters, may_batch: bool) -> Result<Config, ParameterError> {
         let object = self.lease().map_err(|why| ParameterError::Range { name: "protocol".into(), why })?;
+        let mut child = lock(&object.child);
+        child.set_watch(Watch::default());
+        child.is_interactive = false;
+        drop(child);
         Config { host: Arc::clone(self), object, batches: may_batch && self.hello.batches }.load(parameters)
     }
 }
 
 impl Config {
+    /// Marks this as the run that the user asked for, which stops at [breakpoints](super::allow_breakpoints).
+    #[must_use]
+    pub fn interactive(self) -> Self {
+        lock(&self.object.child).is_interactive = true;
+        self
+    }
+
     fn load(self, parameters: &Parameters) -> Result<Self, ParameterError> {
         let Err(text) = self.object.call(&Command::Configure(self.object.handle, Cow::Borrowed(parameters))) else {
             return Ok(self);
@@ -58,7 +70,7 @@ pub struct Remote {
 }
 
 /// Unwinds like a panic, but without reporting a source location in this crate.
-fn fail(why: String) -> ! {
+pub(super) fn fail(why: String) -> ! {
     std::panic::resume_unwind(Box::new(why))
 }
 
@@ -96,7 +108,7 @@ impl Remote {
             lock(&self.object.child).collect(handle)
         } else {
             self.update_environment(cx.config, cx.neighbors, |id| number(cx, id));
-            lock(&self.object.child).call(&command(handle, now, cx.rng.clone()), &|query| answer(cx, query))
+            lock(&self.object.child).activate(handle, &command(handle, now, cx.rng.clone()), &|query| answer(cx, query))
         };
         let applied = match reply {
             Ok(Reply::Effects(effects)) => effects.into_iter().try_for_each(|effect| apply(cx, effect)),
@@ -236,6 +248,9 @@ impl Launch for Remote {
     }
 
     fn request_with(config: &Config, text: &str) -> Option<Text> {
+        if config.host.extensions.accepts_calls && text.starts_with('#') {
+            return Some(Text(text.into()));
+        }
         // If the child has failed, accept the request, so that its activation reports the failure.
         let is_refused = matches!(config.object.call(&Command::Accepts(text.into())), Ok(Reply::Ok(false)));
         (!is_refused).then(|| Text(text.into()))

@@ -147,7 +147,7 @@ impl Runnable for External {
         settings: Settings,
         sink: Option<Box<dyn Sink + Send>>,
     ) -> Result<Box<dyn Simulated>, SimulateError> {
-        let (config, settings) = (self.config(parameters, true)?, self.settings(parameters, settings));
+        let (config, settings) = (self.config(parameters, true)?.interactive(), self.settings(parameters, settings));
         Ok(match sink {
             None => Box::new(Simulation::<Remote>::new(config, settings)?),
             Some(sink) => Box::new(Simulation::<Remote, _>::recorded(config, settings, BoxedSink(sink))?),
@@ -167,6 +167,8 @@ impl Runnable for External {
         let checks =
             Checks { exactly_from: checked.exactly_from, ..Checks::new(checks::chosen(self.all(), checked.names)) };
         let config = self.config(parameters, allow_batches(&checks.properties))?;
+        // With `exactly_from`, this repeats a run that has already stopped at its breakpoints.
+        let config = if checked.exactly_from.is_none() { config.interactive() } else { config };
         let settings = self.settings(parameters, settings);
         Ok(match sink {
             None => Box::new(Simulation::<Remote>::checked_only(config, settings, &checks)?),
@@ -180,10 +182,12 @@ impl Runnable for External {
 
     fn subject(&self, names: &[String]) -> Option<Subject> {
         let (host, chosen) = (self.host.clone()?, checks::chosen(self.all(), names));
-        let (own, may_batch) = (host.properties(), allow_batches(&chosen));
+        let (own, coverage) = (host.properties(), host.coverage());
+        // Coverage items, like global invariants, inspect all peers during the run.
+        let may_batch = allow_batches(&chosen) && coverage.is_empty();
         let configure = move |parameters: &Parameters| host.config(parameters, may_batch);
         let subject = Subject::new(chosen).configured_by(configure, &own).sampling(&RUNTIME_PROPERTIES);
-        Some(subject.in_child_process(|state| state.downcast_ref().map(Remote::tree)))
+        Some(subject.with_coverage(coverage).in_child_process(|state| state.downcast_ref().map(Remote::tree)))
     }
 
     fn program(&self) -> Option<&Program> {

@@ -116,6 +116,12 @@ impl Subject {
         Self { view, shrink_budget: SHRINK_BUDGET / 10, ..self }
     }
 
+    /// Overrides `Launch::coverage`. `P` must be the subject's protocol.
+    #[must_use]
+    pub fn with_coverage<P: Simulate>(self, coverage: Vec<Coverage<P>>) -> Self {
+        Self { coverage: coverage.into_iter().map(dynamic::coverage).collect(), ..self }
+    }
+
     /// Marks the named properties as sampled: they are checked only in the reruns that detect nondeterminism.
     #[must_use]
     pub fn sampling(mut self, names: &[&str]) -> Self {

@@ -1,0 +1,52 @@
+//! The optional lines of the lock-step protocol. A child gets only those that its greeting or its own lines ask for.
+
+use rumormill_sim::lock_step::wire::Check;
+use serde::{Deserialize, Serialize};
+
+use super::debugger::Input;
+use super::watch::{Watch, Watched};
+
+/// The fields of a child's first line that enable optional commands.
+#[derive(Default, PartialEq, Deserialize)]
+#[serde(default)]
+pub(super) struct Extensions {
+    /// The indices of the properties that may be part of a [`Watch`].
+    pub(super) watches: Vec<usize>,
+    pub(super) coverage: Vec<CoverageInfo>,
+    /// Whether the child accepts every client's call, so that the host need not ask.
+    pub(super) accepts_calls: bool,
+}
+
+/// A coverage item: see [`Coverage`](rumormill_core::coverage::Coverage).
+#[derive(PartialEq, Deserialize)]
+pub(super) struct CoverageInfo {
+    pub(super) name: String,
+    pub(super) kind: CoverageKind,
+    #[serde(default)]
+    pub(super) after_changes: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum CoverageKind {
+    Reachable,
+    Sometimes,
+    States,
+}
+
+/// An optional line from the host.
+#[derive(Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum ExtraCommand<'a> {
+    Watch(&'a Watch),
+    Cover(Check),
+    Input(Input),
+}
+
+/// An optional line from the child, which precedes a reply.
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum ExtraLine {
+    Watched(Watched),
+    Prompt(Option<String>),
+}

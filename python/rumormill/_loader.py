@@ -1,0 +1,77 @@
+"""Imports the protocol's file, as a script or as a module of its package."""
+
+from __future__ import annotations
+
+import ast
+import importlib
+import sys
+from itertools import takewhile
+from pathlib import Path
+from types import ModuleType
+
+from rumormill import Protocol, _codec
+from rumormill._lint import Refusal
+from rumormill._reason import describe
+
+
+def load(target: str) -> type[Protocol]:
+    """Imports `file.py` or `file.py:Class`."""
+    file, _, name = target.partition(":")
+    path = Path(file).resolve()
+    if not path.is_file():
+        raise Refusal(f"{path} does not exist; the path is relative to the experiment file")
+    # Cached bytecode would hide an edit within the same second.
+    sys.dont_write_bytecode = True
+    try:
+        module = execute(path)
+    except Exception as error:
+        raise Refusal(describe(error)) from None
+    classes = {key: it for key, it in vars(module).items() if isinstance(it, type) and issubclass(it, Protocol)}
+    if name:
+        found = {it for key, it in classes.items() if key == name}
+    else:
+        candidates = set(classes.values()) - {Protocol}
+        found = {it for it in candidates if not any(other in candidates for other in it.__subclasses__())}
+        # A subclass in another module, such as one that the package imports, does not hide its base.
+        found = {it for it in found if not it.__subclasses__()} or found
+    if len(found) != 1:
+        names = ", ".join(key for key, it in classes.items() if it is not Protocol) or "none"
+        raise Refusal(
+            f'{file} needs one subclass of rumormill.Protocol, or "{file}:Class" to name one; it has: {names}'
+        )
+    return found.pop()
+
+
+def execute(path: Path) -> ModuleType:
+    """Returns the module of a file, after running it."""
+    source = ast.parse(path.read_bytes(), path)
+    if folders := package_folders(path, source):
+        # The modules next to the file must not hide those of the standard library.
+        sys.path[:] = [str(folders[0].parent), *sys.path, str(path.parent)]
+        package = ".".join(folder.name for folder in folders)
+        name = _codec.home = package if path.stem == "__init__" else f"{package}.{path.stem}"
+        if any("." in folder.name for folder in folders) or folders[0].name in sys.modules:
+            raise Refusal(f"{path.name} imports from its package, but {package} cannot name one; rename the folder")
+        return importlib.import_module(name)
+    sys.path.insert(0, str(path.parent))
+    name = _codec.home = path.stem if path.stem not in sys.modules else f"_{path.stem}_protocol"
+    module = sys.modules[name] = ModuleType(name)
+    module.__file__ = str(path)
+    exec(compile(source, path, "exec", dont_inherit=True), vars(module))
+    return module
+
+
+def package_folders(path: Path, source: ast.Module) -> list[Path]:
+    """Returns the folders of a file's package, outermost first, or none if the file imports nothing from it."""
+    folders = list(takewhile(lambda folder: (folder / "__init__.py").is_file(), path.parents))
+    depth, imported = 0, set()
+    for node in ast.walk(source):
+        if isinstance(node, ast.Import):
+            imported |= {alias.name.split(".")[0] for alias in node.names}
+        elif isinstance(node, ast.ImportFrom):
+            depth = max(depth, node.level)
+            imported.add((node.module or "").split(".")[0])
+    if not depth and not (folders and folders[-1].name in imported):
+        return []
+    # A namespace package has no `__init__.py`, so only the dots of its imports tell how deep it is.
+    return list(reversed(path.parents[: max(depth, len(folders))]))
