@@ -55,16 +55,17 @@ class Node(Protocol):
     def on_start(self, cx):
         cx.persist("ping", Ping((cx.me,)))
         cx.set_timer(0.1, cx.stored("ping"))
+        cx.set_timer(1)
 
     def on_timer(self, cx, timer):
-        cx.send_all(cx.neighbors, timer)
+        cx.send_all(cx.neighbors, timer) if timer else cx.done()
 
     def on_message(self, cx, sender, message):
         assert message == messages.Ping((sender,))
-        cx.done()
 """
     write(source, "[at('0s', drop(messages(1, 2, kind = 'Ping')))]", "app/nodes/node.py")
-    assert run("e.star")["messages"]["dropped"] == 1
+    messages = run("e.star")["messages"]
+    assert (messages["delivered"], messages["dropped"]) == (5, 1)
 
 
 def test_cancelling_removes_only_the_pending_timers_with_that_value():
