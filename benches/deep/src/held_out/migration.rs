@@ -137,7 +137,9 @@ impl Protocol for Migration {
             Message::Transfer { version, shard } if version >= self.staged_version => {
                 (self.staged, self.staged_version) = (shard, version);
                 self.save(cx);
-                cx.send_to(CONTROLLER, Message::Staged { version });
+                if version >= old.version {
+                    cx.send_to(CONTROLLER, Message::Staged { version });
+                }
             }
             Message::Staged { version } if version == old.version => {
                 let Some(owner) = old.target else { return };

@@ -18,7 +18,7 @@ pub const BUGS: [(Bug, &str); 2] = [(Bug::EarlyEpoch, "early-epoch"), (Bug::Blin
 
 const TICK: Duration = Duration::from_millis(50);
 /// A peer proposes an epoch when it has heard no leader for this many ticks plus its own number.
-const SILENCE_TICKS: u32 = 3;
+const SILENCE_TICKS: u32 = 5;
 /// How long a follower takes to install a history.
 const INSTALLATION: Duration = Duration::from_millis(10);
 
@@ -144,8 +144,7 @@ impl Protocol for Zab {
             }
             (Message::NewLeader { epoch, history }, Role::Syncing) => {
                 if *cx.config == Some(Bug::EarlyEpoch) {
-                    self.current = epoch;
-                    self.save(cx);
+                    cx.save(b"state", &(self.accepted, epoch, &self.history));
                 }
                 cx.set_timer(INSTALLATION, Timer::Install { epoch, leader: from, history });
             }
@@ -203,19 +202,6 @@ impl Zab {
     }
 }
 
-/// The committed entries, and the last history of each peer, including those that are down.
-type Observed = (Vec<u32>, BTreeMap<u32, Vec<u32>>);
-
-fn durability((all, histories): &mut Observed, peer: &Peer<'_, Zab>, _: &World<'_, Zab>) -> Result<(), String> {
-    extend_committed(all, peer.seat.peerid, &peer.state.history[..peer.state.committed])?;
-    histories.entry(peer.seat.peerid).or_default().clone_from(&peer.state.history);
-    let holders = || histories.iter().filter(|(_, history)| history.starts_with(all)).map(|(peer, _)| *peer);
-    if all.is_empty() || holders().count() > peer.seat.peers as usize / 2 {
-        return Ok(());
-    }
-    Err(format!("only the peers {:?} have the committed entries {all:?}", holders().collect::<Vec<_>>()))
-}
-
 impl Launch for Zab {
     fn config(parameters: &Parameters) -> Result<Option<Bug>, ParameterError> {
         choice(parameters, "bug", &BUGS)
@@ -226,7 +212,10 @@ impl Launch for Zab {
     }
 
     fn properties() -> Vec<Property<Self>> {
-        vec![Property::incremental("durability", "a majority has all committed entries", durability)]
+        let check = |all: &mut Vec<u32>, peer: &Peer<'_, Self>, _: &World<'_, Self>| {
+            extend_committed(all, peer.seat.peerid, &peer.state.history[..peer.state.committed])
+        };
+        vec![Property::incremental("agreement", "no two different entries are committed at one index", check)]
     }
 }
 
@@ -239,15 +228,21 @@ mod tests {
     /// and its own short history then counts as the most recent.
     #[test]
     fn early_epoch() {
-        let schedule = Schedule::new(3).crash(3, 300..600).crash(1, 600..850).crash(3, 840..850).crash(2, 840..1500);
-        schedule.assert_triggers::<Zab>("early-epoch", "durability");
+        let schedule =
+            Schedule::new(3).crash(3, 400..700).crash(1, 700..1050).crash(3, 1040..1050).crash(2, 1040..1900);
+        schedule.assert_triggers::<Zab>("early-epoch", "agreement");
     }
 
-    /// While peer 3 is down, peer 2 restarts and receives a duplicate of the epoch's first history.
+    /// While peer 3 is down, peer 2 restarts and receives a duplicate of the epoch's first history. The leader then
+    /// fails.
     #[test]
     fn blind_sync() {
-        let schedule =
-            Schedule::new(3).crash(3, 300..1000).crash(2, 600..601).first("NewLeader", 2, DuplicateNext, 371);
-        schedule.assert_triggers::<Zab>("blind-sync", "durability");
+        let schedule = Schedule::new(3).crash(3, 400..750).crash(2, 700..701).crash(1, 720..1800).first(
+            "NewLeader",
+            2,
+            DuplicateNext,
+            371,
+        );
+        schedule.assert_triggers::<Zab>("blind-sync", "agreement");
     }
 }

@@ -193,19 +193,6 @@ impl Chain {
     }
 }
 
-/// Checks that every server that the master could make the head has all committed entries.
-fn durability(all: &mut Vec<u32>, peer: &Peer<'_, Chain>, world: &World<'_, Chain>) -> Result<(), String> {
-    extend_committed(all, peer.seat.peerid, &peer.state.log[..peer.state.committed])?;
-    let Some(master) = world.peer(MASTER).filter(|master| master.is_up).map(|master| master.state) else {
-        return Ok(());
-    };
-    let (server, log) = (peer.seat.peerid, &peer.state.log);
-    if master.current.chain.contains(&server) && master.joining() != Some(server) && !log.starts_with(all) {
-        return Err(format!("server {server} is in the chain with the log {log:?}, but {all:?} is committed"));
-    }
-    Ok(())
-}
-
 impl Launch for Chain {
     fn config(parameters: &Parameters) -> Result<Option<Bug>, ParameterError> {
         choice(parameters, "bug", &BUGS)
@@ -217,7 +204,10 @@ impl Launch for Chain {
     }
 
     fn properties() -> Vec<Property<Self>> {
-        vec![Property::incremental("durability", "every server in the chain has all committed entries", durability)]
+        let check = |all: &mut Vec<u32>, peer: &Peer<'_, Self>, _: &World<'_, Self>| {
+            extend_committed(all, peer.seat.peerid, &peer.state.log[..peer.state.committed])
+        };
+        vec![Property::incremental("agreement", "no two different entries are committed at one index", check)]
     }
 }
 
@@ -226,19 +216,21 @@ mod tests {
     use super::Chain;
     use crate::aimed::{DuplicateNext, Schedule};
 
-    /// Server 4 is removed and rejoins twice. A duplicate of its first snapshot arrives during the second join.
+    /// Server 4 is removed and rejoins twice. A duplicate of its first snapshot arrives during the second join. The
+    /// other servers then fail, so it becomes the head.
     #[test]
     fn stale_snapshot() {
         let schedule =
             Schedule::new(4).isolate(4, 100..450).isolate(4, 600..950).first("Snapshot", 4, DuplicateNext, 489);
-        schedule.assert_triggers::<Chain>("stale-snapshot", "durability");
+        schedule.crash(2, 1020..1900).crash(3, 1020..1900).assert_triggers::<Chain>("stale-snapshot", "agreement");
     }
 
-    /// Server 4 is removed, rejoins, and later restarts. A duplicate of its snapshot arrives just after the restart.
+    /// Server 4 is removed, rejoins, and later restarts. A duplicate of its snapshot arrives just after the restart. The
+    /// other servers then fail, so it becomes the head.
     #[test]
     fn reinstalls_snapshot() {
         let schedule =
             Schedule::new(4).isolate(4, 100..450).crash(4, 800..801).first("Snapshot", 4, DuplicateNext, 315);
-        schedule.assert_triggers::<Chain>("reinstalls-snapshot", "durability");
+        schedule.crash(2, 850..1900).crash(3, 850..1900).assert_triggers::<Chain>("reinstalls-snapshot", "agreement");
     }
 }

@@ -21,10 +21,10 @@ pub const BUGS: [(Bug, &str); 2] =
 const SERVER: u32 = 1;
 const STORAGE: u32 = 2;
 const TICK: Duration = Duration::from_millis(50);
-/// The server revokes a lease after this many ticks.
-const LEASE_TICKS: u32 = 8;
-/// A worker abandons its update after this many ticks, and lets its lease expire.
-const WORK_TICKS: u32 = 4;
+/// The server may grant the lock to another worker after this many ticks.
+const LEASE_TICKS: u32 = 12;
+/// A worker abandons its update this many ticks after it asked for the lock, and lets its lease expire.
+const WORK_TICKS: u32 = 6;
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Line {
@@ -32,11 +32,11 @@ pub struct Line {
     token: u32,
 }
 
-/// The number in each message is a fencing token.
+/// An unnamed number is a fencing token. `asked` is the worker's tick at which it asked for the lock.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Message {
-    Acquire,
-    Granted(u32),
+    Acquire { asked: u32 },
+    Granted { token: u32, asked: u32 },
     Release(u32),
     Read(u32),
     Contents(u32, Vec<Line>),
@@ -63,12 +63,11 @@ pub struct Lock {
     number: u32,
     /// The highest token that the server has issued, the storage has seen, or a worker has used. Durable.
     token: u32,
-    /// The ticks since the lock was granted.
-    age: u32,
+    ticks: u32,
+    /// The tick at which the lease began. A restart of the server renews the lease.
+    since: u32,
     /// At the server: the worker that has the lock. Durable.
     holder: Option<u32>,
-    /// At the server: the workers that wait for the lock, each at most once.
-    queue: VecDeque<u32>,
     /// The storage's durable file, or the contents that a worker is writing.
     file: Vec<Line>,
     phase: Phase,
@@ -98,17 +97,13 @@ impl Protocol for Lock {
 
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, (): ()) {
         cx.set_timer(TICK, ());
-        self.age += 1;
+        self.ticks += 1;
         if self.number == SERVER {
-            if self.holder.is_some() && self.age >= LEASE_TICKS {
-                self.grant_next(cx);
-                if *cx.config != Some(Bug::UnsavedTakeover) {
-                    self.save(cx);
-                }
-            }
-        } else if self.phase == Phase::Waiting {
-            cx.send_to(SERVER, Message::Acquire);
-        } else if self.age >= WORK_TICKS {
+            return;
+        }
+        if self.phase == Phase::Waiting {
+            cx.send_to(SERVER, Message::Acquire { asked: self.ticks });
+        } else if self.ticks >= self.since + WORK_TICKS {
             self.stop_working(cx);
         }
     }
@@ -116,16 +111,20 @@ impl Protocol for Lock {
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
         let Some(sender) = cx.peer_number(from) else { return };
         match message {
-            Message::Acquire if self.holder == Some(sender) => cx.send(from, Message::Granted(self.token)),
-            Message::Acquire if !self.queue.contains(&sender) => {
-                self.queue.push_back(sender);
-                if self.holder.is_none() {
-                    self.grant_next(cx);
-                    self.save(cx);
+            Message::Acquire { asked } => {
+                let is_takeover = self.holder.is_some() && self.ticks >= self.since + LEASE_TICKS;
+                if self.holder.is_none() || is_takeover {
+                    (self.token, self.holder, self.since) = (self.token + 1, Some(sender), self.ticks);
+                    if !is_takeover || *cx.config != Some(Bug::UnsavedTakeover) {
+                        self.save(cx);
+                    }
+                }
+                if self.holder == Some(sender) {
+                    cx.send(from, Message::Granted { token: self.token, asked });
                 }
             }
             Message::Release(token) if token == self.token && self.holder == Some(sender) => {
-                self.grant_next(cx);
+                self.holder = None;
                 self.save(cx);
             }
             Message::Read(token) if token >= self.token => {
@@ -140,8 +139,9 @@ impl Protocol for Lock {
                 self.save(cx);
                 cx.send(from, Message::Written(token));
             }
-            Message::Granted(token) if token > self.token && self.phase == Phase::Waiting => {
-                (self.token, self.age, self.phase) = (token, 0, Phase::Reading);
+            Message::Granted { asked, .. } if !(asked..asked + WORK_TICKS).contains(&self.ticks) => {}
+            Message::Granted { token, asked } if token > self.token && self.phase == Phase::Waiting => {
+                (self.token, self.since, self.phase) = (token, asked, Phase::Reading);
                 self.save(cx);
                 change_role(cx, "waiting", "holder");
                 cx.send_to(STORAGE, Message::Read(token));
@@ -162,15 +162,6 @@ impl Protocol for Lock {
 }
 
 impl Lock {
-    /// Takes the lock from its holder, and grants it to the next worker if one is waiting.
-    fn grant_next(&mut self, cx: &mut Context<'_, Self>) {
-        (self.holder, self.age) = (self.queue.pop_front(), 0);
-        if let Some(worker) = self.holder {
-            self.token += 1;
-            cx.send_to(worker, Message::Granted(self.token));
-        }
-    }
-
     fn stop_working(&mut self, cx: &mut Context<'_, Self>) {
         self.phase = Phase::Waiting;
         change_role(cx, "holder", "waiting");
@@ -207,7 +198,7 @@ mod tests {
     /// write arrives first.
     #[test]
     fn volatile_read_fence() {
-        let schedule = Schedule::new(4).pause(3, 80..472).crash(2, 476..477);
+        let schedule = Schedule::new(4).pause(3, 80..685).crash(2, 689..690);
         schedule.assert_triggers::<Lock>("volatile-read-fence", "no_lost_update");
     }
 
@@ -215,7 +206,7 @@ mod tests {
     /// worker 5, whose line worker 4 then overwrites.
     #[test]
     fn unsaved_takeover() {
-        let schedule = Schedule::new(5).crash(3, 60..1100).pause(4, 480..950).crash(1, 500..501);
+        let schedule = Schedule::new(5).crash(3, 60..1600).pause(4, 690..1370).crash(1, 700..701);
         schedule.assert_triggers::<Lock>("unsaved-takeover", "no_lost_update");
     }
 }

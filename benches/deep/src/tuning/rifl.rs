@@ -43,7 +43,6 @@ impl Wire for Message {
 /// A client's lease, with the completion record of its last request.
 #[derive(Clone, Default, Serialize, Deserialize)]
 struct Lease {
-    nonce: u64,
     sequence: u32,
     value: Option<u64>,
     /// The ticks since the last renewal. A restart of the server renews all leases.
@@ -116,7 +115,7 @@ impl Protocol for Rifl {
             cx.send_to(SERVER, Message::Renew { client });
             self.send_request(cx);
         } else {
-            cx.send_to(SERVER, Message::Register { nonce: self.nonce });
+            self.register(cx);
         }
     }
 
@@ -124,13 +123,10 @@ impl Protocol for Rifl {
         let server = &mut self.server;
         match message {
             Message::Register { nonce } => {
-                let known = server.leases.iter().find(|(_, lease)| lease.nonce == nonce).map(|(client, _)| *client);
-                if known.is_none() {
-                    server.last_client += 1;
-                    server.leases.insert(server.last_client, Lease { nonce, ..Lease::default() });
-                    cx.save(b"server", server);
-                }
-                cx.send(from, Message::Registered { nonce, client: known.unwrap_or(server.last_client) });
+                server.last_client += 1;
+                server.leases.insert(server.last_client, Lease::default());
+                cx.save(b"server", server);
+                cx.send(from, Message::Registered { nonce, client: server.last_client });
             }
             Message::Renew { client } => match server.leases.get_mut(&client) {
                 Some(lease) => lease.age = 0,
