@@ -20,7 +20,7 @@ const TICK: Duration = Duration::from_millis(50);
 /// A peer proposes an epoch when it has heard no leader for this many ticks plus its own number.
 const SILENCE_TICKS: u32 = 5;
 /// How long a follower takes to install a history.
-const INSTALLATION: Duration = Duration::from_millis(10);
+const INSTALLATION: Duration = Duration::from_millis(3);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Message {
@@ -229,7 +229,7 @@ mod tests {
     #[test]
     fn early_epoch() {
         let schedule =
-            Schedule::new(3).crash(3, 400..700).crash(1, 700..1050).crash(3, 1040..1050).crash(2, 1040..1900);
+            Schedule::new(3).crash(3, 400..700).crash(1, 700..1050).crash(3, 1037..1050).crash(2, 1040..1900);
         schedule.assert_triggers::<Zab>("early-epoch", "agreement");
     }
 

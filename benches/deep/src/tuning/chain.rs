@@ -119,11 +119,10 @@ impl Protocol for Chain {
             Message::Fetch { epoch } if epoch == current => {
                 cx.send(from, Message::Snapshot { epoch, log: self.log.clone() });
             }
-            Message::Snapshot { epoch, log } if is_joining => {
-                if epoch == current || *cx.config == Some(Bug::StaleSnapshot) {
-                    (self.log, self.installed, self.committed) = (log, current, 0);
-                    self.save(cx);
-                }
+            Message::Snapshot { epoch, .. } if epoch != current && *cx.config != Some(Bug::StaleSnapshot) => {}
+            Message::Snapshot { log, .. } if is_joining => {
+                (self.log, self.installed, self.committed) = (log, current, 0);
+                self.save(cx);
             }
             Message::Update { epoch, start, entries } if epoch == current && !is_joining && start <= self.log.len() => {
                 self.log.extend(entries.iter().skip(self.log.len() - start));

@@ -145,12 +145,11 @@ impl Protocol for Rifl {
                 }
                 None => cx.send(from, Message::Expired { client }),
             },
-            Message::Registered { nonce, client } if self.client.is_none() => {
-                if nonce == self.nonce || *cx.config == Some(Bug::IgnoresNonce) {
-                    (self.client, self.sequence) = (Some(client), 1);
-                    change_role(cx, "registering", "registered");
-                    self.send_request(cx);
-                }
+            Message::Registered { nonce, .. } if nonce != self.nonce && *cx.config != Some(Bug::IgnoresNonce) => {}
+            Message::Registered { client, .. } if self.client.is_none() => {
+                (self.client, self.sequence) = (Some(client), 1);
+                change_role(cx, "registering", "registered");
+                self.send_request(cx);
             }
             Message::Reply { client, sequence, value } if self.client == Some(client) && sequence == self.sequence => {
                 let Some(call) = self.calls.pop_front() else { return };
