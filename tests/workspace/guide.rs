@@ -28,6 +28,18 @@ fn guide_index_lists_every_page() {
     }
 }
 
+/// The page's code needs raft-rs, which only that benchmark compiles, so it is quoted instead of run as a doctest.
+#[test]
+fn wrapping_guide_quotes_the_wrapper_of_raft() {
+    let words = |code: &str| code.split_whitespace().collect::<Vec<_>>().join(" ");
+    let (page, wrapper) = (text(Path::new("docs/wrapping.md")), text(Path::new("benches/real-bugs/src/raft.rs")));
+    let excerpts: Vec<&str> = page.split("```rs\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
+    assert!(!excerpts.is_empty());
+    for excerpt in excerpts {
+        assert!(words(&wrapper).contains(&words(excerpt)), "the wrapper no longer contains:\n{excerpt}");
+    }
+}
+
 /// The attributes of each fenced block that rustdoc treats as Rust, which includes a block without a language.
 fn rust_blocks(markdown: &str) -> Vec<&str> {
     let opening = markdown.lines().filter_map(|line| line.trim().strip_prefix("```")).step_by(2);

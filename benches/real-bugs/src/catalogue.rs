@@ -1,0 +1,110 @@
+//! The known bugs, each with the version and the configuration in which it is searched for. `docs/real-bugs.md`
+//! describes them under the same numbers.
+
+use rumormill_core::plan::{Nemesis, Plan};
+use rumormill_core::{Duration, Launch, Parameters, Value};
+use rumormill_sim::search::Subject;
+use rumormill_sim::{Settings, Simulate};
+
+use crate::raft::Raft;
+use crate::replica::{self, nemesis};
+use crate::versions::{foca_0_11, foca_0_12, noraft_0_4, noraft_0_5, omnipaxos_0_2_3, omnipaxos_0_2_4};
+
+pub struct Bug {
+    pub number: u32,
+    pub effect: &'static str,
+    /// A failure counts as this bug if its description contains one of these texts. They do not affect the search.
+    pub symptoms: &'static [&'static str],
+    pub settings: fn(u64) -> Settings,
+    pub buggy: Version,
+    pub fixed: Option<Version>,
+}
+
+/// The name of a library's version with its configuration, and a function that creates its wrapper.
+pub type Version = (&'static str, fn() -> Subject);
+
+fn subject<P: Simulate>() -> Subject {
+    Subject::new(P::properties())
+}
+
+fn with_snapshots<P: Simulate + Clone>() -> Subject {
+    subject::<P>().with_snapshots::<P>()
+}
+
+fn usual(seed: u64) -> Settings {
+    replica::settings(seed, nemesis())
+}
+
+pub const BUGS: [Bug; 7] = [
+    Bug {
+        number: 1,
+        effect: "decided entries are lost",
+        symptoms: &["replicas_agree", "linearizable"],
+        settings: usual,
+        buggy: ("omnipaxos 0.2.4, snapshots", subject::<omnipaxos_0_2_4::omnipaxos::Omnipaxos<true>>),
+        fixed: None,
+    },
+    Bug {
+        number: 2,
+        effect: "the decided index falls",
+        symptoms: &["decided_index_falls"],
+        settings: usual,
+        buggy: ("omnipaxos 0.2.3", subject::<omnipaxos_0_2_3::omnipaxos::Omnipaxos<false>>),
+        fixed: Some(("omnipaxos 0.2.4", subject::<omnipaxos_0_2_4::omnipaxos::Omnipaxos<false>>)),
+    },
+    Bug {
+        number: 3,
+        effect: "a leader lacks a committed entry",
+        symptoms: &["leader_completeness", "replicas_agree", "linearizable"],
+        settings: usual,
+        buggy: ("noraft 0.4.0", with_snapshots::<noraft_0_4::noraft::Noraft>),
+        fixed: Some(("noraft 0.5.0", with_snapshots::<noraft_0_5::noraft::Noraft>)),
+    },
+    Bug {
+        number: 4,
+        effect: "a read is stale",
+        symptoms: &["linearizable"],
+        settings: usual,
+        buggy: ("raft 0.7.0", subject::<Raft>),
+        fixed: None,
+    },
+    Bug {
+        number: 5,
+        effect: "a removed leader panics",
+        symptoms: &["raft.rs:943"],
+        settings: |seed| {
+            replica::settings(
+                seed,
+                Nemesis { requests: vec!["add {peer}".into(), "remove {peer}".into()], ..nemesis() },
+            )
+        },
+        // The clients also call peers that were removed, so `recovers` does not apply.
+        buggy: ("raft 0.7.0, membership changes", || {
+            Subject::new(Raft::properties().into_iter().filter(|property| property.name != "recovers").collect())
+        }),
+        fixed: None,
+    },
+    Bug {
+        number: 6,
+        effect: "a panic in the first election",
+        symptoms: &["raft.rs:640"],
+        settings: |seed| {
+            let flags = ["pre_vote", "priorities"].map(|name| (name.into(), Value::Flag(true)));
+            Settings { parameters: Parameters(flags.into()), ..usual(seed) }
+        },
+        buggy: ("raft 0.7.0, pre-vote and priorities", subject::<Raft>),
+        fixed: None,
+    },
+    Bug {
+        number: 7,
+        effect: "an endless exchange of messages",
+        symptoms: &["message_flood"],
+        // Foca needs seconds to declare a member down, so its faults last longer.
+        settings: |seed| {
+            let plan = Plan::default().with_nemesis(Nemesis::new(Duration::from_secs(30)));
+            Settings { plan, time_limit: Duration::from_secs(120), ..Settings::new(seed, 3) }
+        },
+        buggy: ("foca 0.11.0", subject::<foca_0_11::foca::Member>),
+        fixed: Some(("foca 0.12.0", subject::<foca_0_12::foca::Member>)),
+    },
+];
