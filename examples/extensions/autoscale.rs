@@ -14,8 +14,8 @@ const PHASES: [u64; 4] = [40, 160, 100, 30];
 const PHASE_TICKS: u64 = 28;
 /// The requests per tick that a virtual node can serve.
 const CAPACITY: u64 = 25;
-/// A node is added when utilization exceeds `HIGH` percent, and removed if utilization would stay below `LOW` percent
-/// without it. The gap provides hysteresis.
+/// A virtual node is added when utilization exceeds `HIGH` percent, and removed if utilization would stay below `LOW`
+/// percent without it. The gap provides hysteresis.
 const HIGH: u64 = 80;
 const LOW: u64 = 60;
 
@@ -109,7 +109,7 @@ pub struct Autoscale {
     // Controller state.
     tick: u64,
     changes: Vec<Change>,
-    /// The number of keys moved by each worker that has completed the current epoch.
+    /// For each worker that has completed the current resize, the number of keys that it moved.
     reports: BTreeMap<PeerId, u64>,
     // Worker state.
     keys: BTreeSet<u32>,

@@ -57,7 +57,7 @@ pub struct Sample {
     round_trip: i64,
     /// The oscillator's reading when the measurement began.
     taken: i64,
-    /// How far the agreed time is ahead of peer 1's oscillator; nonzero only for Berkeley.
+    /// The offset of the synchronized time from peer 1's oscillator. Nonzero only in the Berkeley algorithm.
     reference: i64,
 }
 
@@ -112,7 +112,7 @@ pub struct ClockSync {
     /// The Berkeley master's samples for this round, each from the polled peer's point of view.
     round: BTreeMap<PeerId, Sample>,
     hlc: Hlc,
-    /// The physical clock at the last event. `causes` holds the HLC timestamps of that event's causal predecessors.
+    /// The physical clock reading at the last event. `causes` holds the HLC timestamps of its causal predecessors.
     physical: i64,
     causes: [Hlc; 2],
 }
@@ -206,7 +206,7 @@ impl ClockSync {
         }
     }
 
-    /// Returns the clock's error against the agreed time, and the error bound; `None` until it is synchronized.
+    /// Returns the clock's error relative to the reference time, and the error bound; `None` until it is synchronized.
     fn error(&self, config: &Config, now: Instant) -> Option<(i64, i64)> {
         let best = self.best?;
         Some(((self.clock() - micros(now) - best.reference).abs(), best.bound(config, self.oscillator)))

@@ -62,7 +62,7 @@ impl HyParView {
         }
     }
 
-    /// Records a heartbeat. One from a non-neighbor means that the link is half-open, so the sender is disconnected.
+    /// Records a heartbeat. If the sender is not a neighbor, the link is half-open, so it is sent a `Disconnect`.
     pub fn heard(&mut self, from: u32) {
         match self.active.get_mut(&from) {
             Some(silent_ticks) => *silent_ticks = 0,

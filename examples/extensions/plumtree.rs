@@ -33,9 +33,9 @@ pub struct Config {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Message {
-    /// A broadcast, and the sender's depth in the tree.
+    /// A broadcast's sequence number, and the sender's depth in the tree.
     Payload(u32, u32),
-    /// The sender has all broadcasts below this number. Also sent as the heartbeat, which repairs lost announcements.
+    /// Announces all broadcasts below this sequence number. Doubles as the heartbeat, replacing lost announcements.
     Ihave(u32),
     Graft(u32),
     Prune,
@@ -56,7 +56,7 @@ pub struct Plumtree {
     /// Maps each neighbor to `true` for an eager link or `false` for a lazy link.
     links: BTreeMap<u32, bool>,
     delivered: BTreeSet<u32>,
-    /// The number of the first broadcast not yet received. `announced` holds the same number for each neighbor.
+    /// The sequence number of the first broadcast not yet received. `announced` tracks this for each neighbor.
     next: u32,
     announced: BTreeMap<u32, u32>,
     ticks: u32,
@@ -185,7 +185,7 @@ impl Plumtree {
         self.links.iter().filter(move |(_, link)| **link == is_eager).map(|(peer, _)| *peer)
     }
 
-    /// Positions this peer in the lab's drawing of the tree, with the root at the top.
+    /// Positions this peer in the web UI's tree layout, which has the root at the top.
     fn place(&self, cx: &mut Context<'_, Self>) {
         let x = if self.me == 1 { 0.5 } else { f64::from(self.me - 2) / f64::from(cx.config.peers) };
         cx.place(x, (f64::from(self.depth) / 6.0).min(1.0));

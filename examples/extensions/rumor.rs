@@ -16,11 +16,11 @@ pub enum Strategy {
     Flood,
     Push,
     Pull,
-    /// Push until k consecutive recipients already had the update.
+    /// Push the update until k consecutive recipients report that they already had it.
     PushCounter,
     /// Push without feedback, and stop with probability 1/k after each contact.
     BlindCoin,
-    /// Answer pulls until no recipient has needed the update for k consecutive cycles.
+    /// Respond to pull requests until no requester has needed the update for k consecutive cycles.
     PullCounter,
 }
 
@@ -112,7 +112,7 @@ impl Protocol for Rumor {
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
-        // Answer from the state at the start of the cycle, ignoring an update that arrived during it.
+        // Reply based on the state at the start of the cycle, ignoring an update that arrived since.
         let knew = self.informed_in.is_some_and(|informed_in| informed_in < cycle(cx.now));
         match message {
             Message::Update => {

@@ -84,7 +84,7 @@ impl Graph {
         Some(y * side + x).filter(|other| x < side && *other < self.nodes())
     }
 
-    /// Returns the cumulative weights of long-link distances 1, 2, ... Distance d has 4d points on an unbounded grid.
+    /// Returns the cumulative sampling weights of long-link distances 1, 2, ..., given 4d grid points at distance d.
     fn cumulative_weights(&self, exponent: u64) -> Vec<f64> {
         let weights = (1..2 * self.side()).map(f64::from).map(|d| (0..exponent).fold(4.0 * d, |weight, _| weight / d));
         let add = |sum: &mut f64, weight| {
@@ -157,7 +157,7 @@ impl Wire for Message {
 #[derive(Clone, Serialize)]
 pub struct SmallWorld {
     node: u32,
-    /// The outstanding routes that this peer originated, with their ages in ticks.
+    /// The outstanding routing requests that this peer originated, with their ages in ticks.
     pending: BTreeMap<usize, (Route, u32)>,
     /// The hop count of each finished route, or `None` if it reached a dead end.
     results: Vec<Option<u32>>,

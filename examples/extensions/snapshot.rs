@@ -34,7 +34,7 @@ pub enum Message {
         id: Id,
         complete: Id,
     },
-    /// Tells peer 1 that the sender's local snapshot is durable, and how much money it holds.
+    /// Tells peer 1 that the sender's local snapshot is durable, and how much money that snapshot contains.
     Recorded {
         id: Id,
         money: u64,
@@ -91,7 +91,7 @@ pub struct Snapshot {
     ticks: u64,
     disk: Disk,
     state: Volatile,
-    /// At peer 1: the money in the last complete snapshot.
+    /// At peer 1: the total amount of money in the last complete snapshot.
     total: Option<u64>,
 }
 
@@ -174,7 +174,7 @@ impl Snapshot {
         }
     }
 
-    /// Records the balance, and sends a marker on every channel before anything else.
+    /// Records the local balance, and sends a marker on every outgoing channel before any other message.
     fn record(&mut self, cx: &mut Context<'_, Self>, id: Id) {
         let part = Part { balance: self.state.balance.unwrap_or(0), in_flight: Vec::new() };
         self.state.recording = Some((id, part, cx.neighbors.iter().copied().collect()));

@@ -11,7 +11,7 @@ use rumormill::prelude::*;
 
 const TICK: Duration = Duration::from_millis(100);
 const FANOUT: usize = 3;
-/// Timeouts in ticks: for declaring a peer failed without a new heartbeat, and for expiring a beacon.
+/// Timeouts in ticks: how long without a heartbeat until a peer is declared failed, and until a beacon expires.
 const FAILURE_TICKS: u64 = 10;
 const BEACON_TICKS: u64 = 4;
 
@@ -88,11 +88,11 @@ pub struct Topology {
     seat: Seat,
     tick: u64,
     own: Row,
-    /// Each peer's latest membership record and the tick at which it arrived. `beacons` does the same for routes.
+    /// Each peer's latest membership record, with its arrival tick. Likewise, `beacons` holds the latest routes.
     rows: BTreeMap<u32, (Row, u64)>,
     beacons: BTreeMap<u32, (Route, u64)>,
     shape: (u64, Shape),
-    /// The live peers in order, each with its parent.
+    /// The live peers in ascending order, each with its parent in the spanning tree.
     live: Vec<(u32, Option<u32>)>,
     links: Vec<u32>,
     route: Route,

@@ -13,7 +13,7 @@ const RETRANSMIT_EVERY: Duration = Duration::from_millis(150);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Algorithm {
-    /// The priority is the sender's logical time. It is stable once every peer has sent an equal or later timestamp.
+    /// The priority is the sender's logical time. An operation is stable once all peers have sent that time or later.
     Lamport,
     /// Peer 1 numbers the operations.
     Sequencer,

@@ -236,7 +236,7 @@ fn account<'a>(peer: &Peer<'a, Transactions>) -> Option<&'a Account> {
     if let Transactions::Account(account) = peer.state { Some(account) } else { None }
 }
 
-/// Checks the total balance. Holds vacuously while an account is locked, or is down and may lose state.
+/// Checks that the balances add up to the initial total. Skipped while any account is locked or down.
 fn money_is_conserved(world: &World<'_, Transactions>) -> Result<(), String> {
     let settled = |peer| account(&peer).filter(|account| peer.is_up && account.prepared.is_none()).map(|it| it.balance);
     let expected = BALANCE * i64::from(world.count() - 1);

@@ -18,11 +18,11 @@ pub enum Bug {
     NoTieBreaker,
     /// A replica acknowledges a version before it is durable.
     AcknowledgesEarly,
-    /// Replies are counted instead of replicas, so a duplicate completes a quorum.
+    /// The coordinator counts replies instead of distinct replicas, so a duplicated reply can complete a quorum.
     CountsDuplicates,
 }
 
-/// The bugs and their names.
+/// Each bug with its name in the `bug` parameter.
 pub const BUGS: [(Bug, &str); 4] = [
     (Bug::NoWriteBack, "no-write-back"),
     (Bug::NoTieBreaker, "no-tie-breaker"),
@@ -34,16 +34,16 @@ pub const BUGS: [(Bug, &str); 4] = [
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct Versioned((u64, u64), Option<u64>);
 
-/// Each message begins with the id of its operation.
+/// The protocol's messages. The first field of each is the operation ID.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Message {
     /// Asks for a replica's version.
     Query(u64),
-    /// Answers a query.
+    /// The reply to `Query`.
     Found(u64, Versioned),
     /// Asks a replica to keep a version, unless it has a newer one.
     Store(u64, Versioned),
-    /// Acknowledges a store.
+    /// The reply to `Store`.
     Stored(u64),
 }
 

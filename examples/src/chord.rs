@@ -19,7 +19,7 @@ pub enum Bug {
     KeepsDeadPredecessor,
 }
 
-/// The bugs and their names.
+/// Each bug with its name in the `bug` parameter.
 pub const BUGS: [(Bug, &str); 3] = [
     (Bug::JoinsWithOneSuccessor, "joins-with-one-successor"),
     (Bug::AdoptsUnasked, "adopts-unasked"),
@@ -29,7 +29,7 @@ pub const BUGS: [(Bug, &str); 3] = [
 /// The length of a successor list.
 const SUCCESSORS: usize = 2;
 
-/// The time between rounds. It is longer than any round trip, so a node that has not answered by then has failed.
+/// The stabilization interval. It exceeds any round trip, so a node that has not replied within it has failed.
 const ROUND: Duration = Duration::from_millis(150);
 
 /// Ring maintenance messages, which identify nodes by number.
@@ -60,7 +60,7 @@ pub struct Chord {
     is_member: bool,
     predecessor: Option<u32>,
     successors: Vec<u32>,
-    /// The nodes that were asked in this round and have not answered.
+    /// The nodes that were queried in this stabilization round and have not replied.
     silent: Vec<u32>,
 }
 

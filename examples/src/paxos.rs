@@ -22,7 +22,7 @@ pub enum Bug {
     ReusesBallots,
 }
 
-/// The bugs and their names.
+/// Each bug with its name in the `bug` parameter.
 pub const BUGS: [(Bug, &str); 5] = [
     (Bug::AdoptsLastValue, "adopts-last-value"),
     (Bug::ForgetsPromises, "forgets-promises"),
@@ -153,7 +153,7 @@ impl Paxos {
     }
 }
 
-/// Checks that every decision equals `first`, the run's first decision, which is kept even if its peer crashes.
+/// Checks that every decision equals `first`, the run's first decision, even if the peer that made it has crashed.
 fn agreement(first: &mut Option<u32>, peer: &Peer<'_, Paxos>, _: &World<'_, Paxos>) -> Result<(), String> {
     let Some(value) = peer.state.decided else { return Ok(()) };
     let first = *first.get_or_insert(value);

@@ -16,7 +16,7 @@ pub enum Bug {
     AbortsOnTimeout,
 }
 
-/// The bugs and their names.
+/// Each bug with its name in the `bug` parameter.
 pub const BUGS: [(Bug, &str); 3] = [
     (Bug::CommitsBeforeLogging, "commits-before-logging"),
     (Bug::ForgetsVote, "forgets-vote"),
@@ -25,10 +25,10 @@ pub const BUGS: [(Bug, &str); 3] = [
 
 const TIMEOUT: Duration = Duration::from_millis(300);
 
-/// A peer's progress, which is also its log record.
+/// A peer's phase in the commit protocol, which also serves as its log record.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Phase {
-    /// The disk is empty.
+    /// The peer has no log record of the transaction.
     #[default]
     New,
     /// The participant has executed the transaction but not prepared it, so a crash discards the work.

@@ -63,7 +63,7 @@ fn encoded(message: &Message) -> Vec<u8> {
     bytes
 }
 
-/// Returns records of every kind, and the master member that created them.
+/// Returns encoded records of every kind, and the community's master member, which created them.
 fn history() -> (Vec<Vec<u8>>, Peer) {
     let (mut master, mut records) = (member(1), Vec::new());
     master.activate(|peer, cx| {

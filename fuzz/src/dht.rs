@@ -27,7 +27,7 @@ pub fn dht(bytes: &[u8]) {
                 let effects = node.message(PeerId(from), message.clone());
                 fire_timers(node, effects);
             }
-            // The node must be able to boot from what it wrote.
+            // Check that the node can restart from the disk contents that it wrote.
             boot(node);
         }
     }
@@ -50,7 +50,7 @@ pub fn samples() -> Vec<Vec<u8>> {
     let Some((nodes, mut samples)) = populated_ring() else { return Vec::new() };
     samples.sort();
     samples.dedup();
-    // Similar messages sort together, so about 60 evenly spaced ones cover every kind.
+    // Sorting groups similar messages, so about 60 evenly spaced samples cover every message kind.
     let step = samples.len().div_ceil(60).max(1);
     let mut samples: Vec<Vec<u8>> = samples.into_iter().rev().step_by(step).collect();
     for node in nodes {

@@ -13,7 +13,7 @@ use rumormill_store_protocol::{
 type Front = TestPeer<Store<KeyValue>>;
 type Effects = Vec<EffectOf<Store<KeyValue>>>;
 
-/// The key prefixes of a generated disk's entries.
+/// The key prefixes for the entries of a fuzzer-generated disk.
 const PREFIXES: [&[u8]; 2] = [b"journal/", b"client/"];
 
 /// Uses the input as a token, a textual request, a message, and the disk contents of a front end at boot.

@@ -1,4 +1,4 @@
-//! Seeded byte mutations, for fuzzing without a nightly compiler.
+//! Deterministic random byte mutations, for fuzzing without a nightly compiler.
 
 use rumormill_core::Rng;
 

@@ -7,7 +7,8 @@ use rumormill_store_protocol::{Application, CallId, Changed, Exercise, HlcTimest
 /// A dedicated session for generated updates, so that their timestamps cannot collide with restored updates.
 const SESSION: SessionId = SessionId(0x70_6172_7473 << 80);
 
-/// Restores a state from alternating part keys and values, each with a one-byte length prefix. Keys may repeat.
+/// Restores a store state from length-prefixed input fields, read as alternating part keys and values. Each length is
+/// one byte, and keys may repeat.
 ///
 /// # Panics
 /// When the state does not round-trip through its parts, or querying or compacting it panics.

@@ -27,7 +27,7 @@ pub fn raft(bytes: &[u8]) {
         }
         member.timer(Timer::Raft(raft::Timer::Patience));
         member.timer(Timer::Raft(raft::Timer::Beat(1)));
-        // The member must be able to boot from what it wrote.
+        // Check that the member can restart from the disk contents that it wrote.
         let seat = Seat { peerid: member.me.0 as u32, peers: PEERS };
         member.state = ReplicatedLog::peer(&member.config, seat);
         member.start();
@@ -56,12 +56,12 @@ pub fn samples() -> Vec<Vec<u8>> {
     }
     samples.sort();
     samples.dedup();
-    // Similar messages sort together, so about 60 evenly spaced ones cover every kind.
+    // Sorting groups similar messages, so about 60 evenly spaced samples cover every message kind.
     let step = samples.len().div_ceil(60).max(1);
     samples.into_iter().rev().step_by(step).collect()
 }
 
-/// The members, and the encoded messages that they exchanged.
+/// The members of a Raft group, and the encoded messages that they exchanged.
 type Group = (Vec<TestPeer<ReplicatedLog>>, Vec<Vec<u8>>);
 
 /// Bootstraps three members with peer 1 as the leader, and writes and compacts some entries.

@@ -12,7 +12,7 @@ use rumormill_store_protocol::{
 type Replica = TestPeer<Store<KeyValue>>;
 type Effects = Vec<EffectOf<Store<KeyValue>>>;
 
-/// The key prefixes of a generated disk's entries. The empty one covers all other keys.
+/// The key prefixes for the entries of a fuzzer-generated disk. The empty prefix allows arbitrary keys.
 const PREFIXES: [&[u8]; 6] = [b"meta", b"life", b"floor", b"log/", b"state/", b""];
 
 const MAX_SAMPLES: usize = 80;
@@ -38,7 +38,7 @@ pub fn replica(bytes: &[u8]) {
             drive(&mut replica, Vec::new());
             let effects = replica.message(PeerId(2), message.clone());
             drive(&mut replica, effects);
-            // A replica that has lost its disk accepts snapshots.
+            // Also deliver the message to a replica with an empty disk, because such a replica accepts snapshots.
             let mut lost = booted_at(1, ack, Instant::from_nanos(2));
             lost.message(PeerId(2), message.clone());
         }
@@ -96,7 +96,7 @@ pub fn samples() -> Vec<Vec<u8>> {
     }
     samples.sort();
     samples.dedup();
-    // Similar messages sort together, so evenly spaced ones cover every kind.
+    // Sorting groups similar messages, so evenly spaced samples cover every message kind.
     let step = samples.len().div_ceil(MAX_SAMPLES).max(1);
     samples.into_iter().rev().step_by(step).collect()
 }

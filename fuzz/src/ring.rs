@@ -6,7 +6,7 @@ use rumormill_dht_protocol::ring::{Id, Message, Request, Ring, Timer};
 
 type Node = TestPeer<Ring>;
 
-/// The number of peers. The last one joins later.
+/// The number of peers. All but the last form the initial ring, which the last one then joins.
 const PEERS: u32 = 6;
 
 /// Delivers the input as a message to nodes with requests in flight.
@@ -57,7 +57,7 @@ pub fn samples() -> Vec<Vec<u8>> {
     }
     samples.sort();
     samples.dedup();
-    // Similar messages sort together, so about 60 evenly spaced ones cover every kind.
+    // Sorting groups similar messages, so about 60 evenly spaced samples cover every message kind.
     let step = samples.len().div_ceil(60).max(1);
     samples.into_iter().step_by(step).collect()
 }

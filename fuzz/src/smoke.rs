@@ -9,7 +9,7 @@ use rumormill_core::Rng;
 use crate::Target;
 use crate::mutate::mutate;
 
-/// The number of inputs run, or the input on which the target panicked.
+/// The result of a smoke run: the number of inputs executed, or the input on which the target panicked.
 pub type Smoke = Result<u64, Vec<u8>>;
 
 /// Reads a target's checked-in corpus.

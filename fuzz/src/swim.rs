@@ -68,7 +68,7 @@ pub fn samples() -> Vec<Vec<u8>> {
     }
     samples.sort();
     samples.dedup();
-    // Similar messages sort together, so about 60 evenly spaced ones cover every kind.
+    // Sorting groups similar messages, so about 60 evenly spaced samples cover every message kind.
     let step = samples.len().div_ceil(60).max(1);
     samples.into_iter().rev().step_by(step).collect()
 }

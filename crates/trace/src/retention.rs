@@ -12,13 +12,13 @@ use rumormill_core::trace::{Event, Kind};
 use crate::batch::Batch;
 use crate::segment::{Projection, SegmentReader, file_name, write_segment};
 
-/// Each eviction frees `1 / PARTS` of the size limit. Evictions should be rare because they restart live readers.
+/// Each eviction frees `1 / PARTS` of the size limit. Evictions should be rare: live readers must then start over.
 const PARTS: u64 = 8;
 
 /// Maximum number of active states retained for one peer.
 const STATES_MAX: usize = 100;
 
-/// The name of the note that holds a peer's label.
+/// The name of the note event that sets a peer's label.
 const LABEL: &str = "label";
 
 /// The segments of a recording with a size limit.
@@ -73,7 +73,7 @@ impl Retention {
     }
 }
 
-/// The state carried forward from dropped events.
+/// The peer state that is carried forward from evicted events.
 #[derive(Default)]
 struct RetainedState(BTreeMap<PeerId, Peer>);
 
@@ -83,7 +83,7 @@ struct Peer {
     /// The peer's stop or crash event, unless it has restarted since.
     ended: Option<Event>,
     label: Option<Event>,
-    /// The entry event of each active state.
+    /// For each active statechart state, the event that entered it.
     states: Vec<Event>,
 }
 

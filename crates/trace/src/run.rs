@@ -113,7 +113,7 @@ impl Run {
         }
     }
 
-    /// Opens a run by its name in the folder `runs`. No name can reach outside that folder.
+    /// Opens a run by its name in the folder `runs`. Names that would escape that folder are rejected.
     ///
     /// # Errors
     /// As for [`Run::open`].

@@ -93,7 +93,7 @@ pub struct RunFile {
     pub checks: Vec<String>,
     /// The first violation of each violated property.
     pub violations: Vec<Violation>,
-    /// Number of faults in the plan that were injected manually during the run.
+    /// Number of faults in the plan that a user injected interactively during the run.
     pub by_hand: u32,
     /// The statecharts that external peers published. Those of built-in protocols are not included.
     pub charts: Vec<Chart>,
@@ -317,7 +317,7 @@ impl Machine {
     }
 }
 
-/// The message counts of all peers.
+/// Message counts, summed over all peers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Messages {
@@ -336,7 +336,7 @@ pub struct Messages {
 pub struct Target {
     /// Number of peers that met the target.
     pub met: u64,
-    /// Number of peers that have the target.
+    /// Number of peers that reported a goal for this target.
     pub peers: u64,
 }
 

@@ -206,7 +206,7 @@ impl Column<Texts> {
         Ok(self.advance()?.map_or(&[], |position| self.values.bytes(position)))
     }
 
-    /// Maps the next row's text to an integer with `code_of`. Dictionary entries are cached until `epoch` changes.
+    /// Maps the next row's text to an integer with `code_of`, caching results for dictionary entries per `epoch`.
     pub(super) fn code(
         &mut self,
         epoch: u64,

@@ -16,7 +16,7 @@ use parquet::schema::types::ColumnDescPtr;
 /// Number of rows in a page, small enough that reading a single event is fast.
 const PAGE_ROWS: usize = 20_000;
 
-/// Maximum size of a dictionary. Beyond it, the column is left to Parquet's writer, which falls back to plain values.
+/// Maximum dictionary size. A column that exceeds it is written by the Parquet library, which uses plain encoding.
 const BYTES_MAX: usize = 1 << 20;
 
 /// Distinct values in Parquet's plain encoding.
@@ -33,7 +33,7 @@ impl Dictionary {
         self.add(text.as_bytes())
     }
 
-    /// Like `add_text`, for a value of fixed length.
+    /// Adds a fixed-length value and returns its index, or `None` if the dictionary is full.
     pub(super) fn add(&mut self, bytes: &[u8]) -> Option<u16> {
         self.plain.extend(bytes);
         self.len = self.len.checked_add(1).filter(|_| self.plain.len() <= BYTES_MAX)?;

@@ -136,7 +136,7 @@ fn number(column: &mut Option<Column<Numbers>>) -> Result<Option<u64>, String> {
     column.as_mut().map_or(Ok(None), Column::number)
 }
 
-/// Interns the next row's name in the batch, and returns its number.
+/// Interns the next row's event name in the batch's name table, and returns its index there.
 fn name(column: &mut Option<Column<Texts>>, batch: &mut Batch) -> Result<u32, String> {
     let Some(column) = column else { return Ok(Names::NONE) };
     let epoch = batch.names.epoch();

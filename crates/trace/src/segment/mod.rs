@@ -42,7 +42,7 @@ struct Column {
 
 #[derive(Clone, Copy, PartialEq)]
 enum Shape {
-    /// An unsigned 64-bit id, whose high bits hold the peer.
+    /// An unsigned 64-bit event ID, whose high bits hold the peer number.
     Id,
     /// A signed 64-bit integer, so that differences in a query can be negative.
     Number,
@@ -96,7 +96,7 @@ impl Projection {
     /// The `CAUSES` columns, plus the community, the event kind and the name.
     pub(crate) const STATES: Self = Self(Self::CAUSES.0 | 1 << 3 | 1 << 4 | 1 << 7);
 
-    /// Whether the set includes the column at this index in [`COLUMNS`].
+    /// Whether the projection includes the column at this index in [`COLUMNS`].
     const fn has(self, index: usize) -> bool {
         self.0 >> index & 1 == 1
     }

@@ -63,7 +63,7 @@ impl SegmentInfo {
 
     fn of<R: ChunkReader + 'static>(footer: &Footer<R>) -> Self {
         let groups = footer.file.metadata().row_groups();
-        // Without statistics, a row group may span any time.
+        // A row group without statistics is assumed to cover all timestamps.
         let span = groups.iter().map(|group| match group.column(footer.column_indices.all[1]).statistics() {
             Some(Statistics::Int64(times)) => (
                 times.min_opt().map_or(0, |&time| time.max(0) as u64),

@@ -24,7 +24,7 @@ const STEP: usize = 4096;
 /// Number of values written between page size checks. With 8 KiB strings, a page can exceed its limit by 2 MiB.
 const SIZE_CHECK_INTERVAL: usize = 256;
 
-/// A number below this limit is stored at the dictionary index equal to its value, so it needs no lookup.
+/// Integers below this limit are their own dictionary index, so they need no hash lookup.
 const SMALL: u64 = 128;
 
 static PROPERTIES: LazyLock<WriterPropertiesPtr> = LazyLock::new(|| {
@@ -45,7 +45,7 @@ static PROPERTIES: LazyLock<WriterPropertiesPtr> = LazyLock::new(|| {
     for name in ["text", "body"] {
         properties = properties.set_column_statistics_enabled(name.into(), EnabledStatistics::None);
     }
-    // Bodies rarely repeat.
+    // Message bodies rarely repeat, so a dictionary would not help.
     properties = properties.set_column_dictionary_enabled("body".into(), false);
     Arc::new(properties.build())
 });

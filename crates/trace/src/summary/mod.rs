@@ -25,7 +25,7 @@ pub struct Summary {
     pub notes: Vec<String>,
     /// The number of peers with events.
     pub peers: u64,
-    /// The number of peers that are done at the end.
+    /// The number of peers that meet all their targets at the end of the run.
     pub done: u64,
     /// Time of the last event, in seconds.
     pub last_s: f64,
@@ -73,7 +73,7 @@ pub struct MessageCount {
 pub struct TargetCount {
     /// The number of peers that met the target.
     pub met: u64,
-    /// The number of peers that have the target.
+    /// Number of peers that reported a goal for this target.
     pub peers: u64,
     /// Sum of the peers' values.
     pub value: u64,

@@ -15,7 +15,7 @@ const TARGETS_MAX: usize = 2_000_000;
 
 #[derive(Default)]
 pub(super) struct Progress {
-    /// Whether each peer has any events. Every event accesses this table, so it must be small to fit in the CPU cache.
+    /// Whether each peer has any events. Every event accesses this table, so it is kept small to fit in the CPU cache.
     seen: PeerTable<bool>,
     peers: PeerTable<Done>,
     /// When each peer most recently finished.
@@ -30,7 +30,7 @@ pub(super) struct Progress {
 struct PeerTarget {
     value: u64,
     goal: u64,
-    /// When the value last reached the goal. Meaningless while the target is unmet.
+    /// When the peer's value last reached its goal. Meaningless while the target is unmet.
     met_at: Instant,
 }
 

@@ -154,7 +154,7 @@ impl Tally {
     }
 }
 
-/// Returns the entry for `name`, falling back to `OTHERS` once the table is full.
+/// Returns the counter for `name`, or the shared `OTHERS` counter if `name` is new and the table is full.
 fn entry<'a, T: Default>(names: &'a mut Vec<(String, T)>, name: &str) -> &'a mut T {
     // A linear search is fast: there are few names, and their lengths are compared first.
     let position = |names: &[(String, T)], name| names.iter().position(|(known, _)| known == name);

@@ -376,7 +376,7 @@ proptest! {
     }
 }
 
-/// Records the same run with texts that need no escaping.
+/// Records a copy of `scenario` in which all event names and texts are replaced by ones that need no escaping.
 fn plain(scenario: &RunBuilder) -> (tempfile::TempDir, Run) {
     let mut plain = RunBuilder::new();
     plain.events.clone_from(&scenario.events);

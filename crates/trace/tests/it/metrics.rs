@@ -36,7 +36,7 @@ fn events(seeds: &[Seed]) -> Vec<Event> {
                 sent.push(event.clone());
             }
             Kind::Delivered | Kind::Dropped => {
-                // The same message may be picked twice.
+                // A sent message may be delivered or dropped more than once.
                 let Some(cause) = sent.get(sent.len().saturating_sub(1 + number as usize)) else { continue };
                 (event.bytes, event.cause) = (cause.bytes, Some(cause.id));
                 (event.name, event.other) = (cause.name.clone(), Some(cause.peer));

@@ -144,7 +144,7 @@ fn a_run_can_be_read_while_it_is_recorded() {
     let runs = tempfile::tempdir().unwrap();
     let mut recorder = Recorder::create(runs.path(), header(Mode::Processes)).unwrap();
     let folder = recorder.folder().to_path_buf();
-    // The second segment begins before the first, as when one of two processes reports late.
+    // The second segment's events are older than the first's, as when one of two processes reports late.
     recorder.event(&event(1, 1, 2_000));
     wait_for("the first segment", || Run::at(&folder).unwrap().len() == 1);
     assert_eq!(Run::at(&folder).unwrap().file().state, State::Running);
@@ -306,7 +306,7 @@ fn recorder_drops_events_after_folder_removal() {
 #[test]
 fn reading_resumes_from_any_position() {
     let runs = tempfile::tempdir().unwrap();
-    // The second segment begins in the middle of the first.
+    // The second segment's first timestamp falls within the time range of the first segment.
     let mut events: Vec<Event> = (0..250_000).map(|count| event(1 + count as u32 % 7, count, count)).collect();
     (200_000..200_100).for_each(|late| events[late].time = Instant::from_nanos(150_000 + late as u64 / 10));
     let run = Run::at(&record(runs.path(), &events)).unwrap();

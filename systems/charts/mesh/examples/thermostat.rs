@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 
 const ROOMS: [&str; 2] = ["kitchen", "study"];
 
-/// Heating starts below the first temperature and stops above the second, in degrees Celsius.
+/// The temperatures, in degrees Celsius, below which heating starts and above which it stops.
 const WANTED: [f64; 2] = [19.0, 21.0];
 
 /// Interval between measurements.

@@ -11,7 +11,7 @@ use rumormill_charts::{Chart, Event, State};
 use rumormill_mesh::{Broker, Brokers, Links, NetworkedChart, Settings, Transport};
 use serde_json::Value;
 
-/// Returns the chart of one light. Its data is the name of the other light.
+/// Returns the statechart of one traffic light. The chart's data is the name of the other light.
 fn light(begins: &'static str) -> Result<Chart<&'static str, Value>, Box<dyn Error>> {
     let green = State::new("green").enter(|cx| _ = cx.after(Duration::from_secs(2), "TIME")).on("TIME").go("yellow");
     let yellow = State::new("yellow").enter(|cx| _ = cx.after(Duration::from_secs(1), "TIME"));

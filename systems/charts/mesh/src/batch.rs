@@ -1,4 +1,4 @@
-//! Batching over links: messages published in quick succession are sent together and encrypted [once](envelope).
+//! Batching for direct links: messages published in quick succession are sent together and encrypted [once](envelope).
 //!
 //! Each Fernet token and each hand-off between threads has a fixed cost, so the publisher packs consecutive queued
 //! messages with the same routing key into one batch, in order. It never delays a message to fill a batch. A batch uses
@@ -19,7 +19,7 @@ const FULL: usize = 32 << 10;
 
 const TYPICAL_BYTES: usize = 384;
 
-/// The encoding of a message in a batch. Each is followed by the message's optional `Stamp`.
+/// The wire format of one message in a batch. It is followed by the message's optional `Stamp`.
 #[derive(Serialize, Deserialize)]
 enum Encoded<'a> {
     Text(&'a str),

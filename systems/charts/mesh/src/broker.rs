@@ -35,11 +35,11 @@ pub(crate) fn stamp(properties: &BasicProperties) -> Option<&str> {
 /// One of the three networks of miros-rabbitmq.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Network {
-    /// Events between charts.
+    /// Carries the events that charts send each other.
     Mesh,
-    /// Each transition, with its event.
+    /// Carries a line for each state transition and the event that triggered it.
     Trace,
-    /// Every call of a state handler.
+    /// Carries a line for each call of a state handler.
     Spy,
 }
 
@@ -154,7 +154,7 @@ impl FromStr for Broker {
     fn from_str(text: &str) -> Result<Self, BrokerError> {
         let wrong = |why: String| BrokerError::Address(why);
         let authority = text.split_once("://").and_then(|(_, rest)| rest.split(['/', '?', '#']).next());
-        // Reject an unescaped password: part of it could be parsed as the port and printed.
+        // Reject a password with unescaped delimiters: part of it could be parsed as the port and then printed.
         if authority.is_some_and(|authority| authority.matches('@').count() != text.matches('@').count()) {
             return Err(wrong("write /, ?, # and @ in a password as %2F, %3F, %23 and %40".into()));
         }

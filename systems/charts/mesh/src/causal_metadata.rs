@@ -25,25 +25,25 @@ pub struct Stamp {
     pub chart: Option<String>,
 }
 
-/// The message that caused a step.
+/// Identifies the message that caused a chart to take a step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cause {
     /// The sender's name, or its address if the message had no `Stamp`, as with Python nodes.
     pub by: String,
-    /// Its timestamp: see [`Stamp::time`].
+    /// The causing message's timestamp: see [`Stamp::time`].
     pub time: u64,
-    /// Its signal.
+    /// The causing message's signal.
     pub signal: String,
 }
 
 impl Stamp {
-    /// Encodes and encrypts the stamp.
+    /// Encodes and encrypts the metadata.
     pub(crate) fn seal(&self, keys: &Keys) -> String {
         // Serializing strings and integers cannot fail.
         keys.seal(&serde_json::to_vec(self).unwrap_or_default())
     }
 
-    /// Decrypts and decodes a stamp, or returns `None` if that fails.
+    /// Decrypts and decodes the metadata, or returns `None` if that fails.
     pub(crate) fn open(keys: &Keys, text: &[u8]) -> Option<Self> {
         serde_json::from_slice(&keys.open(text)?).ok()
     }

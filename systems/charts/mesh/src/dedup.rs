@@ -6,7 +6,7 @@ use std::hash::{BuildHasher as _, RandomState};
 
 use crate::{Stamp, WAITING_MAX};
 
-/// The deduplication window: enough for 16 publishers to resend their full queues after a broker recovers.
+/// Number of message IDs remembered: enough for 16 publishers to resend their full queues after a broker recovers.
 const KNOWN_MAX: usize = 16 * WAITING_MAX;
 
 /// The most recently received messages, identified by sender and time.
@@ -14,7 +14,7 @@ const KNOWN_MAX: usize = 16 * WAITING_MAX;
 pub(crate) struct Deduplicator {
     hasher: RandomState,
     all: HashSet<(u64, u64)>,
-    /// The same messages, oldest first.
+    /// The keys of the remembered messages, oldest first, for eviction.
     order: VecDeque<(u64, u64)>,
 }
 

@@ -13,15 +13,15 @@ use tokio::time::timeout;
 
 use crate::{Broker, Contact, Links};
 
-/// The mDNS service types of programs with direct links, and of brokers that an operator announces.
+/// The mDNS service types: one for programs that use direct links, and one for brokers announced by an operator.
 const PROGRAMS: &str = "_rumormill-mesh._udp.local.";
 const BROKERS: &str = "_amqp._tcp.local.";
 
-/// Limits on the hosts probed in total and concurrently. Together they bound a search to four seconds.
+/// Maximum numbers of hosts probed in total and concurrently. Together they limit a search to four seconds.
 const PROBED_MAX: usize = 512;
 const CONCURRENT_PROBES_MAX: usize = 128;
 
-/// Probe timeouts. A configured host gets longer than a local address, because its name may need resolving.
+/// Probe timeouts. The one for configured hosts is longer, because their names may need a DNS lookup.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 const LOCAL_PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 

@@ -34,7 +34,7 @@ pub const KEY_MAX: usize = 255;
 /// The flow-control window: the maximum number of unacknowledged messages.
 pub const WINDOW: u64 = 512;
 
-/// Number of messages per acknowledgement, both between peers and to the layer above.
+/// One acknowledgement is sent per this many messages, both between peers and to the layer above.
 const ACK_EVERY: u64 = 64;
 
 /// Maximum number of routing keys whose subscribers are cached.
@@ -72,7 +72,7 @@ pub enum Message {
         /// Whether the sender requests a reply. Set until the receiver has confirmed `version`.
         asks: bool,
     },
-    /// Peer list: other peers that the sender knows.
+    /// A list of other peers that the sender knows.
     Others(Vec<PeerId>),
     /// Publish: a message for the subscribers of its routing key, with the sender's sequence number.
     #[doc(alias = "Publish")]
@@ -149,7 +149,7 @@ struct PeerState {
     /// The sequence numbers of the messages in flight to the peer.
     #[serde(rename = "due")]
     in_flight: VecDeque<u64>,
-    /// Messages received from the peer since the last acknowledgement. `last` is the latest one's sequence number.
+    /// Number of messages received from the peer but not yet acknowledged. `last` is the latest sequence number.
     #[serde(rename = "taken")]
     unacked: u64,
     last: u64,
@@ -203,7 +203,7 @@ impl Exchange {
         self.report(cx);
     }
 
-    /// Reports the peer count if it has changed.
+    /// Notifies the layer above if the number of peers that have confirmed our subscriptions has changed.
     fn report(&mut self, cx: &mut Context<'_, Self>) {
         let others = self.others();
         if std::mem::replace(&mut self.reported_peers, others) != others {
@@ -408,7 +408,7 @@ impl Launch for Exchange {
 impl Protocol for Exchange {
     type Config = ();
     type Message = Message;
-    /// The only timer triggers periodic hellos, gossip and acknowledgements.
+    /// The protocol has a single periodic timer, which triggers hellos, gossip and acknowledgements.
     type Timer = ();
     type Request = Request;
     type Indication = Indication;

@@ -24,7 +24,7 @@ const BYTES_MAX: u64 = 1 << 20;
 
 const CACHE_MINUTES: u64 = 30;
 
-/// This machine and the other machines that have a broker, with miros-rabbitmq's field names.
+/// The brokers found on the local network, with the field names that miros-rabbitmq uses.
 #[derive(Clone, Debug)]
 pub struct Lan {
     /// This machine.
@@ -37,14 +37,14 @@ pub struct Lan {
 /// This machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct This {
-    /// Its address on the local network, or 127.0.0.1 if it has none.
+    /// This machine's address on the local network, or 127.0.0.1 if it has none.
     pub address: Ipv4Addr,
 }
 
 /// Other machines with a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Other {
-    /// Their addresses, in ascending order.
+    /// The machines' addresses, in ascending order.
     pub addresses: Vec<Ipv4Addr>,
 }
 
@@ -70,7 +70,7 @@ struct Cache {
     addresses: Vec<Ipv4Addr>,
     #[serde(default)]
     amqp_urls: Vec<String>,
-    /// The cache's lifetime, counted from the file's modification time. 0 means that it has expired.
+    /// The cache's lifetime, counted from the file's modification time. 0 marks the cache as expired.
     time_out_in_minutes: u64,
 }
 
@@ -127,7 +127,7 @@ impl Lan {
         Ok(Self { this: This { address: this }, other: Other { addresses }, broker: broker.clone() })
     }
 
-    /// Returns this machine's broker, from which a node consumes, and all others.
+    /// Returns all discovered brokers, with this machine's broker as the one to consume from.
     #[must_use]
     pub fn brokers(&self) -> Brokers {
         Brokers::new(self.broker.clone(), self.other.addresses.iter().map(|address| self.broker.at(address)))
@@ -229,7 +229,7 @@ mod tests {
         let all: Vec<String> = lan.brokers().all().map(ToString::to_string).collect();
         assert_eq!(all, [format!("{here}:{port}"), format!("{there}:{port}")]);
 
-        // The format that Python reads.
+        // The cache file must be in the format that Python nodes read.
         let cache = folder.path().join(CACHE);
         let written: Value = serde_json::from_slice(&fs::read(&cache).unwrap()).unwrap();
         let right =

@@ -1,4 +1,4 @@
-//! The human-readable lines of the snoop networks.
+//! Parses and formats the human-readable trace and spy lines that charts publish.
 
 use std::fmt;
 
@@ -96,7 +96,7 @@ fn plain(text: &str) -> String {
     plain
 }
 
-/// Formats a step as a trace line with this timestamp.
+/// Formats a state transition as a trace line with the timestamp `at`.
 pub(crate) fn trace(step: &Step, at: DateTime<Local>) -> String {
     let line = format!("[{}] {step}\n", at.format("%Y-%m-%d %H:%M:%S%.6f"));
     // As in Python, every line but the initial one also starts with a line break.

@@ -34,7 +34,7 @@ struct Inner {
     net: NodeHandle<Exchange>,
     subscriptions: Mutex<Subscriptions>,
     others: watch::Receiver<usize>,
-    /// Number of batches published. `through` is the number that all subscribers have acknowledged.
+    /// Number of batches published. `through` counts those that all subscribers have acknowledged.
     published: AtomicU64,
     through: watch::Receiver<u64>,
 }
@@ -53,7 +53,7 @@ impl Inner {
 }
 
 impl Links {
-    /// Listens on an address (port 0 for any) and joins through `others`. The folder holds this program's key.
+    /// Listens on `listen` (port 0 picks any) and joins the mesh through `others`. `folder` stores this program's key.
     ///
     /// # Errors
     /// If the address cannot be bound, or the folder is in use.

@@ -75,7 +75,7 @@ impl Listener {
         let pattern = pattern.into();
         let (incoming, task) = match transport.into() {
             Transport::Brokers(brokers) => {
-                // Messages expire at the broker, so buffer them here even if the reader is behind.
+                // Unread messages expire at the broker, so buffer them locally when the reader falls behind.
                 let (sender, incoming) = channel(WAITING_MAX);
                 (incoming, tokio::spawn(receive_from_broker(brokers.own().clone(), network, pattern, keys, sender)))
             }
@@ -160,7 +160,7 @@ async fn receive_from_links(links: Links, network: Network, pattern: String, key
     }
 }
 
-/// Consumes from a broker until the connection is lost. Returns the error and whether it ever subscribed.
+/// Consumes from a broker until the connection is lost. Returns the error, and whether subscribing had succeeded.
 async fn consume_until_lost(
     broker: &Broker,
     network: Network,

@@ -43,7 +43,7 @@ pub struct Settings {
     pub spy: Option<Keys>,
     /// The snoop networks whose lines the chart prints, and whether in color.
     pub prints: BTreeMap<Network, Colors>,
-    /// The sender address in outgoing events; defaults to the broker's. Python nodes must know a broker at it.
+    /// The sender address in outgoing events, by default the broker's. Python nodes require a known broker's address.
     pub address: Option<IpAddr>,
     live: BTreeMap<Network, LiveCallback>,
 }
@@ -163,7 +163,7 @@ impl NetworkedChart {
         let _ = self.commands.send(Command::Scribble(line.into())).await;
     }
 
-    /// Returns a watch of the chart's current state.
+    /// Returns a watch channel with the chart's current state.
     #[must_use]
     pub fn state(&self) -> watch::Receiver<&'static str> {
         self.state.clone()
@@ -176,7 +176,7 @@ impl Drop for NetworkedChart {
     }
 }
 
-/// A running machine with its publishers.
+/// A running state machine, with its publishers for the mesh, trace and spy networks.
 struct Running<D> {
     machine: Machine<D, Value>,
     settings: Settings,
@@ -189,7 +189,7 @@ struct Running<D> {
     spy: Option<Publisher>,
 }
 
-/// An event for the machine, with the message that carried it, if any.
+/// An event for the state machine, with the metadata of the message that carried it, if any.
 type CausedEvent = (Event<Value>, Option<Cause>);
 
 impl<D: Send + 'static> Running<D> {
@@ -303,7 +303,7 @@ impl<D: Send + 'static> Running<D> {
         Stamp { by: self.settings.name.clone(), time, cause: cause.cloned(), chart }
     }
 
-    /// Publishes the chart's descriptor on idle snoop networks only, so that trace and spy lines take priority.
+    /// Publishes the chart's descriptor on each snoop network whose queue is empty, so trace and spy lines go first.
     fn publish_descriptor(&mut self) {
         if self.trace.is_none() && self.spy.is_none() {
             return;

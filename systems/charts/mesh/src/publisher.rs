@@ -29,7 +29,7 @@ const RESUBSCRIBE_DELAY: Duration = BACKOFF[1].saturating_add(Duration::from_sec
 /// How long to wait for a publisher confirm before warning that the broker may be blocking publishers.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A queued message: encrypted for a broker, or encoded as part of a [batch] for links.
+/// A message queued for publishing. Its body is encrypted for a broker, or encoded for a [batch] on direct links.
 #[derive(Clone, Debug)]
 pub(crate) struct Outgoing {
     pub(crate) key: String,
@@ -75,7 +75,7 @@ impl Publisher {
     /// Like [`Publisher::publish`], but attaches the message's sender, time and cause.
     pub async fn publish_stamped(&self, key: impl Into<String>, message: &Message, stamp: Option<&Stamp>) {
         if let Some(outgoing) = self.write(key.into(), message, stamp) {
-            // The task outlives all publishers, so this does not fail.
+            // The background task outlives every `Publisher` handle, so sending cannot fail.
             let _ = self.sender.send(outgoing).await;
         }
     }

@@ -21,7 +21,7 @@ use crate::{Broker, BrokerError, Network, WAITING_MAX};
 /// The time to live of an unread message, in milliseconds.
 const MESSAGE_TTL: i32 = 50_000;
 
-/// Must exceed the 3 s that RabbitMQ takes to refuse a login.
+/// The connection timeout. It must exceed the 3 s that RabbitMQ takes to refuse a login.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A notification from the broker about a channel.

@@ -119,12 +119,12 @@ impl Snoop {
         }
     }
 
-    /// Reports a disconnection, unless one has been reported already.
+    /// Returns `event`, unless the current disconnection has already been reported.
     fn report_disconnected(&mut self, event: SnoopEvent) -> Option<SnoopEvent> {
         (!std::mem::replace(&mut self.is_reported, true)).then_some(event)
     }
 
-    /// Reports a connection, if all networks are connected.
+    /// Returns the connected event if all networks are now connected.
     fn report_connected(&mut self) -> Option<SnoopEvent> {
         (self.disconnected.is_empty() && !self.is_alone).then(|| {
             self.is_reported = false;

@@ -12,7 +12,7 @@ use crate::{ChartDescriptor, Line, Network, SnoopEvent, descriptor};
 /// Maximum number of charts. Further ones are ignored.
 const CHARTS_MAX: usize = 10_000;
 
-/// Maximum lengths, in characters, of the names of charts, states and signals, and of lines.
+/// Maximum lengths in characters: one for chart, state and signal names, and one for trace and spy lines.
 const NAME_CHARS_MAX: usize = 100;
 const LINE_CHARS_MAX: usize = 1_000;
 
@@ -22,7 +22,7 @@ const CAUSES_MAX: usize = 16;
 /// A chart is considered stopped after this long without a descriptor.
 const GONE_AFTER: Duration = descriptor::EVERY.saturating_mul(3);
 
-/// The name of the note that sets a peer's label in the lab.
+/// The name of the note event that sets a peer's label in the web UI.
 pub(crate) const LABEL: &str = "label";
 
 /// Converts snoop messages to trace events. Each chart becomes a peer, and the cause of a transition becomes a message.
@@ -42,11 +42,11 @@ struct Chart {
     events: u64,
     /// The statechart definition's name, used to group peers. Defaults to the chart's own name.
     community: String,
-    /// Its current state, and when it was entered.
+    /// The chart's current state, and when it was entered.
     state: Option<(String, u64)>,
-    /// The most recent messages that it received, with their delivery events.
+    /// The messages that the chart received most recently, with the IDs of their delivery events.
     deliveries: VecDeque<(Cause, EventId)>,
-    /// The local time of its last descriptor, or `None` if it sends none or has stopped.
+    /// When the chart's last descriptor arrived, by the local clock. `None` if the chart sends none or has stopped.
     last_descriptor: Option<u64>,
     is_gone: bool,
 }
@@ -142,7 +142,7 @@ impl TraceAdapter {
         }
     }
 
-    /// Emits a note about the network itself.
+    /// Emits a note event that concerns the network rather than a particular chart.
     fn note(&mut self, now: SystemTime, name: &'static str, text: &str, out: &mut impl Sink) {
         self.note_count += 1;
         let mut event = Event::new(EventId::new(0, self.note_count), self.instant(micros(now)), PeerId(0), Kind::Note);
@@ -195,7 +195,7 @@ impl TraceAdapter {
                 self.emit(name, time, Kind::Stopped, out, |_| {});
                 self.emit(name, time, Kind::Restarted, out, |_| {});
             }
-            // The transition into `from` was missed.
+            // The line that reported the transition into `from` was lost, so exit the stale state.
             Some((state, _)) if state != from => {
                 _ = self.emit(name, time, Kind::Exited, out, |event| event.name = state.into())
             }

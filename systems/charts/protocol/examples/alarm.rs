@@ -67,7 +67,7 @@ fn show(cx: &mut Cx<'_, Clock, u16>, hour: u16, minute: u16, half: &str) {
     cx.data.shown.push(format!("{hour}:{minute:02}{half}: it rings"));
 }
 
-/// Runs three days. The alarm rings at 14:30 in 24-hour mode, then in 12-hour mode, and is then switched off.
+/// Simulates three days. The alarm rings at 14:30, first in 24-hour and then in 12-hour mode, and is off on day three.
 ///
 /// # Errors
 /// If a chart is invalid.

@@ -32,7 +32,7 @@ pub struct Ballot {
 pub struct Member {
     me: u32,
     term: u64,
-    /// Whether it has voted in this term.
+    /// Whether this member has voted in the current term.
     voted: bool,
     votes: BTreeSet<u32>,
     /// The terms in which this member was the leader.
@@ -135,7 +135,7 @@ pub fn machines<'a>(world: &World<'a, Peer<Member>>) -> impl Iterator<Item = &'a
     world.all().map(|peer| peer.state.machine().unwrap())
 }
 
-/// A run with message loss, partitions and pauses, followed by a period without faults.
+/// Returns the settings of a run with message loss, partitions and pauses, followed by a fault-free period.
 pub fn settings(seed: u64) -> Settings {
     let conditions = Conditions { loss: Rng::new(seed).unit() * 0.2, duplication: 0.1, ..Conditions::default() };
     let latency = Latency::Uniform { min: Duration::from_millis(1), max: Duration::from_millis(30) };

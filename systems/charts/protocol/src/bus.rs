@@ -100,7 +100,7 @@ impl<P: Clone + Send + 'static> Bus<P> {
         Ok(member.machine.take(event.into())?)
     }
 
-    /// Posts an event to all machines whose topic matches `key`, and returns how many had room for it.
+    /// Posts an event to all machines whose topic matches `key`, and returns how many of their queues accepted it.
     pub fn publish(&mut self, key: &str, event: impl Into<Event<P>>) -> usize {
         self.broadcast(None, key, &event.into())
     }

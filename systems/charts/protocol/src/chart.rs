@@ -16,7 +16,7 @@ pub(crate) type Id = u16;
 
 pub(crate) const STATES_MAX: usize = 1 << 15;
 
-/// A state's response to a signal, if its guard holds.
+/// A rule for handling a signal in a state: an optional guard, action and transition target.
 pub(crate) struct Rule<D, P> {
     pub(crate) guard: Option<Guard<D, P>>,
     pub(crate) reaction: Option<Reaction<D, P>>,
@@ -48,7 +48,7 @@ pub(crate) struct Node<D, P> {
     pub(crate) has_history: bool,
     /// The rules of each signal, in declaration order. The first whose guard holds applies.
     pub(crate) rules: Vec<(&'static str, Vec<Rule<D, P>>)>,
-    /// The handler function for all other events.
+    /// The handler function for events that match no rule.
     pub(crate) function: Option<Function<D, P, Id>>,
     /// Dispatch table of `(signal, state, rule index)`. `state` is this state or the nearest ancestor with such a rule.
     pub(crate) handlers: Vec<(&'static str, Id, usize)>,

@@ -1,4 +1,4 @@
-//! Converts a chart to its published structure, which traces and exporters use.
+//! Converts a chart to a plain description of its states and transitions, which traces and exporters use.
 
 use std::borrow::Cow;
 

@@ -1,4 +1,4 @@
-//! State handler functions: a state written as one function of the event, for users of miros or C.
+//! Handler functions, which define a state's behavior as a single function of the event, as in miros or C.
 
 use crate::{Cx, Event};
 

@@ -41,7 +41,7 @@ pub trait Actor: Clone + Debug + Serialize + Send + Sync + Sized + 'static {
 pub struct Peer<A: Actor> {
     seat: Seat,
     machine: Option<Machine<A, A::Payload>>,
-    /// When the runtime's timer is set to fire.
+    /// The deadline of the timer that is currently set in the runtime, if any.
     awaited: Option<Instant>,
 }
 

@@ -209,7 +209,7 @@ mod tests {
         assert_eq!(*machine.data(), ["on", "a", "c"]);
         assert_eq!(run(&mut machine, &["LEFT"]), ["-a", "b"]);
         assert!(machine.is_in("b") && machine.is_in("c") && !machine.is_in("a"));
-        // No region handles the signal any more, so the state does.
+        // No region handles the signal any more, so the enclosing state handles it.
         assert_eq!(run(&mut machine, &["LEFT"]), ["-c", "-b", "-on", "off"]);
         assert_eq!(
             run(&mut machine, &["ON", "BOTH", "OFF"]),

@@ -69,7 +69,7 @@ pub enum SnapshotError {
     /// This state's regions have changed.
     #[error("the snapshot's regions do not match those of \"{0}\"")]
     Regions(&'static str),
-    /// The snapshot has too many events or timers.
+    /// The snapshot has more queued events or timers than a machine allows.
     #[error("the snapshot exceeds the limit of {QUEUE_MAX} events or timers")]
     Many,
 }
@@ -149,7 +149,7 @@ impl<D, P> Machine<D, P> {
 /// A map from the name of a region or state to the name of a state.
 type Names = BTreeMap<String, String>;
 
-/// Collects the states of all regions, and the history, by name.
+/// Records, by name, the innermost state of each region in `regions` and the history states in `left`.
 fn collect_names<D, P>(chart: &Chart<D, P>, configuration: &Configuration, regions: &mut Names, left: &mut Names) {
     let name = |id: Id| chart.node(id).name.to_string();
     left.extend(configuration.left.iter().map(|(&id, &inner)| (name(id), name(inner))));

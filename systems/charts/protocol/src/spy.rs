@@ -19,7 +19,7 @@ pub struct Step {
     pub signal: Option<Cow<'static, str>>,
     /// The innermost state before the transition.
     pub from: &'static str,
-    /// The innermost state after it.
+    /// The innermost state after the transition.
     pub to: &'static str,
 }
 

@@ -21,7 +21,7 @@ pub(crate) struct Timer<P> {
 }
 
 impl<P> Timer<P> {
-    /// A zero period is raised to 1 ns; otherwise the timer would fire forever at the same instant.
+    /// Creates a timer. A zero period is rounded up to 1 ns, or the timer would fire forever at the same instant.
     pub(crate) fn new(event: Event<P>, every: Option<Duration>) -> Self {
         Self { event, every: every.map(|every| every.max(Duration::from_nanos(1))) }
     }

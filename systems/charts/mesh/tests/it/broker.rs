@@ -34,7 +34,7 @@ fn total(incoming: ListenerEvent) -> Option<u64> {
     }
 }
 
-/// Returns the last total received before 500 ms of silence.
+/// Reads totals until none arrives for 500 ms, and returns the last one.
 async fn settled(totals: &mut Listener) -> u64 {
     let mut last = 0;
     while let Ok(next) = timeout(Duration::from_millis(500), wait_for_event(totals, total)).await {

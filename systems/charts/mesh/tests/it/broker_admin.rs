@@ -50,7 +50,7 @@ async fn clients_handle_broker_reconfiguration() {
     );
     let request = "req -x509 -newkey rsa:2048 -nodes -keyout key -out cert -subj /CN=localhost \
                    -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE";
-    // A missing `openssl` needs no handling: RabbitMQ depends on it, so the test is then skipped below.
+    // Ignore a missing `openssl`: RabbitMQ depends on it, so RabbitMQ is then missing too and the test is skipped.
     let _ = Command::new("openssl").args(request.split_whitespace()).current_dir(folder.path()).output();
     let Some(rabbit) = Rabbit::configured(&config).await else { return };
     let mut log = tempfile::NamedTempFile::new().unwrap();

@@ -44,7 +44,7 @@ fn the_thermostat_example_runs_as_three_programs() {
     child.wait().unwrap();
     assert!(first.unwrap().starts_with("rumormill snoop trace --key "));
     assert_eq!(states, ["idle", "heating", "idle", "heating", "idle"]);
-    // The sensors share this output, so it closes only once they have exited too.
+    // The sensor processes inherit this output pipe, so it closes only once they have exited too.
     let end = std::iter::repeat_with(next).find_map(Result::err);
     assert_eq!(end, Some(RecvTimeoutError::Disconnected));
 }

@@ -42,7 +42,7 @@ impl PythonChart {
         found
     }
 
-    /// Starts the chart. About one start in seven hangs and is retried.
+    /// Starts the Python chart, retrying if it hangs at startup, which happens about one time in seven.
     async fn start(python: &Path, port: u16, keys: &NetworkKeys) -> Self {
         for _ in 0..8 {
             let mut python_chart = Self::spawn(python, port, keys);
@@ -100,7 +100,7 @@ impl Drop for PythonChart {
     }
 }
 
-/// A chart that asks Python to echo payloads, and passes on the responses.
+/// A chart that asks the Python chart to echo payloads, and forwards the responses to a channel.
 fn asker() -> Chart<UnboundedSender<Value>, Value> {
     let asking = State::<UnboundedSender<Value>, Value>::new("asking")
         .on("ASK")
@@ -116,7 +116,7 @@ fn asker() -> Chart<UnboundedSender<Value>, Value> {
     Chart::build("asker").state(asking).begin("asking").unwrap()
 }
 
-/// Retries until the chart has subscribed, because Python's earlier responses are discarded.
+/// Repeats a request until a response arrives, because responses are discarded until the Rust chart has subscribed.
 async fn wait_until_subscribed(node: &NetworkedChart, answers: &mut UnboundedReceiver<Value>) {
     let begun = Instant::now();
     while timeout(Duration::from_millis(500), answers.recv()).await.is_err() {
@@ -189,7 +189,7 @@ async fn rust_and_python_charts_interoperate() {
         wait_for_event(listener, is_connected).await;
     }
 
-    // Python first probes for a broker, with a text message.
+    // At startup, the Python chart probes for a broker by publishing a text message.
     let mut python_chart = PythonChart::start(&python, rabbit.port, &texts).await;
     let is_probe =
         |incoming| matches!(incoming, ListenerEvent::Said(Message::Text(text), _) if text.len() == 12).then_some(());
@@ -234,7 +234,7 @@ async fn rust_and_python_charts_interoperate() {
     assert!(timeout(Duration::from_secs(1), wrong_key.next()).await.is_err());
     compare_objects(&rabbit);
 
-    // Only full test runs continue from here, since `broker.rs` already covers a broker restart without Python.
+    // The rest runs only in the full test suite, since `broker.rs` already covers a broker restart without Python.
     if !rumormill_test_kit::is_full() {
         return;
     }

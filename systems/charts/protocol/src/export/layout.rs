@@ -48,7 +48,7 @@ pub(super) struct Edge {
     pub(super) at: (f64, f64),
 }
 
-/// A drawing, or a part of one.
+/// The boxes and edges of a laid-out chart, or of a part of one.
 #[derive(Default)]
 pub(super) struct Piece {
     pub(super) width: f64,
@@ -61,9 +61,9 @@ pub(super) struct Piece {
 /// A state whose layout is in progress.
 #[derive(Default)]
 struct Open {
-    /// Its finished regions.
+    /// The state's regions that are already laid out.
     regions: Vec<Piece>,
-    /// The finished states of its current region.
+    /// The substates of the current region that are already laid out.
     states: Vec<(usize, Piece)>,
 }
 
@@ -123,7 +123,7 @@ fn surround(shape: Shape, state: Option<usize>, text: Vec<String>, inner: Vec<Pi
 }
 
 impl Piece {
-    /// Adds another drawing with its top left corner at this position.
+    /// Copies the boxes and edges of `inner` into this drawing, offset by `(left, top)`.
     pub(super) fn put(&mut self, inner: Piece, left: f64, top: f64) {
         let moved = |(x, y): (f64, f64)| (x + left, y + top);
         self.frames.extend(inner.frames.into_iter().map(|frame| {

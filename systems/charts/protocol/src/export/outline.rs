@@ -18,7 +18,7 @@ pub(super) struct Outline<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Part<'a> {
     State(usize),
-    /// The start of a region of this state. The unnamed region holds its ordinary substates.
+    /// The start of one of a state's regions. The unnamed region (`None`) holds the state's ordinary substates.
     Region(usize, Option<&'a str>),
     RegionEnd(usize, Option<&'a str>),
     StateEnd(usize),
@@ -62,7 +62,8 @@ impl<'a> Outline<'a> {
         self.ancestors(number).any(|at| at == outer)
     }
 
-    /// Returns the child of `of` that is or contains state `number`, if it is in `region`. `None` means the top level.
+    /// Returns the child of `of` that is or contains state `number`, provided that the child is in `region`. If `of` is
+    /// `None`, returns the top-level ancestor.
     pub(super) fn part(&self, number: usize, of: Option<usize>, region: Option<&str>) -> Option<usize> {
         let part = self.ancestors(number).find(|&at| self.parent(at) == of)?;
         (of.is_none() || self.state(part).region.as_deref() == region).then_some(part)
@@ -96,7 +97,7 @@ impl<'a> Outline<'a> {
         let mut seen = vec![false; self.chart.states.len()];
         let mut parts = Vec::new();
         let roots = (0..seen.len()).filter(|&number| self.parent(number).is_none());
-        // States in a parent cycle come last, because no root leads to them.
+        // States whose parent links form a cycle are unreachable from the roots, so visit them last.
         for root in roots.chain(0..seen.len()) {
             let mut ahead = vec![Part::State(root)];
             while let Some(part) = ahead.pop() {

@@ -16,7 +16,8 @@ pub(super) struct Group<'a, 'b> {
     pub(super) region: Option<&'b str>,
 }
 
-/// An edge's endpoint: `(sibling that is or contains the state, state)`, or `None` for the group's initial pseudostate.
+/// An edge endpoint as `(sibling, state)`, where `sibling` is the member of the group that is or contains `state`.
+/// `None` is the group's initial pseudostate.
 type End = Option<(usize, usize)>;
 
 /// An edge that is routed within a group.
@@ -98,7 +99,7 @@ fn gather(graph: &LayoutGraph, links: &[Link<'_>], states: Vec<(usize, Piece)>) 
         let Some(edge) = graph.edge(&name(link.from), &name(link.to), Some(&nth.to_string())) else { continue };
         let mut points: Vec<_> = edge.points.iter().map(|Point { x, y }| (*x, *y)).collect();
         for end in [link.from, link.to] {
-            // The layout graph contains only siblings, so extend an edge whose endpoint is nested inside one.
+            // The layout graph contains only the sibling states, so extend edges that end at a state nested in one.
             if let Some(area) = end.filter(|(part, state)| part != state).and_then(|(_, state)| all.area(state)) {
                 extend_to(&mut points, area);
             }
