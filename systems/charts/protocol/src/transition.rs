@@ -18,7 +18,7 @@ const SEARCH: Cow<'static, str> = Cow::Borrowed("SEARCH_FOR_SUPER_SIGNAL");
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Restored {
     Nothing,
-    /// This state and its descendants.
+    /// Restore the regions of this state and of its descendants.
     Within(Id),
     All,
 }
@@ -57,7 +57,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         self.follow_initial(target);
     }
 
-    /// Returns the state to enter, which for a history transition comes from the target's history.
+    /// Returns the state to enter: the target itself or, for a history transition, its last active substate.
     fn resolve(&mut self, Target { id, entry_kind }: Target) -> Id {
         let left = self.configuration.left.get(&id).copied().filter(|_| entry_kind != Entry::Initial);
         let Some(left) = left else { return id };
@@ -169,7 +169,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         path.into_iter().rev().for_each(|id| self.enter(id));
     }
 
-    /// Follows initial transitions from an entered state, and makes the last state the active one.
+    /// Follows initial transitions down from the entered state `at`, and makes the innermost state the active one.
     fn follow_initial(&mut self, mut at: Id) {
         loop {
             let node = self.node(at);
@@ -203,7 +203,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         self.go_general(source, source_parent, target, target_parent);
     }
 
-    /// The general case, in which the states are neither siblings nor parent and child.
+    /// Performs a transition between states that are neither siblings nor parent and child.
     fn go_general(&mut self, source: Id, source_parent: Option<Id>, target: Id, target_parent: Option<Id>) {
         // Collect the target's ancestors, stopping at the source if it is one of them.
         let (mut path, mut around) = (vec![target], target_parent);

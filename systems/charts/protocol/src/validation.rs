@@ -19,7 +19,7 @@ pub enum ChartError {
         /// The state or chart that refers to it.
         by: &'static str,
     },
-    /// Cycle: a state is its own ancestor.
+    /// The state hierarchy has a cycle: this state is its own ancestor.
     #[error("\"{0}\" is its own ancestor")]
     Circle(&'static str),
     /// A state's initial state is not one of its substates.
@@ -27,7 +27,7 @@ pub enum ChartError {
     Outside {
         /// The state that declares the initial state.
         state: &'static str,
-        /// Its initial state.
+        /// The declared initial state.
         initial: &'static str,
     },
     /// No transition leads to this state or to any of its substates.
@@ -132,7 +132,7 @@ impl<D, P> Chart<D, P> {
         handlers
     }
 
-    /// Returns whether each state can become active.
+    /// Returns, for each state, whether it is reachable from the initial state.
     fn reached(&self) -> Vec<bool> {
         let (mut reached, mut ahead) = (vec![false; self.nodes.len()], vec![self.start]);
         while let Some(id) = ahead.pop() {

@@ -133,7 +133,7 @@ fn declare(chart: &Value, is_flat: bool) -> Chart<()> {
     builder.begin(word(&chart["start"])).unwrap()
 }
 
-/// A handler function that interprets a state's rules.
+/// A state handler function that interprets the state's JSON rules.
 fn answer(rules: &[Value], cx: &mut Cx<'_, ()>, event: &Event, targets: &[To]) -> Answer {
     let Some(rule) = rules.iter().find(|rule| rule["signal"] == *event.signal) else { return Answer::Super };
     match rule["does"].as_str().unwrap() {

@@ -98,7 +98,7 @@ fn find(name: &str, workbench: &Workbench, folders: &Folders) -> Result<Chart, F
     }
 }
 
-/// Returns a run's published chart, extended with the states and transitions that its peers reported.
+/// Returns the chart of a run's protocol, extended with any other states and transitions that its peers reported.
 fn recorded(run: &Run, workbench: &Workbench) -> Result<Chart, Failure> {
     let (file, charts) = (run.file(), run.charts(None).charts);
     let own = charts.iter().find(|seen| seen.name == file.community);

@@ -1,4 +1,4 @@
-//! The community database in the workbench: linking this crate registers its experiment and NAT study.
+//! Integrates the community database with the workbench: linking this crate registers its experiment and NAT study.
 
 mod reproduce;
 

@@ -1,4 +1,4 @@
-//! Measures how many peers behind NATs become connectable, with and without puncturing.
+//! Measures how many peers behind NATs become connectable, with and without NAT puncturing (hole punching).
 
 use std::time::Duration;
 
@@ -47,7 +47,7 @@ impl Application for Idle {
     const TYPES: &'static [MessageType] = &[];
 }
 
-/// Returns the percentages of peers that are connectable and of first requests to introduced peers that are answered.
+/// Returns two percentages: connectable peers, and first requests to an introduced peer that got a response.
 fn measure(seed: u64, peers: u32, mix: [u8; 5], has_puncturing: bool) -> anyhow::Result<[f64; 2]> {
     let mut config = Config::new(Idle::TYPES, Master::Peer(1))?;
     (config.step, config.has_puncturing) = (Duration::from_secs(5), has_puncturing);

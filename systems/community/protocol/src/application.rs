@@ -44,7 +44,7 @@ impl<A: Application> CommunityPeer<A> {
         Self { application, community: Community::default() }
     }
 
-    /// Runs `action` as the local member, and then passes the resulting events to the application and the layer above.
+    /// Runs `action` on behalf of the local member, then passes its events to the application and the layer above.
     pub fn act<T>(&mut self, cx: &mut Context<'_, Self>, action: impl FnOnce(&mut A, &mut Member<'_, '_>) -> T) -> T {
         let (Self { application, community }, mut result) = (self, None);
         let mut events =

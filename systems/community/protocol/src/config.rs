@@ -14,7 +14,7 @@ pub struct Config {
     pub(crate) types: &'static [MessageType],
     /// The member that holds every permission.
     pub master: Master,
-    /// Distinguishes the communities of one master, and names the community's graph in the lab. Usually empty.
+    /// Distinguishes communities that share a master, and labels the community's graph in the web UI. Usually empty.
     pub name: &'static str,
     /// The peers to contact when no other is known. A [`Master::Peer`] is also a bootstrap peer.
     pub bootstrap: Vec<PeerId>,
@@ -22,7 +22,7 @@ pub struct Config {
     pub step: Duration,
     /// How records are synchronized.
     pub sync: SyncMethod,
-    /// Whether an introduced peer is asked to open its NAT.
+    /// Whether to use NAT puncturing (hole punching) when introducing peers.
     pub has_puncturing: bool,
     /// The injected bug, if any, for a fault search to find.
     #[doc(hidden)]
@@ -56,7 +56,7 @@ pub enum SyncMethod {
 pub enum InjectedBug {
     /// A revocation fails to undo already received records with a later global time.
     NoReevaluation,
-    /// When an authorize and a revoke have the same global time, the last to arrive wins.
+    /// When a grant and a revocation have the same global time, the last to arrive wins.
     NoTieBreak,
 }
 

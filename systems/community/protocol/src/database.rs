@@ -26,7 +26,7 @@ pub struct Database {
     blacklist: BTreeMap<MemberKey, Key>,
     timeline: Timeline,
     bug: Option<InjectedBug>,
-    /// Slots that gained an active record and must be checked for superseded records.
+    /// The slots (groups of competing records) that gained an active record, which may have superseded others.
     grown: Vec<Slot>,
     pub(crate) changes: Vec<(Change, Record)>,
 }
@@ -56,7 +56,7 @@ pub(crate) enum Refusal {
     /// The author also signed this other record for the same global time.
     DoubleSigned(Record),
     NotPermitted,
-    /// A sequence gap, starting at this number.
+    /// Earlier sequence numbers are missing, starting at this one.
     Gap(u32),
 }
 
@@ -155,7 +155,7 @@ impl Database {
             .filter_map(|(_, key)| self.get(key))
     }
 
-    /// Returns a member's highest sequence number for a type that is at most `limit`, or 0 if there is none.
+    /// Returns a member's highest sequence number up to `limit` for the message type `kind`, or 0 if there is none.
     pub(crate) fn last_sequence(&self, member: MemberKey, kind: u8, limit: u32) -> u32 {
         self.sequence(member, kind, [0, limit]).next_back().and_then(Record::sequence).unwrap_or(0)
     }
@@ -187,7 +187,8 @@ impl Database {
         Ok(())
     }
 
-    /// Loads a record from disk. Call this in key order. It reports only deletions that a crash interrupted.
+    /// Loads a record from disk. Call this in key order. The only changes reported are deletions that a crash
+    /// interrupted.
     pub(crate) fn restore(&mut self, record: &Record) {
         if record.author().is_some_and(|author| self.is_blacklisted(author)) {
             return self.changes.push((Change::Deleted, record.clone()));

@@ -20,7 +20,7 @@ pub enum Message {
         /// The external address of the peer that requested the introduction.
         walker: PeerId,
     },
-    /// Opens the sender's NAT.
+    /// A hole-punching packet, which opens a mapping in the sender's NAT.
     Puncture {
         /// The id of the introduction request.
         id: u16,
@@ -36,7 +36,7 @@ pub enum Message {
         /// A summary of the sender's records in a range.
         query: Box<Query>,
     },
-    /// Sent after the records that answer a query.
+    /// Completes the response to a sync request. It is sent after the matching records.
     SyncResponse {
         /// The query's id.
         id: u32,
@@ -50,9 +50,9 @@ pub enum Message {
         /// The missing dependency.
         what: Missing,
     },
-    /// Answers [`Missing::Member`].
+    /// The reply to [`Missing::Member`].
     Member(MemberKey),
-    /// A record that lacks the receiver's signature.
+    /// Asks the receiver to countersign this double-member record.
     SignatureRequest(Bytes),
 }
 
@@ -78,9 +78,9 @@ pub struct Introduction {
 /// The state of a peer's database.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Summary {
-    /// Its global time.
+    /// The peer's global time.
     pub time: u64,
-    /// The fingerprint of its active records.
+    /// The fingerprint of the peer's active records.
     pub fingerprint: Fingerprint,
     /// A cookie that the receiver must echo when requesting records, to guard against source address spoofing.
     pub cookie: u64,
@@ -93,7 +93,7 @@ pub enum Missing {
     Member([u8; 20]),
     /// A gap in a member's sequence numbers: `(author, type, [first, last])`.
     Sequence(MemberKey, u8, [u32; 2]),
-    /// The grants that permit this record.
+    /// The grant records that authorize the record with this key.
     Proof(Key),
 }
 

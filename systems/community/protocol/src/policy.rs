@@ -9,9 +9,9 @@ pub(crate) const ID_MAX: u8 = 199;
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct MessageType {
-    /// Its id on the wire, 0 to 199.
+    /// The type's id on the wire, 0 to 199.
     pub id: u8,
-    /// Its name.
+    /// The type's name.
     pub name: &'static str,
     /// The authentication policy: who signs a message.
     pub authentication: Authentication,
@@ -28,22 +28,22 @@ pub struct MessageType {
 /// The authentication policy: who signs a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Authentication {
-    /// Unsigned. The type must be public and direct.
+    /// Messages are unsigned. Requires public resolution and direct distribution.
     None,
     /// Signed by the author, whose key is in the message.
     Member,
     /// Signed by the author, identified by a hash. This saves 56 bytes, but a receiver may have to request the key.
     MemberId,
-    /// Signed by two members. The type cannot have sequence numbers.
+    /// Messages are signed by two members. Incompatible with sequenced distribution.
     DoubleMember,
 }
 
-/// The resolution policy: who may create a message. The master always may.
+/// The resolution policy: who may create a message. The master member is always allowed to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Resolution {
-    /// Every member.
+    /// Any member may create messages.
     Public,
-    /// The members that hold [`Permission::Permit`] at the message's global time.
+    /// Only members that hold [`Permission::Permit`] at a message's global time may create it.
     Linear,
     /// Public or linear, as set by the last [`Member::set_public`](crate::Member::set_public) before the message.
     Dynamic {
@@ -55,22 +55,22 @@ pub enum Resolution {
 /// Which messages are stored and synchronized.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Distribution {
-    /// All messages.
+    /// All messages are stored and synchronized.
     FullSync,
-    /// All messages. Each member's messages are accepted in sequence-number order.
+    /// All messages are stored, and each member's messages are accepted in sequence-number order.
     Sequenced,
-    /// Only the newest N messages of each member, or of each pair of members.
+    /// Only the newest N messages are stored per author, or per pair of signers for double-member messages.
     Last(u16),
-    /// None. A message is sent once, and may be lost.
+    /// Messages are not stored. Each is sent once, and may be lost.
     Direct,
 }
 
 /// The destination policy: where a new message is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Destination {
-    /// The peers that the author names. The type must be direct.
+    /// A message is sent to the peers that its author specifies. Requires direct distribution.
     Candidate,
-    /// Random candidates. Other members receive the message by synchronization.
+    /// A message is pushed to random candidates. Other members receive it by synchronization.
     Community {
         /// The maximum number of candidates that a message is pushed to.
         push: u8,
@@ -95,13 +95,13 @@ impl Permission {
     /// All permissions.
     pub const ALL: [Self; 4] = [Self::Permit, Self::Authorize, Self::Revoke, Self::Undo];
 
-    /// Returns its name in lower case.
+    /// Returns the permission's name in lower case.
     #[must_use]
     pub const fn name(self) -> &'static str {
         ["permit", "authorize", "revoke", "undo"][self as usize]
     }
 
-    /// Returns its bit in a set of permissions.
+    /// Returns the permission's bit in a permission bitmask.
     #[must_use]
     pub const fn bit(self) -> u8 {
         1 << self as u8

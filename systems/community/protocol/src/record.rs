@@ -89,12 +89,12 @@ pub(crate) enum ParseError {
 
 const MALFORMED: ParseError = ParseError::Drop(Dropped::Malformed);
 
-/// Removes `N` bytes from the front.
+/// Splits the first `N` bytes off `bytes` and returns them.
 pub fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
     bytes.split_off(..N)?.try_into().ok()
 }
 
-/// Removes a member's key in IPv8's encoding from the front.
+/// Parses a member's key in IPv8's encoding from the start of `bytes`, and advances past it.
 pub fn take_key(bytes: &mut &[u8]) -> Option<MemberKey> {
     *bytes = bytes.strip_prefix(KEY_HEADER)?.get(32..)?;
     take(bytes).map(MemberKey)
@@ -105,7 +105,7 @@ pub fn put_key(bytes: &mut Vec<u8>, key: MemberKey) {
     bytes.extend([KEY_HEADER, &key.0, &key.0].concat());
 }
 
-/// Returns the 23 bytes that begin a packet.
+/// Returns the 23-byte packet header: the version, the community id and the message type id.
 #[must_use]
 pub fn header(community: CommunityId, id: u8) -> Vec<u8> {
     [&[0, 2], &community.0[..], &[id]].concat()
@@ -114,15 +114,15 @@ pub fn header(community: CommunityId, id: u8) -> Vec<u8> {
 /// The contents of a record that is yet to be signed.
 #[derive(Clone, Copy)]
 pub struct Draft<'a> {
-    /// Its type.
+    /// The message type.
     pub kind: &'a MessageType,
     /// The signers, as many as the type's authentication policy requires.
     pub members: &'a [MemberKey],
-    /// Its global time.
+    /// The record's global time.
     pub time: u64,
-    /// Its sequence number, if its type has them.
+    /// The sequence number, if the message type uses them.
     pub sequence: u32,
-    /// Its payload.
+    /// The payload.
     pub payload: &'a [u8],
 }
 
@@ -195,7 +195,7 @@ impl Parser<'_> {
         }
         let body = self.body(kind, time, &rest[..length]).ok_or(ParseError::Drop(Dropped::Invalid))?;
         let payload = bytes.len() - rest.len()..bytes.len() - rest.len() + length;
-        // A grant applies to other records with the same global time, whereas a settings record does not.
+        // Among records with equal global times, grants sort first and so apply to the rest; settings sort last.
         let rank = match body {
             Body::Grant { .. } => 0,
             Body::Settings { .. } => 2,
@@ -234,7 +234,7 @@ impl Parser<'_> {
         };
         let (one, other) = rest.split_at_checked(length.into())?;
         let (one, other) = (parse(one)?, parse(other)?);
-        // All proofs against the same member share one key, so only the first is stored.
+        // All double-signing proofs against one member get the same key, so only the first is stored.
         let key = Key { time: 0, rank: 0, hash: *blake3::hash(&member.0).as_bytes() };
         (one.time() == other.time() && one.key() != other.key()).then(|| {
             let (bytes, author, body) = (bytes.into(), Some(member), Body::Proof([one, other]));
@@ -244,13 +244,13 @@ impl Parser<'_> {
 }
 
 impl Record {
-    /// Returns its type.
+    /// Returns the record's message type.
     #[must_use]
     pub fn kind(&self) -> &'static MessageType {
         self.0.kind
     }
 
-    /// Returns its author, unless its type has no authentication.
+    /// Returns the record's author, or `None` if its message type is unsigned.
     #[must_use]
     pub fn author(&self) -> Option<MemberKey> {
         self.0.author
@@ -262,37 +262,37 @@ impl Record {
         self.0.cosigner
     }
 
-    /// Returns its global time.
+    /// Returns the record's global time.
     #[must_use]
     pub fn time(&self) -> u64 {
         self.0.key.time
     }
 
-    /// Returns its sequence number, if its type has them.
+    /// Returns the record's sequence number, if its message type uses them.
     #[must_use]
     pub fn sequence(&self) -> Option<u32> {
         self.0.sequence
     }
 
-    /// Returns its payload.
+    /// Returns the record's payload.
     #[must_use]
     pub fn payload(&self) -> &[u8] {
         &self.0.bytes[self.0.payload.clone()]
     }
 
-    /// Returns its content, as the community interprets it.
+    /// Returns the record's parsed body.
     #[must_use]
     pub fn body(&self) -> &Body {
         &self.0.body
     }
 
-    /// Returns its key in the total order of records.
+    /// Returns the record's key in the total order of records.
     #[must_use]
     pub fn key(&self) -> Key {
         self.0.key
     }
 
-    /// Returns its encoding.
+    /// Returns the encoded record.
     #[must_use]
     pub fn bytes(&self) -> &[u8] {
         &self.0.bytes

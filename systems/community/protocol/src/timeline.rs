@@ -6,7 +6,7 @@ use crate::policy::{self, MessageType, Permission, Resolution};
 use crate::sync::Key;
 use crate::{Body, MemberKey, Record};
 
-/// What a timeline entry controls: a member's permission for a message type, or (with `None`) whether it is public.
+/// The subject of a timeline entry: a message type, plus a member's permission or `None` for the type's public flag.
 type Subject = (u8, Option<(MemberKey, Permission)>);
 
 #[derive(Clone, Default)]
@@ -21,7 +21,7 @@ pub(crate) struct Timeline {
 }
 
 impl Timeline {
-    /// Adds or removes the entries of a record.
+    /// Adds a record's entries to the timeline if `is_valid`, and otherwise removes them.
     pub fn set(&mut self, record: &Record, is_valid: bool) {
         let (subjects, value): (Vec<Subject>, _) = match *record.body() {
             Body::Grant { member, kind, permissions, is_granted } => {
@@ -40,7 +40,7 @@ impl Timeline {
         }
     }
 
-    /// The last entry before `at`.
+    /// Returns the key and value of the last timeline entry for `subject` before `at`.
     fn last(&self, subject: Subject, at: Key) -> Option<(Key, bool)> {
         let mut entries = self.entries.range((subject, Key::MIN)..(subject, at)).rev().peekable();
         let time = entries.peek()?.0.1.time;

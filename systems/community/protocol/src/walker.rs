@@ -38,7 +38,7 @@ impl Category {
     /// All categories.
     pub const ALL: [Self; 4] = [Self::Walk, Self::Stumble, Self::Intro, Self::Discovered];
 
-    /// Returns its name in lower case.
+    /// Returns the category's name in lower case.
     #[must_use]
     pub const fn name(self) -> &'static str {
         ["walk", "stumble", "intro", "discovered"][self as usize]
@@ -48,7 +48,7 @@ impl Category {
 /// What a member knows about another peer.
 #[derive(Clone, Debug, Default)]
 pub struct Candidate {
-    /// Its last introduction request or response.
+    /// The last introduction request or response received from the candidate.
     last: Option<Box<Introduction>>,
     /// The ID of the outstanding request to this candidate.
     pending: Option<u16>,
@@ -60,7 +60,7 @@ pub struct Candidate {
 }
 
 impl Candidate {
-    /// Returns its key, if it has sent an introduction request or response.
+    /// Returns the candidate's member key, if it has sent an introduction request or response.
     #[must_use]
     pub fn member(&self) -> Option<MemberKey> {
         self.last.as_ref().map(|last| last.member)
@@ -87,15 +87,15 @@ impl Candidate {
 /// NAT traversal statistics.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub struct Reachability {
-    /// Whether an introduction request has arrived from a peer without prior contact.
+    /// Whether an introduction request has arrived from a peer that this member had not contacted first.
     pub is_connectable: bool,
     /// The number of introduction requests that were the first contact with an introduced peer.
     pub first_requests: u64,
-    /// The number of those requests that were answered.
+    /// The number of `first_requests` that received a response.
     pub first_responses: u64,
 }
 
-/// A member's candidates.
+/// The state of a member's random walk, including its candidates (known peers).
 #[derive(Clone, Debug, Default)]
 pub struct Walker {
     candidates: BTreeMap<PeerId, Candidate>,
@@ -144,7 +144,7 @@ impl Walker {
         (times.len() > 5).then(|| times[(times.len() - 1) / 2])
     }
 
-    /// Returns the external address that candidates report most often, and whether they disagree on the port.
+    /// Returns this member's external address as most candidates see it, and whether they disagree on the port.
     #[must_use]
     pub fn external_address(&self) -> Option<(PeerId, bool)> {
         let mut votes: Vec<PeerId> = self.verified().map(|last| last.destination).collect();
@@ -167,7 +167,8 @@ impl Walker {
         self.entry(peer).is_discovered = true;
     }
 
-    /// Advances to the next walk step, and returns its length in tenths of a step. Steps are shorter at startup.
+    /// Advances to the next walk step, and returns its duration in tenths of a normal step. Steps are shorter at
+    /// startup.
     pub(crate) fn advance(&mut self) -> u64 {
         let is_starting = self.now < FAST_STEPS * FAST_STEP && self.active().count() <= 15;
         let tenths = if is_starting { FAST_STEP } else { STEP };

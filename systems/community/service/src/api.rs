@@ -20,7 +20,7 @@ use crate::board::{self, Board, Entry, Kind};
 use crate::sync::Key;
 use crate::{Body, Event, Master, Member, MemberKey, Node, Permission, PublishError, Record};
 
-/// The maximum number of entries or events in a response, and the number of events retained.
+/// The maximum number of entries or events in one response, which is also the number of events retained.
 pub(crate) const PAGE: usize = 1000;
 const EVENTS_KEPT: usize = 16_384;
 
@@ -242,7 +242,7 @@ async fn read(State(api): State<Api>, query: Result<Query<After>, QueryRejection
     let first = after.as_deref().map_or(Ok(Key::MIN), |id| first_key("after", id))?;
     let page = api.node.act(move |member| {
         let records = || member.community.database().records_from(first);
-        // If the `after` entry no longer exists, restart at the first entry of its global time.
+        // If the `after` entry no longer exists, resume at the first entry with the same global time.
         let mut peers = records().take_while(|record| record.time() == first.time);
         let seen = peers.position(|record| Some(board::id(record.key())) == after).map_or(0, |offset| offset + 1);
         records().skip(seen).take(PAGE).map(Entry::from).collect()

@@ -28,7 +28,7 @@ const NEW_RESPONSE: u8 = 233;
 const NEW_PUNCTURE_REQUEST: u8 = 232;
 const NEW_PUNCTURE: u8 = 231;
 
-/// Bits of the flags byte: the connection type, and whether a request asks for an introduction.
+/// Bits of IPv8's flags byte, which encode the connection type and whether an introduction is requested.
 const PUBLIC: u8 = 0x80;
 const SYMMETRIC: u8 = 0xc0;
 const ADVICE: u8 = 0x01;
@@ -95,7 +95,8 @@ impl<A: Application> Codec<CommunityPeer<A>> for Ipv8 {
         decode(peer.community.id(), from, datagram).map_err(|why| peer.community.count(why)).ok()
     }
 
-    /// Only direct records are batch-verified: they are never relayed, so members need not agree on their validity.
+    /// Returns the key, signed bytes and signature of a datagram that may be batch-verified. Only direct records
+    /// qualify: they are never relayed, so members need not agree on their validity.
     fn batchable<'a>(&self, datagram: &'a [u8]) -> Option<(PeerKey, &'a [u8], Signature)> {
         let (signed, &signature) = datagram.split_last_chunk().filter(|_| datagram.len() <= Message::MAX_BYTES)?;
         let (&id, mut rest) = signed.get(22..)?.split_first()?;
@@ -139,7 +140,7 @@ fn fields(id: u8, from: SocketAddrV4, member: MemberKey, mut rest: &[u8]) -> Opt
     take::<8>(&mut rest)?;
     let is_new_style = id <= NEW_REQUEST;
     let mut next = || take_address(&mut rest, is_new_style);
-    // A remote peer must not direct packets at this machine's loopback services, or at many hosts at once.
+    // Reject loopback addresses from remote peers, and multicast or broadcast addresses from any peer.
     let is_usable = |peer: &PeerId| {
         let (ip, port) = (*address(*peer).ip(), address(*peer).port());
         let is_unicast = !(ip.is_unspecified() || ip.is_multicast() || ip.is_broadcast());

@@ -1,4 +1,4 @@
-//! A member of a community on a UDP socket.
+//! Runs a community member on a UDP socket.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
 use std::ops::Deref;
@@ -11,7 +11,7 @@ use tokio::sync::mpsc::Receiver;
 use crate::ipv8::Ipv8;
 use crate::{Application, CommunityPeer, Config, Event, Member};
 
-/// A handle to a running member. Its key and its records are in its folder.
+/// A handle to a running community member, which stores its key and its records in its data folder.
 pub struct Node<A: Application>(DatagramNode<CommunityPeer<A>>);
 
 impl<A: Application> Clone for Node<A> {

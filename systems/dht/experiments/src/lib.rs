@@ -1,4 +1,4 @@
-//! The DHT in the workbench: linking this crate registers its experiments and paper reproductions.
+//! Integrates the DHT with the workbench: linking this crate registers its experiments and paper reproductions.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod reproduce;

@@ -31,7 +31,7 @@ use rumormill_cli::{CommandResult, Exit, Failure, output, size};
 use lab::Charts;
 pub(super) use lab::Statecharts;
 
-/// The experiment name and the title of a run recorded from snoop messages.
+/// The name used as both the experiment name and the title of a run recorded from snoop messages.
 const NAME: &str = "snoop";
 const TITLE: &str = "Snooped statecharts";
 
@@ -152,7 +152,7 @@ pub(super) fn network(args: &SnoopArgs) -> Result<Box<dyn Joined>, Failure> {
     Ok(Box::new(Charts { place, networks: args.network.networks(), keys, recorded_max: args.record_max }))
 }
 
-/// Reads the keys from miros-rabbitmq's environment variables. A network without its own key uses the mesh's.
+/// Reads the keys from miros-rabbitmq's environment variables, falling back to the mesh key for each snoop network.
 fn from_environment(networks: &[Network]) -> Result<Keys, Failure> {
     let find = |network: &Network| {
         let own = if *network == Network::Spy { "SNOOP_SPY_ENCRYPTION_KEY" } else { "SNOOP_TRACE_ENCRYPTION_KEY" };
@@ -260,7 +260,7 @@ async fn listen(args: &SnoopArgs, keys: Keys) -> CommandResult {
         was_connected |= event == SnoopEvent::Here;
         match &event {
             SnoopEvent::Line(line, _) if !is_wanted(args, line) => continue,
-            // A chart descriptor would add its chart to the output even if the filter excludes it.
+            // Skip descriptors when filtering, because they would add charts that the filter excludes to the output.
             SnoopEvent::Portrait(..) if args.name.is_some() || args.signal.is_some() => continue,
             SnoopEvent::Line(line, _) => show(args, line),
             SnoopEvent::Refused(why) => output::note(&format!("warning: refused a message: {why}")),

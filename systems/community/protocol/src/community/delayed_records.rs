@@ -8,7 +8,7 @@ use crate::member::MemberId;
 use crate::sync::Key;
 use crate::{MemberKey, Record};
 
-/// Maximum numbers of buffered records that await their author's key, and that await any other dependency. On overflow,
+/// Capacities of the two buffers of delayed records: those waiting for their author's key, and all others. On overflow,
 /// the oldest record is evicted, and synchronization fetches it again later.
 pub(super) const UNIDENTIFIED_MAX: usize = 128;
 pub(super) const RECORDS_MAX: usize = 384;
@@ -50,7 +50,7 @@ impl Delayed {
         self.records.len() + self.unidentified.len()
     }
 
-    /// Delays a record. Returns whether another was evicted.
+    /// Buffers a record until its dependency arrives. Returns whether another record was evicted.
     pub fn add(&mut self, wait: Wait, waiting: Waiting) -> bool {
         self.records.insert(waiting.record.key(), (wait, waiting));
         let is_full = self.records.len() > RECORDS_MAX;
@@ -58,7 +58,7 @@ impl Delayed {
         oldest.flatten().and_then(|key| self.records.remove(&key)).is_some()
     }
 
-    /// Delays a record whose author's key is unknown. Returns `true` if it is oversized or evicts another record.
+    /// Buffers a record until its author's key arrives. Returns `true` if it is oversized or evicts another record.
     pub fn add_unidentified(&mut self, member: MemberId, bytes: &Bytes, step: u64) -> bool {
         if bytes.len() > BYTES_MAX {
             return true;
@@ -85,14 +85,14 @@ impl Delayed {
         self.records.remove(&key).map(|(_, waiting)| waiting)
     }
 
-    /// Whether a delayed record by the same author is blocked on `record`'s sequence number.
+    /// Whether a buffered record by the same author is waiting for `record` to fill a sequence number gap.
     pub fn awaits(&self, record: &Record) -> bool {
         let (Some(author), Some(number)) = (record.author(), record.sequence()) else { return false };
         let mut later = self.records.range(record.key()..).map(|(_, entry)| entry);
         later.any(|(wait, it)| *wait == Wait::Sequence(author, record.kind().id) && it.record.sequence() > Some(number))
     }
 
-    /// Returns whether to request a dependency: each at most once per walk step, and at most `REQUESTS_MAX` per step.
+    /// Returns whether this dependency may be requested now. Each walk step allows `REQUESTS_MAX` distinct requests.
     pub fn may_request(&mut self, wait: Wait) -> bool {
         self.requested.len() < REQUESTS_MAX && self.requested.insert(wait)
     }

@@ -10,7 +10,8 @@ use crate::{Introduction, Message, Missing, Record, Summary, SyncMethod};
 /// Maximum total size of the records in one message. A single record may exceed it.
 const DATAGRAM_BYTES: usize = 1400;
 
-/// A sync session is preemptible after `SESSION_STEPS` walk steps, and times out after `SILENT_STEPS` without a reply.
+/// Limits in random-walk steps: a sync session can be preempted after `SESSION_STEPS`, and times out after
+/// `SILENT_STEPS` without a reply.
 const SESSION_STEPS: u64 = 60;
 const SILENT_STEPS: u64 = 3;
 
@@ -68,7 +69,7 @@ impl Community {
             return self.count(Dropped::Unsolicited);
         }
         let Some(summary) = summary else { return };
-        // Advance toward the peer's clock. Otherwise a new member could never cross a gap larger than `TIME_MARGIN`.
+        // Advance the global time toward the peer's, or a member more than `TIME_MARGIN` behind could never catch up.
         self.time = summary.time.clamp(self.time, self.time + TIME_MARGIN).min(TIME_MAX);
         self.clock_checks += u64::from(summary.time <= self.time);
         if summary.fingerprint == self.database.index().fingerprint() {

@@ -39,7 +39,7 @@ pub struct Community {
     key: MemberKey,
     database: Database,
     walker: Walker,
-    /// The Lamport clock. `reserved` is the persisted upper bound on the times that this member has used.
+    /// The global time (a Lamport clock). `reserved` is a persisted upper bound on the values used so far.
     time: u64,
     reserved: u64,
     steps: u64,
@@ -62,7 +62,7 @@ pub enum Event {
     Accepted(Record),
     /// A record is no longer active: it was undone, revoked or superseded, or its author was blacklisted.
     Undone(Record),
-    /// A member asks for this member's [signature](crate::Member::countersign).
+    /// Another member asks this member to [countersign](crate::Member::countersign) a record.
     SignatureRequest {
         /// The requesting peer.
         from: PeerId,
@@ -78,23 +78,23 @@ pub enum Event {
 pub enum Dropped {
     /// The message cannot be decoded.
     Malformed,
-    /// The message has another community's id, or an undeclared type.
+    /// The message belongs to another community, or has an undeclared message type.
     Unknown,
     /// The message is too long.
     Oversized,
-    /// The payload fails its type's check.
+    /// The message type's validator rejected the payload.
     Invalid,
     /// A signature is wrong.
     Forged,
     /// The record is a duplicate. Synchronization causes some duplicates.
     Replayed,
-    /// The global time is too far ahead.
+    /// The record's global time is too far ahead of the local one.
     FarFuture,
     /// The author is blacklisted.
     Blacklisted,
     /// The record was replaced by newer records, or its sequence number is taken by an older record.
     Superseded,
-    /// The message matches no request, or has the wrong cookie.
+    /// The message is a response to no outstanding request, or carries the wrong cookie.
     Unsolicited,
     /// A delayed record's dependency did not arrive in time.
     Expired,
@@ -220,7 +220,7 @@ impl Community {
         &self.database
     }
 
-    /// Returns the walker, which holds the candidates.
+    /// Returns the random-walk state, which includes the candidates (known peers).
     #[must_use]
     pub fn walker(&self) -> &Walker {
         &self.walker
@@ -243,7 +243,7 @@ impl Community {
         *self.dropped.entry(why).or_default() += 1;
     }
 
-    /// Parses a record. An author given by ID is looked up in the database, with `member` as the fallback.
+    /// Parses a record. If it names its author by ID, the key comes from the database or else from `member`.
     fn parse(&self, cx: &Cx<'_>, bytes: &[u8], member: Option<MemberKey>) -> Result<Record, ParseError> {
         let members = &|id: &_| self.database.member(id).or(member.filter(|member| member.id() == *id));
         Parser { community: self.id, types: cx.config.types, members }.parse(bytes)
@@ -274,7 +274,7 @@ impl Community {
         self.reserved = reserved.unwrap_or(0);
         self.time = self.time.max(self.reserved);
         if cx.is_rolled_back() || reserved.is_none() || !damaged.is_empty() {
-            // Reusing a global time would get this member blacklisted.
+            // Publishing now could reuse a global time, which would get this member blacklisted for double signing.
             cx.warn("the disk has lost data: this member publishes again once it has synchronized");
             (self.time, self.recovers_until) = (self.time + TIME_MARGIN / 2, RECOVERY_STEPS);
             self.claim_time(cx, 0);
@@ -296,7 +296,7 @@ impl Community {
         }
     }
 
-    /// Shows the candidates in the lab, if they have changed.
+    /// Reports the candidate list to the trace for display in the web UI, if it has changed.
     fn show(&mut self, cx: &mut Cx<'_>) {
         let all: Vec<_> = self.walker.candidates().map(|(peer, category, _)| (peer, category)).collect();
         let hash = rumormill_core::coverage::hash(&all);
@@ -308,7 +308,7 @@ impl Community {
         for category in Category::ALL {
             let peers = all.iter().filter(|it| it.1 == category).map(|it| it.0);
             cx.show_cell(&format!("Candidates{of}"), category.name(), peers.clone().count());
-            // Only the default community reports its links, because the lab would draw them in every community's graph.
+            // Only the default community reports its links, because the web UI would draw them in every community.
             if name.is_empty() && category != Category::Discovered {
                 cx.relate(category.name(), peers);
             }

@@ -15,31 +15,31 @@ const RESERVED_TIMES: u64 = 1024;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum PublishError {
-    /// The type is not declared.
+    /// The message type is not declared.
     #[error("the community has no message type with the id {0}")]
     UnknownType(u8),
-    /// Records of this type must be created with a different method.
+    /// Records of this message type must be created with a different `Member` method.
     #[error("the policies of this message type require Member::{0}")]
     WrongMethod(&'static str),
     /// The payload is too long.
     #[error("the payload has {0} bytes, and the limit is {PAYLOAD_MAX}; split it")]
     TooLarge(usize),
-    /// The payload fails its type's check, or the operation does not apply to the type.
+    /// The payload fails validation, or the operation does not apply to the message type.
     #[error("the message is not valid for its type")]
     Invalid,
-    /// A signer lacks the permission.
+    /// A signer lacks the required permission.
     #[error("this member lacks the permission; ask a member that may authorize, or wait for the grant to arrive")]
     NotPermitted,
     /// The author signed two records with the same global time.
     #[error("this member is blacklisted for signing two messages with one global time; it needs a new key")]
     Blacklisted,
-    /// An equal or a newer record exists.
+    /// The record is superseded by an equal or newer one.
     #[error("another message has already had this effect")]
     Superseded,
-    /// The disk has lost data.
+    /// The disk has lost data, so the member must synchronize before it publishes again.
     #[error("this member's disk has lost data; try again when it has synchronized, or after 30 steps")]
     Recovering,
-    /// The clock cannot advance.
+    /// The global time has reached its maximum.
     #[error("the community's global time is exhausted")]
     TimeExhausted,
 }
@@ -47,7 +47,7 @@ pub enum PublishError {
 type Published = Result<Record, PublishError>;
 
 impl Member<'_, '_> {
-    /// Creates a record, stores it unless its type is direct, and pushes it to candidates.
+    /// Creates a record, stores it unless its distribution is direct, and pushes it to candidates (known peers).
     ///
     /// # Errors
     /// When the type or payload is invalid, or the member lacks permission. The methods below fail likewise.
@@ -56,7 +56,7 @@ impl Member<'_, '_> {
         self.issue(kind, payload)
     }
 
-    /// Creates a record of a type with [`Destination::Candidate`], and sends it to these peers.
+    /// Creates a record and sends it to `peers`. Its message type must use [`Destination::Candidate`].
     pub fn send(&mut self, kind: u8, payload: &[u8], peers: &[PeerId]) -> Published {
         let kind = self.declared(kind, "send")?;
         let record = self.issue(kind, payload)?;
@@ -83,23 +83,23 @@ impl Member<'_, '_> {
         Ok(record)
     }
 
-    /// Grants permissions for a type. This needs [`Permission::Authorize`].
+    /// Grants `member` permissions for the message type `kind`. Requires [`Permission::Authorize`].
     pub fn authorize(&mut self, member: MemberKey, kind: u8, permissions: &[Permission]) -> Published {
         self.issue(&record::AUTHORIZE, &grant(member, kind, permissions))
     }
 
-    /// Revokes permissions for a type. This needs [`Permission::Revoke`].
+    /// Revokes `member`'s permissions for the message type `kind`. Requires [`Permission::Revoke`].
     pub fn revoke(&mut self, member: MemberKey, kind: u8, permissions: &[Permission]) -> Published {
         self.issue(&record::REVOKE, &grant(member, kind, permissions))
     }
 
-    /// Undoes a stored record of the application. Undoing another member's record needs [`Permission::Undo`].
+    /// Undoes a stored application record. Undoing another member's record requires [`Permission::Undo`].
     pub fn undo(&mut self, target: &Record) -> Published {
         let author = target.author().ok_or(PublishError::Invalid)?;
         self.issue(&record::UNDO, &[&[target.kind().id][..], &author.0, &target.time().to_be_bytes()].concat())
     }
 
-    /// Makes a type with dynamic resolution public or linear. This needs [`Permission::Authorize`].
+    /// Switches a message type with dynamic resolution between public and linear. Requires [`Permission::Authorize`].
     pub fn set_public(&mut self, kind: u8, is_public: bool) -> Published {
         self.issue(&record::SETTINGS, &[kind, is_public.into()])
     }
@@ -170,7 +170,7 @@ impl Community {
 
     pub(super) fn push(&self, cx: &mut Cx<'_>, record: &Record) {
         let Destination::Community { push } = record.kind().destination else { return };
-        // Plain IPv8 peers do not support permissions.
+        // Push only application records to plain IPv8 peers, which do not support permission records.
         let is_for_all = matches!(record.body(), Body::Application);
         let peers = self.walker.active().filter(|(_, it)| is_for_all || it.summary().is_some()).map(|(peer, _)| peer);
         let peers = cx.rng.sample(&peers.collect::<Vec<_>>(), push.into());

@@ -8,10 +8,10 @@ use crate::database::Refusal;
 use crate::record::{self, ParseError, TIME_MAX};
 use crate::{MemberKey, Message, Missing, Record};
 
-/// The maximum number of authors with an anti-replay window. A new one evicts the least recently active.
+/// Maximum number of authors with an anti-replay window. At the limit, the least recently active author is evicted.
 const WINDOWS_MAX: usize = 4096;
 
-/// An IPsec-style anti-replay window over the global times of one member's direct records.
+/// An IPsec-style anti-replay window for one member's direct (unstored) records, with global times as sequence numbers.
 #[derive(Clone, Copy, Default)]
 pub(super) struct ReplayWindow {
     highest: u64,
@@ -127,7 +127,7 @@ impl Community {
         cx.indicate(Event::Accepted(record.clone()));
     }
 
-    /// Requests a missing dependency, if the peer is a candidate. Otherwise only synchronization can supply it.
+    /// Requests a missing dependency from `peer` if it is a candidate. Otherwise the record waits for synchronization.
     fn request(&mut self, cx: &mut Cx<'_>, peer: PeerId, wait: Wait, what: Missing) {
         if let Some(summary) = self.walker.summary(peer).filter(|_| self.delayed.may_request(wait)) {
             cx.reach(match wait {

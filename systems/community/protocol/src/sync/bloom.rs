@@ -39,7 +39,7 @@ impl BloomFilter {
 }
 
 impl Query {
-    /// Returns the query for one round. `now` is the member's global time.
+    /// Returns the Bloom filter query for one sync round. `now` is the member's global time.
     pub fn bloom(index: &Index, now: u64, rng: &mut Rng) -> Self {
         let count = index.count();
         // Pick a pivot time. Its age is exponentially distributed, with a mean of half the current global time.

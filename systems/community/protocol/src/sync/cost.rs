@@ -10,7 +10,7 @@ use crate::{Message, SyncMethod};
 pub struct Cost {
     /// Round trips.
     pub rounds: u64,
-    /// The bytes of all queries and answers, and of records that were sent needlessly.
+    /// The total size of all queries and responses, plus any records that the receiver already had.
     pub bytes: u64,
 }
 

@@ -5,7 +5,7 @@ use std::ops::Range;
 use rumormill_core::Bytes;
 use serde::{Deserialize, Serialize};
 
-/// Maximum number of keys per chunk. A lookup scans all chunk sums, then the keys of a single chunk.
+/// Maximum number of keys per chunk. A lookup scans the per-chunk totals, then the keys of a single chunk.
 const CHUNK: usize = 1024;
 
 /// A record's position in the total order: by global time, then rank, then hash.
@@ -27,7 +27,7 @@ impl Key {
     pub const MAX: Self = Self { time: u64::MAX, ..Self::MIN };
     pub(crate) const RANK: u8 = 1;
 
-    /// Returns a key that sorts after the grants of a global time and before its other records.
+    /// Returns a key that sorts after the grant records with global time `time`, and before its other records.
     pub(crate) const fn at(time: u64) -> Self {
         Self { time, rank: Self::RANK, ..Self::MIN }
     }
@@ -79,7 +79,7 @@ impl std::fmt::Debug for Fingerprint {
 /// An ordered set of keys.
 #[derive(Clone, Default)]
 pub struct Index {
-    /// No chunk is empty.
+    /// The keys in ascending order, split into non-empty chunks.
     chunks: Vec<Chunk>,
 }
 

@@ -1,4 +1,4 @@
-//! Set reconciliation. A member pulls the records that it lacks; the other member answers without keeping any state.
+//! Set reconciliation. A member pulls the records that it lacks; the other member responds without keeping any state.
 //!
 //! The default is range-based (Meyer, "Range-Based Set Reconciliation", SRDS 2023): ranges whose fingerprints differ are
 //! split until their keys can be listed. Dispersy's Bloom filters are the alternative.
@@ -21,7 +21,7 @@ pub use index::{Fingerprint, Index, Key};
 const PARTS: usize = 16;
 const LISTED_MAX: usize = 32;
 
-/// Maximum bytes of records sent in reply to a range query, and in reply to a Bloom filter query.
+/// Maximum total size of the records in one reply, for range queries and for Bloom filter queries respectively.
 pub(crate) const ANSWER_BYTES: usize = 24 << 10;
 const BLOOM_ANSWER_BYTES: usize = 5 << 10;
 
@@ -37,7 +37,7 @@ pub struct Query {
     have: Have,
 }
 
-/// The sender's records in a range.
+/// A summary of the records that a query's sender already has in the range.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Have {
     Fingerprint(Fingerprint),
@@ -54,7 +54,8 @@ fn listed(key: Key) -> Fingerprint {
 }
 
 impl Query {
-    /// Returns the records to send, and the ranges to compare next. `size` gives a record's length.
+    /// Evaluates the query: returns the records to send and the subranges to compare next. `size` gives a record's
+    /// size.
     pub fn answer(&self, index: &Index, size: impl Fn(Key) -> usize) -> (Vec<Key>, Parts) {
         let positions = index.positions(self.range);
         let mut budget = match &self.have {
@@ -102,7 +103,7 @@ pub struct Session {
 }
 
 impl Session {
-    /// Begins with the range of all keys. Queries are numbered from `first_id`.
+    /// Creates a session that starts by comparing the whole key space. Queries are numbered from `first_id`.
     #[must_use]
     pub fn new(first_id: u32) -> Self {
         Self {
@@ -123,7 +124,7 @@ impl Session {
     pub fn next_query(&mut self, index: &Index) -> Option<(u32, Query)> {
         let range = *self.queue.first().filter(|_| self.in_flight.len() < WINDOW)?;
         let positions = index.positions(range);
-        // Download a range that is empty locally without pipelining, so that records arrive after their dependencies.
+        // Do not pipeline a query for a range with no local records, so that records arrive after their dependencies.
         if !self.in_flight.is_empty() && (self.is_downloading || positions.is_empty()) {
             return None;
         }
@@ -138,7 +139,7 @@ impl Session {
         Some((self.next_id, Query { range, have }))
     }
 
-    /// Handles the answer to a query. Returns false if that query is not in flight.
+    /// Handles the response to a query. Returns false if that query is not in flight.
     pub fn answered(&mut self, index: &Index, id: u32, parts: &Parts) -> bool {
         let Some(([lowest, end], _)) = self.in_flight.remove(&id) else { return false };
         let uppers = parts.iter().skip(1).map(|(lower, _)| *lower).chain([end]);
@@ -154,7 +155,8 @@ impl Session {
         true
     }
 
-    /// Requeues the queries that were already in flight at the previous call.
+    /// Requeues the queries that have been in flight since before the previous call, on the assumption that they are
+    /// lost.
     pub fn retry(&mut self) {
         let lost = self.in_flight.extract_if(.., |_, (_, is_old)| std::mem::replace(is_old, true));
         self.queue.extend(lost.map(|(_, (range, _))| range));

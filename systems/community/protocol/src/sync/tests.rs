@@ -7,7 +7,7 @@ use rumormill_core::{Rng, Wire};
 use super::*;
 use crate::{Message, SyncMethod};
 
-/// Several keys share each global time.
+/// Returns a test key. Three consecutive numbers share each global time.
 fn key(number: u64) -> Key {
     Key { time: number / 3 + 1, rank: (number % 2) as u8, hash: *blake3::hash(&number.to_le_bytes()).as_bytes() }
 }

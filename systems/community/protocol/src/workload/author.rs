@@ -27,7 +27,7 @@ const COMMENT: MessageType = MessageType::new(4, "comment");
 const CHAT: MessageType = MessageType::new(5, "chat").distribution(Distribution::Direct);
 const DIGEST: MessageType = MessageType::new(6, "digest").distribution(Distribution::Last(1));
 
-/// Disk keys for the action count and for the global time at which a cheater double-signs.
+/// Disk keys for the number of actions performed, and for the global time at which a cheater double-signs.
 const ACTED: &[u8] = b"app/acted";
 const CHEATED: &[u8] = b"app/cheated";
 
@@ -53,7 +53,7 @@ fn stored(member: &Member<'_, '_>, key: &[u8]) -> Option<u64> {
     Some(u64::from_be_bytes(member.cx.stored(key)?.try_into().ok()?))
 }
 
-/// Whether a record counts towards convergence. Digests and direct records do not.
+/// Whether a record is included in the convergence check. Digest records and direct (unstored) records are not.
 pub(super) fn is_compared(record: &Record) -> bool {
     record.kind().id != DIGEST.id && record.kind().is_stored()
 }
@@ -151,7 +151,7 @@ impl Workload {
 
     fn act(&self, member: &mut Member<'_, '_>) -> Result<(), PublishError> {
         let rng = &mut member.cx.rng;
-        // Direct half of the grants at the same member, to provoke conflicts.
+        // Make one member the subject of half of the grants, to provoke conflicts.
         let other = if rng.chance(0.5) { 1 % self.keys.len() } else { rng.below(self.keys.len() as u64) as usize };
         let (subject, kind) = (self.keys[other], if rng.chance(0.8) { POST.id } else { STATUS.id });
         let permissions = if rng.chance(0.7) { &[Permission::Permit][..] } else { &Permission::ALL };

@@ -12,10 +12,10 @@ use crate::ring::Id;
 /// Maximum number of data bytes in one block.
 pub const DATA_MAX: usize = 1 << 15;
 
-/// Maximum number of children of a branch.
+/// Maximum number of children of a branch (an interior block of the Merkle tree).
 const CHILDREN_MAX: usize = 1 << 10;
 
-/// Size of a branch's header: its tag and its length.
+/// Size of a branch block's header, which holds its tag and its content length.
 const BRANCH_HEADER_LEN: usize = 9;
 
 /// Maximum size of an encoded block in bytes.
@@ -53,7 +53,7 @@ pub enum Refused {
     /// The bytes match the hash, but are not a valid block.
     #[error("malformed block: unknown tag, or the wrong number of hashes for its length")]
     Malformed,
-    /// The block does not cover the length that its position in the tree requires.
+    /// The block's content length differs from the length that its position in the Merkle tree requires.
     #[error("the block covers {is} bytes; expected {should}")]
     Length {
         /// The length that the block declares.
@@ -72,14 +72,14 @@ pub enum Refused {
     Cut,
 }
 
-/// The properties that a block must have, known before it is fetched.
+/// The expected hash, kind and length of a block, against which it is verified once fetched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Expected {
     /// The block's hash, which is also its key on the ring.
     pub hash: Id,
-    /// Whether it belongs to a file or a directory; `None` for a root.
+    /// Whether the block belongs to a file or a directory; `None` for a root block.
     pub kind: Option<Kind>,
-    /// The number of data bytes that it covers; `None` for a root.
+    /// The number of content bytes in the block's subtree; `None` for a root block.
     pub length: Option<u64>,
 }
 
@@ -92,7 +92,7 @@ pub enum Block<'a> {
     Branch(Branch<'a>),
 }
 
-/// A block that holds the hashes of its children.
+/// An interior block of the Merkle tree, which holds the hashes of its children.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Branch<'a> {
     kind: Kind,
@@ -108,7 +108,7 @@ impl From<Id> for Expected {
 }
 
 impl Expected {
-    /// Verifies `bytes` against this expectation and parses them.
+    /// Parses `bytes` as a block, and verifies its hash, kind and length.
     ///
     /// # Errors
     /// If the hash, kind or length differs, or the block is malformed.
@@ -156,7 +156,7 @@ impl<'a> Block<'a> {
         }
     }
 
-    /// Returns the number of data bytes that the block covers.
+    /// Returns the number of content bytes in the block's subtree.
     #[must_use]
     pub const fn length(&self) -> u64 {
         match self {
@@ -173,7 +173,7 @@ impl<'a> Branch<'a> {
         self.kind
     }
 
-    /// Returns the number of data bytes that the branch covers.
+    /// Returns the number of content bytes in the branch's subtree.
     #[must_use]
     pub const fn length(self) -> u64 {
         self.length
@@ -200,7 +200,7 @@ fn child_span(length: u64) -> u64 {
     span
 }
 
-/// Returns whether the block has a branch's tag, without validating the rest.
+/// Returns whether the block is tagged as a branch (interior block), without validating the rest.
 pub(super) fn is_branch(block: &[u8]) -> bool {
     [Kind::File, Kind::Directory].iter().any(|kind| block.first() == Some(&kind.branch_tag()))
 }
@@ -216,7 +216,7 @@ pub(super) fn empty_data(kind: Kind) -> Vec<u8> {
     block
 }
 
-/// Encodes a branch that covers `length` bytes.
+/// Encodes a branch block whose subtree holds `length` content bytes.
 pub(super) fn branch(kind: Kind, length: u64, children: &[Id]) -> Vec<u8> {
     let mut block = Vec::with_capacity(BRANCH_HEADER_LEN + 32 * children.len());
     block.push(kind.branch_tag());

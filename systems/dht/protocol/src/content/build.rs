@@ -10,11 +10,11 @@ pub struct Builder {
     kind: Kind,
     length: u64,
     data: Vec<u8>,
-    /// The unfinished branch of each level, starting with the parent of the data blocks.
+    /// The incomplete branch block at each level of the tree, starting with the parent of the data blocks.
     levels: Vec<Level>,
 }
 
-/// An unfinished branch: its children and the data length that they cover.
+/// An incomplete branch block: its children's hashes and their total content length.
 #[derive(Clone, Debug, Default)]
 struct Level {
     children: Vec<Id>,
@@ -60,7 +60,7 @@ impl Builder {
         done
     }
 
-    /// Ends the content, and returns its root and the remaining blocks.
+    /// Finishes the tree, and returns its root hash and the blocks that were not yet emitted.
     #[must_use]
     pub fn finish(mut self) -> (Id, Vec<Built>) {
         let mut done = Vec::new();
@@ -110,7 +110,7 @@ fn emit(bytes: Vec<u8>, done: &mut Vec<Built>) -> Id {
     hash
 }
 
-/// Returns the root of a file with these bytes.
+/// Returns the Merkle root hash of a file with these bytes.
 #[must_use]
 pub fn root_of(bytes: &[u8]) -> Id {
     let mut builder = Builder::new(Kind::File);

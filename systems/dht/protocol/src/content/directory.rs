@@ -23,7 +23,7 @@ pub struct Entry {
     pub kind: EntryKind,
     /// The length in bytes of the file, or of the directory's encoded listing.
     pub length: u64,
-    /// The root of the file or directory.
+    /// The Merkle root hash of the file or directory.
     pub root: Id,
 }
 

@@ -62,7 +62,7 @@ impl Reader {
         self.length
     }
 
-    /// Verifies the next block and returns its data, which is empty for a branch.
+    /// Verifies the next block and returns its data. A branch (interior) block has no data.
     ///
     /// # Errors
     /// If this is not the expected block. The reader is then unchanged, so the caller can retry with the right one.

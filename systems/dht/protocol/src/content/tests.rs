@@ -36,7 +36,7 @@ fn read(store: &Store, mut reader: Reader) -> Result<Vec<u8>, Refused> {
     Ok(bytes)
 }
 
-/// Encodes a branch without validating it.
+/// Encodes an interior Merkle tree block without validating it.
 fn forged(tag: u8, length: u64, children: &[Id]) -> (Id, Vec<u8>) {
     let mut block = vec![tag];
     block.extend(length.to_le_bytes());

@@ -52,7 +52,7 @@ impl RateLimits {
             }
         }
         let used = self.0.get(&from).map_or(0, |limit| limit.used_at(now, bytes_per_second));
-        // A peer whose bucket is empty may send one message of any size.
+        // A peer whose leaky bucket has fully drained may send one message of any size.
         let is_permitted = used == 0 || used + bytes <= bytes_per_second.saturating_mul(BURST_SECONDS);
         let used = if is_permitted { used + bytes } else { used };
         self.0.insert(from, RateLimit { used, at: now });

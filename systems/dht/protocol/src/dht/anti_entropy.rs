@@ -14,7 +14,7 @@ use super::range_digest::{Compared, LISTED_KEYS_MAX};
 use super::{Dht, Indication, Message, Timer, Versions};
 use crate::ring::Id;
 
-/// Target size of a batch of versions in bytes. The last key may exceed it.
+/// Target size in bytes of a batch of key versions. The last key added may push a batch over this size.
 const BATCH_BYTES: usize = 64 * 1024;
 
 /// Maximum number of ranges queued in a session. Each split adds up to sixteen.
@@ -30,7 +30,7 @@ pub(super) struct Sessions {
     next: u64,
 }
 
-/// The reconciliation of one range with one peer.
+/// An anti-entropy session, which reconciles one key range with one peer.
 #[derive(Clone, Debug, Serialize)]
 struct Session {
     with: PeerId,
@@ -61,7 +61,7 @@ pub(super) enum Purpose {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum End {
-    /// The peer has all of this node's versions. `has_new_versions` says whether this node received any.
+    /// The session succeeded: the peer has all of this node's versions. `has_new_versions` is set if this node got any.
     Through { has_new_versions: bool },
     /// The peer did not respond, or its response was invalid.
     Silent,
@@ -77,7 +77,7 @@ impl Sessions {
         self.open.retain(|_, session| session.purpose != purpose);
     }
 
-    /// Sets the first request ID, so that those of an earlier incarnation are not reused.
+    /// Sets the first request ID, so that IDs from before a restart are not reused.
     pub(super) fn set_first_ticket(&mut self, number: u64) {
         self.next = number;
     }
@@ -190,13 +190,13 @@ impl Dht {
         self.send_next_request(cx, session);
     }
 
-    /// Responds to the initiator's pull.
+    /// Responds to an anti-entropy pull request with the versions of `keys`.
     pub(super) fn fetch(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64, keys: Vec<Id>) {
         let (keys, copies) = self.build_batch(cx, keys);
         cx.send(from, Message::Fetched { ticket, keys: keys as u32, copies });
     }
 
-    /// Merges and acknowledges the initiator's push.
+    /// Merges the versions that an anti-entropy initiator pushed, and acknowledges them.
     pub(super) fn take(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64, copies: ReplicaBatch) {
         for (key, versions) in copies.received(cx.now) {
             if self.repair(cx, key, versions) {

@@ -8,7 +8,7 @@ use super::version_vector::{CallId, Write};
 use super::{Dht, Message, Options, Timer, VALUE_MAX, Value};
 use crate::ring::Id;
 
-/// An attack on stored data. Attacks on lookups are configured by the ring's `liars`.
+/// An attack on stored data. Attacks on lookups are configured separately, by the ring's `liars` parameter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Attack {

@@ -29,7 +29,7 @@ pub struct Config {
     /// Replica timeout: how long the coordinator waits for a replica before skipping it.
     #[doc(alias = "replica_timeout")]
     pub answer_within: Duration,
-    /// Timeout of a whole operation.
+    /// The timeout for an entire operation, including retries.
     #[doc(alias = "timeout")]
     pub patience: Duration,
     /// Anti-entropy interval: about how often an owner reconciles its range with its replicas.
@@ -72,7 +72,7 @@ pub enum InjectedBug {
     /// A leaving node still stores keys for others. Nodes that leave together hand their keys to each other, and all
     /// delete them.
     LeavingNodesStore,
-    /// A node reports a key as missing even when all its replicas are down.
+    /// A node reports a key as missing even when all of the key's replicas are down.
     NoCoverage,
     /// Tombstones expire after 100 ms, before every replica has them, so deleted values come back.
     ForgetsTombstones,

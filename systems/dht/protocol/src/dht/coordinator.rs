@@ -14,10 +14,10 @@ use super::{Content, Dht, Failure, Indication, Options, Value, VersionVector, Ve
 use crate::ring::{self, Id, Node};
 use rumormill_core::Bytes;
 
-/// Maximum number of in-flight calls at a node. Further calls fail immediately.
+/// Maximum number of client operations that a node coordinates at once. Further ones fail immediately.
 pub const CALLS_MAX: usize = 4096;
 
-/// The calls that a node coordinates, keyed by ticket (request ID).
+/// The client operations (calls) that a node is coordinating, keyed by ticket (request ID).
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Calls {
     open: BTreeMap<u64, Call>,
@@ -42,7 +42,7 @@ struct Call {
     round: u32,
     /// The preference list, with one virtual node per peer: the key's replicas, then the fallback nodes.
     nodes: Nodes,
-    /// Whether `nodes` is current, as opposed to cached and possibly stale.
+    /// Whether `nodes` is up to date, rather than taken from the possibly stale route cache.
     is_fresh: bool,
     /// The number of `nodes` contacted so far, in list order.
     asked: usize,
@@ -55,7 +55,7 @@ struct Call {
     fingerprints: SmallVec<[u128; 2]>,
     /// The merged versions of all responses.
     found: Versions,
-    /// Whether a read found nothing, but reached only nodes whose data may be incomplete.
+    /// Whether a read found no value, but all responses came from nodes whose data may be incomplete.
     is_unsure: bool,
     /// Whether a newly joined node has responded.
     has_new_replica: bool,
@@ -68,7 +68,7 @@ struct Call {
 /// The origin of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum Caller {
-    /// The layer above, with its call number.
+    /// A request from the layer above, with its request ID.
     Above(u64),
     /// The synthetic load.
     Load(u64),
@@ -79,7 +79,7 @@ pub(super) enum Operation {
     Locate,
     Get,
     GetBlock,
-    /// Stores versions unchanged on every replica: a block or a signed value.
+    /// Stores a block or a signed value, whose versions are sent to every replica as they are.
     Keep(Versions),
     /// Signs and stores a value under this node's key; `None` deletes.
     Sign {
@@ -172,11 +172,11 @@ impl Dht {
     fn locate(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
         call.stage = Stage::Locating;
-        // `Locate` needs a current answer, so it bypasses the cache.
+        // `Locate` must return the current replicas, so it bypasses the route cache.
         let (key, is_exact) = (call.key, matches!(call.operation, Operation::Locate));
         self.wait(cx, ticket);
         let own = PreferenceList::own(&self.ring, key);
-        // A cached route that names this node as the owner is stale.
+        // This node does not own the key, so ignore a cached route that says it does.
         let remembered = || self.routes.find(key).filter(|known| !is_exact && known.nodes[0].peer() != cx.me);
         match own.as_ref().or_else(remembered) {
             Some(known) => {
@@ -207,7 +207,7 @@ impl Dht {
             }
             Operation::Keep(_) => self.begin(cx, ticket, Stage::Writing),
             Operation::Write(_, Some(_)) if is_fresh => self.begin(cx, ticket, Stage::Writing),
-            // A write without a causal context reads first, to replace the current values. Reads detect stale routes.
+            // Start with a read phase. A write needs one to obtain a causal context or to validate a cached route.
             Operation::Get | Operation::GetBlock | Operation::Write(..) | Operation::Sign { .. } => {
                 self.begin(cx, ticket, Stage::Reading);
             }

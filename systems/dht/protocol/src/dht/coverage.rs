@@ -1,9 +1,10 @@
 //! Coverage: the arc of the ring in which a node can authoritatively report a key as missing.
 //!
 //! When all replicas of a range are down, the ring closes around them, and the range's new owner has none of its keys.
-//! So each node durably records the arc, ending at itself, whose keys it has received. Coverage begins at a ring's
-//! founder and spreads only with the data: from an owner to its replicas, from a replica to a new owner, and from a
-//! leaving node to its successor. A read that finds nothing succeeds only if a node that covers the key has answered.
+//! So each node durably records the arc, ending at itself, whose keys it has received. Coverage begins at the node that
+//! bootstraps a ring and spreads only with the data: from an owner to its replicas, from a replica to a new owner, and
+//! from a leaving node to its successor. A read that finds nothing succeeds only if a node that covers the key has
+//! answered.
 //!
 //! With one copy of each key, or with virtual nodes, every node counts as covering everything.
 
@@ -21,13 +22,13 @@ const KEY: &[u8] = b"coverage";
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Coverage {
     record: Record,
-    /// The arc that the node has synchronized since it last started.
+    /// The arc of the ring for which the node has completed anti-entropy since it last started.
     synchronized: Record,
-    /// The number of ring members that a restarted node must know before it accepts calls.
+    /// The number of ring members that a restarted node must know before it accepts client operations.
     awaited: usize,
-    /// When the node first found a coverage gap in its owned range.
+    /// When the node first noticed that its data for its owned range is incomplete.
     gap_since: Option<Instant>,
-    /// Whether the node has joined for the first time, and does not yet cover its own range.
+    /// Whether the node has just joined for the first time, and has not yet received all keys of its own range.
     is_new: bool,
 }
 
@@ -36,7 +37,7 @@ pub(super) struct Coverage {
 struct Record {
     /// The node that wrote the record.
     me: Id,
-    /// The arc's exclusive start, or `None` for no arc. A start equal to `me` means the whole ring.
+    /// The exclusive start of the covered arc, or `None` if nothing is covered. `me` means the whole ring.
     after: Option<Id>,
     /// The effective read quorum: the configured one, or fewer in a smaller ring.
     quorum: usize,
@@ -47,7 +48,7 @@ impl Record {
         self.after.map(|after| Range { after, upto: self.me })
     }
 
-    /// Adds a range if it adjoins or overlaps the arc, and returns whether the arc grew.
+    /// Extends the covered arc by `range` if they adjoin or overlap, and returns whether the arc grew.
     fn extend(&mut self, range: Range) -> bool {
         let adjoins =
             range.upto == self.me || self.arc().is_some_and(|arc| arc.has(range.upto) || arc.after == range.upto);
@@ -61,7 +62,8 @@ impl Record {
 }
 
 impl Dht {
-    /// Loads the record; call it after the ring has started. A node that bootstrapped a ring covers the whole circle.
+    /// Loads the coverage record. Call this after the ring has started. A node that bootstrapped a ring covers all
+    /// keys.
     pub(super) fn load_coverage(&mut self, cx: &mut Context<'_, Self>, was_member: bool) {
         let me = self.ring.node().id();
         let stored = cx.stored(KEY).and_then(|bytes| postcard::from_bytes::<Record>(&bytes).ok());
@@ -93,7 +95,7 @@ impl Dht {
         if self.tracks_coverage(cx) { self.coverage.record.arc() } else { Some(Range { after: me, upto: me }) }
     }
 
-    /// Returns the longest suffix of `range` that this node covers.
+    /// Returns the longest suffix of `range` for which this node has every key.
     pub(super) fn covered_part(&self, cx: &Context<'_, Self>, range: Range) -> Option<Range> {
         let arc = self.covered(cx).filter(|arc| arc.has(range.upto))?;
         Some(if arc.contains(range) { range } else { Range { after: arc.after, ..range } })
@@ -105,7 +107,7 @@ impl Dht {
         self.tracks_coverage(cx) && self.coverage.synchronized.arc().is_some_and(|arc| arc.has(key))
     }
 
-    /// Whether this node has restarted and does not yet know enough others for a read quorum.
+    /// Whether this node has restarted and does not yet know enough other nodes to form a read quorum.
     pub(super) fn is_isolated(&self) -> bool {
         self.coverage.awaited > self.known_nodes()
     }
@@ -114,7 +116,7 @@ impl Dht {
         1 + self.ring.neighbors().successors().len()
     }
 
-    /// Updates how many nodes this one must know after a restart. Only a neighbor's graceful leave lowers the number.
+    /// Updates the number of nodes that this node must know after a restart. Only a graceful leave can lower it.
     pub(super) fn note_ring_size(&mut self, cx: &mut Context<'_, Self>, has_left: bool) {
         if !self.is_isolated() {
             self.coverage.awaited = 0;
@@ -159,8 +161,8 @@ impl Dht {
     }
 
     /// Whether to stop waiting for the missing keys of an owned range. An established node waits for the tombstone
-    /// retention time, after which a replica may not return with its data. A new node waits only long enough for
-    /// handoffs, because no replica covers its range if several nodes joined at adjacent positions.
+    /// retention time, after which a replica is no longer allowed to return with its data. A new node waits only long
+    /// enough for handoffs, because no replica covers its range if several nodes joined at adjacent positions.
     pub(super) fn gives_up_on(&mut self, cx: &mut Context<'_, Self>, own: Range) -> bool {
         if self.covered_part(cx, own) == Some(own) {
             (self.coverage.gap_since, self.coverage.is_new) = (None, false);

@@ -31,7 +31,7 @@ pub(super) struct Collection {
     swept: BTreeSet<Id>,
 }
 
-/// The garbage collection roots of one node: the content that its keys refer to.
+/// One node's garbage collection roots: the Merkle roots of the content that its values refer to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Roots {
@@ -48,7 +48,7 @@ impl Roots {
         self.keys.extend(other.keys);
     }
 
-    /// Whether the ranges cover the whole circle, so that no root is missing.
+    /// Whether the ranges cover the whole ring, so that no root is missing.
     #[must_use]
     pub fn is_complete(&self) -> bool {
         let ends: BTreeSet<Id> = self.ranges.iter().map(|range| range.upto).collect();

@@ -27,7 +27,7 @@ pub(super) struct HintedHandoff {
     next: Id,
     job: Option<Job>,
     leaving: Option<Leaving>,
-    /// During a leave: the nodes that accepted no keys, because they are down or are leaving too.
+    /// During a graceful leave: the nodes that accepted no keys, because they are down or are leaving too.
     skipped: Vec<PeerId>,
 }
 
@@ -85,7 +85,7 @@ impl Dht {
                 key
             }
             None if self.collection.is_some() => return,
-            // A new member waits until the owners have announced the ranges that it replicates.
+            // A new member waits one lease period, so that owners can announce which ranges it replicates.
             None if self.member_since.is_none_or(|since| cx.now.since(since) < lease) => return,
             None => {
                 let all = Range { after: before(self.handoff.next), upto: before(self.handoff.next) };
@@ -118,7 +118,7 @@ impl Dht {
             return self.depart(cx);
         }
         if replicas.contains(&cx.me) {
-            // This node is a replica, but the owner has not announced that yet.
+            // This node is one of the key's replicas, although the owner has not announced that yet, so keep the key.
             self.handoff.job = None;
             self.handoff.next = next(range.upto);
             return;

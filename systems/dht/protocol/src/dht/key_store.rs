@@ -31,7 +31,7 @@ pub struct KeyStore {
     /// The cached keys, oldest first. Used only when the cache size is limited.
     eviction_order: VecDeque<Id>,
     cached_bytes: usize,
-    /// The roots of the content that each key refers to.
+    /// For each key, the Merkle roots of the content that its values refer to.
     roots: BTreeMap<Id, Vec<Id>>,
     /// The total size of all values.
     bytes: u64,
@@ -43,7 +43,7 @@ pub struct KeyStore {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Record {
     versions: Versions,
-    /// The actor under which this node writes the key.
+    /// The version vector actor ID that this node uses for writes to the key.
     actor: Actor,
     /// The fingerprint of the versions.
     #[serde(rename = "print")]
@@ -158,7 +158,7 @@ impl KeyStore {
     }
 
     /// Whether the quota allows replacing the key's values with `bytes` bytes. A write that needs no extra space is
-    /// always allowed, as is turning a value into a block, which adds one byte.
+    /// always allowed, as is converting a value to a block, which adds one byte.
     pub(super) fn has_room(&self, quota: Option<u64>, key: Id, bytes: u64) -> bool {
         quota.is_none_or(|quota| {
             let before = self.index.get(&key).map_or(0, |summary| summary.bytes.into());
@@ -270,7 +270,7 @@ impl KeyStore {
         changed
     }
 
-    /// Updates the index.
+    /// Updates a key's entry in the in-memory index.
     fn summarize(&mut self, key: Id, versions: &Versions, fingerprint: u128) {
         let has_block = versions.block().is_some();
         let expires = versions.expires().unwrap_or(Instant::MAX);

@@ -21,21 +21,21 @@ const KEY: &[u8] = b"load";
 /// The configuration of each node's synthetic load.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The number of calls that each node makes.
+    /// The number of operations that each node issues.
     pub operations: usize,
     /// The number of keys that each node writes.
     pub keys: usize,
-    /// The mean interval between calls.
+    /// The mean interval between operations.
     pub pause: Duration,
     /// Whether each node reads only its own keys, and reports whether the result was correct.
     pub own: bool,
-    /// Whether writes are signed. Other nodes do not know the resulting keys, so each node reads its own.
+    /// Whether writes are signed. If so, each node reads only its own keys, because it does not know the others' keys.
     pub signed: bool,
     peers: u32,
-    /// Only the nodes up to this number make calls.
+    /// Only peers numbered up to this value issue operations.
     writers: usize,
-    /// Whether an old value may remain as a sibling of a later write that missed it. Sloppy quorums allow this after a
-    /// partition.
+    /// Whether an old value may survive as a sibling of a later write that did not see it. Sloppy quorums allow this
+    /// after a partition.
     pub(super) stale_siblings: bool,
 }
 
@@ -84,7 +84,7 @@ impl Config {
 }
 
 impl Load {
-    /// Restores the load from the disk. A call that was in flight at the crash counts as finished.
+    /// Restores the load generator's state from disk. An operation that was in flight at the crash counts as finished.
     pub(super) fn restored(cx: &Context<'_, Dht>) -> Self {
         let stored = cx.stored(KEY).and_then(|bytes| postcard::from_bytes::<Self>(&bytes).ok());
         stored.map(|load| Self { finished: load.started, ..load }).unwrap_or_default()
@@ -118,7 +118,7 @@ impl Load {
         self.false_misses
     }
 
-    /// Counts a false miss if this node's last acknowledged write to `key` stored a value.
+    /// Records that a read found no value. This is a false miss if the last acknowledged write to `key` stored one.
     pub(super) fn note_miss(&mut self, key: Id) {
         self.false_misses += usize::from(matches!(self.mine.get(&key), Some(Mine { acknowledged: Some(Some(_)), .. })));
     }
@@ -135,14 +135,14 @@ fn key(peerid: u32, number: u64) -> Id {
 }
 
 impl Dht {
-    /// The number of calls that this node makes.
+    /// The number of operations that this node issues.
     fn operations(&self, cx: &Context<'_, Self>) -> usize {
         if self.seat.peerid as usize <= cx.config.load.writers { cx.config.load.operations } else { 0 }
     }
 
     /// Schedules the next call, or the end of the load.
     pub(super) fn start_load(&mut self, cx: &mut Context<'_, Self>) {
-        // The last call counts as progress only once it has had time to replicate.
+        // Report the last operation as finished only once it has had time to replicate.
         let operations = self.operations(cx);
         cx.progress(TARGET, self.load.finished.min(operations.saturating_sub(1)) as u64, operations as u64);
         if self.load.finished >= operations {

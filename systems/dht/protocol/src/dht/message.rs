@@ -40,7 +40,7 @@ pub enum Message {
         ticket: u64,
         /// The sender's versions.
         copy: ReplicaState,
-        /// Whether the sender's data is complete. False right after a join or an outage.
+        /// Whether the sender has complete data for the key's range. False right after a join or an outage.
         whole: bool,
         /// A correction of the coordinator's view of the replicas.
         route: Route,
@@ -56,7 +56,7 @@ pub enum Message {
         /// The other replicas.
         others: Vec<PeerId>,
     },
-    /// Replication request: the receiver replicates the key to these peers as well.
+    /// Asks the replica that applied a write to replicate the key to further peers.
     #[doc(alias = "replicate")]
     Spread {
         /// The call's ticket.
@@ -127,7 +127,7 @@ pub enum Message {
     Fetched {
         /// The session's ticket.
         ticket: u64,
-        /// This response covers the first `keys` requested keys, omitting any that the sender does not store.
+        /// The number of requested keys that this response covers, including any that the sender does not store.
         keys: u32,
         /// The versions.
         copies: ReplicaBatch,
@@ -149,9 +149,9 @@ pub enum Message {
 /// The result of checking the `view` of a [`Message::Read`] against the responder's preference list.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Route {
-    /// The view is correct, or the request had none.
+    /// The coordinator's preference list is correct, or the request did not include its hash.
     Right,
-    /// The view is stale, and this is the current preference list.
+    /// The coordinator's preference list is stale. Holds the current one.
     Changed(PreferenceList),
     /// The responder does not own the key.
     Elsewhere,
@@ -199,7 +199,7 @@ impl Message {
     }
 }
 
-/// Traces show this text, so it uses the standard terms.
+/// Formats messages with the standard terms instead of the variant names, because traces show this text.
 impl fmt::Debug for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         macro_rules! show {

@@ -1,9 +1,9 @@
 //! A Dynamo-style distributed hash table on the ring: any node accepts reads and writes for any key.
 //!
-//! Each key has a position on the identifier circle and is replicated on its preference list: the owner and its
-//! successors. `coordinator` finds these replicas and collects quorums, and `replica` serves its requests.
-//! `anti_entropy` and `hinted_handoff` repair and move data, and `coverage` tells a missing key from an unreachable
-//! one. [`Versions`] is a replica's state for one key (a tombstone once it is deleted), and [`KeyStore`] stores it.
+//! Each key has a position on the ring and is replicated on its preference list: the owner and its successors.
+//! `coordinator` finds these replicas and collects quorums, and `replica` serves its requests. `anti_entropy` and
+//! `hinted_handoff` repair and move data, and `coverage` tells a missing key from an unreachable one. [`Versions`] is a
+//! replica's state for one key (a tombstone once it is deleted), and [`KeyStore`] stores it.
 //!
 //! **Bounds.** In-flight operations per node: [`CALLS_MAX`]; bytes per value: [`VALUE_MAX`]; concurrent versions
 //! (siblings) per key: [`SIBLINGS_MAX`].
@@ -90,7 +90,7 @@ pub struct Dht {
 pub enum Timer {
     /// A timer of the underlying ring.
     Ring(ring::Timer),
-    /// The replica timeout of a call.
+    /// The timeout for replica responses to an operation.
     Late {
         /// The call's ticket.
         ticket: u64,
@@ -146,7 +146,7 @@ impl Dht {
         }
     }
 
-    /// Activates the ring and handles its indications.
+    /// Runs `activate` on the underlying ring node, and handles the indications that it produces.
     fn drive(&mut self, cx: &mut Context<'_, Self>, activate: impl FnOnce(&mut Ring, &mut Context<'_, Ring>)) {
         let mut heard: VecDeque<_> = cx.embed(|cx| activate(&mut self.ring, cx)).into();
         while let Some(indication) = heard.pop_front() {
@@ -188,8 +188,8 @@ impl Dht {
         are_all && self.is_member() && owners.iter().all(|node| node.peer() != cx.me)
     }
 
-    /// Dispatches an admitted message. A non-member ignores requests, as if it were down, because others must not count
-    /// it as a replica.
+    /// Dispatches a message that has passed admission control. A node that is not a ring member ignores requests as if
+    /// it were down, because others must not count it as a replica.
     fn dispatch(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
         if (message.is_request() && !self.is_member()) || self.refuses_while_leaving(cx, &message) {
             return;

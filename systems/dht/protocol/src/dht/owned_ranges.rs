@@ -19,7 +19,7 @@ use crate::ring::Id;
 /// ranges that have changed owners.
 const OWNERS_MAX: usize = 1024;
 
-/// A node stops being responsible for a range after this many rounds without a message from its owner.
+/// A node stops replicating a range after this many anti-entropy rounds without a message from the range's owner.
 pub(super) const LEASE_ROUNDS: u32 = 4;
 
 /// The ranges that a node owns or replicates.
@@ -33,7 +33,7 @@ pub struct OwnedRanges {
     owners: BTreeMap<Id, ReplicatedRange>,
 }
 
-/// An anti-entropy round over the owned ranges, one per virtual node.
+/// One round of anti-entropy over this node's owned ranges. Each virtual node owns one range.
 #[derive(Clone, Debug, Serialize)]
 struct Round {
     ranges: Vec<Range>,
@@ -100,7 +100,7 @@ impl Dht {
         self.expire_collection(cx.now);
         self.key_store.sweep(cx, cx.config.remember_deleted);
         cx.measure("stored_bytes", self.key_store.bytes());
-        // Renew the replicas' leases, so that they do not expire during a long round.
+        // Re-announce the ranges, so that the replicas' leases on them do not expire during a long round.
         for &(peer, range) in self.owned_ranges.round.iter().flat_map(|round| &round.with) {
             cx.send(peer, Message::Charge { range, whole: false });
         }
@@ -117,7 +117,7 @@ impl Dht {
         self.start_load(cx);
     }
 
-    /// Handles a possible change of the owned ranges or their replicas by starting a round, unless one is running.
+    /// Starts an anti-entropy round, unless one is running. Called when the owned ranges or their replicas may change.
     pub(super) fn moved(&mut self, cx: &mut Context<'_, Self>) {
         if self.is_member() && !self.sessions.has(Purpose::Own) {
             self.begin_round(cx, false);
@@ -194,7 +194,7 @@ impl Dht {
     fn update_coverage(&mut self, cx: &mut Context<'_, Self>, mut ranges: Vec<Range>) {
         let owners = &self.owned_ranges.owners;
         ranges.extend(owners.values().filter_map(|replicated| replicated.complete));
-        // The replicated arc is known once each preceding owner has announced its range.
+        // The full arc that this node replicates is known only once each preceding owner has announced its range.
         let own = PreferenceList::all(&self.ring).next().map(|own| own.range);
         let further = |arc: Range, _| {
             let longer = Range { after: owners.get(&arc.after)?.range.after, ..arc };

@@ -1,4 +1,4 @@
-//! Preference lists: a key's owner and its successors on the circle, counting each physical peer once.
+//! Preference lists: a key's owner and its successors on the ring, counting each physical peer once.
 //!
 //! A node caches the owners of ranges, so a small ring needs no lookups: the coordinator contacts the owner directly
 //! and includes its view of the preference list. If the view is stale, the owner returns the current list and the
@@ -14,7 +14,7 @@ use smallvec::SmallVec;
 use super::range::Range;
 use crate::ring::{Id, Node, Ring, chord};
 
-/// Maximum number of cached routes. At the limit, a new route evicts its clockwise neighbor.
+/// Maximum number of cached routes. At the limit, a new route evicts the next one clockwise on the ring.
 const ROUTES_MAX: usize = 4096;
 
 /// The nodes to contact for a key: its replicas, then the fallback nodes.
@@ -95,7 +95,7 @@ pub(super) fn view(nodes: &[Node], copies: usize) -> u64 {
     nodes.iter().take(copies).fold(0, |sum, node| mix(sum ^ node.peer().0))
 }
 
-/// Keeps the first node of each peer, because replicas on one peer would fail together.
+/// Keeps only the first virtual node of each peer, because replicas on one peer would fail together.
 pub(super) fn distinct(nodes: impl IntoIterator<Item = Node>) -> Nodes {
     let mut distinct = Nodes::new();
     for node in nodes {
@@ -110,7 +110,7 @@ pub(super) fn distinct(nodes: impl IntoIterator<Item = Node>) -> Nodes {
 mod tests {
     use super::*;
 
-    /// Partitions the circle among these peers.
+    /// Partitions the ring among these peers, and returns one preference list per range.
     fn preference_lists(peers: &[u64]) -> Vec<PreferenceList> {
         let mut nodes: Vec<Node> = peers.iter().map(|&peer| Node::new(PeerId(peer), 0)).collect();
         nodes.sort_unstable();

@@ -1,10 +1,10 @@
-//! Ranges of the identifier circle.
+//! Ranges of identifiers on the ring.
 
 use serde::{Deserialize, Serialize};
 
 use crate::ring::Id;
 
-/// The interval `(after, upto]` of the identifier circle. Equal bounds denote the whole circle.
+/// The interval `(after, upto]` on the ring. Equal bounds denote the whole ring.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Range {
     /// The exclusive start.
@@ -28,7 +28,7 @@ impl Range {
         is_all || (other.after != other.upto && self.has(other.upto) && first < last)
     }
 
-    /// Returns `(after, upto]`, or `None` if that is empty. `after` must be in the range.
+    /// Returns the rest of the range beyond `after`, or `None` if nothing remains. `after` must be in the range.
     #[must_use]
     pub fn rest(self, after: Id) -> Option<Self> {
         (after != self.upto).then_some(Self { after, ..self })
@@ -62,7 +62,7 @@ mod tests {
 
     use super::*;
 
-    /// Maps a position on a small circle to an identifier.
+    /// Maps a small number to an identifier, preserving the order.
     fn place(number: u8) -> Id {
         let mut bytes = [0; 32];
         bytes[0] = number;

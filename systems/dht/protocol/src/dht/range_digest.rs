@@ -14,7 +14,7 @@ use crate::ring::Id;
 /// Number of parts into which a differing range is split.
 const PARTS: usize = 16;
 
-/// A range is listed instead of split if either node has at most this many keys in it.
+/// If either node has at most this many keys in a range, the keys are listed instead of splitting the range.
 const LIST_THRESHOLD: usize = 16;
 
 /// Maximum number of keys listed in one message.
@@ -34,9 +34,9 @@ pub struct RangeDigest {
 pub enum Compared {
     /// The digests are equal.
     Same,
-    /// The end and digest of each subrange. Each begins where the previous one ends.
+    /// The end and digest of each subrange. Each subrange begins where the previous one ends.
     Parts(Vec<(Id, RangeDigest)>),
-    /// The keys of a prefix of the range.
+    /// An explicit list of the responder's keys in a prefix of the range.
     Keys {
         /// The inclusive end of the prefix.
         upto: Id,

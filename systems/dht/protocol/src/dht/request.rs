@@ -50,7 +50,8 @@ pub enum Request {
         name: Id,
         /// The value; `None` deletes.
         value: Option<Value>,
-        /// The options of the call. The causal context is ignored, because the last value replaces all earlier ones.
+        /// The options of the call. The causal context is ignored, because the latest signed value replaces all earlier
+        /// ones.
         options: Options,
     },
     /// Stores a block under its hash, [`Id::of`] its bytes. The response is [`Indication::Done`], with that key. To
@@ -233,14 +234,14 @@ pub enum Failure {
     /// Not a member: the node has not joined a ring, or has left it.
     #[error("this node is not a member of a ring: join one first")]
     Away,
-    /// Sibling limit reached: the key already has too many unread concurrent values.
+    /// The sibling limit is reached: the key has too many concurrent values that the writer has not read.
     #[doc(alias = "too_many_siblings")]
     #[error("the key has too many concurrent values: read it, then write")]
     Crowded,
     /// The value exceeds the size limit, or a block is empty or too large.
     #[error("the value is too large for one key: split it into blocks")]
     Large,
-    /// Signed key: only its author can write it.
+    /// The key is a signed key, which only its author can write.
     #[error("only the key's author can write it")]
     Authors,
     /// Overloaded: the node has too many calls in flight.
@@ -264,9 +265,9 @@ pub struct Status {
     pub node: Node,
     /// Whether it is a member of a ring.
     pub is_member: bool,
-    /// Its predecessor, if known.
+    /// The node's predecessor, if known.
     pub predecessor: Option<Node>,
-    /// Its successor list, nearest first.
+    /// The node's successor list, nearest first.
     pub successors: Vec<Node>,
     /// The number of stored keys, including tombstones.
     pub keys: usize,
@@ -275,6 +276,6 @@ pub struct Status {
     pub strays: usize,
     /// The total size of all values in bytes.
     pub bytes: u64,
-    /// The number of calls that it is coordinating.
+    /// The number of operations that the node is coordinating.
     pub calls: usize,
 }

@@ -85,7 +85,7 @@ fn run(session: &Session<'_>) -> Result<Findings, Halt> {
     Ok(Findings { tables, notes: NOTES.map(String::from).into() })
 }
 
-/// Tabulates the correct reads under forging and dropping attacks.
+/// Tabulates the fraction of correct reads when attackers forge or drop values.
 fn reads_table(tallies: &[Tally]) -> Table {
     let mut columns = vec![("attackers", Unit::Number)];
     columns.extend(DEFENCES.map(|(name, ..)| (name, Unit::Number)));

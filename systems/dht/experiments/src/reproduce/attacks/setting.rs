@@ -13,7 +13,7 @@ pub(super) struct Setting {
     pub(super) share: f64,
     /// Whether the attackers mount an eclipse attack.
     pub(super) eclipse: bool,
-    /// Whether nodes verify the successors that a neighbor's list omits.
+    /// Whether a node pings a known successor that is missing from a neighbor's list before dropping it.
     pub(super) verifies_successors: bool,
     pub(super) signed: bool,
     /// The replication factor. Quorums are majorities.

@@ -8,7 +8,7 @@ use rumormill_dht_protocol::ring::Node;
 
 #[derive(Clone, Debug)]
 pub(super) struct Tally {
-    /// The peers up to this number are honest.
+    /// The highest honest peer number. Higher-numbered peers are attackers.
     honest: u32,
     peers: u32,
     /// The number of successful reads; `right` counts the correct ones.

@@ -6,10 +6,10 @@ use rumormill_cli::reproduce::{Cell, Table, Unit};
 /// Churn rates in failures (and joins) per second, spanning the range of figure 12 of Stoica et al., SIGCOMM 2001.
 const RATES: [f64; 4] = [0.01, 0.03, 0.05, 0.1];
 
-/// The paper's percentage of failed lookups at the highest rate, from memory.
+/// The paper's percentage of failed lookups at the highest churn rate, quoted from memory.
 const PAPER: f64 = 6.0;
 
-/// The node count and the mean pause between a node's lookups. They give five lookups per second; the paper uses one.
+/// The node count and each node's mean lookup interval, which give five lookups per second (one in the paper).
 const PEERS: u32 = 500;
 const THINK: &str = "100s";
 
@@ -19,7 +19,7 @@ const ROUND: f64 = 30.0;
 /// The path length that the paper's estimate assumes.
 const PATH: f64 = 5.0;
 
-/// Returns the runs for each rate and seed. Lookups begin after a warm-up of several rounds.
+/// Returns one run per churn rate and seed. Lookups begin after a warm-up of several stabilization rounds.
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
     let (seeds, seconds) = if quick { (1, 800) } else { (2, 2_000) };
     let of = |rate: f64, run| {

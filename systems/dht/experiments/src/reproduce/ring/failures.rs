@@ -11,7 +11,7 @@ const PAPER: [(f64, f64, f64); 6] =
 /// The tolerated deviation from the paper's mean path length, in percent.
 const TOLERANCE: f64 = 5.0;
 
-/// Returns the runs for each fraction and seed.
+/// Returns one run per failure fraction and random seed.
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
     let seeds = if quick { 2 } else { 10 };
     let of =

@@ -1,4 +1,4 @@
-//! `rumormill reproduce kademlia`: hop counts, and disjoint-path lookups among liars and failed nodes.
+//! `rumormill reproduce kademlia`: hop counts, and disjoint-path lookups with malicious and failed nodes.
 
 use super::{Part, Run, Setting, lookups, malicious_nodes, mean, tables};
 use rumormill_cli::reproduce::Reproduction;
@@ -39,7 +39,7 @@ fn run(session: &Session<'_>) -> Result<Findings, Halt> {
     Ok(Findings { tables, notes: NOTES.map(String::from).into() })
 }
 
-/// Returns the runs of both overlays under the same load.
+/// Returns Kademlia and Chord runs with the same lookup load, for each network size.
 fn runs(quick: bool) -> Vec<Setting> {
     let powers = if quick { 6..=8 } else { 6..=13 };
     let of = |power: u32, overlay: &'static str| {

@@ -9,7 +9,7 @@ const PATHS: [u64; 4] = [1, 2, 4, 8];
 /// The fractions of faulty nodes.
 const SHARES: [f64; 4] = [0.1, 0.2, 0.3, 0.5];
 
-/// Returns the runs. `fault` names the parameter that sets the fraction of faulty nodes.
+/// Returns one run per fault fraction and path count. `fault` names the parameter that sets that fraction.
 pub(super) fn runs(overlay: &'static str, fault: &'static str, quick: bool) -> Vec<Setting> {
     let (peers, lookups) = if quick { (256, 1) } else { (1_024, 1) };
     let of = |share: f64, paths| {

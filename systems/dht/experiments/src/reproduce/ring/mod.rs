@@ -39,7 +39,7 @@ fn measure<const TABLES: usize>(
     Ok(tables.map(|runs| runs.into_iter().zip(tallies.by_ref()).collect()))
 }
 
-/// A part of a reproduction: a function that lists its runs, given `quick`, and one that tabulates their results.
+/// One section of a reproduction: a function that lists its runs, given `quick`, and one that tabulates the results.
 type Part = (fn(bool) -> Vec<Setting>, fn(&[Run]) -> Table);
 
 /// Runs the parts that the user selected, and returns their tables.

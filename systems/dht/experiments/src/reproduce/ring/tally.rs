@@ -11,7 +11,7 @@ pub(super) struct Tally {
     is_kademlia: bool,
     /// Whether the correct owner may be at any position in the result, since a malicious node may be listed first.
     is_any: bool,
-    /// The peers up to this number are honest. Only their lookups count.
+    /// The highest honest peer number. Only the lookups of honest peers are counted.
     honest: u32,
     /// The honest members, in ring order.
     members: BTreeMap<Id, u64>,
@@ -32,7 +32,8 @@ pub(super) struct Lookup {
     pub(super) timeouts: u64,
     /// Milliseconds until the owner was known.
     pub(super) took: f64,
-    /// Whether the result is the key's successor or, with Kademlia or liars, includes the nearest honest node.
+    /// Whether the lookup found the key's successor. With Kademlia or malicious nodes, the result need only include the
+    /// nearest honest node.
     pub(super) is_right: bool,
 }
 
@@ -89,7 +90,7 @@ impl Sink for Tally {
             (Kind::Indicated, "Joined") if is_honest => _ = self.members.insert(Self::member(peer), peer),
             (Kind::Measured, "share_ppb") => _ = self.shares.insert(peer, event.value),
             (Kind::Indicated, "NotFound") if is_honest => self.missed += 1,
-            // A lookup's events are emitted consecutively, starting with this one.
+            // `hops` is the first of a lookup's consecutive events, so it starts a new record.
             (Kind::Measured, "hops") if is_honest => {
                 self.lookups.push(Lookup { hops: event.value, ..Lookup::default() });
             }

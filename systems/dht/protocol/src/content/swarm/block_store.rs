@@ -13,7 +13,7 @@ use crate::ring::Id;
 pub(super) struct Record {
     /// The content's kind and length, once it is complete.
     pub(super) complete: Option<(Kind, u64)>,
-    /// For a pending download, the providers supplied by the layer above.
+    /// For a pending download, the source peers that were given in the fetch request.
     pub(super) wanted: Option<Vec<PeerId>>,
 }
 
@@ -62,7 +62,7 @@ pub(super) fn records(cx: &Context<'_, Swarm>) -> BTreeMap<Id, Record> {
     records
 }
 
-/// Returns the hashes of all blocks reachable from `root` through stored branches.
+/// Returns the hashes of all blocks in the Merkle tree of `root`, as far as its interior blocks are stored.
 fn blocks(cx: &Context<'_, Swarm>, root: Id) -> BTreeSet<Id> {
     let (mut known, mut ahead) = (BTreeSet::new(), vec![Expected::from(root)]);
     while let Some(next) = ahead.pop() {
@@ -78,7 +78,7 @@ fn blocks(cx: &Context<'_, Swarm>, root: Id) -> BTreeSet<Id> {
     known
 }
 
-/// Deletes the trees under `roots`, except for blocks shared with `others`.
+/// Deletes the Merkle trees of `roots`, except for blocks that they share with the trees of `others`.
 pub(super) fn forget(cx: &mut Context<'_, Swarm>, roots: &[Id], others: impl Iterator<Item = Id>) {
     let mut own: BTreeSet<Id> = roots.iter().flat_map(|&root| blocks(cx, root)).collect();
     for other in others {

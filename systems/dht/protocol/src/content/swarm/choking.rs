@@ -23,7 +23,7 @@ pub(super) struct Choker {
 }
 
 impl Exchange {
-    /// Rechokes when the interval has elapsed (10 s by default), and rotates the optimistic unchoke (every 30 s).
+    /// Reselects the unchoked neighbors (every 10 s by default), and rotates the optimistic unchoke (every 30 s).
     pub(super) fn rechoke(&mut self, cx: &mut Context<'_, Swarm>) {
         if cx.now < self.slots.next_round {
             return;
@@ -49,7 +49,7 @@ impl Exchange {
         self.fill_slots(cx);
     }
 
-    /// Gives free slots to the best interested neighbors that are choked.
+    /// Fills free upload slots by unchoking the highest-ranked interested neighbors.
     pub(super) fn fill_slots(&mut self, cx: &mut Context<'_, Swarm>) {
         let idle = |peer: &PeerId| self.neighbors[peer].served && !self.neighbors[peer].wants;
         let idle: Vec<PeerId> = self.neighbors.keys().copied().filter(idle).collect();

@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::synthetic_file::Example;
 use rumormill_core::parameters::{count, declared_name, span};
 
-/// Configuration shared by all peers of a swarm. The defaults are those of Cohen 2003.
+/// Configuration shared by all peers of a swarm. The defaults are BitTorrent's (Cohen, 2003).
 #[derive(Clone, Debug)]
 pub struct Config {
     /// Unchoke slots: how many neighbors a peer uploads to at a time, per torrent. At least 1.
@@ -23,18 +23,18 @@ pub struct Config {
     pub chance: Duration,
     /// A peer's upload limit in bytes per second, across all torrents.
     pub upload_limit: Option<NonZeroU64>,
-    /// Injected bug, to show that the checks find it.
+    /// A bug to inject, to verify that the property checks detect it.
     #[doc(hidden)]
     pub flaw: Option<InjectedBug>,
     /// In experiments, the synthetic file that the seeders have and the other peers download.
     pub(super) example: Option<Example>,
 }
 
-/// A known swarm bug, injected to show that the checks find it.
+/// A known swarm bug, injected to verify that the property checks detect it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum InjectedBug {
-    /// Peers accept blocks without verifying their hashes. One lying peer exposes it.
+    /// Peers accept blocks without verifying their hashes. A single peer that sends corrupt blocks exposes this bug.
     TrustsBlocks,
 }
 
@@ -76,7 +76,7 @@ impl Config {
         })
     }
 
-    /// Returns a peer's behavior. The highest-numbered peers are liars, and the peers before them are free riders.
+    /// Returns a peer's behavior. The highest-numbered peers send corrupt blocks, and those just below are free riders.
     pub(super) fn behavior(&self, seat: Option<Seat>) -> Behavior {
         match (&self.example, seat) {
             (Some(example), Some(seat)) => example.behavior(seat),

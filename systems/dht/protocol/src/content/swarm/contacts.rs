@@ -16,7 +16,7 @@ const CONTACTS_MAX: usize = 256;
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Contacts(BTreeMap<PeerId, Contact>);
 
-/// The time of the next attempt, and the backoff after it.
+/// A contact's retry state: the time of the next handshake attempt, and the backoff that follows it.
 #[derive(Clone, Copy, Debug, Serialize)]
 struct Contact {
     next: Instant,
@@ -48,7 +48,7 @@ impl Contacts {
         self.0.clear();
     }
 
-    /// Returns the contacts that are due, and doubles their backoff.
+    /// Returns the contacts that are due for a handshake attempt, and doubles their backoff.
     pub(super) fn due(&mut self, now: Instant) -> Vec<PeerId> {
         let due = self.0.iter_mut().filter(|(_, contact)| contact.next <= now);
         let due = due.map(|(&peer, contact)| {

@@ -1,4 +1,4 @@
-//! Downloads requested by the layer above: a root and, for a directory, everything in it.
+//! Tracks the downloads requested by the layer above. Each covers a file, or a directory with all its contents.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -29,7 +29,7 @@ pub(super) struct Downloads {
     is_reporting: bool,
 }
 
-/// The download of a root and everything below it.
+/// The recursive download of a file or a directory tree.
 #[derive(Clone, Debug, Default, Serialize)]
 struct Bundle {
     #[serde(rename = "holders")]
@@ -40,7 +40,7 @@ struct Bundle {
     now: BTreeSet<Id>,
     #[serde(skip)]
     queued: Vec<Id>,
-    /// The total size of the completed files and directories; `length` is the total of all known ones.
+    /// The total size of the completed files and directories. `length` also includes the known incomplete ones.
     #[serde(rename = "here")]
     completed_bytes: u64,
     length: u64,
@@ -188,7 +188,8 @@ impl Swarm {
         waiting.map(|(&root, _)| root).collect()
     }
 
-    /// Stops the torrent for `root` and deletes its content, along with any of its entries that are still downloading.
+    /// Stops the torrent for `root` and deletes its blocks. For a directory, also removes entries still being
+    /// downloaded.
     pub(super) fn forget(&mut self, cx: &mut Context<'_, Self>, root: Id) {
         self.forget_all(cx, root, BTreeSet::from([root]));
     }

@@ -25,11 +25,11 @@ const KEEP_ALIVE: Duration = Duration::from_secs(5);
 /// A neighbor that sends nothing for this long is dropped.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Maximum numbers of blocks read, and of hashes looked up, in one step of the disk scan.
+/// Limits for one step of the disk scan: the number of blocks read, and the number of hashes looked up.
 const SCAN_READS_MAX: usize = 128;
 const SCAN_LOOKUPS_MAX: usize = 4_096;
 
-/// Maximum number of neighbors per torrent. Further peers are told that the content is unknown.
+/// Maximum number of neighbors per torrent. Further peers receive `Message::Unknown`.
 const NEIGHBORS_MAX: usize = 64;
 
 /// One peer's state for one torrent.
@@ -40,7 +40,7 @@ pub(super) struct Exchange {
     pub(super) neighbors: BTreeMap<PeerId, Neighbor>,
     /// Peers that may have the content and have not responded yet.
     contacts: Contacts,
-    /// Blocks received since the last announcement; `announced` counts the earlier ones.
+    /// Blocks received but not yet announced to neighbors. `announced` counts those already announced.
     #[serde(skip)]
     pub(super) new_blocks: Vec<u32>,
     announced: u32,
@@ -55,7 +55,7 @@ pub(super) struct Exchange {
 /// The phase of a download.
 #[derive(Clone, Debug, Serialize)]
 pub(super) enum Stage {
-    /// Fetching the branches, to learn the hashes of the data blocks.
+    /// Fetching the interior blocks of the Merkle tree, to learn the hashes of the data blocks.
     Index(Index),
     /// Fetching the data blocks.
     Blocks(Box<Missing>),
@@ -72,7 +72,7 @@ pub(super) enum Stage {
 pub(super) enum ExchangeError {
     /// The sender of the last message violated the protocol.
     Liar(&'static str),
-    /// No valid content has this root.
+    /// The root hash does not describe valid content, so the download can never complete.
     Impossible(&'static str),
 }
 
@@ -105,7 +105,7 @@ impl Exchange {
         }
     }
 
-    /// Extends the index with the branches that are already on disk.
+    /// Extends the block index with the interior Merkle tree blocks that are already on disk.
     pub(super) fn resume(&mut self, cx: &mut Context<'_, Swarm>) -> Result<(), ExchangeError> {
         while let Stage::Index(index) = &mut self.stage
             && let Some(hash) = index.fresh()
@@ -121,7 +121,7 @@ impl Exchange {
         Ok(())
     }
 
-    /// Advances the stage after a block was added to the index.
+    /// Moves the download to its next stage if the block that was just added completed the block index.
     pub(super) fn find(&mut self, cx: &mut Context<'_, Swarm>, found: Found) {
         match found {
             Found::More => {}
@@ -211,7 +211,7 @@ impl Exchange {
         self.schedule_tick(cx);
     }
 
-    /// Announces this peer to the owners of the content's hash, which act as trackers.
+    /// Announces this peer to the ring nodes that own the content's root hash, which act as trackers.
     pub(super) fn meet(&mut self, cx: &mut Context<'_, Swarm>, at: Vec<PeerId>) {
         if !self.is_complete() {
             return self.add_contacts(cx, at);
@@ -224,7 +224,7 @@ impl Exchange {
         self.contacts.due(cx.now).into_iter().for_each(|peer| self.send_handshake(cx, peer, true));
     }
 
-    /// Sends a handshake. `asks` requests one in return.
+    /// Sends a handshake. If `asks` is set, the receiver is asked to reply with its own.
     fn send_handshake(&self, cx: &mut Context<'_, Swarm>, to: PeerId, asks: bool) {
         let all: Vec<PeerId> = self.neighbors.keys().copied().filter(|&peer| peer != to).collect();
         let others = cx.rng.sample(&all, OTHERS_MAX).to_vec();
@@ -350,7 +350,8 @@ impl Exchange {
         self.fill_slots(cx);
     }
 
-    /// Drops a peer that is unreachable or lacks the content. A neighbor is retried later; a contact keeps its backoff.
+    /// Disconnects from a peer that is unreachable or lacks the content. A neighbor is scheduled for a retry, whereas a
+    /// pending contact keeps its current backoff.
     pub(super) fn retry_later(&mut self, cx: &mut Context<'_, Swarm>, peer: PeerId) {
         if !self.is_complete() && self.neighbors.contains_key(&peer) {
             self.contacts.back_off(peer, cx.now);
@@ -414,5 +415,5 @@ fn ignore_corrupt_block(why: Refused) -> Result<Option<u32>, ExchangeError> {
     if why == Refused::Hash { Ok(None) } else { Err(ExchangeError::Impossible(NO_CONTENT)) }
 }
 
-/// The reason reported for a root that has no valid content.
+/// The error message for a root hash that does not describe valid content.
 pub(super) const NO_CONTENT: &str = "a block with the right hash is malformed, or there are too many blocks";

@@ -7,8 +7,8 @@ use super::{InjectedBug, Swarm, block_store};
 use crate::content::Refused;
 use crate::ring::Id;
 
-/// Maximum number of outstanding requests to one peer for Merkle tree branches. Even choked peers are sent branches,
-/// because they need them before they can request or advertise any data block.
+/// Maximum number of outstanding requests to one peer for interior Merkle tree blocks. These are served even to choked
+/// peers, which need them before they can request or advertise any data block.
 pub(super) const BRANCH_REQUESTS_MAX: usize = 4;
 
 impl Exchange {

@@ -8,16 +8,16 @@ use super::BLOCKS_MAX;
 use crate::content::{Block, DATA_MAX, Expected, Kind, Refused};
 use crate::ring::Id;
 
-/// A partial index: the data blocks discovered, and the branches still to be read.
+/// A block index under construction: the data blocks found so far, and the interior blocks still to be read.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Index {
-    /// The missing branches, each with an `is_requested` flag.
+    /// The missing interior blocks, each with a flag that says whether it has been requested.
     #[serde(skip)]
     missing: BTreeMap<Id, (Expected, bool)>,
-    /// The missing branches that have not been looked up on disk yet.
+    /// The missing interior blocks that have not been looked up on disk yet.
     #[serde(skip)]
     fresh: Vec<Id>,
-    /// The branches already read, each with the data length that it covers.
+    /// The interior blocks already read, each with the content length of its subtree.
     #[serde(skip)]
     read: BTreeMap<Id, u64>,
     #[serde(skip)]
@@ -42,7 +42,7 @@ pub(super) struct Catalog {
 
 /// The result of adding a block to the index.
 pub(super) enum Found {
-    /// More branches are missing.
+    /// Further interior blocks are still missing.
     More,
     /// The content fits in a single data block, the root.
     Whole(Kind, u64),
@@ -57,19 +57,19 @@ impl Index {
         Self { missing, fresh: vec![root], read, full, kind: Kind::File, tail: None, length: 0 }
     }
 
-    /// Returns the next missing branch to look up on disk. Each is returned once.
+    /// Returns the next missing interior block to look up on disk. Each is returned only once.
     pub(super) fn fresh(&mut self) -> Option<Id> {
         self.fresh.pop()
     }
 
-    /// Returns a missing branch that has not been requested, and marks it as requested.
+    /// Returns a missing interior block that has not been requested, and marks it as requested.
     pub(super) fn ask(&mut self) -> Option<Id> {
         let (hash, (_, asked)) = self.missing.iter_mut().find(|(_, (_, asked))| !asked)?;
         *asked = true;
         Some(*hash)
     }
 
-    /// Marks a branch as not requested.
+    /// Marks an interior block as not requested, so that it can be requested again.
     pub(super) fn cancel_request(&mut self, hash: Id) {
         if let Some((_, asked)) = self.missing.get_mut(&hash) {
             *asked = false;
@@ -100,7 +100,7 @@ impl Index {
         Ok(Some(if self.missing.is_empty() { Found::All(self.close()?) } else { Found::More }))
     }
 
-    /// Records a child of a branch. A repeated child must have the same length each time.
+    /// Records a child of an interior block. A hash that occurs repeatedly must have the same length each time.
     fn add(&mut self, child: Expected) -> Result<(), Refused> {
         let should = child.length.unwrap_or_default();
         if should == DATA_MAX as u64 {

@@ -25,7 +25,7 @@ pub enum Message {
         /// Up to 16 other peers of this swarm.
         others: Vec<PeerId>,
     },
-    /// The sender's choke and interest flags and its new blocks. Sent on a change, and periodically.
+    /// The sender's choke and interest flags and its newly received blocks. Sent periodically and on any change.
     Status {
         /// The content's root.
         root: Id,
@@ -37,7 +37,7 @@ pub enum Message {
         wants: bool,
         /// The number of blocks that the sender has, including `news`.
         held: u32,
-        /// Have: the blocks that the sender received since its last status.
+        /// BitTorrent's `have`: the blocks that the sender has received since its last status message.
         #[doc(alias = "have")]
         news: Vec<u32>,
     },
@@ -73,7 +73,7 @@ pub enum Held {
     /// No usable blocks: the peer is still building its index.
     #[default]
     Nothing,
-    /// All branches, and these data blocks.
+    /// All interior blocks of the Merkle tree, plus the data blocks set in the bitfield.
     Some(Bitfield),
     /// The whole content.
     All,

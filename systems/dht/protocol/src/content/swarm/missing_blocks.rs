@@ -66,7 +66,7 @@ impl Missing {
         self.left
     }
 
-    /// Returns the number of missing blocks that `held` includes.
+    /// Returns how many of the blocks in `held` this peer lacks.
     pub(super) fn useful(&self, held: &Held) -> usize {
         match held {
             Held::Nothing => 0,
@@ -75,7 +75,7 @@ impl Missing {
         }
     }
 
-    /// Increments the availability of a neighbor's blocks. Seeders are ignored, since they do not affect the ranking.
+    /// Increments the availability count of each block in `held`. Seeders are skipped: they do not affect rarity.
     pub(super) fn add_provider(&mut self, held: &Held, rng: &mut Rng) {
         if let Held::Some(bits) = held {
             bits.iter().for_each(|number| self.picker.add_provider(number, rng));
@@ -95,7 +95,8 @@ impl Missing {
         }
     }
 
-    /// Picks a block to request from a neighbor that has the blocks in `held`, skipping those for which `is_asked`.
+    /// Picks a block to request from a neighbor that has the blocks in `held`. Skips blocks for which `is_asked` is
+    /// true.
     pub(super) fn ask(&mut self, held: &Held, is_asked: impl Fn(Id) -> bool) -> Option<Id> {
         if !self.is_scan_complete() {
             return None;

@@ -104,7 +104,7 @@ pub enum Timer {
         /// The content's root.
         root: Id,
     },
-    /// The upload limit permits the next block.
+    /// Fires when the upload rate limit allows the next block to be sent.
     Upload,
     /// Reports progress to the layer above.
     Report,
@@ -113,7 +113,7 @@ pub enum Timer {
 }
 
 impl Swarm {
-    /// Returns whether this content is complete. For a directory, this covers only its listing.
+    /// Returns whether this peer has all blocks of `root`. For a directory, only its listing is considered.
     #[must_use]
     pub fn has(&self, root: Id) -> bool {
         self.exchanges.get(&root).is_some_and(Exchange::is_complete)

@@ -20,7 +20,7 @@ pub(super) struct Picker {
     /// Each block's availability: the number of neighbors that have it, excluding seeders.
     #[serde(rename = "holders")]
     availability: Vec<u16>,
-    /// The end of each class in `order`.
+    /// The end index in `order` of each availability class.
     ends: [u32; COMMON + 2],
 }
 
@@ -89,7 +89,7 @@ impl Picker {
         }
     }
 
-    /// Moves a block to another class, by swapping it across each boundary on the way.
+    /// Moves a block to another availability class, by swapping it across each class boundary in between.
     fn shift(&mut self, block: u32, from: usize, to: usize) {
         for class in from..to {
             self.ends[class] -= 1;
@@ -101,7 +101,7 @@ impl Picker {
         }
     }
 
-    /// Moves a block to a random position in its class. Otherwise all peers would request the block announced last.
+    /// Moves a block to a random position in its availability class, or all peers would request the same block next.
     fn shuffle_within_class(&mut self, block: u32, class: usize, rng: &mut Rng) {
         let start = class.checked_sub(1).map_or(0, |before| self.ends[before]);
         self.swap(block, start + rng.below(u64::from(self.ends[class] - start)) as u32);

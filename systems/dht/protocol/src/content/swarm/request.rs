@@ -32,7 +32,7 @@ pub enum Request {
     Meet {
         /// The content's root.
         root: Id,
-        /// The owners of the hash.
+        /// The ring nodes that own the root hash.
         at: Vec<PeerId>,
     },
     /// Stops downloading and seeding `root` and everything below it, and deletes the blocks that nothing else uses.
@@ -72,7 +72,7 @@ pub enum Indication {
         here: u64,
         /// The total number of bytes; 0 while it is unknown.
         length: u64,
-        /// The number of peers with outstanding requests.
+        /// The number of peers from which blocks are currently requested.
         from: u32,
     },
     /// The whole download is durable, and is being seeded.

@@ -32,7 +32,7 @@ pub(super) struct Window {
     smoothed_latency: Duration,
     #[serde(rename = "spread")]
     deviation: Duration,
-    /// When the window last shrank. Losing a request that was sent before then does not shrink it again.
+    /// When the window last shrank. The loss of a request sent before this time does not shrink it again.
     shrunk_until: Instant,
 }
 
@@ -89,7 +89,7 @@ mod tests {
     fn steady_window(round_trip: Duration, each: Duration) -> usize {
         let mut window = Window::default();
         for arrived in 1..2_000 {
-            // The first blocks find the queue empty.
+            // The queue is empty at first, and grows by one block per arrival up to the window size.
             let queued = each * arrived.min(window.blocks() as u32);
             window.arrived(queued.max(round_trip + each));
         }

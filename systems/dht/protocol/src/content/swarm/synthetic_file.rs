@@ -21,7 +21,7 @@ pub(super) struct Example {
     digest: [u8; 32],
     /// Number of seeders, which are the lowest-numbered peers.
     holders: u32,
-    /// Number of free riders. They are numbered just below the liars, which are the highest-numbered peers.
+    /// Number of free riders. Their peer numbers lie just below those of the malicious peers, which come last.
     selfish: u32,
     liars: u32,
 }
@@ -35,7 +35,7 @@ pub(super) struct Outcome {
 }
 
 impl Example {
-    /// Creates a file of `length` bytes, with the given numbers of seeders, free riders and liars.
+    /// Creates a file of `length` bytes, with the given numbers of seeders, free riders and malicious peers.
     pub(super) fn new(length: u64, [holders, selfish, liars]: [u32; 3]) -> Self {
         let mut hasher = blake3::Hasher::new();
         for part in bytes(length) {

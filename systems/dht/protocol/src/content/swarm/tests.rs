@@ -16,7 +16,7 @@ enum Input {
     Timer(Timer),
 }
 
-/// Peers 1 to N. Messages take 10 ms.
+/// A simulated network of peers 1 to N, with a latency of 10 ms.
 struct Net {
     peers: Vec<TestPeer<Swarm>>,
     now: Instant,
@@ -85,7 +85,7 @@ impl Net {
         self.after(peer, effects);
     }
 
-    /// Stores blocks at a peer and shares their root.
+    /// Stores blocks at a peer and makes it seed the content under `root`.
     fn share(&mut self, peer: u64, root: Id, blocks: Vec<Built>) {
         for block in blocks {
             self.request(peer, Request::Store(Bytes(block.bytes)));
@@ -227,7 +227,7 @@ fn dropping_content_keeps_blocks_shared_with_other_content() {
 
 #[test]
 fn an_invalid_merkle_tree_aborts_the_download() {
-    // The branch declares full children, but the child is shorter.
+    // The interior block declares full-size children, but its child is shorter.
     let (leaf, mut blocks) = built(Kind::File, b"short");
     let length = 2 * crate::content::DATA_MAX as u64;
     let mut forged = vec![1];

@@ -70,7 +70,7 @@ impl Exchange {
         if is_served { WINDOW_MAX } else { BRANCH_REQUESTS_MAX }
     }
 
-    /// Sends a block if the peer is unchoked, or if the block is the root or a branch. Returns the bytes sent.
+    /// Sends a block, and returns the bytes sent. A choked peer gets only the root and interior Merkle tree blocks.
     fn send(&mut self, cx: &mut Context<'_, Swarm>, to: PeerId, hash: Id) -> usize {
         let Some(mut bytes) = block_store::block(cx, hash) else {
             cx.send(to, Message::Unknown { root: self.root, others: Vec::new() });

@@ -70,8 +70,8 @@ impl Dht {
         }
     }
 
-    /// Sends the write to one replica, which assigns its dot and replicates it. If too few nodes acknowledge, that
-    /// replica also sends it to fallback nodes.
+    /// Sends the write to one replica, which assigns it a dot (version ID) and replicates it. If too few nodes
+    /// acknowledge, that replica also sends it to fallback nodes.
     fn write_more(&mut self, cx: &mut Context<'_, Self>, ticket: u64, missing: usize) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
         let key = call.key;
@@ -118,7 +118,7 @@ impl Dht {
             };
             return self.finish(cx, ticket, |_| Err(failure));
         }
-        // A node did not respond, so the next call must look the key up again.
+        // A node did not respond, so evict the cached route to force a new lookup.
         self.routes.forget(call.key);
         match call.stage {
             // No nodes are left to contact, so finish with the responses received so far.
@@ -166,7 +166,7 @@ impl Dht {
             return self.handle_block(cx, ticket, versions);
         }
         if !is_valid_under(cx, key, versions, Some(&call.found)) {
-            // Discard the response, so that other nodes are contacted.
+            // Discard the invalid response, so that it does not count towards the quorum.
             call.answered.retain(|peer| *peer != from);
             return cx.indicate(Indication::Misbehaved { peer: from, why: "a value that is invalid for this key" });
         }
@@ -280,7 +280,7 @@ impl Call {
         };
         let quorum = match (&self.operation, self.stage) {
             (Operation::GetBlock, _) => Some(1),
-            // A write's quorum option applies only to its write phase.
+            // A write's quorum option does not apply to its preliminary read phase.
             (Operation::Write(..) | Operation::Sign { .. }, Stage::Reading) => None,
             _ => self.quorum,
         };
