@@ -46,9 +46,7 @@ enum Shape {
     Id,
     /// A signed 64-bit integer, so that differences in a query can be negative.
     Number,
-    /// A UTF-8 string.
     Text,
-    /// Arbitrary bytes.
     Bytes,
 }
 

@@ -187,8 +187,7 @@ impl Database {
         Ok(())
     }
 
-    /// Loads a record from disk. Call this in key order. The only changes reported are deletions that a crash
-    /// interrupted.
+    /// Loads a record from disk. Call this in key order. Only deletions that a crash interrupted count as changes.
     pub(crate) fn restore(&mut self, record: &Record) {
         if record.author().is_some_and(|author| self.is_blacklisted(author)) {
             return self.changes.push((Change::Deleted, record.clone()));

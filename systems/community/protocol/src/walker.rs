@@ -167,8 +167,7 @@ impl Walker {
         self.entry(peer).is_discovered = true;
     }
 
-    /// Advances to the next walk step, and returns its duration in tenths of a normal step. Steps are shorter at
-    /// startup.
+    /// Advances to the next walk step, and returns its duration in tenths of a normal step. Early steps are shorter.
     pub(crate) fn advance(&mut self) -> u64 {
         let is_starting = self.now < FAST_STEPS * FAST_STEP && self.active().count() <= 15;
         let tenths = if is_starting { FAST_STEP } else { STEP };

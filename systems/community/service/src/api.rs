@@ -20,7 +20,7 @@ use crate::board::{self, Board, Entry, Kind};
 use crate::sync::Key;
 use crate::{Body, Event, Master, Member, MemberKey, Node, Permission, PublishError, Record};
 
-/// The maximum number of entries or events in one response, which is also the number of events retained.
+/// Maximum number of entries or events in one response, and the number of recent events that are retained.
 pub(crate) const PAGE: usize = 1000;
 const EVENTS_KEPT: usize = 16_384;
 

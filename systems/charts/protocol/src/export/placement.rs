@@ -16,8 +16,7 @@ pub(super) struct Group<'a, 'b> {
     pub(super) region: Option<&'b str>,
 }
 
-/// An edge endpoint as `(sibling, state)`, where `sibling` is the member of the group that is or contains `state`.
-/// `None` is the group's initial pseudostate.
+/// An edge endpoint: the group member that is or contains a state, and that state. `None` is the initial pseudostate.
 type End = Option<(usize, usize)>;
 
 /// An edge that is routed within a group.

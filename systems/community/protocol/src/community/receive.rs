@@ -11,7 +11,7 @@ use crate::{MemberKey, Message, Missing, Record};
 /// Maximum number of authors with an anti-replay window. At the limit, the least recently active author is evicted.
 const WINDOWS_MAX: usize = 4096;
 
-/// An IPsec-style anti-replay window for one member's direct (unstored) records, with global times as sequence numbers.
+/// An IPsec-style anti-replay window over the global times of one member's direct (unstored) records.
 #[derive(Clone, Copy, Default)]
 pub(super) struct ReplayWindow {
     highest: u64,

@@ -54,8 +54,7 @@ fn listed(key: Key) -> Fingerprint {
 }
 
 impl Query {
-    /// Evaluates the query: returns the records to send and the subranges to compare next. `size` gives a record's
-    /// size.
+    /// Returns the records to send in reply, and the subranges to compare next. `size` gives a record's size.
     pub fn answer(&self, index: &Index, size: impl Fn(Key) -> usize) -> (Vec<Key>, Parts) {
         let positions = index.positions(self.range);
         let mut budget = match &self.have {
@@ -155,8 +154,7 @@ impl Session {
         true
     }
 
-    /// Requeues the queries that have been in flight since before the previous call, on the assumption that they are
-    /// lost.
+    /// Requeues the queries that were already in flight at the previous call, assuming that they were lost.
     pub fn retry(&mut self) {
         let lost = self.in_flight.extract_if(.., |_, (_, is_old)| std::mem::replace(is_old, true));
         self.queue.extend(lost.map(|(_, (range, _))| range));

@@ -46,7 +46,6 @@ struct Session {
     #[serde(rename = "given")]
     in_flight: usize,
     tries: u32,
-    /// Whether this node received any new version.
     #[serde(rename = "news")]
     has_new_versions: bool,
 }

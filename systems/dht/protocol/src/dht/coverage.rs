@@ -1,10 +1,9 @@
 //! Coverage: the arc of the ring in which a node can authoritatively report a key as missing.
 //!
 //! When all replicas of a range are down, the ring closes around them, and the range's new owner has none of its keys.
-//! So each node durably records the arc, ending at itself, whose keys it has received. Coverage begins at the node that
-//! bootstraps a ring and spreads only with the data: from an owner to its replicas, from a replica to a new owner, and
-//! from a leaving node to its successor. A read that finds nothing succeeds only if a node that covers the key has
-//! answered.
+//! So each node durably records the arc, ending at itself, whose keys it has received. Coverage begins at a ring's
+//! founder and spreads only with the data: from an owner to its replicas, from a replica to a new owner, and from a
+//! leaving node to its successor. A read that finds nothing succeeds only if a node that covers the key has answered.
 //!
 //! With one copy of each key, or with virtual nodes, every node counts as covering everything.
 
@@ -62,8 +61,7 @@ impl Record {
 }
 
 impl Dht {
-    /// Loads the coverage record. Call this after the ring has started. A node that bootstrapped a ring covers all
-    /// keys.
+    /// Loads the coverage record. Call this after the ring has started. A bootstrap node covers the whole ring.
     pub(super) fn load_coverage(&mut self, cx: &mut Context<'_, Self>, was_member: bool) {
         let me = self.ring.node().id();
         let stored = cx.stored(KEY).and_then(|bytes| postcard::from_bytes::<Record>(&bytes).ok());

@@ -45,7 +45,6 @@ struct Record {
     versions: Versions,
     /// The version vector actor ID that this node uses for writes to the key.
     actor: Actor,
-    /// The fingerprint of the versions.
     #[serde(rename = "print")]
     fingerprint: u128,
 }

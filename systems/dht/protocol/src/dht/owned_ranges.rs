@@ -41,10 +41,8 @@ struct Round {
     with: Vec<(PeerId, Range)>,
     /// The number of sessions still running.
     open: usize,
-    /// Whether this node received any new version.
     #[serde(rename = "news")]
     has_new_versions: bool,
-    /// Whether a session failed.
     #[serde(rename = "silent")]
     has_failed_session: bool,
     /// Whether this is the second round, which distributes the versions collected in the first.

@@ -50,8 +50,7 @@ pub enum Request {
         name: Id,
         /// The value; `None` deletes.
         value: Option<Value>,
-        /// The options of the call. The causal context is ignored, because the latest signed value replaces all earlier
-        /// ones.
+        /// The options of the call. The causal context is ignored, because the last value replaces all earlier ones.
         options: Options,
     },
     /// Stores a block under its hash, [`Id::of`] its bytes. The response is [`Indication::Done`], with that key. To

@@ -20,7 +20,7 @@ pub(super) struct Signed {
     author: [u8; 32],
     /// The hash of the value's name.
     name: Id,
-    /// `None` for a deletion.
+    /// The value, or `None` for a deletion.
     value: Option<Value>,
     signature: Signature,
 }
@@ -54,8 +54,8 @@ fn signed_bytes(name: Id, number: u64, value: Option<&Value>) -> Vec<u8> {
     [DOMAIN, &name.to_bytes(), &number.to_be_bytes(), &value].concat()
 }
 
-/// Returns whether these versions are valid under `key`: a block must match its hash, and a signed key holds only its
-/// author's value. A signed value that equals the one in `known` is not verified again.
+/// Returns whether these versions are valid for `key`: a block must hash to the key, and a signed key may hold only its
+/// author's signed value. Verification is skipped for a signed value that equals the one in `known`.
 pub(super) fn is_valid_under(cx: &Context<'_, Dht>, key: Id, versions: &Versions, known: Option<&Versions>) -> bool {
     if versions.block().is_some_and(|block| Id::of(block) != key) {
         return false;

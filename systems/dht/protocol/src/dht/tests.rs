@@ -133,7 +133,7 @@ fn a_blind_write_waits_for_a_replica_with_complete_data() {
     assert!(matches!(Table::new(5).synchronized().ask(1, put())[..], [Indication::Done { result: Ok(_), .. }]));
 }
 
-/// A node that has just joined a single-node ring does not know its predecessor yet.
+/// Right after joining a single-node ring, a node does not know its predecessor yet.
 #[test]
 fn a_joining_node_defers_writes_until_replicas_are_known() {
     let mut table = Table::with(2, &[("founders", 1)]);
@@ -297,7 +297,7 @@ fn blocks_are_stored_under_their_hashes() {
     assert_eq!(get(&mut table, Id::of(b"nothing")), None);
 }
 
-/// Reconciles two nodes with these versions, and returns the number of hashes exchanged.
+/// Runs anti-entropy between two nodes that store `mine` and `theirs`, and returns the number of hashes exchanged.
 fn reconcile(mine: &[(Id, Versions)], theirs: &[(Id, Versions)]) -> usize {
     let mut table = Table::new(2);
     for (node, copies) in table.nodes.iter_mut().zip([mine, theirs]) {
@@ -330,7 +330,7 @@ fn reconciling_one_changed_key_exchanges_few_hashes() {
         theirs[3].1 = value(keys, "new", seen);
         let hashes = reconcile(&mine, &theirs);
         assert!(hashes <= 17 * levels as usize + 1, "{hashes} for one of {keys}");
-        // An empty node is refilled, whichever side initiates.
+        // An empty node receives all keys, whichever side initiates the session.
         let lost = reconcile(&[], &mine).max(reconcile(&mine, &[]));
         assert!(lost as u64 <= keys * 5 / 4 + 40, "{lost} for all of {keys}");
         // Nodes with disjoint keys exchange all of them.

@@ -18,16 +18,16 @@ use rumormill_core::Bytes;
 /// Maximum number of siblings. A write is refused if this many stored values lie outside its causal context.
 pub const SIBLINGS_MAX: usize = 8;
 
-/// Maximum number of siblings, counting a block, after merging diverged replicas. Beyond it, the siblings with the
-/// lowest dots are dropped, but the first is always kept because it may be the block.
+/// Maximum number of siblings, including a block, after merging diverged replicas. Excess siblings are dropped starting
+/// from the lowest dot, except that the first sibling is always kept because it may be the block.
 const MERGED_MAX: usize = 33;
 
 /// Maximum number of actors in a [`VersionVector`]. Each replica that coordinates a write to the key adds one. Beyond
 /// the limit, the actor with the fewest writes is pruned.
 const ACTORS_MAX: usize = 64;
 
-/// The id under which a replica assigns dots to the writes of one key. A replica that loses its record of the key picks
-/// a new actor, so that no dot is assigned twice.
+/// The version vector ID under which a replica numbers its writes to one key. A replica that loses its record of the
+/// key picks a new ID, so that no dot is assigned twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Actor(pub u64);
 
@@ -129,7 +129,7 @@ impl VersionVector {
         }
     }
 
-    /// Returns whether a correct peer could have sent this vector.
+    /// Returns whether the vector is well-formed: sorted, within the size limit, and without reserved actors.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         let counts = |dot: &Dot| (1..u64::MAX).contains(&dot.count);
@@ -138,7 +138,7 @@ impl VersionVector {
     }
 }
 
-/// Maximum number of retried calls remembered for a key.
+/// Maximum number of retried write IDs that a key remembers for deduplication.
 const RETRIED_CALLS_MAX: usize = 8;
 
 /// The actor ID reserved for blocks. A key has at most one block, whose hash is the key, and no write replaces it.
@@ -199,17 +199,17 @@ impl From<&str> for Value {
     }
 }
 
-/// Identifies the call that issued a write. A write that is retried at another replica can be applied twice, with
-/// different dots; this id deduplicates it.
+/// Identifies the client operation that issued a write. A write that is retried at another replica can be applied
+/// twice, with different dots, so this ID is used to deduplicate it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct CallId(pub u64);
 
 /// One of a key's concurrent values.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sibling {
-    /// The write that created it.
+    /// The dot of the write that created this value.
     pub dot: Dot,
-    /// The call that issued the write.
+    /// The client operation that issued the write.
     pub call: CallId,
     /// The value.
     pub value: Value,
@@ -223,7 +223,7 @@ pub struct Versions {
     seen: VersionVector,
     #[serde(deserialize_with = "list")]
     siblings: SmallVec<[Sibling; 1]>,
-    /// The latest calls that were retried at another replica.
+    /// The IDs of the most recent writes that were retried at another replica.
     #[serde(deserialize_with = "list")]
     again: SmallVec<[CallId; 1]>,
     /// When the key became a tombstone, on this replica's clock.
@@ -233,7 +233,7 @@ pub struct Versions {
 /// A write, as sent to a replica.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Write {
-    /// The call that issued it.
+    /// The client operation that issued the write.
     pub call: CallId,
     /// Whether this is a retry of a write that was sent to another replica.
     pub again: bool,
@@ -243,7 +243,7 @@ pub struct Write {
     pub value: Option<(Value, Option<Duration>)>,
 }
 
-/// The key has [`SIBLINGS_MAX`] values outside the write's causal context.
+/// The error for a write to a key that already has [`SIBLINGS_MAX`] values outside the write's causal context.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Crowded;
 
@@ -274,13 +274,13 @@ impl Versions {
         self.siblings().filter(move |sibling| sibling.until.is_none_or(|until| now < until))
     }
 
-    /// Creates the versions of a block that expires at `until`.
+    /// Creates a key's state that holds only `block`, which expires at `until`.
     #[must_use]
     pub fn of_block(block: Bytes, until: Option<Instant>) -> Self {
         Self::with_reserved_actor(Dot { actor: BLOCKS, count: 1 }, block, until)
     }
 
-    /// Creates the versions of a signed value with the sequence number `number`, which expires at `until`.
+    /// Creates a key's state that holds only a signed value, with the sequence number `number` and expiry time `until`.
     pub(super) fn of_signed(number: u64, signed: &Signed, until: Option<Instant>) -> Self {
         let bytes = postcard::to_stdvec(signed).unwrap_or_default();
         Self::with_reserved_actor(Dot { actor: AUTHOR, count: number }, bytes.into(), until)
@@ -351,7 +351,7 @@ impl Versions {
     /// Merges another replica's versions. Returns whether the siblings or the causal context changed.
     pub fn merge(&mut self, other: &Self, now: Instant) -> bool {
         let (dots, seen) = (self.dots().collect::<SmallVec<[Dot; 8]>>(), self.seen.clone());
-        // If a replica remembers a retried call but no longer stores its value, every copy of that write is obsolete.
+        // If a replica remembers a retried write but no longer stores its value, every copy of that write is obsolete.
         let is_old = |sibling: &Sibling, there: &Self| {
             there.again.contains(&sibling.call) && there.siblings.iter().all(|other| other.call != sibling.call)
         };
@@ -362,7 +362,7 @@ impl Versions {
         });
         self.remember(&other.again);
         for theirs in unseen {
-            // Causal contexts do not track blocks, so a block may be a duplicate. If so, keep the later expiry.
+            // Causal contexts do not track blocks, so the block may already be stored. If so, keep the later expiry.
             match self.siblings.iter_mut().find(|mine| mine.dot == theirs.dot) {
                 Some(mine) => mine.until = mine.until.zip(theirs.until).map(|(mine, theirs)| mine.max(theirs)),
                 None => self.siblings.push(theirs),
@@ -450,7 +450,7 @@ impl Versions {
         self
     }
 
-    /// Returns whether a correct peer could have sent these versions. A block's hash is not verified.
+    /// Returns whether these versions are well-formed and within the size limits. A block's hash is not verified.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         let may_be = |sibling: &Sibling| match sibling.dot {

@@ -30,7 +30,7 @@ pub struct Config {
     /// Proximity neighbor selection: the number of candidates probed per finger refresh. With 0, a finger is the first
     /// node in its interval.
     pub proximity: usize,
-    /// The number of disjoint paths per lookup, 1 to 16. A liar corrupts only its own path. Recursive lookups use one.
+    /// Number of disjoint paths per iterative lookup, 1 to 16. A malicious node can corrupt only its own path.
     pub paths: usize,
     /// Kademlia's parameters.
     pub kademlia: kademlia::Settings,
@@ -50,14 +50,14 @@ pub struct Config {
     pub timeout: Duration,
     /// The number of unanswered attempts after which a node is presumed dead.
     pub tries: u32,
-    /// Eclipse attack defense: ping a successor that a neighbor's list omits before dropping it. A node that lists only
-    /// colluders then cannot isolate others from honest nodes, but dead nodes stay listed slightly longer.
+    /// Eclipse attack defense: before dropping a successor that is missing from a neighbor's list, ping it. An attacker
+    /// that lists only colluders then cannot hide honest nodes, but dead nodes stay listed slightly longer.
     #[doc(alias = "eclipse")]
     pub doubt: bool,
     /// Whether the ring re-forms after all its nodes were down: a restarted member that finds no ring bootstraps a new
     /// one, and these rings later merge.
     pub reforms: bool,
-    /// The delay between a node's join and its synthetic lookups.
+    /// The delay between a node's join and its first synthetic lookup.
     pub load_after: Duration,
     /// Think time: the mean pause between two synthetic lookups.
     pub think: Duration,
@@ -198,7 +198,7 @@ fn for_peer(peer: PeerId, virtual_nodes: usize) -> impl Iterator<Item = Node> {
     (0..virtual_nodes).map(move |place| Node::new(peer, place as u16))
 }
 
-/// Returns the value for peer `peerid`. A single value applies to all peers.
+/// Returns peer `peerid`'s entry in a per-peer list. A list with a single entry applies to all peers.
 fn for_seat(numbers: &[u64], peerid: u32) -> u64 {
     numbers.get(peerid as usize - 1).or(numbers.first()).copied().unwrap_or_default()
 }

@@ -1,4 +1,4 @@
-//! The identifier circle: 256-bit integers modulo 2^256.
+//! Ring identifiers: 256-bit integers modulo 2^256.
 
 use std::fmt;
 use std::str::FromStr;
@@ -12,7 +12,7 @@ pub const BITS: u32 = 256;
 /// The suffix that marks the keys of signed values.
 const SIGNED_KEY_SUFFIX: u64 = u64::from_be_bytes(*b"signed\0\x01");
 
-/// The position of a node or key on the identifier circle. It is ordered as an unsigned integer.
+/// The position of a node or key on the ring. Identifiers are ordered as unsigned integers.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Id([u64; 4]);
 

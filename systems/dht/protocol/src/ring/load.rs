@@ -23,7 +23,7 @@ pub(super) struct Load {
     found: BTreeMap<Id, Node>,
 }
 
-/// A lookup result awaiting a liveness check. As for a real client, the lookup succeeds only once an owner responds.
+/// A lookup result awaiting a liveness check. The lookup counts as successful only once one of the owners responds.
 #[derive(Clone, Debug, Serialize)]
 struct Check {
     key: Id,
@@ -100,7 +100,7 @@ impl Ring {
         self.finish_load(cx);
     }
 
-    /// Moves on to the next candidate, which inherits the key from an unresponsive owner.
+    /// Handles a ping timeout by trying the next candidate owner, which would take over the key.
     pub(super) fn handle_owner_timeout(&mut self, cx: &mut Context<'_, Self>, number: u64) {
         if let Some(check) = self.load.checks.get_mut(&number) {
             check.owners.pop_front();

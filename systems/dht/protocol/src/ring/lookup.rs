@@ -26,7 +26,7 @@ pub enum Next {
     Ask(SmallVec<[Node; 3]>),
     /// The lookup succeeded.
     Done {
-        /// The key's predecessor, which named the owners; `None` for Kademlia and for disjoint paths.
+        /// The key's predecessor, which returned the owners. `None` for Kademlia and for disjoint-path lookups.
         before: Option<Node>,
         /// The owner, followed by the nodes that would inherit the key, in order.
         owners: Vec<Node>,
@@ -46,7 +46,7 @@ impl Lookup {
         }
     }
 
-    /// Returns the number of sequential responses needed to find the owner.
+    /// Returns the hop count: the number of sequential round trips needed to find the owner.
     #[must_use]
     pub fn hops(&self) -> u32 {
         match self {

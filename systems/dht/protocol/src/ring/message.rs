@@ -56,9 +56,9 @@ pub enum Message {
     Leaving {
         /// The virtual node that leaves.
         place: u16,
-        /// Its predecessor, if known.
+        /// The leaving node's predecessor, if known.
         predecessor: Option<Node>,
-        /// Its successor list.
+        /// The leaving node's successor list.
         successors: Vec<Node>,
     },
     /// Liveness probe.
@@ -109,8 +109,8 @@ pub struct RecursiveLookup {
 pub enum Step {
     /// The key's owner and its successors. Empty if the responder is alone.
     Owners(Vec<Node>),
-    /// Nodes nearer to the key, nearest first. They are followed by the responder's successors beyond the key, which
-    /// inherit it if all the nearer nodes are dead.
+    /// Nodes closer to the key, closest first, followed by the responder's successors beyond the key. Those successors
+    /// take over the key if all the closer nodes are dead.
     Nearer(Vec<Node>),
 }
 

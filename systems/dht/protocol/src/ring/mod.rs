@@ -1,9 +1,9 @@
 //! Key-based routing: finds the owner of a key among many peers under churn.
 //!
-//! [`Id`] is a position on the identifier circle and [`Node`] a peer at such a position. Routing state is maintained
-//! either by [`chord`], which keeps the ring connected under churn, or by [`kademlia`]. A [`Lookup`] finds a key's
-//! owner. `rpc` tracks requests to other nodes, `stabilization` joins and maintains the ring, `refresh` updates fingers
-//! and k-buckets, `next_hop` answers lookup queries, `pending_lookups` drives iterative lookups, and `recursive_lookup`
+//! [`Id`] is a position on the ring and [`Node`] a peer at such a position. Routing state is maintained either by
+//! [`chord`], which keeps the ring connected under churn, or by [`kademlia`]. A [`Lookup`] finds a key's owner. `rpc`
+//! tracks requests to other nodes, `stabilization` joins and maintains the ring, `refresh` updates fingers and
+//! k-buckets, `next_hop` answers lookup queries, `pending_lookups` drives iterative lookups, and `recursive_lookup`
 //! forwards recursive ones.
 //!
 //! **Bounds.** Successor list entries: [`SUCCESSORS_MAX`](chord::SUCCESSORS_MAX). In-flight lookups per node: 4,096;
@@ -68,9 +68,9 @@ pub struct Ring {
     buckets: Buckets,
     /// The index of the finger or k-bucket that was refreshed last.
     refreshed: u16,
-    /// When this node restarted, if it had been a member. Recorded only if [`Config::reforms`] is set.
+    /// When this node restarted, if it was a ring member before. Recorded only if [`Config::reforms`] is set.
     restarted: Option<rumormill_core::Instant>,
-    /// Whether this is a bootstrap node that had to join the ring because it had been down.
+    /// Whether this node belonged to the initial ring, but had to rejoin after being down.
     has_rejoined: bool,
     #[serde(rename = "questions")]
     rpcs: rpc::PendingRpcs,

@@ -1,4 +1,4 @@
-//! Answers a lookup query from local routing state: with the key's owners, or with nodes closer to the key.
+//! Computes the response to a lookup query from local routing state: the key's owners, or nodes closer to the key.
 
 use rumormill_core::{Context, PeerId};
 
@@ -6,8 +6,8 @@ use super::chord::SUCCESSORS_MAX;
 use super::config::Overlay;
 use super::{Config, Id, Message, Node, Phase, Ring, Step};
 
-/// Maximum number of closer nodes in a response. All but the first are fallbacks. If successor lists are longer than
-/// this, to tolerate more failures, their length is the limit instead.
+/// Maximum number of closer nodes in a lookup response, unless the configured successor list length is greater. All
+/// nodes but the first serve as fallbacks.
 const NEARER_NODES: usize = 4;
 
 impl Ring {
@@ -16,12 +16,12 @@ impl Ring {
         cx.send(to, Message::Found { ticket, place: before.place(), step });
     }
 
-    /// Returns the responding virtual node and its response to a remote query. A liar falsifies the response.
+    /// Returns the response to another node's lookup query, and the responding virtual node. Malicious nodes forge it.
     pub(super) fn respond_to(&self, config: &Config, key: Id) -> (Node, Step) {
         if config.lies(self.seat.peerid) { self.lie(config, key) } else { self.step(config, key) }
     }
 
-    /// Returns the responding virtual node and the honest next step for `key`.
+    /// Returns the correct response to a lookup query for `key`, and the responding virtual node.
     pub(super) fn step(&self, config: &Config, key: Id) -> (Node, Step) {
         match config.overlay {
             Overlay::Chord => self.step_clockwise(config, key),

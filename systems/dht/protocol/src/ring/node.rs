@@ -1,11 +1,11 @@
-//! Node identity: a peer at one position on the identifier circle.
+//! Node identity: a peer at one position on the ring.
 
 use rumormill_core::PeerId;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::Id;
 
-/// A virtual node: one of a peer's positions on the identifier circle.
+/// A virtual node: one of a peer's positions on the ring.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Node {
     /// Derived from the other fields. A peer's id is a hash of its public key, so a peer cannot choose its position.
@@ -24,7 +24,7 @@ impl Node {
         Self { id: Id::of(&name), peer, place }
     }
 
-    /// Returns the node's position on the circle.
+    /// Returns the node's position on the ring.
     #[must_use]
     pub const fn id(self) -> Id {
         self.id

@@ -18,7 +18,7 @@ pub(super) const LOOKUPS_MAX: usize = 4096;
 /// A node's in-flight lookups.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct PendingLookups {
-    /// Boxed, because a map allocates space for several entries, and most nodes of a large ring have at most one.
+    /// Boxed to save memory: a map allocates room for several entries, but most nodes have at most one open lookup.
     open: BTreeMap<u64, Box<Open>>,
     next: u64,
 }
@@ -42,7 +42,6 @@ pub(super) enum Purpose {
     Bucket,
     /// Partition recovery for the virtual node with this index.
     Around(u16),
-    /// Synthetic load.
     Load,
 }
 

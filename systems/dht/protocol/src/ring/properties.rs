@@ -48,7 +48,7 @@ fn ideal(world: &World<'_, Ring>) -> Result<(), String> {
     Ok(())
 }
 
-/// Kademlia has no successor order to check, so this checks that every node knows its nearest node.
+/// Checks that every node knows its nearest node. This replaces the ring order check for Kademlia.
 fn nearest_nodes_are_known(world: &World<'_, Ring>) -> Result<(), String> {
     let mut all: Vec<Node> = members(world).map(Ring::node).collect();
     all.sort_unstable();

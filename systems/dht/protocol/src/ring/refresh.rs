@@ -68,7 +68,7 @@ impl Ring {
             }
             let key = match cx.config.overlay {
                 Overlay::Chord => me.plus_power(power),
-                // A random identifier in this bucket's range.
+                // Look up a random identifier in this bucket's range.
                 Overlay::Kademlia => {
                     let further = Id::random(&mut cx.rng).low_bits(power);
                     me.xor(Id::default().plus_power(power)).xor(further)
@@ -89,7 +89,7 @@ impl Ring {
             self.fingers.set(power, owner);
         }
         if !is_in_range(owner) {
-            // The owner lies beyond this finger's interval, so it is also the target of the next fingers up to `reach`.
+            // The owner lies beyond this finger's interval, so the fingers up to index `reach` point to it as well.
             let reach = me.id().distance(owner.id()).power().unwrap_or(power);
             for power in power + 1..=reach {
                 self.fingers.set(power, owner);

@@ -33,7 +33,7 @@ pub enum Indication {
         /// The owner and its successors, as the last hop knows them; never empty. With virtual nodes, a peer may occur
         /// more than once.
         owners: Vec<Node>,
-        /// The number of sequential responses needed to find the owner.
+        /// The hop count: the number of sequential round trips needed to find the owner.
         hops: u32,
         /// The number of queries that timed out.
         timeouts: u32,

@@ -33,15 +33,15 @@ struct Rpc {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum RpcPurpose {
-    /// Stabilize: fetches the neighbors of this virtual node's first successor.
+    /// Stabilize: fetches the neighbors of the first successor of the local virtual node with this index.
     Successor(u16),
-    /// Checks that a better successor for this virtual node is live.
+    /// Checks the liveness of a candidate successor for the local virtual node with this index.
     Candidate(u16),
-    /// Rectify: checks this virtual node's predecessor, which the given node would replace.
+    /// Rectify: checks the liveness of a local virtual node's predecessor. If it is dead, the given node replaces it.
     Predecessor(u16, Node),
     /// Pings a successor that is missing from a neighbor's successor list.
     Missing(Node),
-    /// Checks that the owner found by this synthetic lookup is live.
+    /// Checks the liveness of the owner found by the synthetic lookup with this number.
     Owner(u64),
     /// Measures the round-trip time of a candidate for the finger with this index.
     Near(u32),

@@ -70,14 +70,14 @@ impl Ring {
         self.report(cx);
     }
 
-    /// Schedules the next round, with jitter.
+    /// Schedules the next stabilization round, with jitter.
     fn schedule_round(&self, cx: &mut Context<'_, Self>) {
         let every = cx.config.stabilize_every;
         let pause = cx.rng.between(every / 2, every + every / 2);
         cx.set_timer(pause, Timer::Stabilize);
     }
 
-    /// Starts the next virtual node's join. The first looks itself up via a random peer, others via the routing table.
+    /// Joins the next virtual node. The first finds its position via a random peer, later ones via the routing table.
     pub(super) fn join(&mut self, cx: &mut Context<'_, Self>) {
         if self.lookups.has(|purpose| purpose == Purpose::Join) {
             return;
@@ -109,7 +109,7 @@ impl Ring {
         }
         let number = if is_first { 0 } else { self.virtual_nodes.count() as u16 };
         let mut place = Neighbors::alone(Node::new(cx.me, number), cx.config.successors);
-        // A lone node names itself as the owner.
+        // In a single-node ring, the lookup returns the same node as both predecessor and owner.
         let list = if before.is_some_and(|before| owners == [before]) { &[] } else { owners };
         if !before.is_some_and(|before| place.join(before, list)) {
             return self.retry_join_later(cx);
@@ -157,7 +157,7 @@ impl Ring {
         self.virtual_nodes.get(place)?.first()
     }
 
-    /// Handles a stabilize response from `first`. Queries its predecessor if that is nearer, or else notifies `first`.
+    /// Handles the successor's stabilize response: queries its predecessor if that is closer, or else notifies it.
     pub(super) fn handle_successor(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -182,7 +182,7 @@ impl Ring {
         self.report(cx);
     }
 
-    /// Adopts a live successor's list. If configured, pings the omitted nodes, which may be dead or eclipsed.
+    /// Adopts a live successor's successor list. With eclipse defense on, first pings known nodes that the list omits.
     fn handle_list(&mut self, cx: &mut Context<'_, Self>, place: u16, successor: Node, list: &[Node]) {
         let Some(neighbors) = self.virtual_nodes.get_mut(place) else { return };
         if !cx.config.doubt {

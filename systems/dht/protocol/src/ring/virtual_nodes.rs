@@ -46,7 +46,7 @@ impl VirtualNodes {
         if number == 0 { Some(&mut self.first) } else { self.others.get_mut(usize::from(number) - 1) }
     }
 
-    /// Returns the last virtual node at or before a key.
+    /// Returns the local virtual node that most closely precedes or equals `key` on the ring.
     pub(super) fn before(&self, key: Id) -> &Neighbors {
         let distance = |place: &Neighbors| place.me().id().distance(key);
         self.others.iter().fold(&self.first, |best, place| if distance(place) < distance(best) { place } else { best })
@@ -68,7 +68,7 @@ impl VirtualNodes {
         neighbors.fold(0, |sum: u64, node| sum.rotate_left(7) ^ node.id().digest())
     }
 
-    /// Returns the owned share of the circle, in billionths.
+    /// Returns the fraction of the ring that this peer owns, in parts per billion.
     pub(super) fn share(&self) -> u64 {
         let shares = self.iter().map(|place| match place.predecessor() {
             Some(before) => before.id().distance(place.me().id()).digest(),

@@ -8,7 +8,7 @@ use super::config::Overlay;
 use super::pending_lookups::Purpose;
 use super::{Id, Node, Phase, Ring};
 
-/// Hashes of the neighbors (`near`) and of the routing table (`far`), as last recorded.
+/// Hashes of the neighbors (`near`) and routing table (`far`) last written to the trace, for change detection.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(super) struct Shown {
     near: u64,
@@ -16,7 +16,7 @@ pub(super) struct Shown {
 }
 
 impl Ring {
-    /// Records the position of the first virtual node. Identifier 0 is at the top.
+    /// Records the first virtual node's position for the web UI, which draws identifier 0 at the top of the ring.
     pub(super) fn show_position(&self, cx: &mut Context<'_, Self>) {
         cx.place_on_ring(share(self.node().id()));
     }
@@ -78,7 +78,7 @@ fn owned(place: &Neighbors) -> Option<(f64, f64)> {
     }
 }
 
-/// Returns an identifier's position as a fraction of the circle, 0 to 1.
+/// Returns an identifier's position as a fraction of the ring, from 0 to 1.
 pub(crate) fn share(id: Id) -> f64 {
     id.digest() as f64 / u64::MAX as f64
 }

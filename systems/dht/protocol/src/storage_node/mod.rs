@@ -24,7 +24,7 @@ use crate::ring::{Id, Node};
 /// Maximum number of items that a node shares. A directory counts as one, regardless of its contents.
 pub const SHARED_MAX: usize = 10_000;
 
-/// The mean interval between announcements of a share, well below their expiry time.
+/// The mean interval between tracker announcements for a shared item. It is well below their expiry time.
 const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Shorter intervals for the first announcements, as lookups may find the wrong owners during startup or ring repair.
@@ -34,10 +34,10 @@ const FIRST_ANNOUNCE_INTERVALS: [Duration; 3] =
 /// The delay before a failed tracker lookup is retried.
 const RETRY_AFTER: Duration = Duration::from_secs(3);
 
-/// The first call number that the node uses itself. The layer above must use lower ones.
+/// Request IDs from this value up are reserved for the node's own requests. The layer above must use lower ones.
 pub const OWN_CALLS: u64 = 1 << 63;
 
-/// The disk key prefix for shares.
+/// The disk key prefix for the records of shared items.
 const SHARED: &[u8] = b"shared/";
 
 /// Configuration shared by all storage nodes.
@@ -54,13 +54,13 @@ pub struct Config {
 pub struct StorageNode {
     table: Dht,
     swarm: Swarm,
-    /// The generation of each shared item, by root hash. Sharing an item again after an unshare invalidates old timers.
+    /// The generation number of each shared item, by root hash. It lets timers from before an unshare be ignored.
     shared: BTreeMap<Id, u64>,
     shares: u64,
-    /// The number of announcements made for each share.
+    /// The number of tracker announcements made for each shared item.
     #[serde(rename = "greetings")]
     announcements: BTreeMap<Id, usize>,
-    /// The content and generation of each pending tracker lookup, by call number.
+    /// The root hash and generation of each pending tracker lookup, keyed by request ID.
     #[serde(rename = "looking")]
     tracker_lookups: BTreeMap<u64, (Id, u64)>,
     calls: u64,
@@ -79,13 +79,13 @@ impl StorageNode {
         &self.swarm
     }
 
-    /// Returns the root hash of each share.
+    /// Returns the root hash of each shared item.
     #[must_use]
     pub fn shared(&self) -> BTreeSet<Id> {
         self.shared.keys().copied().collect()
     }
 
-    /// Resumes the shares recorded on disk.
+    /// Resumes sharing the items that are recorded on disk.
     fn boot(&mut self, cx: &mut Context<'_, Self>) {
         let mut shared = BTreeSet::new();
         cx.scan(SHARED, |key, _| {
@@ -123,7 +123,7 @@ impl StorageNode {
         self.ask_swarm(cx, swarm::Request::Drop { root, keep });
     }
 
-    /// Looks up the trackers of `root`, unless `share` is not its current generation.
+    /// Looks up the trackers of `root`. Does nothing if the generation `share` is stale.
     fn locate_trackers(&mut self, cx: &mut Context<'_, Self>, root: Id, share: u64) {
         if self.shared.get(&root) == Some(&share) {
             let call = OWN_CALLS + self.calls;
@@ -133,7 +133,7 @@ impl StorageNode {
         }
     }
 
-    /// Announces a share to its trackers, and schedules the next announcement.
+    /// Announces a shared item to its trackers, and schedules the next announcement.
     fn announce(&mut self, cx: &mut Context<'_, Self>, call: u64, owners: Result<Vec<Node>, Failure>) {
         let Some((root, share)) = self.tracker_lookups.remove(&call) else { return };
         let found = owners.is_ok();
@@ -161,7 +161,7 @@ impl StorageNode {
         }
     }
 
-    /// Activates the hash table.
+    /// Runs `activate` on the embedded hash table, and handles or forwards its indications.
     pub fn drive_table(&mut self, cx: &mut Context<'_, Self>, activate: impl FnOnce(&mut Dht, &mut Context<'_, Dht>)) {
         for heard in cx.embed(|cx| activate(&mut self.table, cx)) {
             match heard {

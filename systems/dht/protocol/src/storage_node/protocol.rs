@@ -24,7 +24,7 @@ pub enum Timer {
     Table(dht::Timer),
     /// A timer of the swarm.
     Swarm(swarm::Timer),
-    /// Announces a share to its trackers. Carries the share's root and generation.
+    /// Announces a shared item to its trackers. Carries the item's root hash and generation.
     Greet(Id, u64),
 }
 

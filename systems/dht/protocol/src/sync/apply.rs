@@ -1,4 +1,4 @@
-//! The last step of a round: applies the merged changes to the folder.
+//! The last step of a sync round: applies the merged changes to the folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,10 +6,10 @@ use super::index::{ancestors, conflict_names, conflict_original, name_of};
 use super::merge::{Change, Changes};
 use super::{Content, Download, Item, Path, Place, Round};
 
-/// The maximum number of files and bytes downloaded before they are applied. A single file may exceed the byte limit.
+/// Maximum number of files, and of bytes, per download batch. A single file may exceed the byte limit.
 const BATCH_FILES: usize = 2000;
 const BATCH_BYTES: u64 = 64 << 20;
-/// The maximum number of names tried for a file that was edited while it was being replaced.
+/// Maximum number of conflict-copy names tried when rescuing a file that was edited while it was being replaced.
 pub(super) const RESCUE_ATTEMPTS: usize = 100;
 /// The maximum number of source files from which a new file inherits permission restrictions.
 const ORIGINS_MAX: usize = 16;
@@ -28,7 +28,7 @@ impl Round<'_> {
             }
             self.commit()?;
         }
-        // Apply deletions last, so that a moved file can be copied from its old path, unless they block another change.
+        // Delete last, so that a moved file can be copied from its old path. Deletions that block a change go first.
         let mut order: Vec<_> = changes.iter().collect();
         order.sort_by_cached_key(|(path, change)| {
             let depth = ancestors(path).count() as i64;
@@ -85,7 +85,7 @@ impl Round<'_> {
             if is_deleted {
                 by_name.entry(name_of(path)).or_default().push(path);
             }
-            // All empty files have equal content, so one counts as an origin only if it is being deleted.
+            // All empty files have the same content, so treat an empty file as a source only if it is being deleted.
             if is_deleted || content.size > 0 {
                 by_content.entry(content).or_default().push(path);
             }

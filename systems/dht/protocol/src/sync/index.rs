@@ -28,18 +28,18 @@ pub struct Content {
     pub root_length: u32,
 }
 
-/// The item at a path. In a conflict, the greatest item by `Ord` keeps the path.
+/// The item at a path. Among conflicting items, the greatest by `Ord` wins and keeps the path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Item {
     /// A tombstone.
     Deleted,
     /// A regular file.
     File {
-        /// Its modification time, in nanoseconds since 1970.
+        /// The file's modification time, in nanoseconds since the Unix epoch.
         modified: i64,
-        /// A reference to its content.
+        /// A reference to the file's content.
         content: Content,
-        /// Whether its owner may execute it.
+        /// Whether the owner's execute bit is set.
         is_executable: bool,
     },
     /// A directory.
@@ -103,7 +103,7 @@ impl Entry {
     }
 }
 
-/// Returns whether a path stays inside the folder, is outside any device's state, and has at most 64 components.
+/// Returns whether a path stays inside the folder, avoids the metadata directory, and has at most 64 components.
 #[must_use]
 pub fn is_valid(path: &[u8]) -> bool {
     path.split(|byte| *byte == b'/').enumerate().all(|(depth, name)| {

@@ -1,4 +1,4 @@
-//! The second step of a round: decides what the folder should hold, given the indexes of all devices.
+//! The second step of a sync round: decides what the folder should contain, given the indexes of all devices.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -82,7 +82,7 @@ impl Round<'_> {
         }
         let version = latest.clone().fold(Version::default(), |joined, entry| joined.join(&entry.version));
         let losers = latest.filter(|entry| entry.content().is_some_and(|content| Some(content) != item.content()));
-        // If a loser has the merged version, bump the winner's. Otherwise every round would copy the loser again.
+        // If a loser already has the merged version, bump the winner's, or every round would make a conflict copy.
         let is_tied = losers.clone().any(|loser| loser.version == version);
         let entry = if is_tied { self.new_entry(version, item) } else { Entry { version, item } };
         if own.as_ref() != Some(&entry) {

@@ -25,7 +25,7 @@ use serde::{Deserialize, Serialize};
 
 pub use index::{Content, Entry, Index, Item, METADATA, Path, Version, conflict_original, is_valid};
 
-/// File attributes that change with every edit.
+/// File attributes that are compared to detect edits without reading the file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stamp {
     /// The inode number.
@@ -43,7 +43,7 @@ pub enum Found {
     File(Stamp),
     /// A directory.
     Directory,
-    /// An unsynchronized entry, such as a symbolic link. Nothing at or below it is written or counts as deleted.
+    /// An entry that is not synchronized, such as a symbolic link. Paths at or below it are never written or deleted.
     Skipped,
 }
 
@@ -52,25 +52,25 @@ pub enum Found {
 pub enum Place<'a> {
     /// In the folder.
     Folder(&'a [u8]),
-    /// In the path's slot: a hidden staging location for a file that is entering or has just left the folder.
+    /// In the path's staging slot: a hidden location for a file that is about to enter the folder or has just left it.
     Slot(&'a [u8]),
 }
 
-/// A file to download into its slot.
+/// A file to download into its staging slot.
 #[derive(Clone, Debug)]
 pub struct Download<'a> {
-    /// Its path.
+    /// The file's path in the folder.
     pub path: &'a [u8],
-    /// Its content and attributes.
+    /// The file's content reference and attributes.
     pub file: Item,
     /// A file in the folder that probably has the same or similar content.
     pub similar: Option<&'a [u8]>,
 }
 
-/// A folder, and the ring from which it gets content. Errors are messages for the user.
+/// Access to a local folder and to the DHT from which it downloads content. Errors are messages for the user.
 #[expect(clippy::missing_errors_doc, reason = "every method fails when its I/O does")]
 pub trait Folder {
-    /// Returns the file system's time before the scan, and everything in the folder.
+    /// Lists the folder recursively. Also returns the file system's clock reading from before the scan.
     fn list(&mut self) -> Result<(i64, BTreeMap<Path, Found>), String>;
     /// Returns whether the user has excluded a path or one of its ancestors.
     fn is_ignored(&self, path: &[u8], is_directory: bool) -> bool;
@@ -110,7 +110,7 @@ pub trait Folder {
 /// The action to take when most files are missing at once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MassDeletion {
-    /// Neither publishes nor undoes the deletion.
+    /// Holds the deletion back: it is neither published nor undone.
     Hold,
     /// Publishes the deletion.
     Confirm,
@@ -118,7 +118,7 @@ pub enum MassDeletion {
     Restore,
 }
 
-/// The result of a round.
+/// The result of a sync round.
 #[derive(Clone, Debug, Default)]
 pub struct Report {
     /// The number of paths with local changes.
@@ -139,7 +139,7 @@ pub struct State {
     device: u64,
     /// The number of versions that this device has created.
     counter: u64,
-    /// The folder's contents. The paths in `held` are still listed, although their files are missing.
+    /// The index of the folder's contents. It still includes the paths in `held`, although their files are missing.
     index: Index,
     /// Cached file attributes, which let a scan skip rehashing unchanged files.
     stamps: BTreeMap<Path, Stamp>,
@@ -147,8 +147,8 @@ pub struct State {
     pending: Index,
     /// The paths of a mass deletion that awaits confirmation.
     held: BTreeSet<Path>,
-    /// Indexed paths that have not been scanned since they were ignored or skipped, or since the folder was copied. A
-    /// file there that differs from the index is an edit if it was modified after the stored time, or else a conflict.
+    /// Indexed paths that have not been scanned since they were ignored or skipped, or since the folder was copied. If
+    /// such a file differs from the index, it counts as an edit if modified after the stored time, else as a conflict.
     #[serde(default)]
     unwatched: BTreeMap<Path, i64>,
 }

@@ -1,4 +1,4 @@
-//! The first step of a round: turns the differences between the folder and the index into new versions.
+//! The first step of a sync round: turns the differences between the folder and the index into new versions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -50,7 +50,7 @@ impl Round<'_> {
                 Found::File(stamp) => match self.folder.read(Place::Folder(path)) {
                     Ok(item @ Item::File { .. }) => {
                         new_contents.extend(item.content());
-                        // Cache the attributes only if the clock has ticked since, or another edit could go unnoticed.
+                        // Cache the attributes only if the ctime is in the past, or a same-tick edit could be missed.
                         if self.observe_file(path, item, stamp, &known) && stamp.changed < now {
                             self.state.stamps.insert(path.clone(), stamp);
                             self.is_dirty = true;
@@ -99,7 +99,7 @@ impl Round<'_> {
         Ok(())
     }
 
-    /// Returns the indexed paths that are missing from the folder. Excluded paths are marked as unwatched instead.
+    /// Returns the indexed paths that are missing from the folder. Ignored or skipped paths go to `unwatched` instead.
     fn find_missing(&mut self, found: &BTreeMap<Path, Found>) -> Vec<(Path, Option<Content>)> {
         let unseen =
             self.state.index.iter().filter(|(path, entry)| entry.item != Item::Deleted && !found.contains_key(*path));
@@ -163,7 +163,7 @@ impl Round<'_> {
         let is_free = |name: &Path| self.state.index.get(name).is_none_or(|entry| entry.item == Item::Deleted);
         let names: Vec<Path> = conflict_names(path, loser.content()).filter(is_free).take(RESCUE_ATTEMPTS).collect();
         if loser == found {
-            // The next scan finds the copy as a new file.
+            // The next scan picks up the conflict copy as a new file.
             match names.into_iter().find(|name| self.folder.rename(Place::Folder(path), Place::Folder(name)).is_ok()) {
                 Some(name) => {
                     self.report.conflicts.push(name);

@@ -145,7 +145,7 @@ fn disk_faults_on_one_node_at_a_time_lose_no_data() {
     }
 }
 
-/// Properties cannot see evicted values, so check instead that eviction leaves the run's digest unchanged.
+/// Property checks cannot see evicted values, so check instead that eviction leaves the run's digest unchanged.
 #[test]
 fn cache_eviction_does_not_change_the_run_digest() {
     for seed in 1..=scaled(3, 200) {

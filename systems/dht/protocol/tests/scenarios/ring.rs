@@ -111,7 +111,7 @@ fn lookups_succeed_right_after_half_the_nodes_crash() {
         let world = World::new(seed, PEERS).with("successors", 20).with("lookups", 5).with("tries", 1);
         let world = world.set("load_after", Value::Span(Duration::from_secs(2)));
         let world = world.set("stabilize_every", Value::Span(Duration::from_secs(36_000)));
-        // Positions on the circle are independent of the peers' numbers, so this is a random half.
+        // Ring positions are independent of peer numbers, so the odd-numbered peers are a random half of the ring.
         let dead = Peers::Numbers((1..=PEERS).step_by(2).collect());
         let mut simulation = world.at(1_000, Fault::Crash { peers: dead }).simulation::<Ring>(120, StopRule::TimeLimit);
         simulation.run();

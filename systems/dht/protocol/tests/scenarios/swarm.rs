@@ -35,7 +35,7 @@ fn finished(simulation: &Simulation<Swarm>, peers: u32) -> f64 {
 
 #[test]
 fn swarm_download_time_approaches_the_bandwidth_bound() {
-    // A slow seeder should send each block only once, and leave the rest to the other peers.
+    // A slow seeder should send each block only once, and rely on the downloaders to pass it on.
     let cases = [(3, 5 * MBIT), (1, 20 * MBIT), (2, 20 * MBIT), (4, 100 * MBIT)];
     for (seed, source) in cases.into_iter().take(rumormill_test_kit::scaled(1, cases.len())) {
         let mib = 64;
@@ -77,7 +77,7 @@ fn downloads_stay_intact_despite_faults_and_malicious_peers() {
     }
 }
 
-/// The injected bug skips block verification, so a single liar can corrupt a download.
+/// The injected bug skips block verification, so a single malicious peer can corrupt a download.
 #[test]
 fn checker_detects_skipped_block_verification() {
     let violations_with = |bug: &str| {

@@ -25,7 +25,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(70);
 /// Maximum number of upload attempts when garbage collection removes uploaded blocks.
 pub(super) const UPLOAD_ATTEMPTS: usize = 3;
 
-/// A write that ends this soon after its blocks were verified cannot span a garbage collection, so it is not rechecked.
+/// If a write finishes this soon after its blocks were verified, no GC can have run in between, so skip rechecking.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// A client of one node.
@@ -35,15 +35,15 @@ pub(super) struct Client(Server);
 /// Where a value is stored.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Under<'a> {
-    /// Under its own hash.
+    /// The value is stored under its own hash.
     Hash,
-    /// Under this key.
+    /// The value is stored under this key.
     Key(&'a str),
-    /// Under the node's signed key for this name, which no other node can write.
+    /// The value is stored under the node's signed key for this name, which no other node can write.
     Name(&'a str),
-    /// On the contacted node's disk only, for sharing.
+    /// The value is stored only on the contacted node's disk, for sharing through the swarm.
     Here,
-    /// Not under any key, because the value is part of a folder.
+    /// The value gets no key of its own, because it is part of a folder.
     Nothing,
 }
 
@@ -206,7 +206,7 @@ impl Client {
         Ok(self.0.json::<Room>("/v1/room")?.bytes)
     }
 
-    /// Returns those `hashes` that the ring lacks. This also protects the others from a running garbage collection.
+    /// Returns the `hashes` whose blocks the ring lacks. Blocks that exist are protected from a running GC.
     pub(super) fn missing(&self, hashes: &[Id]) -> Result<Vec<Id>, ClientError> {
         let mut missing = Vec::new();
         for hashes in hashes.chunks(BATCH_BLOCKS) {

@@ -11,7 +11,7 @@ use super::args::{JoinTarget, NodeArgs};
 use rumormill_cli::node::{runtime, shutdown_signal};
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 
-/// The default ports. BitDrizzle's own lie in the ephemeral range, so outgoing connections sometimes occupy them.
+/// The default ports. BitDrizzle's defaults are in the ephemeral range, where outgoing connections may occupy them.
 const PORTS: std::ops::Range<u16> = 20_000..20_024;
 
 /// The line that `--json` prints when the node is ready.

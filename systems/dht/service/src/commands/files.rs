@@ -273,7 +273,7 @@ impl<'a> Transfer<'a> {
         Ok(hash)
     }
 
-    /// Downloads a file, resuming from its part file. Replaces the target only after verification.
+    /// Downloads a file, resuming from its partial file. Replaces the target only after verification.
     fn get_file(
         &mut self,
         key: Source<'_>,
@@ -299,7 +299,7 @@ impl<'a> Transfer<'a> {
                 if verify(key, hash, builder.clone()).is_ok() {
                     break;
                 }
-                // The part file left by an earlier attempt may be corrupt, so discard its contents.
+                // The partial file left by an earlier attempt may be corrupt, so discard its contents.
                 file.set_len(0).map_err(failed)?;
                 if began_with == 0 {
                     let _ = fs::remove_file(part);

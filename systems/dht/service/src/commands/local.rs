@@ -85,20 +85,20 @@ pub(super) fn followed(path: &Path) -> PathBuf {
     std::iter::successors(Some(path.to_path_buf()), next).take(LINKS_MAX).last().unwrap_or_default()
 }
 
-/// Returns the path of a download's hidden part file, which is unique to `target` and `hash`.
+/// Returns the path of the hidden partial file for a download, which is unique to `target` and `hash`.
 pub(super) fn part_of(target: &Path, hash: Id) -> PathBuf {
     let name = target.file_name().unwrap_or_default().as_bytes();
     let tag = Id::of(&[name, &hash.to_bytes()].concat()).to_string();
     rumormill_fs::parent(target).join(format!(".rumormill-{}.part", &tag[..16]))
 }
 
-/// Opens a part file for appending. If `target` exists, the part file is created readable only by its owner.
+/// Opens a partial file for appending. If `target` exists, the partial file is created readable only by its owner.
 pub(super) fn open_part(part: &Path, target: &Path) -> io::Result<File> {
     let mode = if target.exists() { 0o600 } else { 0o666 };
     OpenOptions::new().read(true).append(true).create(true).mode(mode).open(part)
 }
 
-/// Durably replaces `target` with a complete part file, preserving the target's permissions.
+/// Durably replaces `target` with a finished download, preserving the target's permissions.
 pub(super) fn finish_part(file: &File, part: &Path, target: &Path) -> io::Result<()> {
     if let Ok(old) = fs::metadata(target) {
         file.set_permissions(Permissions::from_mode(old.mode() & 0o777))?;

@@ -70,7 +70,7 @@ pub(super) fn node(args: &NodeArgs) -> CommandResult {
 
 /// Sets up the HTTP API's token. If there is none, generates one for a restricted ring whose API is not on loopback.
 fn protect(args: &NodeArgs, settings: &Settings) -> Result<(), Failure> {
-    // Invitations are client credentials. Used as the node's own token, an invitation would grant full access.
+    // An invitation is a client credential. If it were used as the API token, its holders would get full access.
     if token::current().is_some_and(Invitation::is_meant) {
         return Err(Failure::Input(anyhow!("the token is an invitation; pass it with --join, and unset the token")));
     }
@@ -132,7 +132,7 @@ async fn join(args: &NodeArgs, seeds: &Seeds, mut settings: Settings) -> Result<
         let resolved = seeds.resolve().await;
         settings.join = resolved.iter().flatten().copied().collect();
         let mut problems: Vec<String> = resolved.into_iter().filter_map(Result::err).collect();
-        // Do not start while no seed node resolves, because the node would bootstrap a new ring.
+        // Wait until a seed node's address resolves, because a node without contacts would bootstrap a new ring.
         if problems.is_empty() || !settings.join.is_empty() || knows_others {
             match start(args, &addresses, settings.clone()).await? {
                 Ok(started) => return Ok(started),

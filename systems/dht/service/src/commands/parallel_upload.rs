@@ -12,7 +12,7 @@ use super::local;
 /// The number of concurrent uploads, each on its own connection.
 const CONNECTIONS: usize = 48;
 
-/// Maximum size of a small file. The node already writes the blocks of a larger one concurrently.
+/// Maximum size of a file that is uploaded alongside others. The node already parallelizes the blocks of larger files.
 const SMALL_BYTES: u64 = 256 << 10;
 
 fn collect(folder: &Path, files: &mut Vec<PathBuf>) -> anyhow::Result<()> {
@@ -26,7 +26,7 @@ fn collect(folder: &Path, files: &mut Vec<PathBuf>) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Calls `upload`, then `progress`, for each small file under `folder` not in `uploaded`. Stops at the first error.
+/// Calls `upload` and then `progress` for each small file in `folder` not yet in `uploaded`. Stops at the first error.
 pub(super) fn small_files(
     client: &Client,
     folder: &Path,

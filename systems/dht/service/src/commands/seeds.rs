@@ -14,7 +14,7 @@ use super::client::Client;
 use super::node::lines;
 use crate::ring::{Contact, Node};
 
-/// The interval at which a running node re-resolves its seeds.
+/// The interval at which a running node re-resolves the addresses of its seed nodes.
 const REFRESH_EVERY: Duration = Duration::from_secs(10);
 
 /// The seed nodes, excluding invitations.
@@ -44,7 +44,7 @@ impl Seeds {
     /// Returns each seed's contact, or the reason why it cannot be resolved now.
     pub(super) async fn resolve(&self) -> Vec<Result<Contact, String>> {
         let resolve = async |target: &Arc<JoinTarget>| {
-            // A detached thread, so that a slow resolver never delays the exit.
+            // Resolve on a detached thread, so that a slow DNS lookup never delays the exit.
             let (target, (sender, resolved)) = (Arc::clone(target), oneshot::channel());
             std::thread::spawn(move || {
                 sender.send(
@@ -56,7 +56,7 @@ impl Seeds {
         join_all(self.0.iter().map(resolve)).await
     }
 
-    /// Adds a seed to the node's contacts whenever it first resolves or changes its address. Never returns.
+    /// Adds each seed node to the node's contacts when its address first resolves or changes. Never returns.
     pub(super) async fn follow(&self, node: &Node) {
         let mut last_added = vec![None; self.0.len()];
         loop {

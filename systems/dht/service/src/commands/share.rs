@@ -13,7 +13,7 @@ use super::requests::summary;
 use rumormill_cli::bar::Bar;
 use rumormill_cli::{CommandResult, Exit, output};
 
-/// If no peer responds within this time, the content counts as not shared.
+/// If no peer responds within this time, assume that no node shares the content.
 const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A download that makes no progress for this long has stalled.

@@ -11,7 +11,6 @@ pub(super) struct Setting {
     /// The kind of attack. `share` is the fraction of nodes that are attackers.
     pub(super) attack: &'static str,
     pub(super) share: f64,
-    /// Whether the attackers mount an eclipse attack.
     pub(super) eclipse: bool,
     /// Whether a node pings a known successor that is missing from a neighbor's list before dropping it.
     pub(super) verifies_successors: bool,

@@ -19,7 +19,6 @@ pub(super) struct Tally {
     pub(super) lookups: Vec<Lookup>,
     /// The number of failed lookups.
     pub(super) missed: u64,
-    /// The number of messages sent.
     pub(super) sent: u64,
     /// The fraction of the ring that each peer last reported owning, in parts per billion.
     pub(super) shares: BTreeMap<u64, u64>,

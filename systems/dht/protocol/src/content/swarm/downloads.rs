@@ -188,8 +188,7 @@ impl Swarm {
         waiting.map(|(&root, _)| root).collect()
     }
 
-    /// Stops the torrent for `root` and deletes its blocks. For a directory, also removes entries still being
-    /// downloaded.
+    /// Stops the torrent for `root` and deletes its blocks, and those of any directory entries still downloading.
     pub(super) fn forget(&mut self, cx: &mut Context<'_, Self>, root: Id) {
         self.forget_all(cx, root, BTreeSet::from([root]));
     }

@@ -350,8 +350,7 @@ impl Exchange {
         self.fill_slots(cx);
     }
 
-    /// Disconnects from a peer that is unreachable or lacks the content. A neighbor is scheduled for a retry, whereas a
-    /// pending contact keeps its current backoff.
+    /// Drops a peer that is unreachable or lacks the content. A neighbor is retried later; a contact keeps its backoff.
     pub(super) fn retry_later(&mut self, cx: &mut Context<'_, Swarm>, peer: PeerId) {
         if !self.is_complete() && self.neighbors.contains_key(&peer) {
             self.contacts.back_off(peer, cx.now);

@@ -95,8 +95,7 @@ impl Missing {
         }
     }
 
-    /// Picks a block to request from a neighbor that has the blocks in `held`. Skips blocks for which `is_asked` is
-    /// true.
+    /// Picks a block to request from a neighbor that has the blocks in `held`, skipping any that `is_asked` matches.
     pub(super) fn ask(&mut self, held: &Held, is_asked: impl Fn(Id) -> bool) -> Option<Id> {
         if !self.is_scan_complete() {
             return None;

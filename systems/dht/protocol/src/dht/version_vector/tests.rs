@@ -81,7 +81,7 @@ fn timestamps_are_converted_to_the_receivers_clock() {
 /// An operation on three replicas.
 #[derive(Clone, Debug)]
 enum Step {
-    /// A client writes or deletes at one replica, with the causal context of another.
+    /// A client writes or deletes at replica `at`, using the causal context that it read from replica `read`.
     Write { read: usize, at: usize, delete: bool },
     /// One replica merges the versions of another.
     Meet { from: usize, to: usize },
@@ -100,7 +100,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 }
 
 proptest! {
-    /// The model records the full causal history of every write.
+    /// Compares the replicas with a reference model that records the full causal history of every write.
     #[test]
     fn replicas_hold_exactly_the_unsuperseded_writes(steps in steps()) {
         use std::collections::{BTreeMap, BTreeSet};

@@ -20,7 +20,7 @@ pub struct DisjointPathLookup {
     lookups: Vec<IterativeLookup>,
     /// For each queried node, the index of its path and whether its response is pending.
     asked: BTreeMap<Node, (usize, bool)>,
-    /// The candidate owners that the paths returned, by their distance from the key.
+    /// The candidate owners that the paths returned, keyed by their distance from the key.
     owners: BTreeMap<Id, Node>,
 }
 
@@ -103,7 +103,7 @@ impl DisjointPathLookup {
         }
     }
 
-    /// Returns the next step of the whole lookup, which ends only when all paths have ended.
+    /// Returns the next step of the overall lookup, which finishes only when all of its paths have finished.
     fn all(&mut self, ask: SmallVec<[Node; 3]>) -> Next {
         if !ask.is_empty() || self.asked.values().any(|(_, is_open)| *is_open) {
             return Next::Ask(ask);
@@ -125,7 +125,7 @@ mod tests {
         let key = Id::of(b"key");
         let mut nodes: Vec<Node> = (1..=40).map(|number| Node::new(PeerId(number), 0)).collect();
         nodes.sort_by_key(|node| key.distance(node.id()));
-        // In ring order from the key: the owner is first, and its predecessor last.
+        // The nodes are sorted clockwise from the key, so the owner is first and its predecessor is last.
         let (owner, before) = (nodes[0], nodes[39]);
         let mut lookup = DisjointPathLookup::of(key, 2, [nodes[20], nodes[21]]);
         let Next::Ask(first) = lookup.begin() else { panic!() };

@@ -11,14 +11,14 @@ use serde::Serialize;
 
 use crate::ring::{BITS, Id, Node};
 
-/// A finger table: for each power of two beyond the first successor, a node at that distance or farther.
+/// A Chord finger table. Finger i points to a node at least 2^i away. Fingers up to the first successor are omitted.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Fingers(Vec<Finger>);
 
 /// An entry of the finger table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Finger {
-    /// The finger's interval starts at the distance 2^`power`.
+    /// The finger's index: its interval starts at a clockwise distance of 2^`power`.
     pub power: u16,
     /// The last measured round-trip time in microseconds, or the maximum if it is unmeasured.
     pub round_trip_us: u32,
@@ -27,7 +27,7 @@ pub struct Finger {
 }
 
 impl Fingers {
-    /// Fills the finger table of `me` as it would be in a converged ring of the nodes `circle`, which must be sorted.
+    /// Fills the finger table of `me` with the fingers that it would have in a converged ring of the sorted `circle`.
     pub(in crate::ring) fn begin(&mut self, me: Node, circle: &[Node]) {
         let next = circle.get(circle.partition_point(|node| *node <= me)).or(circle.first());
         let Some(first) = next.filter(|node| **node != me) else { return };

@@ -33,7 +33,7 @@ pub struct IterativeLookup {
 }
 
 impl IterativeLookup {
-    /// Creates a lookup of `key` from the candidates `from`. If `me` is given, they are handled as its response.
+    /// Creates a lookup of `key` that starts from the nodes `from`. If `me` is given, they count as a response from it.
     pub fn of(key: Id, me: Option<Node>, from: impl IntoIterator<Item = Node>) -> Self {
         let (candidates, asked) = (BTreeMap::new(), BTreeSet::new());
         let mut lookup = Self { key, candidates, asked, fallback_owners: None, hops: 0, timeouts: 0 };

@@ -1,4 +1,4 @@
-//! Chord: nodes on an identifier circle, each with a successor list and a finger table.
+//! Chord: nodes on an identifier ring, each with a successor list and a finger table.
 //!
 //! Stoica, Morris, Liben-Nowell, Karger, Kaashoek, Dabek and Balakrishnan, "Chord: A Scalable Peer-to-peer Lookup
 //! Protocol for Internet Applications" (ToN 11(1), 2003), with the corrections of Zave, "Reasoning about Identifier

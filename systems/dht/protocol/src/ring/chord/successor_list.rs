@@ -33,7 +33,7 @@ pub struct Neighbors {
 pub enum Rectified {
     /// The notifying node was accepted as the predecessor.
     Accepted,
-    /// The notifier becomes the predecessor only if the current predecessor, given here, does not respond.
+    /// The notifying node becomes the predecessor only if the current predecessor, held here, fails to respond.
     Ask(Node),
 }
 
@@ -44,7 +44,7 @@ impl Neighbors {
         Self { me, successors: SmallVec::new(), wanted: wanted.clamp(1, SUCCESSORS_MAX), predecessor: None }
     }
 
-    /// Initializes the successors and predecessor of a bootstrap node.
+    /// Initializes the successors and predecessor of a member of the initial ring.
     pub(in crate::ring) fn begin(&mut self, after: impl IntoIterator<Item = Node>, before: Option<Node>) {
         self.set(after);
         self.predecessor = before;
@@ -65,7 +65,7 @@ impl Neighbors {
     /// Returns the first successor, unless the node is alone.
     #[must_use]
     pub fn first(&self) -> Option<Node> {
-        // The interval from a node to itself is the whole circle, so any node would seem a nearer successor.
+        // The interval from a node to itself is the whole ring, so any node would seem to be a nearer successor.
         debug_assert_ne!(self.successors.first(), Some(&self.me), "a node is not its own successor");
         self.successors.first().copied()
     }

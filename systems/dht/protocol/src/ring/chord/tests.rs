@@ -24,7 +24,7 @@ enum InjectedBug {
     KeepsPredecessor,
 }
 
-/// A deferred step of an operation, which other operations may overtake.
+/// A deferred step of a ring maintenance operation. Other operations may run before it.
 #[derive(Clone, Copy, Debug)]
 enum Pending {
     /// The node queries its first successor's predecessor.
@@ -43,7 +43,7 @@ struct Circle {
     base: Vec<Node>,
     next: u64,
     bug: InjectedBug,
-    /// Whether nodes verify the successors that a neighbor's list omits.
+    /// Whether nodes ping a known successor that is missing from a neighbor's list before dropping it.
     verifies_successors: bool,
     rng: Rng,
 }
@@ -200,7 +200,7 @@ impl Circle {
         }
     }
 
-    /// Zave's invariant: each member has a live successor, and enough members are principals (skipped by no list).
+    /// Zave's invariant: each member has a live successor, and enough members are principals (no list skips them).
     fn invariant(&self) -> Result<(), String> {
         for (node, one) in &self.members {
             if !one.successors().is_empty() && !one.successors().iter().any(|&next| self.is_live(next)) {
@@ -263,7 +263,7 @@ fn chord_invariant_holds_under_random_schedules() {
     }
 }
 
-/// Zave's proof does not cover a stable base that is no larger than a successor list.
+/// Zave's proof requires more permanent members than a successor list has entries, so this case is only tested.
 #[test]
 fn a_ring_bootstrapped_from_one_node_converges() {
     for seed in rumormill_test_kit::seeds(1..=5_000) {

@@ -85,7 +85,7 @@ impl Buckets {
     #[must_use]
     pub fn nearest(&self, me: Node, key: Id, count: usize) -> Vec<Node> {
         debug_assert!(self.0.is_sorted_by(|one, next| one.power < next.power), "the buckets are in order of distance");
-        // The key's own bucket is nearest, then all lower buckets together, then the higher ones in order.
+        // Buckets by distance from the key: its own bucket, then all lower buckets as one group, then each higher one.
         let power = me.id().xor(key).power().map_or(0, |power| power as u16);
         let (below, rest) = self.0.split_at(self.0.partition_point(|bucket| bucket.power < power));
         let (same, above) = rest.split_at(usize::from(rest.first().is_some_and(|bucket| bucket.power == power)));

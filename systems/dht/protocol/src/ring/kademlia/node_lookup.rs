@@ -23,7 +23,7 @@ pub struct NodeLookup {
     paths: Vec<BTreeMap<Id, Candidate>>,
     /// The index of the path that queried each node.
     asked: BTreeMap<Node, usize>,
-    /// The nodes that responded, with their hop counts, by their distance to the key.
+    /// The nodes that responded and their hop counts, keyed by distance to the key.
     answered: BTreeMap<Id, (Node, u32)>,
     timeouts: u32,
 }
@@ -190,7 +190,7 @@ mod tests {
         assert_eq!(open, [near[100], near[101]]);
         while let Some(node) = open.pop() {
             assert!(seen.insert(node), "{node:?} is asked twice");
-            // One path is misdirected, and the other one learns the nearest nodes.
+            // One path gets misleading responses, while the other learns of the nearest nodes.
             let named = if node == near[100] { &near[150..158] } else { &near[..8] };
             match lookup.hear(node, named.iter().copied()) {
                 Next::Ask(more) => open.extend(more),

@@ -7,10 +7,10 @@ use super::model::{Files, Model};
 use crate::sync::index::ancestors;
 use crate::sync::{Item, State};
 
-/// The path that is ignored, or on which a disk is mounted.
+/// The directory that the `Ignore` and `Mount` scenarios hide.
 pub(super) const HIDDEN: &[u8] = b"d";
 
-/// A scenario that occurs once in each edited folder, or once on the ring.
+/// A file-hiding scenario, which occurs once in each edited folder or, for `LostContent`, once on the ring.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Event {
     /// A directory is ignored, removed to free space, and then unignored.
@@ -33,7 +33,7 @@ pub(super) const EVENTS: [(Event, &str); 4] = [
 /// How far a device's `Event` has progressed.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) enum Stage {
-    /// The event has not begun. Holds the backup's files and its state.
+    /// The scenario has not begun. Holds a backup of the files and of the sync state.
     Before(Box<(Files, State)>),
     /// The path is hidden. `is_seen` is set once a round has run in this stage.
     Hidden {
@@ -58,13 +58,13 @@ impl Model<'_> {
         self.config.event == Some(event) && matches!(self.disk.stage, Stage::Hidden { .. })
     }
 
-    /// Whether the event is due but must wait until the user's edits are published, as it would otherwise lose them.
+    /// Whether the scenario is due. It starts only once the user's edits are published, or it would lose them.
     pub fn is_waiting(&self) -> bool {
         let has_event = self.config.event.is_some_and(|event| event != Event::LostContent) && self.edits_max > 0;
         has_event && matches!(self.disk.stage, Stage::Before(_)) && 3 * self.disk.edits >= 2 * self.edits_max
     }
 
-    /// Advances the event between two rounds. Returns whether this call started it.
+    /// Advances the scenario between two sync rounds. Returns whether this call started it.
     pub fn advance_event(&mut self, is_published: bool) -> bool {
         let begins = self.is_waiting() && is_published;
         match &mut self.disk.stage {

@@ -27,7 +27,7 @@ const TIMESTAMP_NANOS: u64 = 250_000_000;
 /// Crashes are injected for this many rounds after the user's last edit.
 const ROUNDS_WITH_STOPS: u64 = 10;
 const RING_HOST: u32 = 1;
-/// Content loss stops at this time on the ring host's clock, so that the folders can converge.
+/// The time, on the clock of the peer that hosts the ring, when content loss stops so that folders can converge.
 const LOSSES_UNTIL_NANOS: u64 = 3_000_000_000;
 
 const COLLECTED: &str = "an upload is collected before it is published";
@@ -116,9 +116,9 @@ pub struct FolderSync {
     #[serde(skip)]
     snapshot: Option<Ring>,
     rounds: u64,
-    /// The rounds since the user's last edit.
+    /// The number of sync rounds since the user's last edit.
     quiet_rounds: u64,
-    /// The paths in the folder, for the lab's inspector.
+    /// The paths in the folder, for display in the web UI's state inspector.
     paths: Vec<String>,
 }
 
@@ -298,7 +298,7 @@ fn folders_converge(world: &World<'_, FolderSync>) -> Result<(), String> {
 }
 
 fn one_writer_has_no_conflict(world: &World<'_, FolderSync>) -> Result<(), String> {
-    // The other events deliberately restore old files, so this property does not apply to them.
+    // The other scenarios deliberately restore old files, so this property does not apply to them.
     let applies = world.config.writers == 1 && world.config.event.is_none_or(|event| event == Event::LostContent);
     let Some(writer) = world.peer(1).filter(|_| applies) else { return Ok(()) };
     let is_old = |content: &Option<Id>| content.is_some_and(|content| writer.state.disk.superseded.contains(&content));

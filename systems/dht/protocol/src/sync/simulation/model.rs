@@ -34,7 +34,7 @@ pub(super) struct Disk {
     pub flushed: Files,
     pub state: State,
     inodes: u64,
-    /// The highest clock reading so far.
+    /// The highest reading of the device's clock so far.
     pub latest: i64,
     pub edits: u64,
     pub stage: Stage,
@@ -43,7 +43,7 @@ pub(super) struct Disk {
     pub superseded: BTreeSet<Id>,
 }
 
-/// A disk during one round.
+/// The simulated folder on which one sync round operates.
 pub(super) struct Model<'a> {
     pub disk: &'a mut Disk,
     pub config: &'a Config,

@@ -26,7 +26,7 @@ pub(super) struct Publication {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Ring {
-    /// The number of changes so far.
+    /// The ring's version, which is incremented on every change.
     pub version: u64,
     pub devices: BTreeSet<u64>,
     pub published: BTreeMap<u64, Publication>,

@@ -46,7 +46,7 @@ const NODES_MAX: usize = 1_000;
 /// Maximum duration of `watch`, in seconds.
 const WATCH_MAX: u64 = 86_400;
 
-/// The store that a command addresses.
+/// The store that a command operates on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Where {
     Ring,
@@ -54,14 +54,14 @@ pub(super) enum Where {
     Here,
 }
 
-/// The output format of `RI`.
+/// The output format of the prompt's `RI` command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Form {
     /// The node and its neighbors.
     Short,
     /// The node's whole status.
     Full,
-    /// CSV: the node's port, followed by the hash, host and port of each of the node, its predecessor and successor.
+    /// CSV: the node's port, then a (hash, host, port) triple each for the node, its predecessor and its successor.
     Csv,
 }
 

@@ -81,7 +81,7 @@ fn run_loop(session: &mut Session) -> anyhow::Result<bool> {
     }
 }
 
-/// Unwraps the error of either kind of failure.
+/// Extracts the underlying error from a `Failure`.
 fn why(failure: Failure) -> anyhow::Error {
     match failure {
         Failure::Input(error) | Failure::Run(error) => error,

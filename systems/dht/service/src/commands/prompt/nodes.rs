@@ -29,7 +29,7 @@ const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout for a leaving node to hand off its keys.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(45);
 
-/// Maximum length of a node's ready line.
+/// Maximum length of the JSON line that a node prints when it is ready.
 const LINE_BYTES_MAX: u64 = 4 << 10;
 
 pub(super) struct Nodes {
@@ -77,7 +77,7 @@ impl Nodes {
         let (pids, folder) = (Arc::clone(&self.pids), self.folder.path().to_path_buf());
         move || {
             pids.lock().unwrap_or_else(PoisonError::into_inner).iter().for_each(|&pid| send_signal(pid, Signal::KILL));
-            // A dying process may still be writing.
+            // Retry, because a killed process may still be writing to the folder.
             for _ in 0..20 {
                 if std::fs::remove_dir_all(&folder).is_ok() {
                     return;
@@ -152,7 +152,7 @@ impl Nodes {
         let mut command = Command::new(&self.program);
         command.args(["ring", "node", "--json", "--parent", &std::process::id().to_string(), "--dir"]);
         command.arg(self.folder.path().join(self.started.to_string()));
-        // Only the first node takes a default port, where clients look for a ring.
+        // Only the first node listens on a default port, which is where clients look for a ring.
         if !self.running.is_empty() {
             command.args(["--listen", "127.0.0.1:0"]);
         }

@@ -11,11 +11,11 @@ use crate::ring::Id;
 /// The minimum number of bytes uploaded between checkpoints. The interval grows with the checkpoint's size.
 const CHECKPOINT_BYTES: u64 = 16 << 20;
 
-/// The files and listings uploaded so far. A ring key protects them from garbage collection, so a retry can skip them.
+/// The files and interior tree blocks uploaded so far. A DHT key keeps them from being collected, so retries skip them.
 pub(super) struct Checkpoint {
     key: String,
     done: Vec<Node>,
-    /// The blocks that earlier checkpoints of this attempt have stored.
+    /// The blocks already written by earlier checkpoints of this upload attempt.
     written: BTreeSet<Id>,
     /// The number of bytes sent as of the last checkpoint.
     saved_at: u64,
@@ -23,8 +23,8 @@ pub(super) struct Checkpoint {
 }
 
 impl Checkpoint {
-    /// Loads the checkpoint stored under `key`. Its value holds two roots: that of the serialized list of uploaded tree
-    /// nodes, and that of a tree that refers to those nodes.
+    /// Loads the checkpoint stored under `key`. The key's value holds the roots of two trees: one contains the
+    /// serialized list of uploaded tree nodes, and the other references those nodes.
     pub fn load(blocks: &mut Blocks, key: String) -> Result<Self, ClientError> {
         let value = values(blocks, &key)?.pop();
         let (mut done, is_on_ring) = (Vec::new(), value.is_some());

@@ -23,9 +23,9 @@ use super::transfer::{Blocks, Source};
 use super::tree::Tree;
 use crate::ring::Id;
 
-/// The length of a node's key file.
+/// The size of a DHT node's key file, used to recognize node folders during a scan.
 const KEY_BYTES: u64 = 32;
-/// Maximum total size of the files whose block trees are cached. A tree takes about 1 % of its file's size.
+/// Maximum total size of the files whose Merkle trees are cached. A tree takes about 1 % of its file's size.
 const TREES_OF_BYTES: u64 = 4 << 30;
 
 pub(super) struct RealFolder {
@@ -129,7 +129,7 @@ impl RealFolder {
         self.metadata.remove_parts()
     }
 
-    /// The permissions that a new file or directory may have.
+    /// Returns the mask of permissions that a new file or directory at `path` may have.
     pub fn allowed_mode(&self, path: &[u8]) -> u32 {
         self.allowed_modes.get(path).copied().unwrap_or(0o777)
     }
@@ -227,7 +227,7 @@ impl Folder for RealFolder {
     fn exchange(&mut self, path: &[u8]) -> Result<(), String> {
         let (file, slot) = (self.at(Place::Folder(path)), self.at(Place::Slot(path)));
         let exchanged = match renameat_with(CWD, &file, CWD, &slot, RenameFlags::EXCHANGE) {
-            // The file system does not support `RENAME_EXCHANGE`, so the path is briefly absent.
+            // Without `RENAME_EXCHANGE` support, swap with separate renames, during which the path is briefly absent.
             Err(Errno::INVAL | Errno::NOTSUP) => {
                 let new = self.metadata.part(Id::default());
                 fs::rename(&slot, &new).and_then(|()| fs::rename(&file, &slot)).and_then(|()| rename_new(&new, &file))

@@ -15,7 +15,7 @@ use crate::ring::Id;
 
 /// The state file's header. It is followed by the body's hash, then the body.
 const HEADER: &[u8] = b"rumormill-sync state 2\n";
-/// The header of version 1, which lacks the last field, `State::unwatched`.
+/// The header of version 1 of the state file, which lacks the last field, `State::unwatched`.
 const HEADER_1: &[u8] = b"rumormill-sync state 1\n";
 /// The marker file whose presence means that all of this device's published content is known to be on the ring.
 const VERIFIED: &str = "verified";
@@ -50,7 +50,7 @@ pub(super) fn new_device() -> anyhow::Result<u64> {
     getrandom::u64().map_err(|error| anyhow!("cannot draw an id for this device: {error}"))
 }
 
-/// Returns when a file was copied here, or `None` if the copy did not preserve modification times.
+/// Returns when a file was copied to this disk, or `None` if the copy did not preserve modification times.
 fn arrival(about: &fs::Metadata) -> Option<i64> {
     let is_kept = match about.created() {
         Ok(created) => about.modified().ok()? < created,
@@ -139,7 +139,7 @@ impl Metadata {
         self.directory.join(VERIFIED).exists()
     }
 
-    /// Sets or clears the marker. If setting it fails, as on a full disk, the next round simply verifies again.
+    /// Creates or removes the `VERIFIED` marker. If creation fails, as on a full disk, the next round verifies again.
     pub fn set_verified(&self, is_verified: bool) {
         let path = self.directory.join(VERIFIED);
         _ = if is_verified { File::create(path).map(drop) } else { fs::remove_file(path) };
@@ -157,8 +157,8 @@ impl Metadata {
         Ok(())
     }
 
-    /// Returns the file system's current time, which may come from another machine. The next edit of a file whose ctime
-    /// is earlier than this is guaranteed to change that ctime.
+    /// Returns the file system's current time, which may be a remote server's. If a file's ctime is earlier than this,
+    /// the file's next edit is guaranteed to change its ctime.
     pub fn now(&self) -> io::Result<i64> {
         // On tmpfs, memory-mapped writes do not update a file's timestamps.
         #[cfg(target_os = "linux")]
@@ -169,7 +169,7 @@ impl Metadata {
         self.lock.metadata().map(|about| nanos(about.ctime(), about.ctime_nsec()))
     }
 
-    /// Makes all writes to the folder's file system durable, which is much faster than doing so file by file.
+    /// Flushes the folder's whole file system, which is much faster than syncing each file.
     pub fn flush(&self) -> io::Result<()> {
         #[cfg(target_os = "linux")]
         rustix::fs::syncfs(&self.lock)?;

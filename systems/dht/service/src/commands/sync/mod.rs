@@ -177,7 +177,7 @@ impl Device {
         for attempt in 1.. {
             match publish::publish(&mut self.remote, &mut self.folder, &state) {
                 Err(ClientError::Missing(_)) if attempt < UPLOAD_ATTEMPTS => {
-                    // A published key may already refer to the missing blocks.
+                    // A published key may already refer to the missing blocks, so force a full verification.
                     self.folder.metadata.set_verified(false);
                     _upload = self.folder.blocks.client.begin_upload()?;
                 }
@@ -202,7 +202,7 @@ impl Device {
         Ok(report)
     }
 
-    /// Prunes the trash to its age and size limits, and until 1 % of the disk (at most [`FREE_BYTES`]) is free.
+    /// Prunes the trash to its age and size limits, and further until 1 % of the disk (at most [`FREE_BYTES`]) is free.
     fn prune_trash(&mut self) -> std::io::Result<()> {
         let (trash, (age, size)) = (&self.folder.metadata.trash, self.trash_limits);
         let (free, disk) = trash.space()?;

@@ -12,12 +12,12 @@ use super::remote::Remote;
 use crate::commands::client::ClientError;
 use crate::ring::Id;
 
-/// Before uploading a file that is larger than both this and all smaller files together, the device publishes its
-/// index, so that a large file neither delays small ones nor takes the quota that they need.
+/// The size above which a file counts as large, if it also exceeds all smaller files together. The index is published
+/// before such a file is uploaded, so that it neither delays small files nor uses up their quota.
 const STAGE_BYTES: u64 = 256 << 10;
 /// Bytes of quota that large uploads leave free for indexes and small edits: `(fixed amount, amount per path)`.
 const RESERVE_BYTES: (u64, u64) = (128 << 10, 400);
-/// Up to this many bytes are uploaded without asking all nodes for their quotas.
+/// Uploads of up to this many bytes skip the quota check, which queries every node.
 const UNCHECKED_BYTES: u64 = 16 << 10;
 
 /// The paths that could not be published, and why.
@@ -30,7 +30,7 @@ struct Publisher<'a> {
     /// The blocks that need no upload, because a ring key already refers to them or they were already sent.
     stored: BTreeSet<Id>,
     checkpoint: Checkpoint,
-    /// The bytes that may still be sent, if a node has a quota.
+    /// The remaining upload budget in bytes, or `None` if no quota applies.
     room: Option<u64>,
     problems: Problems,
 }
@@ -55,7 +55,7 @@ pub(super) fn publish(remote: &mut Remote, folder: &mut RealFolder, state: &Stat
     let reserve = RESERVE_BYTES.0 + RESERVE_BYTES.1 * wanted.len() as u64;
     let is_small = files.iter().map(|(_, content)| content.size).sum::<u64>() <= UNCHECKED_BYTES;
     let room = if is_small { None } else { folder.blocks.client.room()? };
-    // Keep the reserve free, but never more than half of the remaining quota, so that small edits still fit.
+    // Subtract the reserve from the remaining quota, but leave at least half, so that small edits still fit.
     let room = room.map(|room| room.saturating_sub(reserve).max(room / 2));
     let mut publisher = Publisher { remote, folder, state, stored, checkpoint, room, problems: Vec::new() };
     match (publisher.upload_all(&files), files.last()) {
@@ -116,7 +116,7 @@ impl Publisher<'_> {
         self.room.map(|room| room.checked_sub(bytes).ok_or_else(too_large)).transpose()
     }
 
-    /// Publishes the entries whose content is stored.
+    /// Publishes the index entries whose content has been uploaded.
     fn write_index(&mut self) -> Result<(), ClientError> {
         let index = publication(self.remote, self.folder, self.state, &|content| self.stored.contains(&content.hash));
         self.remote.write_index(&mut self.folder.blocks, self.state.device(), index)

@@ -27,7 +27,7 @@ const REREADS_MAX: usize = 20;
 /// A device's index as stored on the ring.
 struct Published {
     device: u64,
-    /// The roots of the encoded index and of the tree that refers to the indexed content.
+    /// The roots of two trees: the encoded index, and the references that protect its content from garbage collection.
     roots: [Node; 2],
     index: Index,
     encoded: Source,
@@ -38,7 +38,7 @@ pub(super) struct Remote {
     published: Vec<Published>,
     /// The devices in the ring's device list.
     listed: BTreeSet<u64>,
-    /// The other devices whose indexes cannot be read, each with a message.
+    /// The other devices whose indexes cannot be read, each with an error message.
     pub unreadable: Vec<(u64, String)>,
 }
 
@@ -80,7 +80,7 @@ impl Remote {
         self.published.iter().find(|published| published.device == device).map(|published| &published.index)
     }
 
-    /// Reads the changed indexes. Returns true if there were any, or if the device list no longer includes `own`.
+    /// Fetches the indexes that have changed. Returns true if any did, or if the device list no longer includes `own`.
     pub fn refresh(&mut self, blocks: &mut Blocks, own: u64) -> Result<bool, ClientError> {
         let text = String::from_utf8_lossy(&values(blocks, &self.name)?.join(&b'\n')).into_owned();
         let id = |line: &str| u64::from_str_radix(line, 16).ok().filter(|_| line.len() == 16);
@@ -172,7 +172,7 @@ impl Remote {
         Ok(())
     }
 
-    /// Uploads the blocks of a device's published index that the ring lacks.
+    /// Re-uploads any blocks of a device's published index that are missing from the ring.
     pub fn repair_index(&self, blocks: &mut Blocks, device: u64) -> Result<(), ClientError> {
         let mut own = self.published.iter().filter(|published| published.device == device);
         own.try_for_each(|own| {

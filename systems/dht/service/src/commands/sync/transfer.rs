@@ -1,4 +1,4 @@
-//! Transfers trees to and from the ring, skipping the blocks that the receiver already has.
+//! Uploads and downloads Merkle trees, skipping the blocks that the receiver already has.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::File;
@@ -74,7 +74,7 @@ pub(super) struct Blocks {
     pub traffic: Traffic,
     batch: Vec<Vec<u8>>,
     batch_bytes: usize,
-    /// The blocks that were queued since the last write of a key.
+    /// The blocks queued since a key was last written. They are verified when the next key is written.
     unverified: Vec<Id>,
     writes: VecDeque<JoinHandle<Result<(), ClientError>>>,
 }
@@ -96,7 +96,7 @@ impl Blocks {
         fetch(&self.client, nodes).inspect(|found| self.traffic.count(found))
     }
 
-    /// Replaces each listing with its children, taken from `known` if possible and otherwise from the ring.
+    /// Replaces each interior node in `level` with its children, read from `known` if possible, or else from the ring.
     fn descend(&mut self, level: &[Node], known: Option<&Tree>, max: usize) -> Result<Vec<Node>, ClientError> {
         let known = |node: &Node| known?.listings.get(&node.hash);
         let mut below = Vec::new();
@@ -169,7 +169,7 @@ impl Blocks {
                 is_new && node.is_listing && !new.listings.contains_key(&node.hash)
             });
             level = match self.descend(&level, None, usize::MAX) {
-                // Blocks below an unreadable listing are uploaded again.
+                // If an interior node cannot be read, the blocks below it are uploaded again.
                 Err(ClientError::Here(_)) => {
                     level.iter().for_each(|node| _ = stored.remove(&node.hash));
                     break;
@@ -180,7 +180,7 @@ impl Blocks {
         Ok(())
     }
 
-    /// Queues the subtree of `node` in post-order, skipping `stored` blocks. Calls `on_listing` after each listing.
+    /// Queues the subtree of `node` in post-order, skipping `stored` blocks. Calls `on_listing` for interior nodes.
     pub fn put(
         &mut self,
         source: &Source,
@@ -213,14 +213,14 @@ impl Blocks {
         }
     }
 
-    /// Forgets the blocks of an upload that has failed.
+    /// Discards the queued blocks of a failed upload.
     pub fn discard_unsent(&mut self) {
         (self.batch, self.batch_bytes, self.unverified) = Default::default();
         _ = self.send(0);
     }
 
-    /// Sends the queued blocks, and then writes a listing under a key. Fails with [`ClientError::Missing`] if garbage
-    /// collection has removed one of them.
+    /// Sends the queued blocks, and then stores the list of `children` under `key`. Fails with [`ClientError::Missing`]
+    /// if garbage collection has removed one of the blocks.
     pub fn write_listing(&mut self, key: &str, children: &[Node]) -> Result<(), ClientError> {
         self.send(0)?;
         let write = || self.client.write(Under::Key(key), Kind::Directory, &mut &tree::encode(children)[..]);
@@ -235,7 +235,7 @@ impl Blocks {
         }
     }
 
-    /// Sends the source's blocks that the ring lacks. A key must already refer to the source.
+    /// Uploads any blocks of `source` that are missing from the ring. A key must already refer to its root.
     pub fn put_missing(&mut self, source: &Source) -> Result<(), ClientError> {
         let own: BTreeMap<Id, Node> = source.tree.nodes().map(|node| (node.hash, node)).collect();
         for hash in self.client.missing(&own.keys().copied().collect::<Vec<_>>())? {
