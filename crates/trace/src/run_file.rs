@@ -407,7 +407,7 @@ mod tests {
     }
 
     #[test]
-    fn a_small_file_cannot_force_a_large_allocation() {
+    fn run_length_encoded_parameters_cannot_force_a_large_allocation() {
         let entries: Vec<String> = (0..1000).map(|n| format!(r#""p{n}":{{"per_peer":[[0,16000000]]}}"#)).collect();
         let hostile = format!(r#"{{"format":1,"parameters":{{{}}}}}"#, entries.join(","));
         let error = RunFile::parse(hostile.as_bytes()).unwrap_err();

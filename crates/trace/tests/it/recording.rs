@@ -165,7 +165,7 @@ fn a_run_can_be_read_while_it_is_recorded() {
 }
 
 #[test]
-fn a_dropped_recorder_leaves_complete_segments() {
+fn dropping_a_recorder_leaves_a_readable_interrupted_run() {
     let runs = tempfile::tempdir().unwrap();
     let mut recorder = Recorder::create(runs.path(), header(Mode::Sim)).unwrap();
     let folder = recorder.folder().to_path_buf();

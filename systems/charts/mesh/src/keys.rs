@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_are_validated_and_redacted() {
+    fn invalid_keys_are_rejected_and_debug_output_is_redacted() {
         for text in [
             "",
             "short",

@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_are_parsed_and_formatted_as_in_python() {
+    fn snoop_lines_are_parsed_and_formatted_like_miros_rabbitmq() {
         let trace =
             Line::read(Network::Trace, "\n[2026-11-20 03:01:09.771351] [0a656_ao] e->to_outer() inner->outer\n");
         assert_eq!((&*trace.name, trace.signal()), ("0a656_ao", Some("to_outer")));

@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chart_has_one_active_state_despite_missed_lines() {
+    fn a_chart_has_one_active_state_even_if_trace_lines_are_lost() {
         let mut fixture = Fixture::new();
         let exited = |state: &str| (Kind::Exited, state.to_string());
         let mut step = |text: &str| {

@@ -77,7 +77,7 @@ mod tests {
     use crate::{Chart, State};
 
     #[test]
-    fn the_drawing_lists_parents_before_their_children() {
+    fn chart_structure_lists_parent_states_before_their_children() {
         let region = Chart::<()>::build("side").state(State::new("idle")).begin("idle").unwrap();
         let chart = Chart::<()>::build("it")
             .state(State::new("inner").within("outer").on("OUT").when(|(), _| true).go("other").on("X").hook(|_, _| ()))

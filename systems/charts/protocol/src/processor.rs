@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn regions_share_parent_state_events_and_lifetime() {
+    fn regions_get_events_first_and_are_entered_and_exited_with_their_parent() {
         let region = |names: [&'static str; 2], signal: &'static str| {
             let [first, second] = names;
             let first = state(first).on(signal).go(second).on("BOTH").go(second);

@@ -28,7 +28,7 @@ fn election_is_safe_and_live_under_faults() {
 }
 
 #[test]
-fn alarm_example_uses_the_current_time_format() {
+fn alarm_example_rings_in_the_selected_display_mode() {
     let lines = alarm::days().unwrap();
     assert_eq!(lines[..2], ["14:30: it rings", "2:30 pm: it rings"]);
     assert_eq!(

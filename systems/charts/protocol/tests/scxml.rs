@@ -350,7 +350,7 @@ fn deep_history_restores_regions() {
 }
 
 #[test]
-fn history_is_recorded_before_reentry() {
+fn a_history_transition_restores_the_substate_that_it_just_exited() {
     let top = state("top").initial("work").on("again").go_back("work");
     let work = state("work").within("top").initial("a").on("self").go_back("work");
     let [a, b] = [("a", "b"), ("b", "a")].map(|(name, other)| state(name).within("work").on("other").go(other));

@@ -127,7 +127,7 @@ fn late_permission_changes_undo_and_restore_records() {
 }
 
 #[test]
-fn policy_change_applies_only_to_later_records() {
+fn resolution_policy_change_applies_only_to_later_records() {
     let close = numbered(1, 5, record::SETTINGS, 0, &[DYNAMIC.id, 0]);
     assert_eq!(receive(&mut peer(9), [signed(2, 5, DYNAMIC), signed(2, 6, DYNAMIC), close]), "+5 +6 +5 -6");
 }
@@ -218,7 +218,7 @@ fn missing_dependencies_are_requested_from_the_sender() {
 }
 
 #[test]
-fn double_signing_blacklists_the_author_everywhere() {
+fn double_signing_gets_the_author_blacklisted_by_all_members() {
     let mut peers = pair();
     let history =
         [grant(1, 1, true, 3, LINEAR, 15), grant(3, 2, true, 4, LINEAR, 1), signed(4, 3, LINEAR), signed(3, 5, OPEN)];

@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn coverage_extends_only_by_adjoining_ranges() {
+    fn covered_arc_grows_only_by_adjacent_or_overlapping_ranges() {
         let extended = |after: Option<u8>, (from, upto): (u8, u8)| {
             let mut record = Record { me: id(50), after: after.map(id), quorum: 1 };
             record.extend(Range { after: id(from), upto: id(upto) });

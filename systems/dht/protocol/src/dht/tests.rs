@@ -363,7 +363,7 @@ fn values_and_tombstones_expire() {
 }
 
 #[test]
-fn the_trace_records_the_replicas_of_a_node() {
+fn a_node_reports_its_replica_set_to_the_trace() {
     let parameters = Parameters([("peers".into(), rumormill_core::Value::Count(5))].into());
     let config = <Dht as Launch>::config(&parameters).unwrap();
     let state = Dht::peer(&config, Seat { peerid: 1, peers: 5 });

@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn key_space_shares_sum_to_one() {
+    fn owned_fractions_of_the_ring_sum_to_one() {
         let mut nodes = [1, 2].map(|peer| Node::new(PeerId(peer), 0));
         nodes.sort();
         let mut one = Neighbors::alone(nodes[0], 3);

@@ -12,7 +12,7 @@ use rumormill_test_kit::seeds;
 use rumormill_test_kit::world::{World, one};
 
 #[test]
-fn every_call_succeeds_without_faults() {
+fn every_operation_succeeds_in_a_fault_free_run() {
     for (seed, peers) in [(1, 1), (2, 2), (3, 3), (4, 24), (8, 60)] {
         let mut simulation =
             World::new(seed, peers).with("operations", 40).simulation::<Dht>(120, StopRule::TargetsMet);
@@ -44,7 +44,7 @@ fn rolling_crashes_lose_no_data() {
 }
 
 #[test]
-fn keys_move_when_nodes_join_and_leave() {
+fn keys_are_handed_off_when_nodes_join_and_leave() {
     for seed in seeds(1..=12) {
         let mut rng = Rng::new(seed ^ 0x1ea7e);
         let world = World::new(seed, 18).with("founders", 9).with("operations", 60);

@@ -87,7 +87,7 @@ fn a_restarting_ring_never_reports_a_stored_key_as_missing() {
 
 /// Re-replicating a crashed node's keys takes much longer than the request timeout.
 #[test]
-fn new_keys_are_available_during_a_long_repair() {
+fn new_keys_stay_available_during_slow_re_replication() {
     let mut world = World::new(1, 4).with("writers", 1).with("operations", 100).with("keys", 100_000);
     world = world.set("patience", Value::Span(Duration::from_secs(4)));
     world.plan.network.latency = Latency::Uniform { min: Duration::from_millis(55), max: Duration::from_millis(65) };

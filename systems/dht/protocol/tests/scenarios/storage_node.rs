@@ -71,7 +71,7 @@ fn shared_content_survives_a_crash_of_the_original_seeder() {
 }
 
 #[test]
-fn a_lost_announcement_is_retried_promptly() {
+fn a_lost_tracker_announcement_is_retried_promptly() {
     for seed in seeds(1..=4) {
         let mut simulation = World::new(seed, 6).simulation::<StorageNode>(1_000, StopRule::TimeLimit);
         simulation.run_for(Duration::from_secs(10));

@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn tally_checks_lookups_against_first_live_successor() {
+    fn a_lookup_counts_as_correct_if_it_finds_the_first_live_successor() {
         let mut tally = Tally::new(false, 9, false);
         (1..=9).for_each(|peer| record(&mut tally, peer, Kind::Indicated, "Joined", 0, ""));
         let mut order: Vec<Node> = (1..=9).map(|peer| Node::new(PeerId(peer), 0)).collect();

@@ -47,7 +47,7 @@ mod tests {
     }
 
     #[test]
-    fn announce_returns_other_unexpired_peers() {
+    fn tracker_returns_other_peers_with_unexpired_announcements() {
         let (mut tracker, mut rng, root) = (Rendezvous::default(), Rng::new(1), Id::of(b"root"));
         let mut announce = |peer, seconds| tracker.announce(root, PeerId(peer), at(seconds), &mut rng);
         assert_eq!(announce(1, 0), []);

@@ -59,7 +59,7 @@ fn over_quota_writes_do_not_accumulate_on_other_replicas() {
 }
 
 #[test]
-fn gc_suspends_repair_of_swept_blocks() {
+fn anti_entropy_does_not_restore_swept_blocks_during_gc() {
     let mut table = Table::new(3).synchronized();
     let [old, new] = ["old", "new"].map(|block| table.put_block(block, None));
     table.nodes.iter_mut().for_each(|node| node.state.begin_collection(node.now, 7));

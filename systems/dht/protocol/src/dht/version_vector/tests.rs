@@ -157,7 +157,7 @@ held.sort();
 }
 
 #[test]
-fn a_block_survives_writes_to_its_key() {
+fn writes_and_deletes_do_not_remove_a_block_stored_under_the_same_key() {
     let mut copy = Versions::of_block("block".into(), Some(NOW));
     put(&mut copy, 1, &VersionVector::default(), "a");
     let read = copy.seen().clone();

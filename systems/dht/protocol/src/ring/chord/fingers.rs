@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn the_fastest_candidate_becomes_the_finger() {
+    fn the_lowest_latency_candidate_becomes_the_finger() {
         let [one, two] = [1, 2].map(|number| Node::new(PeerId(number), 0));
         let mut fingers = Fingers::default();
         fingers.set(200, one);

@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lookup_without_progress_terminates() {
+    fn a_lookup_terminates_if_responses_get_no_closer_to_the_key() {
         let key = Id::of(b"key");
         let near = nodes(key);
         let mut lookup = IterativeLookup::of(key, None, [near[9]]);

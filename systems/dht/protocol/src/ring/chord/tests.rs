@@ -308,7 +308,7 @@ fn a_join_at_the_wrong_position_fails() {
 }
 
 #[test]
-fn two_lone_nodes_form_a_ring() {
+fn joining_a_single_node_forms_a_two_node_ring() {
     let nodes = [1, 2].map(|number| Node::new(PeerId(number), 0));
     let [mut first, mut second] = nodes.map(|node| Neighbors::alone(node, WANTED));
     assert!(first.owns(nodes[1].id()), "a lone node owns every key");
