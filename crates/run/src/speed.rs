@@ -6,7 +6,7 @@ use rumormill_core::Instant;
 
 use super::{Mode, Resolved, Speed, Workbench};
 
-/// The maximum playback time in seconds. Speeds follow a 1-2-5 series, so playback lasts at least 10 seconds.
+/// The default speed is the slowest in a 1-2-5 series at which playback takes at most this many seconds.
 const WATCH_SECONDS: f64 = 25.0;
 
 /// Limits on the trial run that measures a simulation's length. A simulation that exceeds them plays in real time.

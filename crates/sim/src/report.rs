@@ -58,7 +58,7 @@ pub struct Messages {
     pub bytes: u64,
 }
 
-/// The status of one target over all peers.
+/// How many peers have reached one progress target, which they report with `Context::progress`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TargetReport {
     /// The number of peers that meet it now.

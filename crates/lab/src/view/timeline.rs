@@ -95,7 +95,7 @@ struct Column {
     sent: u64,
     delivered: u64,
     dropped: u64,
-    /// The net change in the number of done peers.
+    /// The net change in the number of peers that are done.
     done: i64,
     /// The net change in the number of met targets.
     met: i64,

@@ -75,7 +75,7 @@ fn exchange(mut order: Vec<usize>, links: &Links) -> Vec<usize> {
         let mut is_better = false;
         for at in 0..order.len() - 1 {
             let (left, right) = (order[at], order[at + 1]);
-            // How much moving a peer by one row shortens its arrows. Those between the swapped peers are unaffected.
+            // The length that a peer's arrows lose if it moves by one row. Arrows between the swapped peers keep theirs.
             let gain = |peer: usize, other: usize, is_right: bool| -> i64 {
                 let pulls = links[peer].iter().filter(|&&(linked, _)| linked != other);
                 let pulls =

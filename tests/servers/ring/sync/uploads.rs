@@ -17,7 +17,7 @@ use crate::support::{CommandOutput, eventually, run};
 enum Fault {
     /// Runs garbage collection just before the client next checks for missing blocks.
     Collects,
-    /// Like `Collects`, but also hides the missing blocks, to imitate an older client that publishes without verifying.
+    /// Like `Collects`, but then reports no missing blocks, to imitate an older client that publishes unchecked.
     HidesCollection,
     Disconnects,
     /// Rewrites upload registrations to an unknown route, to imitate an older node.

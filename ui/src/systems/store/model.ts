@@ -178,7 +178,7 @@ function streamKey({ replica, forced, incarnation }: StreamStatus): string {
   return `${replica ?? "gone"}${suffix}`;
 }
 
-/** Returns whether a vector-clock entry counts retired streams instead of updates. */
+/** Returns whether a vector-clock entry counts retired replica incarnations instead of updates. */
 const isRetiredCounter = ({ replica, forced, incarnation }: StreamStatus) =>
   replica === null && !forced && incarnation === 1;
 
