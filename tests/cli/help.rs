@@ -61,7 +61,7 @@ fn help_lists_parameters_with_explored_values() {
 }
 
 #[test]
-fn help_lists_parameters_of_a_file() {
+fn help_lists_the_parameters_of_an_experiment_file() {
     let folder = folder();
     let source = "experiment(title = '{t', protocol = 'flood', parameters = [count('peers', 2), count('speed', 7)])";
     std::fs::write(folder.path().join("mine.star"), source).unwrap();

@@ -87,7 +87,7 @@ fn a_vacuous_history_is_inconclusive_for_linked_and_lock_step_protocols() {
 }
 
 #[test]
-fn own_binary_runs_counterexample_of_test() {
+fn a_custom_binary_replays_a_counterexample_saved_by_cargo_test() {
     let folder = tempfile::tempdir().unwrap();
     let settings = |seed| Settings { time_limit: Duration::from_micros(1), ..Settings::new(seed, 2) };
     Search::new::<Gossip>(1..=1, settings).save_to(folder.path()).check().unwrap_err();
