@@ -32,7 +32,7 @@ fn chart() -> Chart<u64> {
     states.into_iter().fold(Chart::build("deep"), Builder::state).begin("left").expect("the chart is valid")
 }
 
-/// Runs with and without instrumentation (spy and trace).
+/// Measures our statechart, with and without its spy and trace instrumentation.
 #[divan::bench(args = [false, true])]
 fn rumormill(bencher: divan::Bencher<'_, '_>, is_instrumented: bool) {
     let chart = chart();

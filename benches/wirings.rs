@@ -60,7 +60,7 @@ impl Overlay {
     }
 }
 
-/// The arguments are the number of nodes and the maximum degree.
+/// Measures one node's neighbor selection. The arguments are the number of nodes and the maximum degree.
 #[divan::bench(args = [(50, 3), (295, 8), (1_000, 8), (5_000, 10)], max_time = 20)]
 fn best_response(bencher: divan::Bencher<'_, '_>, (nodes, degree): (usize, usize)) {
     let (overlay, weights) = (Overlay::new(nodes, degree), vec![1.0; nodes]);

@@ -1,4 +1,4 @@
-//! NATS with its plain client: no encryption, and a slow consumer loses messages.
+//! Measures NATS with its standard client, which uses no encryption. A slow consumer loses messages.
 
 use std::net::{TcpListener, TcpStream};
 use std::process::{Child, Command, Stdio};

@@ -1,4 +1,4 @@
-//! Chart events through `Publisher` and `Listener`, over direct links and through RabbitMQ.
+//! Measures statechart events sent from a `Publisher` to a `Listener`, over direct links and through RabbitMQ.
 
 use std::path::Path;
 

@@ -63,7 +63,7 @@ fn a_cluster_recovers_only_with_a_majority() {
     let findings = after_crashing(&[1]);
     assert!(findings.finding.is_none() && findings.summary.properties == ["recovers"], "{findings:?}");
 
-    // Shrinking keeps the calls, because any protocol could lose the two that a violation needs.
+    // Shrinking must keep the client calls: two lost calls suffice for a violation, even in a correct protocol.
     let Some(Finding::Counterexample(found)) = after_crashing(&[1, 2]).finding else { panic!("it recovered") };
     let calls = found.settings.plan.faults.iter().filter(|timed| matches!(timed.fault, Fault::Request { .. }));
     assert!(found.reason.contains("recovers") && calls.count() > 4 && !found.story.is_sufficient, "{found}");

@@ -17,7 +17,6 @@ mod processes;
 use std::process::Child;
 use std::time::{Duration, Instant};
 
-/// The number of nodes in each DHT.
 const NODES: usize = 24;
 
 /// Node processes, killed on drop.
@@ -92,7 +91,7 @@ fn value(number: usize) -> Vec<u8> {
     format!("{number:0100}").into_bytes()
 }
 
-/// Writes as many values as [`WRITE_FOR`] allows, and reads them back in a different order.
+/// Writes values until [`WRITE_FOR`] has elapsed or none are left, and reads them back in a different order.
 fn measure<K>(
     values: &[Vec<u8>],
     mut put: impl FnMut(&[u8]) -> K,

@@ -41,7 +41,7 @@ impl Load {
         format!("{} ", self.name()).starts_with(&format!("{} ", filter.trim()))
     }
 
-    /// Returns a call count that takes about a second, so that the measurement includes the server's periodic work.
+    /// Returns enough calls for about a second of load, so that the measurement includes the server's periodic work.
     pub fn calls(self, scale: u64) -> u64 {
         let calls = match (self.clients, self.pipeline) {
             (1, _) => 2_000,

@@ -4,7 +4,6 @@ use std::process::Command;
 
 use super::load::{Figures, Load};
 
-/// Measures the server on this port.
 pub fn measure(port: u16, load: Load, calls: u64) -> Figures {
     let (clients, pipeline) = (load.clients.to_string(), load.pipeline.to_string());
     let (port, calls) = (port.to_string(), calls.to_string());

@@ -61,7 +61,8 @@ impl Kind {
         }
     }
 
-    /// Returns the configuration of our store with the closest guarantee and, if replicated, the same number of copies.
+    /// Returns the configuration of our store to compare with: the one with the closest guarantee and, for a replicated
+    /// server, the same replication factor.
     pub fn ours(self) -> Option<Self> {
         match self {
             Self::Fsync | Self::FsyncTwo | Self::Memory | Self::MemoryTwo => None,
@@ -142,7 +143,7 @@ impl Drop for Server {
         let begun = Instant::now();
         for process in &mut self.processes {
             while matches!(process.try_wait(), Ok(None)) {
-                // Redis may wait for its replica, which has already exited.
+                // Kill a process that does not exit in time: Redis may wait for a replica that has already exited.
                 if begun.elapsed() > TIMEOUT {
                     let _ = process.kill();
                 }

@@ -3,7 +3,7 @@
 use rumormill_core::{Context, Duration, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
 use serde::{Deserialize, Serialize};
 
-/// Pings a random peer each second and waits 200 ms for the answer.
+/// Pings a random peer each second and waits 200 ms for the reply.
 #[derive(Clone, Debug, Default)]
 pub struct Pinger {
     round: u32,

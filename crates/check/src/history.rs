@@ -50,7 +50,7 @@ use thiserror::Error;
 pub struct SessionHistory {
     /// The operations, in any order. Their ids define the order within a session.
     pub operations: Vec<Operation>,
-    /// Information about each replica, or empty if there is none.
+    /// Each replica's executed calls and final state. Empty if they were not recorded.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replicas: Vec<Replica>,
     /// The start of quiescence, if known: from then on every live replica had all earlier updates and nothing was in

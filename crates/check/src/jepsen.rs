@@ -114,7 +114,7 @@ impl std::str::FromStr for Model {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Analysis {
-    /// The number of results that were checked.
+    /// The number of operation results that were checked.
     pub checked: usize,
     /// The first anomaly of each kind.
     pub anomalies: Vec<Anomaly>,
@@ -122,7 +122,7 @@ pub struct Analysis {
     pub undecided: Option<String>,
     /// Notes on ignored input, assumptions, and anomalies that the checker could not rule out.
     pub notes: Vec<String>,
-    /// For `set-full`: the nanoseconds each element took to become visible to all later reads, in ascending order.
+    /// For `set-full`: how long each element took to become visible to all later reads, in nanoseconds and sorted.
     #[serde(skip)]
     pub stable_latencies: Vec<u64>,
     /// Whether the check is undecided because it exceeded a search limit.

@@ -1,4 +1,4 @@
-//! The property that every finished peer meets its targets.
+//! The property that a peer that declares itself done has met its progress targets.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 use rumormill_core::property::{Evidence, Monitor};
 use rumormill_core::trace::{Event, Kind};
 
-/// Checks at the end of the run that every peer that reported done meets its targets. Stores only the targets.
+/// Checks at the end of the run that every peer that declared itself done has met its progress targets. It keeps no
+/// state apart from each peer's targets and done flag.
 #[derive(Clone, Debug, Default)]
 pub struct DoneMeansTargetsMet {
     peers: BTreeMap<u32, Peer>,

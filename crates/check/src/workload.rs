@@ -34,7 +34,7 @@ pub trait Workload: Clone + Default + Ord + Send + Sync + 'static {
     /// The reply to an operation.
     type Reply: Clone + Debug + PartialEq + Send + Serialize + DeserializeOwned;
 
-    /// Draws an operation. `id` is unique in the run, so it makes a good value to write.
+    /// Generates a random operation. `id` is unique in the run, so it can serve as a unique value to write.
     fn draw(rng: &mut Rng, id: u64) -> Self::Operation;
 
     /// Applies an operation to a single copy of the state.
@@ -48,7 +48,7 @@ pub trait Workload: Clone + Default + Ord + Send + Sync + 'static {
     }
 }
 
-/// A client's request. As text it is the id and the operation in JSON: `#7 {"write":7}`.
+/// A client's request. Its text form is the call ID followed by the operation in JSON: `#7 {"write":7}`.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct Call<W: Workload> {
@@ -142,7 +142,7 @@ pub fn on_history<P: Protocol, W: Workload, V: rumormill_core::property::CheckRe
     Property::on_trace(name, about, move || recorder::Recorder::new(check.clone()))
 }
 
-/// Renames sessions to A, B and so on. A session's number is the id of its first call, which would mislead readers.
+/// Replaces session numbers with A, B and so on. Sessions are numbered by their first call's ID, which is confusing.
 fn letter_sessions(text: &str) -> String {
     let mut letters = BTreeMap::<u64, Option<char>>::new();
     replace_numbers(text, "session ", |number| {

@@ -66,7 +66,7 @@ impl RunBar {
 
 impl Observer for RunBar {
     fn clock(&mut self, _: Instant, progress: &Progress) {
-        // Prefer counting met targets, which show progress sooner. If the run has no targets, count finished peers.
+        // Count the progress targets that are met, which advances sooner. Without targets, count finished peers.
         let (met, all) = progress.targets.values().fold((0, 0), |(met, all), one| (met + one.met, all + one.peers));
         let (done, total) = if all > 0 { (met, all) } else { (u64::from(progress.done), u64::from(progress.peers)) };
         self.bar.set(done, total, || {

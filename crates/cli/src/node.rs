@@ -12,7 +12,7 @@ use crate::interrupt::Interrupt;
 use crate::temp_dir::Folder;
 use crate::{Failure, parent};
 
-/// Number of attempts to bind port 0: the TCP port that the OS picks may be in use for UDP.
+/// Number of attempts to bind to port 0. The TCP port that the OS picks may already be in use for UDP.
 const ANY_PORT_TRIES: usize = 32;
 
 /// Ties this process's lifetime to `parent`, and opens the node's data folder: `dir`, or else a temporary one.

@@ -31,7 +31,7 @@ fn shadowed(command: &str, words: &[&str], gallery: &Gallery) -> Vec<&'static st
     let is_given = |name: &&str| {
         words.iter().any(|word| word.strip_prefix("--").and_then(|it| it.split('=').next()) == Some(name))
     };
-    // `run` has had `--seed` since the first release, but `explore` gained it later.
+    // `--seed` is a newer option only for `explore`; `run` has had it since the first release.
     let mut given: Vec<&str> =
         NEWER.into_iter().chain((command == "explore").then_some("seed")).filter(is_given).collect();
     if given.is_empty() {

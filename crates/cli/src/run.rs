@@ -26,7 +26,7 @@ const RECORDED_PEERS_MAX: u32 = 10_000;
 /// Runs with at least this many peers are multi-threaded by default.
 const THREADED_PEERS_MIN: u32 = 5_000;
 
-/// Limits for explaining an unrecorded run's failure: the maximum number of activations, and a timeout for the replays.
+/// The failure of an unrecorded run is explained only if the run has at most this many events.
 const EXPLAINED_EVENTS_MAX: u64 = 100_000;
 const EXPLAIN_TIMEOUT: Duration = Duration::from_secs(20);
 

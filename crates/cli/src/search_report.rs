@@ -8,7 +8,7 @@ use super::bar::Bar;
 use super::interrupt::Interrupt;
 use super::{CommandResult, Exit, JsonArgs, check, output};
 
-/// The exit code of a search that found no failure but exercised too little to count as a pass.
+/// The exit code of a search that found no failure, but exercised too little of the protocol to count as a pass.
 const INCONCLUSIVE: Exit = Exit::Code(3);
 
 pub(crate) fn show_shrinking(bar: &Bar, step: Step) {
@@ -56,7 +56,7 @@ fn inconclusive(why: &str, json: JsonArgs) -> CommandResult {
 /// Prints a failure, its explanation, and how to run it again.
 fn counterexample(failure: &Failure, found: &Found, has_several: bool) {
     let (seed, outcome) = (output::strong(&failure.seed.to_string()), output::outcome(failure.outcome));
-    // With --keep-going, the count includes seeds after the failing one.
+    // With --keep-going, the count of completed seeds also includes those after the failing seed.
     let before = if has_several { "" } else { " before it" };
     output::line(&match failure.branched_at_s {
         Some(time) => format!(

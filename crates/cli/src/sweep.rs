@@ -9,7 +9,6 @@ use rumormill_run::{Measure, RunOfSweep, Sweep, Swept};
 use super::interrupt::Interrupt;
 use super::{CommandResult, Exit, JsonArgs, output, write_text};
 
-/// The maximum number of values in a range.
 const VALUES_MAX: usize = 1_000;
 
 pub(crate) fn report(

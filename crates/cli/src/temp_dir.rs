@@ -21,7 +21,7 @@ pub enum Folder {
 }
 
 impl Folder {
-    /// Uses the `named` directory if given, or creates a temporary one labelled `of`.
+    /// Uses the directory `named` if given. Otherwise creates a temporary directory whose name includes `of`.
     pub fn of(named: Option<&Path>, of: &str) -> io::Result<Self> {
         named.map_or_else(|| folder(of).map(Self::Temporary), |named| Ok(Self::Named(named.into())))
     }

@@ -89,7 +89,8 @@ pub fn protect_restored(folder: &Path) -> Result<(), Failure> {
     protect(folder)
 }
 
-/// Warns on standard error if other machines can reach `address` without a token. `can` names the exposed actions.
+/// Warns on standard error if other machines can reach `address` without a token. `can` completes the sentence "anyone
+/// who reaches it can ...".
 pub fn warn_if_exposed(address: SocketAddr, can: &str) {
     if current().is_none() && !address.ip().to_canonical().is_loopback() {
         output::warning(&format!("{address} has no token: anyone who reaches it can {can}; set one with --token-file"));

@@ -133,7 +133,7 @@ impl Experiment {
         language::define(&self.file(), &self.source).ok()?.seed
     }
 
-    /// The file's `allow` argument: the kinds of missing evidence that a search accepts without being inconclusive.
+    /// The file's `allow` argument: gaps in testing, such as having no clients, that do not make a search inconclusive.
     #[must_use]
     pub fn allowed_gaps(&self) -> Vec<rumormill_core::property::Gap> {
         language::define(&self.file(), &self.source).map(|definition| definition.allow).unwrap_or_default()

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::write::{quote, span};
 use crate::{Experiment, Written, language};
 
-/// The value of `python(..)`, `lock_step(..)` or `program(..)`.
+/// An external program, as declared by `python(..)`, `lock_step(..)` or `program(..)` in an experiment file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Program {

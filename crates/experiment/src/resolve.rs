@@ -15,7 +15,6 @@ use super::{Experiment, Kind, Problem, Problems, did_you_mean};
 /// The user's parameter values by name: JSON of the right type, or strings as entered on a command line.
 pub type Values = BTreeMap<String, serde_json::Value>;
 
-/// Maximum size of a matrix file.
 const MATRIX_BYTES_MAX: u64 = 32 << 20;
 
 const DEGREE: u32 = 8;

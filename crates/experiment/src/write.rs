@@ -28,7 +28,7 @@ impl Experiment {
         self.write_seeded(head, stem, values, setup, None)
     }
 
-    /// Like [`Experiment::write`], with a default seed.
+    /// Like [`Experiment::write`], but also sets the file's default seed.
     #[must_use]
     pub fn write_seeded(&self, head: &str, stem: &str, values: &Values, setup: &Setup, seed: Option<u64>) -> Written {
         let mut text: String = head.lines().map(|line| format!("# {line}\n")).collect();

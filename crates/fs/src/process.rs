@@ -1,6 +1,6 @@
 //! Child processes that do not outlive this process, however it ends.
 //!
-//! A [`Watchdog`] can guard any program. Our own programs can call [`tie_to_parent`], saving a process and a pipe.
+//! A [`Watchdog`] can guard any program. Our own programs can call [`tie_to_parent`], which needs no extra process.
 
 use std::io::{self, Write as _};
 use std::os::unix::process::CommandExt as _;
@@ -49,7 +49,8 @@ impl Drop for Watchdog {
 pub struct Process {
     /// The child handle, which provides the pid and pipes.
     pub child: Child,
-    /// The watchdog that kills the child's process group. As its leader, it reserves the group ID until reaped.
+    /// The watchdog that kills the child's process group. It leads the group, so the group ID cannot be reused until
+    /// the watchdog is reaped.
     leader: Option<Watchdog>,
     /// The watchdog that sends SIGTERM. It is disarmed when the child is reaped, because the pid may then be reused.
     terminator: Option<Watchdog>,

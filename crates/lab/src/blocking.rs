@@ -1,4 +1,4 @@
-//! Runs blocking work off the server's threads.
+//! Runs blocking work outside the server's async worker threads.
 
 use std::any::Any;
 

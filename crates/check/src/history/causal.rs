@@ -28,22 +28,22 @@ pub(super) use self::sets::before;
 use super::index::{Index, Node, Source};
 use super::{SessionHistory, Verdict};
 
-/// Checks causal consistency: a write is seen only after its causal past. The patterns are CyclicCO, ThinAirRead,
-/// WriteCOInitRead and WriteCORead.
+/// Checks causal consistency: a session observes a write only after it has observed the write's causal past. The bad
+/// patterns are CyclicCO, ThinAirRead, WriteCOInitRead and WriteCORead.
 #[must_use]
 pub fn consistency(history: &SessionHistory) -> Verdict {
     check(history, |_| Ok(()))
 }
 
-/// Checks causal convergence: causal consistency, and all sessions agree on an order of concurrent writes. Adds the
-/// pattern CyclicCF.
+/// Checks causal convergence: the history is causally consistent, and all sessions agree on an order of concurrent
+/// writes. The additional bad pattern is CyclicCF.
 #[must_use]
 pub fn convergence(history: &SessionHistory) -> Verdict {
     check(history, convergence::find)
 }
 
-/// Checks causal memory: causal consistency, and no session sees concurrent writes first in one order and then in
-/// another. Adds the patterns WriteHBInitRead and CyclicHB.
+/// Checks causal memory: the history is causally consistent, and no session sees concurrent writes first in one order
+/// and then in another. The additional bad patterns are WriteHBInitRead and CyclicHB.
 #[must_use]
 pub fn memory(history: &SessionHistory) -> Verdict {
     check(history, memory::find)

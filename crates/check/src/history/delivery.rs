@@ -92,7 +92,8 @@ impl Checker<'_, '_> {
         self.complete(chain as usize, place + 1, state).map_err(|missing| self.explain(replica, call, missing))
     }
 
-    /// Checks that the dependencies of a chain's first `count` operations were executed. `Err` holds a missing one.
+    /// Checks that the replica has executed the dependencies of a chain's first `count` operations. Returns a missing
+    /// dependency as the error.
     fn complete(&self, chain: usize, count: u32, state: &mut State) -> Result<(), Node> {
         while state.complete[chain] < count {
             let node = self.index.chains[chain][state.complete[chain] as usize];

@@ -44,13 +44,14 @@ pub(super) struct Index<'a> {
     pub writes: Vec<Vec<(u32, Vec<Node>)>>,
     /// The possible sources of each ambiguous read. Each is a write or [`Source::Initial`].
     pub ambiguous: BTreeMap<Node, Vec<Source>>,
-    /// Updates that never returned and were never read, with their session predecessors. Omitted from `operations`.
+    /// The updates that never returned and were never read, each mapped to the previous operation of its session. They
+    /// are not in `operations`.
     pub unseen: BTreeMap<OperationId, Option<Node>>,
     /// The inserts and removals of all sets, including unobserved ones.
     pub sets: Sets<'a>,
 }
 
-/// The writes of each (key, value).
+/// The write operations for each (key, value) pair.
 type Writers<'a> = BTreeMap<(&'a str, Option<&'a Value>), Vec<&'a Operation>>;
 
 impl<'a> Index<'a> {

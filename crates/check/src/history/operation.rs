@@ -13,7 +13,7 @@ pub type Key = String;
 pub struct OperationId {
     /// The session's number.
     pub session: u64,
-    /// Increases within a session, possibly with gaps.
+    /// The operation's sequence number. It increases within a session, possibly with gaps.
     pub number: u64,
 }
 
@@ -43,7 +43,7 @@ pub enum Order {
     /// Takes effect after everything that its session has observed.
     #[default]
     Causal,
-    /// Causal, and totally ordered with all other forced operations, identically at every replica.
+    /// Causally ordered, and executed in the same order relative to other forced operations at every replica.
     Forced,
     /// Totally ordered with respect to all other operations, as if the store were not replicated.
     Immediate,
@@ -204,14 +204,14 @@ impl Operation {
     }
 }
 
-/// For example `session 3 wrote x = 5`.
+/// Formats the operation as a sentence, such as `session 3 wrote x = 5`.
 impl fmt::Display for Operation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "session {} {}", self.id.session, self.deed())
     }
 }
 
-/// `3.7`: operation 7 of session 3.
+/// Formats operation 7 of session 3 as `3.7`.
 impl fmt::Display for OperationId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{}", self.session, self.number)

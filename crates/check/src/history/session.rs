@@ -135,7 +135,8 @@ impl Guarantee {
         matches!(self, Self::ReadYourWrites | Self::MonotonicReads)
     }
 
-    /// Returns the write that later reads must reflect because of `node`: either `node` itself or the write it read.
+    /// Returns the write that the operation `node` obliges later reads to reflect. Depending on the guarantee, that is
+    /// the operation itself or the write that it read.
     fn required_write(self, index: &Index<'_>, node: Node) -> Option<Node> {
         match self {
             Self::ReadYourWrites | Self::MonotonicWrites => {

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use super::index::Node;
 use super::{Kind, Operation, OperationId, Value, Version};
 
-/// An insert into or removal from a set, and its operation index if the `Index` includes it.
+/// A set insertion or removal, together with its position in the `Index` if it has one.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Update<'a> {
     pub operation: &'a Operation,
@@ -29,10 +29,9 @@ pub(super) struct Sets<'a> {
     reads: BTreeMap<OperationId, Found<'a>>,
 }
 
-/// The result of a set read.
 #[derive(Clone, Debug, Default)]
 struct Found<'a> {
-    /// The sorted indices of the returned members that have updates.
+    /// For the returned members that were inserted or removed: their sorted indices in the set's list of members.
     members: Vec<u32>,
     /// The returned members that no operation inserted or removed.
     unknown: Vec<&'a Value>,
@@ -41,13 +40,13 @@ struct Found<'a> {
 /// The explanation for a member's presence or absence in a read.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Reason<'a> {
-    /// An update known to precede the read explains the result, or the initial state does.
+    /// The result is explained by the initial state, or by an update that is known to precede the read.
     Known,
     /// Only this update explains the result, so it must precede the read.
     Only(Update<'a>),
     /// Several updates could explain the result.
     Several,
-    /// Nothing explains the result. Holds a contradicting earlier update, or `None` if the member was never inserted.
+    /// No update explains the result. Holds a contradicting earlier update, or `None` for a never-inserted member.
     None(Option<Update<'a>>),
 }
 
@@ -138,7 +137,7 @@ impl<'a> Updates<'a> {
         let (like, unlike) = if is_present { (&self.inserts, &self.removals) } else { (&self.removals, &self.inserts) };
         let contradicting = Contradicting::new(unlike, knowledge);
         if !is_present && contradicting.is_empty() {
-            // No insert is known to precede the read.
+            // The member's absence needs no removal, because no insert is known to precede the read.
             return Reason::Known;
         }
         let known = like.iter().filter(|update| knowledge.is_known(**update));
@@ -182,7 +181,7 @@ impl<'a> Contradicting<'a> {
         if version.is_some() && self.newest.as_ref().is_some_and(|(newest, _)| Some(*newest) > version) {
             return true;
         }
-        // Where a version is missing, the causal order decides.
+        // If either update has no version, compare them by causal order instead.
         let lacks_version = |other: &&Update<'_>| version.is_none() || other.operation.version.is_none();
         let ask = version.is_none() || !self.all_have_versions;
         ask && self.all.iter().filter(lacks_version).any(|other| knowledge.is_before(update, *other))

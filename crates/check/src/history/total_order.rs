@@ -46,7 +46,8 @@ struct Sequence<'a> {
 }
 
 impl<'a> Sequence<'a> {
-    /// Merges the replicas' executions. A replica is deferred until the updates in its snapshots have been ordered.
+    /// Merges the replicas' execution orders into one sequence. A replica that installed a snapshot is processed only
+    /// once other replicas have revealed the order of the snapshot's updates.
     fn read_all(&mut self, replicas: &[Replica]) -> Result<usize, Verdict> {
         let mut checked = 0;
         let mut open: Vec<&Replica> = replicas.iter().collect();
@@ -71,7 +72,8 @@ impl<'a> Sequence<'a> {
         Ok(checked)
     }
 
-    /// Merges one replica's execution. Returns `None` if it installed a snapshot with updates beyond the known prefix.
+    /// Merges one replica's execution order into the sequence, and returns the number of updates checked. Returns
+    /// `None` if the replica installed a snapshot with updates that are not in the sequence yet.
     fn read(&mut self, replica: &Replica) -> Result<Option<usize>, Verdict> {
         let (mut at, mut checked) = (0, 0);
         for step in &replica.steps {

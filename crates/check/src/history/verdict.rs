@@ -22,7 +22,7 @@ pub enum Verdict {
     Violated(Witness),
     /// The history has too little information, or the check would be too expensive.
     Undecided {
-        /// The reason, and what to record or change to get a decision.
+        /// Why the check is undecided, and what to record or change to obtain a verdict.
         why: String,
     },
 }

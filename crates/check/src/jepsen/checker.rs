@@ -160,7 +160,7 @@ impl Checker {
 
     /// Returns the initial value of `key` in a transactional history.
     pub(super) fn initial_of(&self, key: &Datum) -> &Datum {
-        // The keys of a JSON object are strings.
+        // Also compare the key as a string, because JSON object keys are always strings.
         let is_key = |known: &Datum| known == key || known.text().is_some_and(|name| name == key.to_string());
         let Some(entries) = self.initial.entries() else { return &self.initial };
         entries.iter().find(|(known, _)| is_key(known)).map_or(&Datum::Nil, |(_, value)| value)

@@ -43,7 +43,7 @@ struct Sum {
     decrements: i128,
 }
 
-/// The running sums after each event.
+/// Prefix sums of the added amounts, as (event index, sum up to that event).
 struct Sums(Vec<(usize, Sum)>);
 
 impl Sums {

@@ -67,7 +67,7 @@ pub(super) struct Event {
     key: Datum,
     value: Datum,
     is_final: bool,
-    /// Bit sets of the known and the unknown fields that are present.
+    /// A bit set of the standard fields that the event has. `unknown` does the same for unrecognized fields.
     known: u8,
     unknown: u32,
 }
@@ -86,7 +86,7 @@ impl Event {
     }
 }
 
-/// Counts the occurrences of something in a file, and records the line number of the first.
+/// The number of times that an irregularity occurs in a file, and the line of its first occurrence.
 #[derive(Default)]
 pub(super) struct Tally {
     count: usize,
@@ -264,7 +264,8 @@ impl Pairing {
         if let Type::Completion(outcome) = kind {
             let is_nil_read = outcome == Outcome::Ok && !has_value && operation.is_read();
             history.complete(process, outcome, event.value, time);
-            // JSON writers often omit nulls, but an unknown field only the completion has may be a misnamed `value`.
+            // A missing `value` usually means null, because JSON writers often omit nulls. But if the completion has an
+            // unknown field that the invocation lacks, that field may be a misnamed `value`.
             let added = event.unknown & !self.fields[index].1;
             self.fields[index].1 |= event.unknown;
             if is_nil_read && added != 0 {

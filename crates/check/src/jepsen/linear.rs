@@ -13,7 +13,7 @@ use crate::history::linear::{self, Found, REMEMBERED_MAX, Timed, search_within};
 pub use prefix::Linearization;
 use register_prechecks::Cell;
 
-/// Limits for shrinking a witness: memory per search in words, and the number of operations to try removing.
+/// The memory limit, in 8-byte words, of each search made while shrinking a witness.
 const WITNESS_WORDS_MAX: usize = 1 << 18;
 const WITNESS_OPERATIONS_MAX: usize = 512;
 
@@ -114,7 +114,7 @@ fn check_with<'a, S: Specification<'a>>(
     Ok(())
 }
 
-/// Searches for a linearization, expressed as indexes into the history.
+/// Searches for a linearization, and returns it as indexes into the history's operations.
 fn search<'c, A: 'c, M: linear::Model<Operation: 'c>>(
     model: &M,
     calls: impl Iterator<Item = (&'c Call<'c, A>, &'c M::Operation)>,
@@ -154,7 +154,7 @@ fn witness<'a, 'c, S: Specification<'a>>(
     let is_from_start = suffix.is_none();
     calls = suffix.unwrap_or(calls);
 
-    // Relax reads to optional first: that leaves most updates unobserved, which makes the remaining searches cheap.
+    // Try making reads optional before updates. Most updates are then unobserved, so later searches are cheap.
     let mut candidates: Vec<usize> = required(&calls).collect();
     candidates.drain(..candidates.len().saturating_sub(WITNESS_OPERATIONS_MAX));
     candidates.sort_by_key(|&index| !S::reads(calls[index].access));

@@ -45,7 +45,7 @@ pub(super) fn read(text: &str, events: &mut Events) -> Result<(), BadInput> {
     Ok(())
 }
 
-/// Returns the first three consecutive words that resemble a process, a type and a function.
+/// Finds the first three consecutive words that look like the `process`, `type` and `f` fields of an event.
 fn find(line: &str) -> Option<[&str; 3]> {
     let (mut process, mut kind) = ("", "");
     for f in line.split_ascii_whitespace().chain([""]) {

@@ -88,7 +88,8 @@ pub(super) fn sort_events(
 struct Field(&'static str, fn(&Event) -> &Datum);
 
 impl Field {
-    /// Adds a note for unparsable values of this field. Returns a message if its values ever decrease.
+    /// Validates this field in all events. Adds a note if some values cannot be parsed, and returns a message if the
+    /// values ever decrease.
     fn inspect(&self, events: &[Event], notes: &mut Vec<String>) -> Option<String> {
         let (mut unreadable, mut backwards, mut latest) = (Tally::default(), Tally::default(), i128::MIN);
         for event in clients(events).filter(|event| *self.1(event) != Datum::Nil) {

@@ -46,7 +46,7 @@ impl History {
     #[must_use]
     pub fn memory_needed(bytes: &[u8]) -> u64 {
         let (mut values, mut containers, mut is_in_atom) = (0, 0, false);
-        // The largest event may be copied into a witness.
+        // Track the size of the largest event, because a witness may hold a copy of it.
         let (mut event_start, mut largest) = (0, 0);
         for &byte in bytes {
             let is_separator = matches!(byte, b' ' | b',' | b':' | b'\t'..=b'\r' | b']' | b')' | b'}');

@@ -4,15 +4,14 @@ use std::collections::BTreeMap;
 
 use super::{Analysis, BadInput, Datum, Entry, Model, Outcome};
 
-/// The observations of one set element.
 struct Element<'a> {
     add: &'a Entry<'a>,
     /// The earliest-completing operation that proves the element is present: its `add`, or a read.
     known: Option<&'a Entry<'a>>,
-    /// The last-invoked read that returned the element, and the last one that did not.
+    /// The last-invoked read that returned the element. `absent` is the last-invoked read that did not.
     present: Option<&'a Entry<'a>>,
     absent: Option<&'a Entry<'a>>,
-    /// The last of the history's final reads that did not return the element.
+    /// The last read that lacks the element, among the reads selected by `final_reads`.
     finally_absent: Option<&'a Entry<'a>>,
 }
 

@@ -7,7 +7,7 @@ use rumormill_core::escape::xml;
 
 use super::{Analysis, Anomaly, History, Operation};
 
-/// Limits on the number of witness operations, and of other operations, drawn in one timeline.
+/// The maximum number of witness operations in one timeline. `CONTEXT_MAX` limits the other operations.
 const WITNESS_MAX: usize = 200;
 const CONTEXT_MAX: usize = 24;
 

@@ -22,7 +22,6 @@ struct Step<'a> {
     value: &'a Datum,
 }
 
-/// The transaction that wrote a value.
 #[derive(Clone, Copy)]
 struct Writer {
     txn: u32,
@@ -44,7 +43,7 @@ struct Txns<'a> {
     writers: Vec<BTreeMap<&'a Datum, Writer>>,
     /// The (key, transaction) of each write, indexed by version.
     versions: Vec<(u32, u32)>,
-    /// Whether each transaction is known to have committed: it succeeded, or is indeterminate and its write was read.
+    /// Whether each transaction is known to have committed: it was acknowledged, or one of its writes was read.
     is_committed: Vec<bool>,
     graph: Graph,
     /// All anomalies, whether or not the consistency models allow them.

@@ -11,7 +11,7 @@ use serde::Deserialize;
 use super::{Checker, Datum, History, Model, Operation, Outcome, RAISE_LIMIT};
 
 impl Model {
-    /// Draws the text of a call for [`Launch::operation`](rumormill_core::Launch::operation), such as
+    /// Generates the text of a random call for [`Launch::operation`](rumormill_core::Launch::operation), such as
     /// `#7 {"f":"write","value":7}`. Its [result](rumormill_core::Context::complete) is `{"type":"ok","value":7}` or
     /// `{"type":"fail"}`.
     #[must_use]
@@ -133,7 +133,7 @@ impl Monitor for Recorder {
         if event.kind == Kind::Note && event.name == COMPLETED {
             let unreadable = |error| format!("the reply to #{} is unreadable: {error}", event.value);
             let Completion { r#type, value } = serde_json::from_str(&event.text).map_err(unreadable)?;
-            // An update's value is its argument, regardless of the reply.
+            // Record an update's argument as its value, and ignore the value in the reply.
             let update = self.history.in_flight(event.value as i64).filter(|it| !it.is_read() && it.f != "txn");
             let value = update.map_or(value, |update| update.argument.clone());
             self.history.complete(event.value as i64, r#type, value, time);

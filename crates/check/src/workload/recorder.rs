@@ -28,7 +28,7 @@ impl<W: Workload> Recorder<W> {
     }
 
     fn invoke(&mut self, Call { id, operation }: Call<W>, invoked: Instant) -> Result<(), String> {
-        // Each pending call forms a separate session.
+        // A call is in a session of its own until it completes.
         let record = Record { id: OperationId { session: id, number: id }, operation, invoked, completed: None };
         match self.records.insert(id, record) {
             Some(_) => Err(format!("two calls have the id #{id}; give each its own")),

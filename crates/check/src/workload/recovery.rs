@@ -9,7 +9,7 @@ use serde_json::Value;
 /// Creates the liveness property `recovers`: once the faults have ended, the system answers its clients again.
 ///
 /// It is violated if the run ends with a period of at least `within` in which no fault began or ended, the clients kept
-/// calling, and no call succeeded. A reply of `{"type":"fail"}`, `{"type":"info"}` or a serialized `Err` is no success.
+/// calling, and no call succeeded. A call fails if its reply is `{"type":"fail"}`, `{"type":"info"}` or an `Err`.
 ///
 /// The clients must keep calling for longer than `within` after the last fault. A fault that has its own duration, such
 /// as [`DropFor`](rumormill_core::plan::Intercept::DropFor), counts only when it begins.
@@ -85,7 +85,7 @@ mod tests {
 
     use super::*;
 
-    /// Checks a run with one event per second, given as words. Any other word is the reply to a call.
+    /// Checks a run given as one word per second: `call`, `heal`, `wait`, `restart`, or else the reply to a call.
     fn check(events: &str) -> Result<Evidence, String> {
         let mut monitor = Recovery { within: Duration::from_secs(2), unanswered: None, has_succeeded: false };
         for (second, word) in (0..).zip(events.split(' ')) {

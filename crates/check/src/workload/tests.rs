@@ -1,4 +1,4 @@
-//! Each workload accepts the replies of a single copy, and rejects those of a copy that loses its state.
+//! Tests that each workload accepts an unreplicated store, and rejects one that loses its state.
 
 use rumormill_core::plan::{Fault, Peers};
 use rumormill_core::trace::{self, COMPLETED, Event, EventId};

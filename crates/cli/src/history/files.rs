@@ -29,11 +29,11 @@ pub(super) fn find(path: &Path) -> anyhow::Result<Vec<PathBuf>> {
         if let Some(file) = NAMES.iter().map(|name| folder.join(name)).find(|file| file.is_file()) {
             found.push(file);
         } else if BINARY.iter().any(|name| folder.join(name).is_file()) {
-            // List the missing file anyway, so that the test is reported as unreadable rather than skipped.
+            // List the nonexistent `history.edn`, so that this test is reported as unreadable rather than skipped.
             found.push(folder.join(NAMES[0]));
         } else {
             for entry in fs::read_dir(&folder).with_context(|| format!("cannot read {}", folder.display()))? {
-                // `latest` and `current` are symbolic links to other tests.
+                // Do not follow symbolic links: `latest` and `current` point to tests that are found anyway.
                 let entry = entry?;
                 folders.extend(entry.file_type()?.is_dir().then(|| entry.path()));
             }

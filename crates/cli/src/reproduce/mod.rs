@@ -40,7 +40,6 @@ pub struct Reproduction {
 
 inventory::collect!(Reproduction);
 
-/// Returns the registered reproductions, sorted by name.
 fn all() -> Vec<&'static Reproduction> {
     let mut all: Vec<_> = inventory::iter::<Reproduction>().collect();
     all.sort_by_key(|reproduction| reproduction.name);

@@ -60,7 +60,7 @@ impl<'a> Plot<'a> {
         let mut x_labels: Vec<String> = Vec::new();
         let is_text = |column: &usize| table.rows.iter().all(|row| matches!(row[*column], Cell::Text(_)));
         let names = (1..table.columns.len()).find(is_text);
-        // Plot only columns with the same unit, because they share the y axis. Ratios have a different scale.
+        // All curves share the y axis, so plot only columns with the same unit, and omit the ratio column.
         let numbers: Vec<usize> = (1..table.columns.len())
             .filter(|&column| matches!(table.columns[column].unit, Unit::Number | Unit::Seconds))
             .filter(|&column| table.columns[column].name != "ratio")

@@ -29,7 +29,7 @@ pub struct Session<'a> {
     pub seed: u64,
     /// Whether `--quick` asks for fewer and shorter runs.
     pub quick: bool,
-    /// The selected part, if the user asked for only one.
+    /// The part of the reproduction to run, if the user selected one.
     pub part: Option<String>,
     interrupt: Interrupt,
     bar: Bar,
@@ -46,8 +46,8 @@ impl<'a> Session<'a> {
         self.part.as_deref().is_none_or(|wanted| wanted == part)
     }
 
-    /// Simulates `experiment` once per run request, in parallel. A request with seed `n` uses the session's seed plus
-    /// `n - 1`. Each run sends its events to its own sink; the sinks are returned in the order of `runs`.
+    /// Simulates `experiment` once per run request, in parallel. A request's seed is relative to the base seed, so seed
+    /// 1 is `self.seed`. Each run sends its events to its own sink; the sinks are returned in the order of `runs`.
     pub fn measure<S: Sink + Send + 'static>(
         &self,
         experiment: &Experiment,

@@ -43,7 +43,6 @@ enum Items<'a> {
     Range { first: i64, step: i64, len: i64 },
 }
 
-/// Evaluates a node to a number.
 pub(super) fn number(at: &Spanned, scope: &Scope) -> Result<Number, ExpressionError> {
     match &at.node {
         Node::Number(number) => Ok(*number),
@@ -106,7 +105,6 @@ fn call(function: Function, arguments: &[Spanned], at: usize, scope: &Scope) -> 
     }
 }
 
-/// Evaluates a node to a list.
 fn items<'a>(at: &'a Spanned, scope: &Scope) -> Result<Items<'a>, ExpressionError> {
     match &at.node {
         Node::List(items) => Ok(Items::Literal(items)),

@@ -21,7 +21,6 @@ use crate::{Parameter, Problem, foreign_operators};
 /// Maximum number of steps per file: operators, function calls and loop iterations. Checked every thousand steps.
 const STEPS_MAX: u64 = 300_000;
 
-/// Maximum heap size for a file's values, in bytes.
 const HEAP_MAX: usize = 64 << 20;
 
 /// Maximum call depth.
@@ -218,7 +217,7 @@ fn read_as<'v, T>(
     read.map_err(|error| starlark::Error::new_native(anyhow::anyhow!("{name}: {error}")))
 }
 
-/// Converts a parameter to Starlark. Per-peer values become their sum, and durations become strings.
+/// Converts a parameter value to Starlark. A per-peer parameter becomes the sum over all peers, a duration a string.
 fn value_of<'v>(value: &Resolved, heap: Heap<'v>) -> Value<'v> {
     match value {
         Resolved::Count(count) => heap.alloc(*count),

@@ -12,8 +12,8 @@ use crate::Problem;
 /// Maximum size of an experiment file, in bytes.
 pub(super) const BYTES_MAX: usize = 64 << 10;
 
-/// Maximum number of tokens since the last comma or newline, summed over all open brackets. The limit is high enough
-/// for any experiment and low enough to prevent stack overflow.
+/// The limit on an expression's estimated nesting depth: the number of tokens since the last comma or newline, summed
+/// over all open brackets. It is high enough for any experiment and low enough to prevent a stack overflow.
 const NESTING_MAX: usize = 600;
 
 /// Maximum number of `elif` branches per file; the parser nests each one inside the previous.

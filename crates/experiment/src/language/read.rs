@@ -11,7 +11,6 @@ use super::data::{Data, Datum, Parts, Stop};
 use crate::units::span;
 use crate::{Kind, Parameter};
 
-/// Maximum number of regions in a latency table.
 const REGIONS_MAX: usize = 100;
 
 /// Maximum number of parameters, and of entries in a list of strings.
@@ -66,7 +65,7 @@ pub(super) fn conditions(value: Value<'_>) -> anyhow::Result<Conditions> {
     Ok(parts.conditions())
 }
 
-/// Reads regions from the one-way latency between each pair of names: `{("eu", "us"): "40ms", ...}`.
+/// Reads a table of one-way latencies between named regions, such as `{("eu", "us"): "40ms", ...}`.
 pub(super) fn regions(value: Value<'_>, jitter: f64) -> anyhow::Result<Regions> {
     anyhow::ensure!((0.0..=10.0).contains(&jitter), "jitter {jitter} is not between 0 and 10");
     let expected = || anyhow::anyhow!("regions must be a dict such as {{(\"eu\", \"us\"): \"40ms\", ...}}");
@@ -180,7 +179,7 @@ pub(super) fn explore(value: Option<Value<'_>>, parameters: &[Parameter]) -> any
     Ok(all)
 }
 
-/// Reads the `allow` argument: the kinds of missing evidence that a search accepts without being inconclusive.
+/// Reads the `allow` argument: gaps in testing, such as having no clients, that do not make a search inconclusive.
 pub(super) fn allow(value: Option<Value<'_>>) -> anyhow::Result<Vec<Gap>> {
     let named = |name: &String| {
         Gap::ALL.iter().copied().find(|gap| gap.name() == name).ok_or_else(|| {

@@ -8,7 +8,7 @@ use super::SITES_MAX;
 const MISSING_MARKERS: [&str; 13] =
     ["", "-", "–", "—", "?", "na", "n/a", "#n/a", "nan", "null", "none", "inf", "infinity"];
 
-/// The unit of a file's numbers.
+/// The time unit of the numbers in a latency file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Unit {
     Microseconds,

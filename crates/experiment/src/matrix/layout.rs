@@ -152,7 +152,8 @@ fn has_numbered_header(rows: &[Row]) -> bool {
             is_sequence(columns)
         }
         [Cell::Empty] if inner(0, 0).is_some() => is_repeated,
-        // A row like `0,1,2,3` is a header only if, taken as latencies, it grossly violates the triangle inequality.
+        // A row like `0,1,2,3` could also be latencies. Treat it as a header only if those latencies would grossly
+        // violate the triangle inequality.
         _ => {
             let is_detour = |from, to| inner(from, to).is_some_and(|time| time > 2.0 * (from + to + 2) as f64);
             is_repeated && is_sequence(columns) && (0..rows.len()).any(|from| (0..from).any(|to| is_detour(from, to)))

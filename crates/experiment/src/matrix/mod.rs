@@ -12,7 +12,6 @@ use rumormill_core::plan::{Latency, Matrix};
 pub(crate) use cells::Unit;
 use layout::Grid;
 
-/// Maximum number of sites in a latency matrix.
 const SITES_MAX: usize = 2_000;
 
 /// Returns the latency that a file describes, and warnings about values that look wrong.

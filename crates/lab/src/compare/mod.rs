@@ -43,7 +43,7 @@ pub struct Compared {
 pub struct Difference {
     /// The ID of the run that diverges from the baseline.
     pub with: String,
-    /// Number of matching events before the difference: in the whole run, or at the affected peer if aligned per peer.
+    /// Number of matching events before the difference. With per-peer alignment, only the affected peer's events count.
     pub n: u64,
     /// The time of the baseline's event in seconds, or of the other run's event if the baseline has none.
     pub t: f64,
@@ -53,7 +53,7 @@ pub struct Difference {
     pub right: Option<LogLine>,
     /// The last matching events before the difference, taken from the baseline.
     pub before: Vec<LogLine>,
-    /// Number of matching events: up to the divergence, or summed over all peers.
+    /// Number of matching events before the difference. With per-peer alignment, this is the sum over all peers.
     pub same: u64,
     /// How the events were aligned.
     pub aligned: Aligned,

@@ -17,7 +17,7 @@ pub struct Total {
     pub unit: &'static str,
     /// Each run's value; `null` where it has none.
     pub values: Vec<Option<f64>>,
-    /// Each value divided by the first run's; `null` if either is missing, or if only the first run's is 0.
+    /// Each run's value divided by the baseline's; `null` if either is missing, or if a nonzero value is divided by 0.
     pub ratios: Vec<Option<f64>>,
 }
 

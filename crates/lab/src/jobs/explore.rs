@@ -13,7 +13,6 @@ use super::Job;
 use rumormill_experiment::Values;
 use rumormill_run::{Failure, Order, Search, Size, Step, Workbench};
 
-/// Maximum number of seeds per job.
 pub(crate) const SEEDS_MAX: u64 = 10_000;
 
 /// The status character of a seed that has not run yet.

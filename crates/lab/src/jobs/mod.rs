@@ -67,7 +67,6 @@ pub(crate) enum Work {
     Sweep(SweepJob),
 }
 
-/// An entry in the job list.
 #[derive(Debug, Serialize)]
 pub(crate) struct JobSummary {
     job: String,
@@ -167,7 +166,6 @@ impl Job {
         }
     }
 
-    /// Returns the ID used in URLs.
     pub(crate) fn id(&self) -> &str {
         &self.id
     }

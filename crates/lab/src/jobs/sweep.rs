@@ -52,7 +52,6 @@ impl SweepJob {
         body
     }
 
-    /// Returns the completed runs as CSV.
     pub(crate) fn csv(&self) -> String {
         let runs = self.lock().clone();
         self.sweep.csv(&runs)

@@ -65,7 +65,7 @@ pub struct JoinRequest {
     /// prints.
     #[doc(alias = "address")]
     pub place: Secret,
-    /// The snoop mode: which networks to listen to.
+    /// The snoop mode, which selects the debug event streams to listen to.
     #[doc(alias = "mode")]
     #[serde(default)]
     pub hears: SnoopMode,

@@ -105,8 +105,8 @@ impl Checkpoints {
         self.last_of(self.entries.partition_point(|one| one.checkpoint.time <= time))
     }
 
-    /// Returns the last checkpoint before this event, and the event count of the next checkpoint, if any. The event
-    /// lies between the two.
+    /// Locates an event between two checkpoints. Returns the last checkpoint before the event, and the number of events
+    /// that the next checkpoint covers, if there is one.
     pub fn before_event(&self, id: EventId) -> (Option<Arc<Checkpoint>>, Option<u64>) {
         let index = self.entries.partition_point(|one| !one.checkpoint.view.has_seen(id));
         (self.last_of(index), self.entries.get(index).map(|next| next.checkpoint.position.count()))

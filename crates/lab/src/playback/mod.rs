@@ -77,7 +77,7 @@ impl Playback {
         self.lock().run.clone()
     }
 
-    /// Signals the reader thread to stop.
+    /// Signals the thread that reads the recording to stop.
     pub fn close(&self) {
         self.is_closed.store(true, Ordering::Relaxed);
     }

@@ -54,7 +54,8 @@ pub(crate) struct Player {
     event: Event,
     focus: Vec<u32>,
     speed: f64,
-    /// Whether the playhead is at a time rather than an event. If so, late events up to that time are still applied.
+    /// Whether the playhead is positioned by time rather than by event. If so, events that are recorded late are still
+    /// applied if their timestamp is not after the playhead.
     holds_time: bool,
     /// Whether the browser client must be sent a `hello` message before its next frame.
     needs_hello: bool,
@@ -94,7 +95,7 @@ impl Player {
                 let end = self.end();
                 let checkpoint = self.playback.lock().checkpoints.before_time(time);
                 self.restore_if_needed(checkpoint, time < self.view.clock());
-                // While the recording loads, its end is not known yet: events may lie beyond `end`.
+                // `end` is not final while the recording loads, so a seek to `end` or beyond reads all events.
                 self.read_until_time(if time < end { time } else { Instant::MAX }, None);
                 self.view.set_clock(time.min(end));
                 self.holds_time = true;

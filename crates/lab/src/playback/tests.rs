@@ -24,7 +24,6 @@ fn recorder(runs: &tempfile::TempDir, mode: Mode) -> Recorder {
     Recorder::create(runs.path(), file).unwrap()
 }
 
-/// Finishes a recording and returns its directory.
 fn finish(recorder: Recorder) -> PathBuf {
     let (folder, file) = (recorder.folder().to_path_buf(), recorder.file().clone());
     recorder.finish(file).unwrap();

@@ -37,7 +37,6 @@ pub(crate) struct Reporter {
     _closing: watch::Sender<()>,
 }
 
-/// The state shared by all connections.
 struct Shared {
     manager: Arc<RunManager>,
     is_recorded: bool,
@@ -185,7 +184,6 @@ impl Connection {
     }
 }
 
-/// Waits until the run has ended.
 async fn end(ended: &mut watch::Receiver<Option<Outcome>>) {
     let _ = ended.wait_for(Option::is_some).await;
 }

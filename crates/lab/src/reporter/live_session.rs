@@ -51,7 +51,6 @@ impl LiveSession {
         self.ended.subscribe()
     }
 
-    /// Handles a record from a client.
     pub fn handle_record(&self, client: Client, parsed: &Result<Record, BadRecord>) -> Result<(), SessionEnded> {
         let mut inner = self.lock();
         if inner.is_ended {

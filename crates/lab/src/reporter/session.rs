@@ -26,7 +26,7 @@ pub struct Session {
     peers: Vec<Peer>,
     numbers: BTreeMap<i64, u32>,
     clients: BTreeMap<Client, Ids>,
-    /// Number of peers that a client reports for and that have neither sent END nor crashed.
+    /// Number of peers that are claimed by a client and have neither sent END nor crashed.
     open: u32,
     /// Number of peers that sent END.
     ended: u32,
@@ -111,7 +111,7 @@ impl Session {
         }
     }
 
-    /// Returns the run's outcome once every peer that a client reports for has sent END or crashed.
+    /// Returns the run's outcome once every peer that is claimed by a client has sent END or crashed.
     #[must_use]
     pub fn outcome(&self) -> Option<Outcome> {
         let any_claimed = self.peers.iter().any(|peer| peer.claimed);

@@ -252,7 +252,7 @@ impl LiveRun {
     }
 
     fn lock_file(&self) -> MutexGuard<'_, Option<RunFile>> {
-        // A panic under this lock leaves the description consistent.
+        // Ignore poisoning: a panic under this lock leaves the run's metadata consistent.
         self.file.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -20,7 +20,6 @@ use super::state::{InspectedRun, event_id};
 use rumormill_experiment::{Problem, Values};
 use rumormill_run::{Change, Order};
 
-/// Maximum number of faults in a branch request.
 const FAULTS_MAX: usize = 100;
 
 /// The request body: the branch point, and the changes to apply there.

@@ -11,7 +11,6 @@ use serde_json::{Value, json};
 use super::Lab;
 use super::error::ApiError;
 
-/// Maximum number of violations that are explained.
 const EXPLAINED_MAX: usize = 5;
 
 /// `GET /api/runs/{id}/failure`: for each violation, its event, the peers involved and an HTML explanation. If the run

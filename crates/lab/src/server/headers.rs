@@ -13,7 +13,7 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; worker-src 'self'; 
     img-src 'self' data: blob:; manifest-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; \
     frame-ancestors 'none'";
 
-/// The middleware that adds the headers to a response.
+/// The middleware that adds the security headers to a response.
 pub(crate) async fn add(request: Request, next: Next) -> Response {
     let mut response = next.run(request).await;
     let headers = response.headers_mut();

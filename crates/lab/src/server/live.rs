@@ -108,7 +108,6 @@ impl Page {
         Some(self.pending_messages())
     }
 
-    /// Returns the pending messages for the browser client: `hello` if it is due, then a frame of changes.
     fn pending_messages(&mut self) -> Vec<String> {
         let (hello, frame) = match &mut self.source {
             Source::Live(watcher) => {
@@ -203,7 +202,7 @@ impl Page {
         Some(done)
     }
 
-    /// Returns a frame that reports a failed request and the browser client's current time.
+    /// Returns a frame with the error of a failed request and the browser client's current position in run time.
     fn problem(&self, problem: &str) -> String {
         let t = match &self.source {
             Source::Live(watcher) => View::clock(&watcher.view().lock()).as_secs_f64(),

@@ -22,7 +22,6 @@ const WIDTHS: std::ops::RangeInclusive<usize> = 1..=2_400;
 /// Maximum number of series with data in an unfiltered response. Further series are listed without values.
 const SERIES_MAX: usize = 200;
 
-/// Maximum number of series requested by name.
 const NAMED_SERIES_MAX: usize = 64;
 const NAME_BYTES_MAX: usize = 256;
 

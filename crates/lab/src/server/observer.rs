@@ -39,7 +39,7 @@ impl Observer for ViewObserver {
         let mut view = self.run.view.lock();
         view.set_clock(now);
         view.set_run(|line| {
-            // Skip the message and target counts: the view derives more recent ones from the trace.
+            // Do not copy the message and progress counts: the view derives more recent ones from the trace.
             line.state = State::Running;
             line.wall_seconds = progress.wall_seconds;
             line.events = progress.events;

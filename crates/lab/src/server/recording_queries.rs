@@ -13,10 +13,9 @@ use serde::Serialize;
 use super::Lab;
 use super::error::ApiError;
 
-/// Maximum number of open recordings. Each holds only the index from its segments' footers.
+/// Maximum number of open recordings. Each keeps only its index in memory, not its events.
 const OPEN_MAX: usize = 8;
 
-/// The total size limit of the response cache.
 const CACHE_BYTES_MAX: usize = 32 << 20;
 const RESPONSE_BYTES_MAX: usize = 4 << 20;
 

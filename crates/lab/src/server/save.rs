@@ -96,9 +96,10 @@ fn write(lab: &Lab, file: &RunFile, new: &New) -> Result<(PathBuf, String), ApiE
     Ok((path, text))
 }
 
-/// Converts the run to an experiment. The plan includes manual faults, and the run's values become the defaults.
+/// Converts the run to an experiment, including its manual faults. Its parameter values become the defaults.
 fn experiment(lab: &Lab, file: &RunFile, new: &New) -> Result<Written, ApiError> {
-    // Prefer the recorded source. It cannot load a latency matrix file, so fall back to the gallery's copy, which can.
+    // Prefer the source stored in the recording. If that fails to load, as it does when it refers to a latency matrix
+    // file, use the experiment of the same name in the gallery.
     let known = Experiment::read(&file.experiment, file.source.as_str(), None);
     let mut experiment = known.or_else(|_| lab.workbench.gallery.find(&file.experiment))?;
     if let Some(title) = new.title.as_deref().map(str::trim).filter(|title| !title.is_empty()) {

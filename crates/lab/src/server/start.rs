@@ -47,7 +47,7 @@ pub(super) fn start_resolved(lab: &Lab, resolved: Resolved) -> Result<String, La
     let run = lab.manager.begin(line(&resolved.run_file())).map_err(RunsFull)?;
     let id = run.view.lock().run().id.clone();
     begin(lab, &run, resolved).inspect_err(|_| {
-        // A run that never started is not listed.
+        // Remove a run that failed to start from the run list.
         run.fail("the run did not start");
         lab.manager.forget(&id);
     })?;
@@ -70,7 +70,7 @@ fn begin(lab: &Lab, run: &Arc<LiveRun>, resolved: Resolved) -> Result<(), LabSta
     let waiting = Arc::clone(run);
     let waiter = std::thread::Builder::new().name("waits for a run".into()).spawn(move || {
         let file = handle.wait();
-        // This matters only if the run's thread panicked; otherwise the observer has already ended the run.
+        // End the run in the view, in case its thread panicked before the observer could do so.
         waiting.view.lock().set_run(|line| line.end(&file));
     });
     if waiter.is_err() {

@@ -112,8 +112,8 @@ pub(super) async fn state(
     Ok(Json(seen.await??))
 }
 
-/// Looks up an event in a run that this lab did not record. The build that recorded it may have emitted different
-/// notes, so the same ID can refer to a different event in the re-execution.
+/// Looks up an event in a recording that this lab did not make. Another build may have emitted different `Note` events,
+/// so the same ID can refer to a different event in the re-execution.
 fn in_other_recording(lab: &Lab, id: &str, event: EventId) -> Option<Event> {
     let Found::Recorded(_) = lab.manager.find(id).ok()? else { return None };
     lab.history.run(lab, id).ok()?.find(&[event]).pop()

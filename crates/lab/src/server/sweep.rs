@@ -66,7 +66,7 @@ fn begin(lab: &Lab, sweep: Sweep) -> Result<Arc<Job>, ApiError> {
     Ok(lab.jobs.start(experiment, Work::Sweep(SweepJob::new(sweep)), run)?)
 }
 
-/// `GET /api/sweeps/{job}`: every point, with its measurements so far.
+/// `GET /api/sweeps/{job}`: every parameter value of the sweep, with its measurements so far.
 pub(super) async fn one(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
     lab.work(move |lab| {
         let job = find(lab, &id)?;

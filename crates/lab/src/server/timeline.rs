@@ -1,4 +1,4 @@
-//! The route for the timeline strip below every view.
+//! The route that serves the timeline, which the web UI shows below every view of a run.
 
 use std::sync::Arc;
 

@@ -30,7 +30,7 @@ pub(super) struct Tree {
     parents: Vec<(u32, u32, f64)>,
     /// Number of peers that have a parent, including those not listed.
     reached: u32,
-    /// The peer that was reached last.
+    /// The last peer to receive its first message.
     last: Option<u32>,
 }
 

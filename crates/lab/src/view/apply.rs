@@ -59,7 +59,7 @@ impl View {
         changed
     }
 
-    /// Handles a fault event. For a pause or resume without a peer, looks up the affected peers in the plan.
+    /// Handles a fault event. If a pause or resume names no peer, the affected peers are looked up in the fault plan.
     pub(super) fn note_fault(&mut self, event: &Event, peerid: u32) -> bool {
         self.operations.add(event);
         let paused = match &*event.name {
@@ -98,7 +98,7 @@ impl View {
         !matches!(self.peers.status(peerid), Some(Status::Waiting | Status::Up | Status::Paused))
     }
 
-    /// Records a value that a peer published. If peers are shown in groups, only their operations are kept.
+    /// Records a value that a peer published. If peers are shown in groups, only client operations are recorded.
     pub(super) fn note_published(&mut self, event: &Event, peerid: u32) {
         self.operations.add(event);
         if self.groups.is_some() || self.is_gone(peerid) {
@@ -164,7 +164,7 @@ impl View {
             return;
         }
         let community = self.names.communities.number(&event.community);
-        // A drop whose cause is another peer's event was recorded at the receiver; any other drop, at the sender.
+        // A drop was recorded at the receiver if another peer's event caused it, and otherwise at the sender.
         let at_receiver = event.cause.is_some_and(|cause| u64::from(cause.peerid()) != event.peer.0);
         let at_receiver = event.kind == Kind::Dropped && at_receiver;
         let (from, to) = if at_receiver { (other, peerid) } else { (peerid, other) };

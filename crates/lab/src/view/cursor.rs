@@ -5,13 +5,12 @@ use super::dirty_set::Dirty;
 use super::links::{LINKS_MAX, LinkId, Links, Traffic};
 use super::relations::Total;
 
-/// Maximum number of links per frame.
 pub(super) const EDGES_MAX: usize = 2_000;
 
 /// Maximum number of links queued for later frames. Beyond the limit, the least busy links are dropped.
 pub(super) const EDGES_WAIT_MAX: usize = 100_000;
 
-/// Pending changes. The view collects one set for all browser clients, and each cursor holds its own unsent set.
+/// Changes that have yet to be sent. The view accumulates them once, then adds them to every browser client's cursor.
 #[derive(Debug)]
 pub(super) struct Changes {
     /// The peers, or groups of peers, that have changed.
@@ -40,7 +39,7 @@ impl Changes {
 pub(super) struct Cursor {
     /// The changes not yet sent.
     pub waiting: Changes,
-    /// Number of links not sent because of the queue limit. They may be sent later if they carry more traffic.
+    /// Number of links dropped from the send queue because it was full. New traffic on a link queues it again.
     pub left_out: usize,
     /// The number of names already sent from each table: communities, message kinds, targets, gauges and relations.
     pub names: [usize; 5],
@@ -58,7 +57,7 @@ pub(super) struct Cursor {
     pub published: u64,
     /// Number of operation invocations and completions already sent to the client.
     pub operations: u64,
-    /// The number of peers reached by dissemination, as of the last frame.
+    /// The number of peers in the dissemination histogram when it was last sent.
     pub spread: u32,
     /// The sequence number of the last gauge update sent, and the number of dropped readings last reported.
     pub gauges: (u64, u64),

@@ -15,7 +15,8 @@ pub(super) struct Spread {
     reached: Chunks<u8>,
     hops: Vec<Hop>,
     peers: u32,
-    /// The latest delivery event and its sender. One is enough, because its effects directly follow it in the trace.
+    /// The latest delivery event and its sender. Earlier ones are not needed, because the events that a delivery causes
+    /// directly follow it in the trace.
     delivery: (EventId, u32),
 }
 
@@ -28,7 +29,8 @@ impl Spread {
         self.delivery = (event, from);
     }
 
-    /// Records a peer's hop count at its first progress event: the sender's plus one, or 0 if no message caused it.
+    /// Records a peer's hop count at its first progress event. It is one more than the hop count of the peer whose
+    /// message caused the event, or 0 if no message did.
     pub fn progress(&mut self, event: &Event, peerid: u32) {
         if event.value == 0 || self.reached.get(peerid as usize) != Some(0) {
             return;

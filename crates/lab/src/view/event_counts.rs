@@ -59,7 +59,7 @@ impl EventCounts {
     }
 }
 
-/// Returns the event's sequence number at its peer.
+/// Returns the event's sequence number among the events of its peer.
 const fn count_of(id: EventId) -> u64 {
     id.0 & ((1 << EventId::COUNT_BITS) - 1)
 }

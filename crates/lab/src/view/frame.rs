@@ -37,25 +37,24 @@ use super::{NameTables, View};
 /// Maximum size of a frame.
 pub const FRAME_BYTES_MAX: usize = 100_000;
 
-/// Maximum number of log lines per frame.
 const LOG_LINES_MAX: usize = 40;
 
-/// The frame size at which to stop adding log lines. Each line takes at most a few hundred bytes.
+/// Log lines are added until the frame reaches this size. Each line takes at most a few hundred bytes.
 const LOG_BYTES_MAX: usize = 30_000;
 
-/// The frame size at which to stop adding labels.
+/// Peer labels are added until the frame reaches this size.
 const LABEL_BYTES_MAX: usize = 40_000;
 
-/// The frame size at which to stop adding positions, owned ranges and published values.
+/// Peer positions, key ranges and published values are added until the frame reaches this size.
 const POSITION_BYTES_MAX: usize = 50_000;
 
-/// The frame size at which to stop adding gauges and operations.
+/// Gauge readings and client operations are added until the frame reaches this size.
 const GAUGE_BYTES_MAX: usize = 60_000;
 
-/// The frame size at which to stop adding relations.
+/// Neighbor lists are added until the frame reaches this size.
 const RELATED_BYTES_MAX: usize = 66_000;
 
-/// The frame size at which to stop adding links when peer updates are also pending.
+/// If peer updates are also pending, links are added only until the frame reaches this size.
 const EDGE_BYTES_MAX: usize = 70_000;
 
 /// Bytes reserved for the field names and brackets that close a frame.
@@ -244,7 +243,7 @@ fn operations(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     cursor.operations = unwritten.map_or(view.operations.changes(), |&(_, change, _)| change - 1);
 }
 
-/// Writes deliveries, using at most a third of the space left for links.
+/// Writes the delivery counts of the busiest links, using at most a third of the space left for links.
 fn deliveries(cursor: &mut Cursor, frame: &mut Frame) {
     let links = &mut cursor.waiting.deliveries;
     let busiest = links.busiest(EDGES_MAX / 2);
@@ -269,7 +268,7 @@ fn gauges(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     }
 }
 
-/// Writes as many relation updates as fit in the frame.
+/// Writes as many neighbor list updates as fit in the frame.
 fn related(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     let (changes, totals) = &mut cursor.relations;
     if *changes < view.relations.changes() {
@@ -349,7 +348,8 @@ impl PeerRow {
     }
 }
 
-/// A group's index, its peer counts (total, up, done, all targets met), and the sums of its target values and goals.
+/// A peer group's row in a frame: its index, its peer counts (total, up, done, all targets met), and the summed current
+/// values and goals of its progress targets.
 #[derive(Serialize)]
 struct GroupRow(u32, u32, u32, u32, u32, u64, u64);
 

@@ -15,13 +15,13 @@ pub struct Group {
     pub peers: u32,
     /// Number of peers that are up.
     pub up: u32,
-    /// Number of peers that are done.
+    /// Number of peers that have declared themselves done and met their progress targets.
     pub done: u32,
-    /// Number of peers that have at least one target and have met all their targets.
+    /// Number of peers that report at least one progress target and have met all of theirs.
     pub met: u32,
-    /// The current progress values, summed over all targets of the group's peers.
+    /// The sum of the current values of all progress targets in the group.
     pub current: u64,
-    /// The goal values, summed over all targets of the group's peers.
+    /// The sum of the goals of all progress targets in the group.
     pub goal: u64,
 }
 
@@ -104,7 +104,7 @@ pub struct Share {
 }
 
 impl Share {
-    /// Returns the peer's contribution, or `None` if there is no such peer.
+    /// Returns the peer's contribution to its group's totals, or `None` if there is no such peer.
     #[must_use]
     pub fn of(peers: &Peers, peerid: u32) -> Option<Self> {
         let status = peers.status(peerid)?;

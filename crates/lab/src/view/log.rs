@@ -71,7 +71,7 @@ pub struct LogLine {
     pub community: String,
     /// The event's kind.
     pub kind: &'static str,
-    /// The peer at the other end.
+    /// The other peer involved, such as the receiver of a sent message.
     pub other: Option<u64>,
     /// The name of the message kind, target, state or fault.
     pub name: String,

@@ -22,7 +22,7 @@ pub(super) struct Matrix {
     size: u32,
     groups: u32,
     tables: Vec<Table>,
-    /// Number of links in the tables.
+    /// Number of links that are stored in `tables`.
     links: usize,
     /// Traffic that a cell cannot hold: lost messages, and counts that overflow 32 bits.
     overflow: Links,
@@ -35,14 +35,14 @@ pub(super) struct Matrix {
 struct Table {
     kind: u8,
     community: u8,
-    /// Indexed by the sender's group, then by the receiver's.
+    /// The traffic between each pair of groups, indexed by the sender's group and then by the receiver's.
     cells: Chunks<Cell, CHUNK>,
 }
 
 /// The traffic from one group to another.
 #[derive(Clone, Copy, Debug, Default)]
 struct Cell {
-    /// The time of the last message in nanoseconds, plus 1; 0 if there was none.
+    /// One more than the time of the last message in nanoseconds, so that 0 can mean that there was no message.
     last: u64,
     sent: u32,
     bytes: u32,

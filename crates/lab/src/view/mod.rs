@@ -66,7 +66,7 @@ pub use subscribers::FOCUS_MAX;
 
 pub use rumormill_core::trace::LABEL;
 
-/// Number of recent operations that are kept.
+/// Number of recent client operations that are kept.
 const OPERATIONS_MAX: usize = 1_000;
 
 /// The aggregated state of a run at one point in time.
@@ -227,7 +227,7 @@ impl View {
         }
     }
 
-    /// Whether the run's totals are counted from the trace. An ended run uses the totals that its runtime reported.
+    /// Whether the message totals are counted from the trace. Once a run has ended, its runtime reports them instead.
     fn counts_totals(&self) -> bool {
         self.is_playback || self.run.state != State::Ended
     }

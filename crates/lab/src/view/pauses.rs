@@ -9,7 +9,7 @@ use rumormill_core::plan::{Fault, Peers, Plan, Timed};
 pub(super) struct Pauses {
     /// Each fault's time, whether it is a pause, and its peers. Sorted by time, with ties in plan order.
     all: Vec<(Duration, bool, Peers)>,
-    /// Number of these faults that have appeared in the trace.
+    /// Number of entries of `all` that have already appeared in the trace.
     seen: usize,
 }
 

@@ -33,7 +33,7 @@ impl Status {
     const ALL: [Self; 5] = [Self::Waiting, Self::Up, Self::Crashed, Self::Paused, Self::Stopped];
 }
 
-/// A peer's progress toward one target.
+/// A peer's progress toward one progress target: a named counter that the protocol wants to reach a goal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Progress {
     /// The index of the target's name.
@@ -57,20 +57,20 @@ impl Progress {
 pub struct Peer {
     /// The peer's status.
     pub status: Status,
-    /// Whether the peer has declared itself done and met all its targets.
+    /// Whether the peer has declared itself done and met all its progress targets.
     pub done: bool,
     /// The indices of the peer's communities, in order of first appearance.
     pub communities: SmallVec<[u8; 8]>,
-    /// The peer's targets, in the order in which they were first reported.
+    /// The peer's progress targets, in the order in which they were first reported.
     pub targets: SmallVec<[Progress; 1]>,
 }
 
-/// How many peers have a target, and how many of them have met it.
+/// The number of peers that report one progress target, and the number that have met it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Reach {
     /// Number of peers that have met the target.
     pub met: u32,
-    /// Number of peers that have the target.
+    /// Number of peers that report progress toward the target.
     pub peers: u32,
 }
 
@@ -84,10 +84,10 @@ pub struct Peers {
     /// A bitmap of peers per community, for constant-time membership tests.
     members: Vec<Chunks<u64>>,
     targets: Lists,
-    /// The current value and the goal of each peer's first target.
+    /// The current value of each peer's first progress target. `goal` holds the corresponding goals.
     current: Chunks<u64>,
     goal: Chunks<u64>,
-    /// The (current, goal) values of each peer's targets after its first, keyed by (peer, target).
+    /// The (current, goal) values of each peer's second and later progress targets, keyed by (peer, target).
     further: BTreeMap<(u32, u8), (u64, u64)>,
     pids: BTreeMap<u32, u32>,
     labels: Vec<(u32, String)>,
@@ -97,10 +97,10 @@ pub struct Peers {
     met: u64,
 }
 
-/// The peer has declared itself done.
+/// The flag for a peer that has declared itself done.
 const DECLARED: u8 = 1 << 6;
 
-/// The peer has declared itself done and met all its targets.
+/// The flag for a peer that has declared itself done and met all its progress targets.
 const DONE: u8 = 1 << 7;
 
 const FLAGS: u8 = DECLARED | DONE;
@@ -157,13 +157,13 @@ impl Peers {
         Some(Status::ALL.get(usize::from(state & !FLAGS)).copied().unwrap_or_default())
     }
 
-    /// Whether the peer has declared itself done and met all its targets.
+    /// Whether the peer has declared itself done and met all its progress targets.
     #[must_use]
     pub fn is_done(&self, peerid: u32) -> bool {
         index(peerid).and_then(|index| self.states.get(index)).is_some_and(|state| state & DONE != 0)
     }
 
-    /// Returns the peer's targets, in the order in which they were first reported.
+    /// Returns the peer's progress targets, in the order in which they were first reported.
     #[must_use]
     pub fn targets(&self, peerid: u32) -> SmallVec<[Progress; 1]> {
         let Some(index) = index(peerid) else { return SmallVec::new() };
@@ -201,7 +201,7 @@ impl Peers {
         self.is_known(peerid) && self.positions.set(peerid, text)
     }
 
-    /// Returns, for each target by name index, how many peers have it and how many have met it.
+    /// Returns the peer counts of each progress target, indexed by the target's position in the name table.
     #[must_use]
     pub fn reach(&self) -> &[Reach] {
         &self.reach
@@ -213,7 +213,7 @@ impl Peers {
         self.done
     }
 
-    /// Returns the number of met targets, summed over all peers.
+    /// Returns the number of progress targets that are met, summed over all peers.
     #[must_use]
     pub const fn met(&self) -> u64 {
         self.met
@@ -389,7 +389,7 @@ impl Peers {
     }
 }
 
-/// Returns a peer's index in the columns.
+/// Converts a 1-based peer number to an index into the per-peer vectors.
 fn index(peerid: u32) -> Option<usize> {
     (peerid as usize).checked_sub(1)
 }

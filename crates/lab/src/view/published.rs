@@ -1,4 +1,5 @@
-//! The current roles, logs, tables, matrices, requests and default view that peers have published.
+//! The latest values that peers have published for display: roles, logs, tables, matrices, the requests that they
+//! accept, and the default view.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,7 +9,7 @@ use rumormill_core::view::{CELL, LOG, MATRIX, PEERS_MAX, REQUESTS, ROLE, VIEW};
 /// The maximum number of published values kept per run; further ones are dropped.
 const VALUES_MAX: usize = 50_000;
 
-/// The maximum length of a note. A longer one would not fit into a frame.
+/// The maximum length of a published value's text. A longer one would not fit into a frame.
 const TEXT_BYTES_MAX: usize = 8 << 10;
 
 /// Maximum number of run-length-encoded segments kept per log.
@@ -28,7 +29,7 @@ pub(super) struct Published {
 }
 
 impl Published {
-    /// Stores the value published by a trace note. Notes that publish nothing are ignored.
+    /// Stores the value that a peer published through a `Note` trace event. Other notes are ignored.
     pub fn set(&mut self, peerid: u32, name: &str, text: &str) {
         let (name, key_fields) = match name {
             ROLE => (ROLE, 0),

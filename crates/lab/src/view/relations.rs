@@ -27,7 +27,7 @@ pub struct Relations {
     totals: Vec<Total>,
     /// The neighbor lists; `None` if peers are grouped.
     blocks: Option<Vec<Arc<Block>>>,
-    /// Number of links in the blocks.
+    /// Total number of entries in the stored neighbor lists.
     links: usize,
     changes: u64,
 }
@@ -98,13 +98,13 @@ impl Relations {
         }
     }
 
-    /// Grows to at least `peers` peers.
+    /// Makes room for at least `peers` peers.
     pub fn grow(&mut self, peers: u32) {
         self.peers = self.peers.max(peers);
         self.counts.iter_mut().for_each(|counts| counts.grow(peers as usize + 1));
     }
 
-    /// Returns the size of each relation, by name index.
+    /// Returns the peer and link counts of each relation, indexed by the relation's position in the name table.
     #[must_use]
     pub fn totals(&self) -> &[Total] {
         &self.totals

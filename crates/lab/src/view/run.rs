@@ -52,7 +52,7 @@ pub struct RunLine {
     pub events: u64,
     /// The message counts so far.
     pub messages: Messages,
-    /// The progress towards each target, by name.
+    /// The status of each progress target, keyed by the target's name.
     pub targets: BTreeMap<String, Target>,
     /// The simulation's digest, once it has ended.
     pub digest: Option<String>,
@@ -85,7 +85,7 @@ pub struct ViolationLine {
     pub at_s: f64,
     /// The decimal ID of the violating event; `None` if it was detected at the end of the run.
     pub event: Option<String>,
-    /// The peer at which it was detected; 0 for the run as a whole.
+    /// The peer at which the violation was detected; 0 for the run as a whole.
     pub peer: u32,
     /// A human-readable description.
     pub text: String,

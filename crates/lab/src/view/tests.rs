@@ -264,7 +264,7 @@ fn frame_size_limit_does_not_starve_peer_updates() {
         ..event(time_ns, peer, Kind::Progress)
     };
     for round in 1..=30 {
-        // The first peers change in every round, and must not starve the others.
+        // Low-numbered peers change in every round, and their updates must not starve those of the other peers.
         (1..=10_000)
             .filter(|&peer| peer < 5_000 || round == 1)
             .for_each(|peer| shared.lock().event(&progress(round, peer, round)));
@@ -501,7 +501,7 @@ fn process_measurements_are_attributed_to_the_peer() {
     let shared = SharedView::new(View::new(run(10)));
     let of = |time_ns, peer| Event { other: Some(PeerId(peer)), value: 40, ..measured(time_ns, 0, "memory") };
     shared.lock().event(&of(1, 3));
-    // A truncated name could collide with others, so its reading is dropped.
+    // A truncated gauge name could collide with another name, so this reading is dropped.
     shared.lock().event(&measured(2, 4, &"long ".repeat(30)));
     let mut page = (shared.watch(), Page::default());
     page.1.drain(&mut page.0);

@@ -10,7 +10,7 @@ use rumormill_core::trace::{Event, Kind, POSITION, RANGES};
 use rumormill_core::view::NOTES;
 use serde::Serialize;
 
-/// Maximum number of columns. At least half are in use once a run is longer than a few milliseconds.
+/// Maximum number of time buckets. At least half are in use once a run is longer than a few milliseconds.
 pub const COLUMNS_MAX: usize = 2_048;
 
 /// The initial column width.
@@ -33,14 +33,15 @@ pub enum MarkKind {
     Restart,
     /// A peer wrote a note.
     Note,
-    /// A target was met by every peer that has it.
+    /// A progress target was met by every peer that reports it.
     Target,
     /// Every peer was done.
     Done,
 }
 
 impl MarkKind {
-    /// The maximum number of marks of each repeatable kind. Together with target and done marks, the limit is 500.
+    /// The maximum number of marks of each kind that can occur repeatedly. These limits, the marks for progress targets
+    /// and the single `Done` mark add up to 500.
     const MANY: [(Self, usize); 5] =
         [(Self::Violated, 60), (Self::Fault, 160), (Self::Crash, 80), (Self::Restart, 60), (Self::Note, 100)];
 
@@ -56,7 +57,7 @@ impl MarkKind {
     }
 }
 
-/// Maximum number of targets whose completion is marked on the timeline.
+/// Maximum number of progress targets whose completion is marked on the timeline.
 const TARGET_MARKS_MAX: usize = 39;
 
 /// A marker for a notable event.
@@ -97,7 +98,7 @@ struct Column {
     dropped: u64,
     /// The net change in the number of peers that are done.
     done: i64,
-    /// The net change in the number of met targets.
+    /// The net change in the number of progress targets that are met.
     met: i64,
 }
 
@@ -151,7 +152,8 @@ impl Default for Timeline {
 }
 
 impl Timeline {
-    /// Adds an event. `done` and `met` are the resulting changes in the counts of done peers and met targets.
+    /// Adds an event. `done` is the resulting change in the number of peers that are done, and `met` is the change in
+    /// the number of progress targets that are met.
     pub fn add(&mut self, event: &Event, done: i64, met: i64) {
         let mut delta = Column { done, met, ..Column::default() };
         match event.kind {
@@ -174,7 +176,7 @@ impl Timeline {
         }
     }
 
-    /// If `is_met`, marks this event as the one at which all peers met the target. Otherwise removes that mark.
+    /// Marks the event at which all peers met a progress target, or removes that mark if `is_met` is false.
     pub fn target(&mut self, event: &Event, target: u8, is_met: bool) {
         if !is_met {
             self.targets.remove(&target);
@@ -184,7 +186,7 @@ impl Timeline {
         }
     }
 
-    /// Sets the done mark at this event if all peers are done, and removes the mark otherwise.
+    /// Marks the event at which all peers became done, or removes that mark if `all` is false.
     pub fn done(&mut self, event: &Event, all: bool) {
         if !all {
             self.done = None;
@@ -260,13 +262,13 @@ pub struct TimelineSnapshot {
     pub delivered: Vec<u64>,
     /// Messages lost in each column.
     pub dropped: Vec<u64>,
-    /// Peers that are done by the end of each column.
+    /// The number of peers that are done at the end of each time bucket.
     pub done: Vec<i64>,
-    /// Targets that are met by the end of each column, summed over all peers.
+    /// The number of progress targets that are met at the end of each time bucket, summed over all peers.
     pub met: Vec<i64>,
     /// At most 500 marks, in time order.
     pub marks: Vec<Mark>,
-    /// Number of marks omitted because of the limits.
+    /// Number of marks omitted because there were too many of their kind.
     pub marks_hidden: u64,
 }
 

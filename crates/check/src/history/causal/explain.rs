@@ -11,7 +11,8 @@ pub(super) fn thin_air(index: &Index<'_>, read: Node) -> Verdict {
     Verdict::violated("ThinAirRead", text, &[read])
 }
 
-/// Explains a set read that contradicts `update` in its causal past. `None` means that the member was never inserted.
+/// Explains a set read whose result for a member contradicts `update`, which is in the read's causal past. `update` is
+/// `None` if the read returned a member that was never inserted.
 pub(super) fn member(
     order: &Relation<'_, '_>,
     read: Node,

@@ -28,9 +28,9 @@ struct HappenedBefore<'o, 'i, 'a> {
     absent: Vec<Node>,
     /// The writes that the session read, sorted.
     read: Vec<Node>,
-    /// The happened-before past of each write in `read`, or `None` if it equals the causal past.
+    /// The vector clock of each write in `read` under happened-before, or `None` if it equals the causal one.
     past: Vec<Option<Vec<u32>>>,
-    /// The inferred edges, each with its target's index in `read`.
+    /// The inferred edges, each with the index in `read` of the write that it points to.
     edges: Vec<(Edge, usize)>,
     contradicts: bool,
 }
@@ -78,11 +78,12 @@ impl<'o, 'i, 'a> HappenedBefore<'o, 'i, 'a> {
         !self.contradicts && !self.absent.iter().any(unexpected)
     }
 
-    /// Orders the write that `read` saw after the key's other writes in its past. Returns whether anything changed.
+    /// Adds edges to the write that `read` returned from all other writes to that key in the read's past. Returns
+    /// whether anything changed.
     fn infer_from_read(&mut self, read: Node, place: usize) -> bool {
         let preferred = self.read[place];
         let mut others: Vec<Node> = self.order.last_writes_in(&self.known(read), read).collect();
-        // Start with the latest writes, whose pasts are likely to contain the others.
+        // Start with the latest writes: their pasts probably contain the earlier writes, which then need no edge.
         others.sort_unstable_by_key(|&write| self.order.index.operations[write as usize].invoked);
         let mut more = false;
         for from in others.into_iter().rev().filter(|&write| write != preferred) {

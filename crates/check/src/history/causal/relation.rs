@@ -5,7 +5,8 @@ use std::collections::VecDeque;
 use super::super::OperationId;
 use super::super::index::{Index, Node, Source};
 
-/// The maximum number of 4-byte entries in a closure (512 MiB). That fits 10,000 operations in 10,000 sessions.
+/// The size limit of a transitive closure, in 4-byte vector clock entries (512 MiB). This is enough for 10,000
+/// operations in 10,000 sessions.
 const CLOSURE_MAX: usize = 1 << 27;
 
 /// The reason for an edge.
@@ -13,11 +14,11 @@ const CLOSURE_MAX: usize = 1 << 27;
 pub(in super::super) enum Why {
     /// Both operations belong to one session.
     Session,
-    /// The second operation's session received a token that covers the first.
+    /// The second operation's session received a session token that covers the first operation.
     Token,
     /// The second operation read the first one's write.
     Reads,
-    /// Two writes to one key: the given read had the first write in its causal past, but returned the second.
+    /// A conflict between two writes to one key: this read returned the second although the first was in its past.
     Conflict(Node),
     /// Both operations write the same key, and the second has the higher version.
     Version,
@@ -107,7 +108,7 @@ impl<'i, 'a> Relation<'i, 'a> {
         past[chain as usize] > place
     }
 
-    /// Returns each chain's last write that is in the causal past of `node` and has the same key.
+    /// Returns, for each chain, the last write to the key of `node` that is in the causal past of `node`.
     pub fn last_writes(&self, node: Node) -> impl Iterator<Item = Node> {
         self.last_writes_in(self.past(node), node)
     }
@@ -174,7 +175,8 @@ impl<'i, 'a> Relation<'i, 'a> {
         if order.len() == self.index.len() { Ok(order) } else { Err(stuck()) }
     }
 
-    /// Finds a cycle with few cross-session edges, by trying to close each edge that enters some initial cycle.
+    /// Finds a cycle with few cross-session edges. Starts from an arbitrary cycle, and for each cross-session edge into
+    /// one of its nodes, searches for the shortest cycle through that edge.
     fn short_cycle(&self, stuck: &[bool]) -> Vec<Edge> {
         const TRIED_MAX: usize = 64;
         let mut best = Vec::new();

@@ -11,7 +11,7 @@ use super::{Model, Timed};
 /// takes a dozen words or more, so the limit is about half a million configurations.
 pub const REMEMBERED_MAX: usize = 1 << 23;
 
-/// The size of a memoized configuration in words, without its lists.
+/// The fixed size of a memoized configuration in 8-byte words, excluding its variable-length vectors.
 const CONFIGURATION_WORDS: usize = 12;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,7 +33,7 @@ enum Event {
 /// A memoized configuration: the set of linearized completed operations, and the state after them.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Configuration<S> {
-    /// The length of the prefix of completed operations that is fully linearized.
+    /// The number of leading completed operations, in invocation order, that have all been linearized.
     upto: usize,
     /// A bit set of the linearized operations beyond the first `upto`.
     further: Vec<u64>,
@@ -125,7 +125,7 @@ impl<'s, M: Model> Search<'s, M> {
                 let Some((operation, before)) = order.pop() else { return Found::NoOrder };
                 self.undo(operation);
                 state = before;
-                // Linearizing a completed read as early as possible never hurts, so there is no need to try it later.
+                // A completed read can always be linearized as early as possible, so skip its later positions.
                 let timed = self.operations[operation];
                 if timed.returned.is_none() || !self.model.is_read(timed.operation) {
                     (at, is_second_pass) =
@@ -137,7 +137,8 @@ impl<'s, M: Model> Search<'s, M> {
         Found::Order(order.iter().map(|(operation, _)| self.given[*operation]).collect())
     }
 
-    /// Linearizes an operation next and returns the new state, unless that is illegal or was already tried.
+    /// Appends an operation to the linearization and returns the new state. Returns `None` if the operation is not
+    /// allowed here, or if this branch of the search is redundant.
     fn take(&mut self, operation: usize, state: &M::State) -> Option<M::State> {
         let timed = self.operations[operation];
         let next = self.model.step(state, timed.operation, timed.returned.is_some())?;

@@ -50,8 +50,8 @@ pub(super) fn explain<M: Model>(model: &M, operations: &[Timed<&M::Operation>]) 
     Verdict::Violated(Witness { pattern: "NotLinearizable", text, operations })
 }
 
-/// Searches the prefix of the history that ends with the last of these responses, treating all other operations as
-/// pending. Also returns the indices of the operations in that prefix.
+/// Searches for a linearization of the history up to the last of `responses`. Operations that are not in `responses`
+/// count as pending. Also returns the indices of the operations that were invoked by then.
 fn try_first<M: Model>(model: &M, operations: &[Timed<&M::Operation>], responses: &[usize]) -> (Vec<usize>, Found) {
     let now = responses.last().and_then(|&place| operations[place].returned);
     let invoked_by_then: Vec<usize> =

@@ -16,9 +16,9 @@ type Time = i128;
 struct Cluster<'a> {
     value: Option<&'a Value>,
     write: Option<&'a Operation>,
-    /// The earliest response time, and its operation.
+    /// The earliest response time in the cluster, and the operation that returned then.
     first: (Time, Option<&'a Operation>),
-    /// The latest invocation time, and its operation.
+    /// The latest invocation time in the cluster, and the operation that was invoked then.
     last: (Time, &'a Operation),
 }
 
@@ -95,7 +95,8 @@ fn conflict<'c, 'a>(clusters: Vec<&'c Cluster<'a>>) -> Option<(&'c Cluster<'a>, 
     if let Some(pair) = forward.windows(2).find(|pair| pair[1].is_before(pair[0])) {
         return Some((pair[0], pair[1]));
     }
-    // The forward zones are disjoint here, so only the last one that precedes a backward cluster can conflict with it.
+    // The forward zones are now known to be disjoint. A cluster with a backward zone can therefore conflict only with
+    // the last forward cluster that precedes it.
     backward.into_iter().find_map(|other| {
         let before = forward.partition_point(|cluster| cluster.is_before(other));
         let last = forward[..before].last()?;

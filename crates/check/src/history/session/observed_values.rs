@@ -7,7 +7,8 @@ use super::super::index::{Index, Node, Source};
 use super::super::{Order, Verdict};
 use super::Guarantee;
 
-/// Maps (key, chain) to pairs of an operation and the write that it obliges later reads to reflect, in chain order.
+/// For each (key, chain): the chain's operations on that key in order, each paired with the write that later reads must
+/// reflect because of it.
 type Accesses = BTreeMap<(u32, u32), Vec<(Node, Node)>>;
 
 struct Search<'o, 'i, 'a> {
@@ -16,7 +17,7 @@ struct Search<'o, 'i, 'a> {
     required: Accesses,
 }
 
-/// Searches for a read that misses a write that the guarantee requires, and for writes in the wrong order.
+/// Searches for a violation of the guarantee: a read that misses a required write, or writes in the wrong order.
 pub(super) fn find(guarantee: Guarantee, order: &Relation<'_, '_>) -> Result<(), Verdict> {
     let search = Search { guarantee, order, required: required(guarantee, order.index) };
     order.index.chains.iter().try_for_each(|chain| search.session(chain))
@@ -69,7 +70,7 @@ impl<'a> Search<'_, '_, 'a> {
         Ok(())
     }
 
-    /// Returns the (operation, required write) pairs for a key in a chain's first `upto` operations, latest first.
+    /// Returns the entries of `self.required` for this key among the chain's first `upto` operations, latest first.
     fn required(&self, key: u32, chain: u32, upto: u32) -> impl Iterator<Item = (Node, Node)> {
         let list = self.required.get(&(key, chain)).map_or(&[][..], Vec::as_slice);
         let known = list.partition_point(|(node, _)| self.index().place[*node as usize].1 < upto);
@@ -113,7 +114,7 @@ impl<'a> Search<'_, '_, 'a> {
         if let (Some(one), Some(two)) = (one.version, two.version) {
             return one < two;
         }
-        // The label of a forced or immediate write may also encode its position in the total order.
+        // Compare vector timestamps only for causal writes: those of others may also encode the total order.
         let is_plain = [one, two].iter().all(|write| write.version.is_none() && write.order == Order::Causal);
         if let (true, Some(one), Some(two)) = (is_plain, &one.label, &two.label) {
             return one.is_within(two) && !two.is_within(one);
@@ -147,8 +148,8 @@ impl<'a> Search<'_, '_, 'a> {
         Verdict::violated(self.guarantee.name(), text, &operations)
     }
 
-    /// Finds the last write that `read`'s session observed and that follows `origin` in `origin`'s own session. That
-    /// write is what makes `read` depend on `origin`.
+    /// Finds the write that makes `read` depend on `origin`. Among the writes that follow `origin` in its session, this
+    /// is the last one that the reading session observed before `read`.
     fn seen_of(&self, origin: Node, read: Node) -> Node {
         let index = self.index();
         let (chain, place) = index.place[read as usize];

@@ -137,7 +137,7 @@ fn pending_write_joins_causal_order_only_when_read() {
         build.session(1).write("x", 1).write("x", 2).lost().read("x", 1);
     });
     assert_eq!(found(&unread), [""; 3]);
-    // The write took effect late, so its session's next write does not depend on it.
+    // The unacknowledged write may take effect late, so its session's next write does not depend on it.
     let late = history(|build| {
         build.session(1).write("x", 1).write("x", 2).lost().write("y", 3);
         build.session(2).read("y", 3).read("x", 1).read("x", 2);
@@ -153,7 +153,7 @@ fn pending_write_joins_causal_order_only_when_read() {
 
 #[test]
 fn the_source_of_an_ambiguous_read_is_inferred() {
-    // The delete is the only possible source.
+    // The read of the absent key can only have observed the delete.
     let deleted = history(|build| _ = build.session(1).write("x", 1).delete("x").absent("x"));
     assert_eq!(found(&deleted), [""; 3]);
     // Neither the delete nor the initial state is a possible source, because both were overwritten.

@@ -21,9 +21,9 @@ pub(super) enum Bug {
     NoCallTable,
     /// Each replica resolves concurrent writes by arrival order.
     ArrivalWins,
-    /// Forced updates are executed in any causal order.
+    /// Forced updates are ordered only causally, so replicas may execute them in different orders.
     ForcedIsCausal,
-    /// The earlier of two forced writes may win.
+    /// A forced write may lose a conflict against an earlier forced write.
     FirstForcedWins,
     /// A replica loses an acknowledged update.
     Forgets,
@@ -53,7 +53,7 @@ struct Update {
     after: Vec<u64>,
     label: Vec<u64>,
     version: Version,
-    /// The update's position in the forced order.
+    /// The update's position in the total order of forced updates, if it is one.
     forced: Option<usize>,
 }
 

@@ -119,7 +119,7 @@ fn immediate_linearizability_checks_only_immediate_operations() {
 
 #[test]
 fn exceeding_search_limit_yields_undecided_verdict() {
-    // Many concurrent additions of distinct amounts, and a total that matches no subset sum.
+    // Many concurrent additions of distinct amounts, and a read of a value that no subset of them adds up to.
     let verdict = check(|build| {
         for session in 0..40 {
             build.session(session).add("n", 1 << session).during(0, 9);
@@ -188,7 +188,8 @@ fn kind(request: &Request, response: &Response) -> Kind {
     }
 }
 
-/// A session's next event: (session, request, whether it takes effect at invocation, which stale state to read).
+/// One step of a session: the session, its request, whether the request takes effect on invocation, and a random index
+/// that may select a stale state to respond from.
 type Move = (u64, Request, bool, Index);
 
 fn moves() -> impl Strategy<Value = Vec<Move>> {

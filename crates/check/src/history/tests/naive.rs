@@ -132,7 +132,7 @@ impl Naive {
         matches!(&self.operations[operation].kind, Kind::Read { value, .. } if value.is_some() == some)
     }
 
-    /// Returns the writes of this operation's key.
+    /// Returns all writes to the key that the operation `of` accesses.
     fn writes(&self, of: usize) -> impl Iterator<Item = usize> {
         let same = move |&other: &usize| {
             let other = &self.operations[other];

@@ -18,10 +18,10 @@ enum Act {
     Absent,
 }
 
-/// A session, a key and an action.
 type Operation = (u64, usize, Act);
 
-/// Figure 3 (a) to (c) of Bouajjani et al. (POPL 2017), on the keys and sessions of the random operations.
+/// Generates one of the histories in Figure 3 (a) to (c) of Bouajjani et al. (POPL 2017), or none. They use the same
+/// keys and sessions as the random operations.
 fn litmus() -> impl Strategy<Value = Vec<Operation>> {
     use Act::{Absent, Of, Write};
     prop_oneof![

@@ -17,7 +17,7 @@ enum Stage {
 
 pub(super) struct SingleCopy {
     rng: Rng,
-    /// The history of values of each key. `totals` holds the counter's history in the same way.
+    /// The successive values of each key. `totals` holds the successive values of the counter.
     values: Vec<Vec<u64>>,
     totals: Vec<i64>,
     /// The percentage of reads that return an older value.

@@ -22,7 +22,6 @@ pub(super) struct Registers<'a> {
     values: BTreeMap<&'a Datum, u32>,
     /// Each value as EDN.
     texts: Vec<String>,
-    /// The initial value of each key.
     initial: Vec<u32>,
 }
 

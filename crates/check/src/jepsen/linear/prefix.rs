@@ -20,8 +20,8 @@ pub struct Linearization {
 }
 
 impl Checker {
-    /// Linearizes the operations on the same key as the one at `index`. Returns `None` unless the model is a register,
-    /// a string or a lock, and the search shows that those operations are not linearizable.
+    /// Linearizes the longest valid prefix of the operations on the key that operation `index` accesses. Returns `None`
+    /// if the model is not a register, a string or a lock, or if the search finds no violation on that key.
     #[must_use]
     pub fn linearize(&self, history: &History, index: usize) -> Option<Linearization> {
         if !self.model.is_register() && self.model != Model::Mutex {
@@ -32,7 +32,7 @@ impl Checker {
         let (mut model, limit) = (Register::new(self), REMEMBERED_MAX.saturating_mul(self.limit_scale));
         let accesses = entries.iter().map(|entry| model.access(entry).ok()).collect::<Option<Vec<_>>>()?;
         let calls = calls(entries, &accesses);
-        // Stop early if the search exceeds its limit, because every step of the binary search might exceed it too.
+        // Give up if this search exceeds its limit, because each step of the binary search below might do so too.
         if model.decide(&calls, true, limit) != Found::NoOrder {
             return None;
         }

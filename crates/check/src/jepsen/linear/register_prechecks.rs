@@ -30,7 +30,7 @@ impl<'a> Cell<'a> {
     /// Finds a stale read. Returns `[other, read]`, where `other` wrote or read a different value after all possible
     /// sources of `read` had completed, and before `read` was invoked.
     pub(super) fn overwritten(&self) -> Option<[usize; 2]> {
-        // For each value: each write's invocation index, and the running maximum of the completion indices.
+        // For each value, its writes as (invocation index, latest completion index of this or any earlier write).
         let mut writes = BTreeMap::<&str, Vec<(usize, usize)>>::new();
         let mut ends = Vec::new();
         for &(entry, seen, written) in &self.accesses {
@@ -41,7 +41,8 @@ impl<'a> Cell<'a> {
             }
             ends.extend(end.zip(written.or(seen)).map(|(end, value)| (end, entry, value)));
         }
-        // Keep only entries with increasing invocation times, so binary search finds the latest-invoked completed one.
+        // Sort by completion, and drop operations invoked before an earlier entry. A binary search by completion time
+        // then finds the last-invoked operation that had completed by that time.
         ends.sort_by_key(|(end, ..)| *end);
         ends.dedup_by(|later, kept| later.1.operation.invoked < kept.1.operation.invoked);
         self.reads().find_map(|(read, seen, read_end)| {
@@ -53,7 +54,8 @@ impl<'a> Cell<'a> {
         })
     }
 
-    /// Returns the first value read if neither `initial` nor a write explains it, as a hint at the true initial value.
+    /// Returns the result of the earliest read if neither `initial` nor a write explains it. That value is probably the
+    /// register's actual initial value.
     pub(super) fn other_initial(&self) -> Option<&'a str> {
         let (read, value, end) = self.reads().min_by_key(|(.., end)| *end)?;
         let explains = |(entry, _, written): &(&Entry<'_>, _, Option<&str>)| {

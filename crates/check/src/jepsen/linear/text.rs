@@ -95,7 +95,7 @@ impl<'a> Specification<'a> for Register<'a> {
         vec![Cell { initial: &self.initial, accesses: accesses.collect() }]
     }
 
-    /// Looks for an observed string that cannot be built from a written value followed by appended ones.
+    /// Looks for an observed string that is not a written (or initial) value followed by appended values.
     fn refute(&self, calls: &[Call<'_, Written<'a>>]) -> Option<usize> {
         let by_length = |texts: &mut dyn Iterator<Item = &str>| {
             let mut groups = BTreeMap::<usize, BTreeSet<Vec<u8>>>::new();
@@ -213,7 +213,7 @@ impl<'a> linear::Model for Text<'a> {
         }
         let appended = access.appends.map(|suffix| self.append(state, suffix));
         let next = appended.or(access.sets).or(access.requires)?;
-        // Apply an indeterminate operation only if it changes a known state to one that some operation observes.
+        // Linearize an operation with an unknown outcome only if it changes a known state to an observed one.
         (answered || next != state && next != State::Unobserved && state != State::Any).then_some((next, !answered))
     }
 

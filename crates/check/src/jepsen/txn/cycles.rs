@@ -11,10 +11,10 @@ pub(super) const RW: u8 = 4;
 pub(super) const PROCESS: u8 = 8;
 pub(super) const REALTIME: u8 = 16;
 
-/// The maximum number of edges for `Graph::add_all`. If it is reached and no cycle is found, the verdict is undecided.
+/// The edge count at which `Graph::add_all` stops adding edges. If no cycle is found then, the verdict is undecided.
 pub(super) const EDGES_MAX: usize = 1 << 24;
 
-/// The cycle search tries at most `max(CANDIDATES_MIN, VISITS_MAX / states)` starting edges.
+/// Bounds the cycle search, which starts from at most `max(CANDIDATES_MIN, VISITS_MAX / states)` edges.
 const VISITS_MAX: usize = 1 << 22;
 const CANDIDATES_MIN: usize = 16;
 
@@ -25,11 +25,11 @@ const UNSEEN: u32 = u32::MAX;
 pub(super) enum Shape {
     /// Only write dependencies.
     G0,
-    /// No anti-dependency.
+    /// A cycle without anti-dependencies.
     G1c,
-    /// One anti-dependency.
+    /// A cycle with one anti-dependency.
     Single,
-    /// No two anti-dependencies in a row.
+    /// A cycle without two consecutive anti-dependencies.
     Nonadjacent,
     /// Any cycle.
     G2,
@@ -102,8 +102,8 @@ impl Graph {
         self.starts = starts.collect();
     }
 
-    /// Returns the strongly connected components of the `ww` edges, indexed by `2 * node`, and the keys of a short
-    /// cycle if there is one.
+    /// Searches the write-write edges for a cycle. Returns each node's strongly connected component (at index
+    /// `2 * node`), and the keys on the edges of a short cycle, if there is one.
     pub(super) fn write_cycle(&self) -> (Vec<u32>, Vec<u32>) {
         let view = View { graph: self, kinds: WW, separates_rw: false };
         let components = view.components();

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::cycles::{Graph, PROCESS, REALTIME, RW, WW};
 use super::{Checker, Datum, Txns};
 
-/// The versions of one key that a transaction accessed. Initial versions are numbered after all written ones.
+/// The versions of one key that a transaction read and wrote. The IDs of initial versions follow those of written ones.
 #[derive(Clone, Copy)]
 struct Access {
     txn: u32,
@@ -25,7 +25,7 @@ impl Access {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Precedence {
     versions: [u32; 2],
-    /// Whether the later transaction read the later version, as opposed to writing it.
+    /// Whether the second transaction read the second version, rather than wrote it.
     is_read: bool,
     txns: [u32; 2],
 }
@@ -76,7 +76,7 @@ pub(super) fn infer(txns: &mut Txns<'_>, checker: &Checker) {
         else {
             continue;
         };
-        // Skip edges inferred from reads within a version cycle: they would misreport a stale read as a write cycle.
+        // Within a version cycle, skip edges inferred from reads: they would make a stale read look like a write cycle.
         if !is_read || components[2 * from as usize] != components[2 * to as usize] {
             txns.graph.add(earlier, later, WW, key);
             readers[from as usize].iter().for_each(|&reader| txns.graph.add_all(reader, &[later], RW, key));

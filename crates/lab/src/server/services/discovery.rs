@@ -107,8 +107,8 @@ impl Drop for Announcement {
     }
 }
 
-/// Returns the directories for this user's announcements: one in the session's runtime directory, and one in the
-/// temporary directory for sessions that have none.
+/// Returns the directories for this user's announcement files: one under `XDG_RUNTIME_DIR`, and one in the temporary
+/// directory for processes that have no runtime directory.
 #[must_use]
 pub fn announcements() -> Vec<PathBuf> {
     let session = std::env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from);

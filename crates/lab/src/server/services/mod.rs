@@ -36,7 +36,7 @@ pub struct ServiceOptions {
 }
 
 impl Default for ServiceOptions {
-    /// Discovers the services announced to this user.
+    /// Searches the current user's announcement directories, and starts without manually added services.
     fn default() -> Self {
         Self { named: Vec::new(), announced: announcements() }
     }
@@ -57,14 +57,13 @@ pub(super) struct Services {
     named: Mutex<Vec<NamedService>>,
 }
 
-/// An entry in the service list.
 #[derive(Serialize)]
 struct ServiceEntry {
     kind: ServiceKind,
     /// The first of `addresses`.
     address: ServiceAddress,
     addresses: Vec<ServiceAddress>,
-    /// This field and the next two come from the announcement; they are `None` for a manually added service.
+    /// `pid`, `folder` and `about` come from the announcement file, and are `None` for a manually added service.
     pid: Option<u32>,
     folder: Option<PathBuf>,
     about: Option<String>,
@@ -139,7 +138,7 @@ pub(super) struct New {
     address: String,
 }
 
-/// `POST /api/services`: adds a service that is not announced to this user.
+/// `POST /api/services`: adds a service by its address, for services that the lab cannot discover.
 pub(super) async fn watch(
     State(lab): State<Arc<Lab>>,
     new: Result<Json<New>, JsonRejection>,

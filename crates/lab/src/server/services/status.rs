@@ -23,7 +23,7 @@ pub struct StatusView(pub fn() -> Router<Arc<Client>>);
 
 inventory::collect!(StatusView);
 
-/// The routes of all registered views.
+/// Returns the merged routes of all registered status views.
 pub(crate) fn routes<S>() -> Router<S> {
     let routes = inventory::iter::<StatusView>().fold(Router::new(), |routes, view| routes.merge((view.0)()));
     routes.with_state(Arc::new(Client::new()))
