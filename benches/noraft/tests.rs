@@ -30,7 +30,7 @@ fn search<P: Simulate + Clone>(seeds: u64) -> Search<'static> {
 }
 
 #[test]
-fn a_leader_lacks_a_committed_entry_until_the_fix() -> Result<(), Failure> {
+fn only_the_buggy_noraft_version_violates_leader_completeness() -> Result<(), Failure> {
     let cancel = AtomicBool::new(false);
     let skip_shrinking = |progress: Progress<'_>| {
         cancel.fetch_or(matches!(progress, Progress::Shrinking { .. }), Ordering::Relaxed);
@@ -45,7 +45,7 @@ fn a_leader_lacks_a_committed_entry_until_the_fix() -> Result<(), Failure> {
 }
 
 #[test]
-fn the_fixed_version_passes() -> Result<(), Failure> {
+fn search_finds_no_violation_in_the_fixed_noraft_version() -> Result<(), Failure> {
     let summary = search::<fixed::noraft::Noraft>(200).check()?;
     assert!(summary.crashes > 0 && summary.vacuous.is_empty(), "{summary}");
     Ok(())

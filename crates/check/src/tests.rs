@@ -70,7 +70,7 @@ fn activity_between_crash_and_restart_is_a_violation() {
 }
 
 #[test]
-fn reporting_done_with_unmet_target_is_a_violation() {
+fn finishing_with_an_unmet_progress_target_is_a_violation() {
     let progress = |count, value| Event { name: "all".into(), value, goal: 3, ..event(1, count, Kind::Progress) };
     let done = |count| event(1, count, Kind::Done);
     assert_eq!(check(DoneMeansTargetsMet::default(), &[progress(1, 1), done(2), progress(3, 3)]), Ok(()));

@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn request_argument_requires_target_peer_prefix() {
+    fn request_argument_must_start_with_the_target_peer() {
         let parse = |text: &str| request(text).map(|fault| fault.to_string());
         assert_eq!(parse("3: sync").unwrap(), "peer 3 is asked: sync");
         assert_eq!(parse("*: sync").unwrap(), "all peers are asked: sync");

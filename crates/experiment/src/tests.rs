@@ -130,7 +130,7 @@ fn experiment_round_trips_through_its_text_form() {
 }
 
 #[test]
-fn explore_does_not_vary_parameters_set_by_the_user() {
+fn exploration_does_not_vary_parameters_set_by_the_user() {
     let experiment = read(&file("seed = 9, explore = {\"peers\": [3, 5]}")).unwrap();
     let peers = |count: u64| Values::from([("peers".to_string(), json!(count))]);
     assert_eq!(experiment.variants(&Values::new()), [peers(3), peers(5)]);

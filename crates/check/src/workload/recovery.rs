@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn only_an_outage_that_outlasts_the_faults_is_a_violation() {
+    fn recovery_is_violated_only_if_an_outage_outlasts_the_faults() {
         assert_eq!(check("call call call heal call call call 7"), Ok(Evidence::Seen));
         assert_eq!(check("call 7 call call call heal call call"), Ok(Evidence::Absent));
         assert_eq!(check("call call call restart call"), Ok(Evidence::Absent));
@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_is_no_success() {
+    fn error_replies_do_not_count_as_recovery() {
         for refusal in [r#"{"type":"fail"}"#, r#"{"type":"info"}"#, r#"{"Err":"busy"}"#] {
             assert!(check(&format!("call {refusal} call {refusal}")).is_err(), "{refusal}");
         }

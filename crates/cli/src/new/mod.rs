@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn create_instantiates_template_without_overwriting() {
+    fn new_project_is_created_from_the_template_and_never_overwritten() {
         let parent = tempfile::tempdir().unwrap();
         let folder = create(&options(parent.path(), "mine")).unwrap();
         assert!(fs::read_to_string(folder.join("experiments/mine.star")).unwrap().contains("name = \"mine\""));
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_creation_writes_nothing() {
+    fn failed_project_creation_leaves_no_files_behind() {
         let parent = tempfile::tempdir().unwrap();
         assert!(matches!(create(&options(parent.path(), "no good")), Err(NewError::Name { .. })));
         let checkout = Some(parent.path().to_path_buf());

@@ -56,7 +56,7 @@ mod tests {
     use super::validation_error;
 
     #[test]
-    fn ordinary_names_are_accepted() {
+    fn valid_crate_names_are_accepted() {
         for name in ["gossip", "my-protocol", "ring2", "a", "two_phase_commit"] {
             assert_eq!(validation_error(name), None, "{name}");
         }

@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn session_limits_peer_and_note_counts() {
+    fn session_caps_the_number_of_peers_and_of_skipped_record_notes() {
         let (mut session, mut trace) = (Session::default(), Trace::default());
         (0..PEERS_MAX + 500).for_each(|id| send(&mut session, &mut trace, 1, &format!("CON{id},Flood;")));
         assert_eq!((session.peers() as usize, session.skipped), (PEERS_MAX, 500));

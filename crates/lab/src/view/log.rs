@@ -308,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn a_violation_is_found_by_its_property_name_or_label() {
+    fn log_filter_matches_a_violation_by_property_name_or_display_name() {
         let mut event = Event::new(EventId(1), Instant::ZERO, PeerId(1), Kind::Violated);
         event.name = "journals_differ".into();
         let matches = |text: &str| Filter { text: Some(text.into()), ..Filter::default() }.lets_through(&event);
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn query_with_evicted_cursor_returns_no_events() {
+    fn querying_before_an_evicted_event_returns_nothing() {
         assert!(log(LINES_MAX as u64 + 5).ask(&Filter::default(), Some(2), 10).events.is_empty());
     }
 

@@ -413,7 +413,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_is_done_only_while_its_targets_are_met() {
+    fn a_peer_counts_as_done_only_while_its_progress_targets_are_met() {
         let mut peers = Peers::new(1);
         peers.set_done(1);
         let done = [0, 40, 39].map(|current| {

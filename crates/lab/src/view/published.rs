@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_log_keeps_its_committed_prefix_through_compaction() {
+    fn published_log_retains_committed_entries_after_compaction() {
         let old = "log\t1\t5\t3 1\t4 2";
         assert_eq!(extend_log(old, "log\t5\t6\t1 2\t2 3").unwrap(), "log\t1\t6\t3 1\t2 2\t2 3");
         assert_eq!(extend_log(old, "log\t7\t7\t1 3"), None, "entry 6 was not committed, and may have been replaced");

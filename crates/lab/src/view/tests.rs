@@ -394,7 +394,7 @@ fn up_to_date_subscriber_receives_no_frame() {
 }
 
 #[test]
-fn label_event_adds_an_unknown_peer() {
+fn labeling_an_unknown_peer_adds_it_to_the_view() {
     let shared = SharedView::new(View::new(RunLine { mode: "reporter".into(), ..run(0) }));
     let mut watcher = shared.watch();
     let label = Event { name: LABEL.into(), text: "10003".into(), ..event(1, 2, Kind::Note) };
@@ -423,7 +423,7 @@ fn a_multi_peer_pause_applies_to_each_peer() {
 }
 
 #[test]
-fn receiver_side_drop_counts_against_the_inbound_link() {
+fn message_dropped_at_the_receiver_counts_as_lost_on_the_incoming_link() {
     let mut view = View::new(run(3));
     let sent = message(1, 2, 3, "push");
     view.event(&sent);

@@ -399,7 +399,7 @@ proptest! {
 
 /// If the store does not report which write a read observed, a read of a deleted key is ambiguous.
 #[test]
-fn missing_optional_data_causes_no_false_violation() {
+fn histories_without_optional_metadata_cause_no_false_violations() {
     let (mut decided, mut checked) = (0, 0);
     for seed in 0..200 {
         let recording = Recording { labels: seed % 3 == 1, versions: seed % 3 == 2, ..NOTHING };
@@ -417,7 +417,7 @@ fn missing_optional_data_causes_no_false_violation() {
 
 /// The full run checks 10,000 operations, which should take well under five seconds.
 #[test]
-fn checkers_reach_verdict_on_large_causal_history() {
+fn checkers_reach_a_verdict_on_a_large_causal_history() {
     let history = Store::history(Bug::None, ALL, 1, rumormill_test_kit::scaled(2_000, 10_000), 50);
     for promise in promised().chain([Promise::CausalMemory]) {
         let verdict = promise.check(&history);

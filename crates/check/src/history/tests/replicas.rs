@@ -65,7 +65,7 @@ fn total_order_of_forced_updates_is_checked_across_state_transfers() {
 }
 
 #[test]
-fn the_forced_order_must_respect_causality() {
+fn total_order_of_forced_updates_must_respect_causality() {
     let order = |executed: &[(u64, u64)]| {
         verdict_text(Promise::OneOrder, |build| {
             build.session(1).write("x", 1).order(Order::Forced);

@@ -219,7 +219,7 @@ fn set_read_causally_depends_on_observed_updates() {
 }
 
 #[test]
-fn final_set_read_must_reflect_newest_updates() {
+fn set_read_after_quiescence_must_reflect_the_newest_updates() {
     let history = |members: &[&str]| {
         let mut build = SessionHistory::build();
         build.session(1).insert("s", "a").version(3).insert("s", "b").version(4);
@@ -235,7 +235,7 @@ fn final_set_read_must_reflect_newest_updates() {
 }
 
 #[test]
-fn a_linearizable_set_omits_removed_members() {
+fn reading_a_removed_set_member_violates_linearizability() {
     let history = |members: &[&str]| {
         let mut build = SessionHistory::build();
         build.session(1).insert("s", "a").order(Order::Immediate).remove("s", "a").order(Order::Immediate);
