@@ -23,7 +23,7 @@ pub struct AdmissionPolicy {
 
 #[derive(Debug, Default)]
 struct State {
-    /// Pairs of an issuer and a key that it has revoked.
+    /// The revocations, as (issuer, revoked key).
     revoked: BTreeSet<(PeerKey, PeerKey)>,
     /// The capability chain that each admitted node presented, by the node's key.
     admitted: BTreeMap<PeerKey, CapabilityChain>,

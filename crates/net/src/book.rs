@@ -36,7 +36,7 @@ pub struct Contact {
 #[derive(Clone, Debug, Default)]
 pub struct AddressBook {
     entries: Rc<RefCell<Entries>>,
-    /// Manually configured, unsigned addresses. Only the configuration bounds their number.
+    /// Manually configured, unsigned addresses. Unlike records, they have no size limit.
     configured: Rc<RefCell<BTreeMap<PeerId, Contact>>>,
 }
 

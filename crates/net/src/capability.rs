@@ -65,7 +65,7 @@ pub struct Granted {
     pub until: u64,
 }
 
-/// What a key in a capability chain may delegate.
+/// The delegation rights of a key in a capability chain.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Issuer {
     /// May delegate its own right or a lower one, including as a bearer grant.
@@ -149,7 +149,7 @@ impl CapabilityChain {
         self.grants.iter().map(|grant| grant.until).min().unwrap_or(u64::MAX)
     }
 
-    /// Returns a copy of the chain with one more grant.
+    /// Returns a copy of the chain, extended by a grant from `by` to `to`.
     fn and(&self, by: &Identity, to: PeerKey, given: Granted, is_open: bool) -> Result<Self, CapabilityError> {
         if self.grants.len() >= MAX_GRANTS {
             return Err(CapabilityError::Long);

@@ -63,7 +63,7 @@ pub(crate) struct PeerStatus {
     pub peerid: u32,
     pub incarnation: u32,
     pub done: bool,
-    /// (name, current, goal) of each target.
+    /// The peer's progress targets, as (name, current value, goal).
     pub targets: Vec<(String, u64, u64)>,
     pub counts: Counts,
 }

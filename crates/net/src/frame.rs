@@ -57,7 +57,7 @@ pub enum Frame<'a> {
 pub struct Hello {
     /// The sender's protocol: see [`protocol_id`].
     pub protocol: u32,
-    /// The sequence number of the sender's own record, which increases with each boot.
+    /// The sender's boot number, which increases with each boot. It is also the sequence number of its peer record.
     pub boot: u64,
 }
 

@@ -18,10 +18,10 @@ pub(crate) struct FaultInjector {
     seed: u64,
     peers: u32,
     network: Network,
-    /// The group of each peer, indexed by peer number.
+    /// The partition group of each peer, indexed by peer number. `None` if there is no partition.
     partition: Option<Vec<u32>>,
     cuts: Vec<(Set, Set)>,
-    /// Overrides for links. The last matching entry applies, and `None` restores the network's conditions.
+    /// Per-link conditions as (senders, receivers, conditions). The last match wins, and `None` means the defaults.
     links: Vec<(Set, Set, Option<Conditions>)>,
     rng: Rng,
     /// When each bandwidth-limited link will have drained its queue. Receiver 0 denotes the sender's shared uplink.
@@ -174,7 +174,7 @@ impl FaultInjector {
     }
 }
 
-/// Returns the index of the two peers' sites in a row-major matrix with `sites` rows.
+/// Returns the index into a row-major `sites` by `sites` latency matrix for a message from `from` to `to`.
 fn cell(from: u32, to: u32, sites: u32) -> usize {
     let site = |peer: u32| (peer.saturating_sub(1) % sites.max(1)) as usize;
     site(from) * sites as usize + site(to)

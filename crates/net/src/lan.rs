@@ -144,7 +144,7 @@ mod tests {
         let (nodes, services) = tokio::join!(nodes(service, here), services(service, here));
         assert_eq!((nodes.unwrap(), services.unwrap()), (vec![contact], vec![contact.address]));
 
-        // An address reserved for documentation, which no machine has.
+        // This address is reserved for documentation (RFC 5737), so no local interface has it.
         let error = super::nodes(service, [192, 0, 2, 1].into()).await.unwrap_err().to_string();
         assert!(
             error.contains("local network of 192.0.2.1") && error.ends_with("specify an address instead"),

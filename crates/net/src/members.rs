@@ -19,7 +19,7 @@ struct Table {
 }
 
 impl Members {
-    /// Creates a membership table from these keys, numbering the members from 1.
+    /// Creates a membership table from these keys. Members are numbered from 1, in the given order.
     #[must_use]
     pub fn new(keys: Vec<PeerKey>) -> Self {
         let members = Self::default();

@@ -152,7 +152,7 @@ impl Process {
         }
         process.stop_peers().await;
         drop(process);
-        // The exit code tells the supervisor that the end of the trace is missing.
+        // A flush timeout is an error, so that the exit code tells the supervisor that the trace is incomplete.
         timeout(FLUSH_TIMEOUT, reporter).await.map(drop).map_err(|_| io::Error::from(io::ErrorKind::TimedOut).into())
     }
 

@@ -85,7 +85,7 @@ impl<T> Queue<T> {
         self.0.not_full.notify_waiters();
     }
 
-    /// Puts items back at the front of the queue, even if that exceeds the limit.
+    /// Returns items to the front of the queue, even if that exceeds its capacity.
     pub fn put_back(&self, back: VecDeque<T>) {
         let mut items = self.0.items.borrow_mut();
         let rest = std::mem::replace(&mut *items, back);

@@ -173,7 +173,7 @@ mod tests {
 
     fn addresses() -> impl Strategy<Value = Vec<SocketAddr>> {
         proptest::collection::vec(any::<SocketAddr>(), 1..=MAX_ADDRESSES).prop_map(|mut addresses| {
-            // The flow label and the scope are local to a host and are not encoded.
+            // Clear the IPv6 flow label and scope ID, which are local to a host and are not encoded.
             for address in &mut addresses {
                 address.set_ip(address.ip());
                 if let SocketAddr::V6(v6) = address {

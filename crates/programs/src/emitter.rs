@@ -1,4 +1,4 @@
-//! Builds the trace of programs that run in real time.
+//! Builds the trace for external programs that run in real time rather than in the simulator.
 
 use std::borrow::Cow;
 

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::Invocation;
 
-/// The SDK's embedded modules, each after those that it imports. A child uses this copy, so it needs no installed
-/// package and versions always match.
+/// The Python SDK's modules, embedded in dependency order. A child loads this copy, so it needs no installed package
+/// and its SDK version always matches the host's.
 const MODULES: [(&str, &str); 10] = [
     ("rumormill._codec", include_str!("../python/_codec.py")),
     ("rumormill", include_str!("../python/__init__.py")),
@@ -56,8 +56,8 @@ fn configured() -> Option<String> {
     std::env::var("RUMORMILL_PYTHON").ok().filter(|name| !name.is_empty())
 }
 
-/// Returns the interpreter of the virtual environment in which this binary is installed, unless an environment is
-/// activated. Tools such as pipx install the binary in a private environment that lacks the user's libraries.
+/// Returns the interpreter of the virtual environment in which this binary is installed. An activated environment takes
+/// precedence, because tools such as pipx install the binary in a private one that lacks the user's libraries.
 fn of_own_environment() -> Option<String> {
     let python = std::env::current_exe().ok()?.with_file_name("python3");
     let is_installed = python.is_file() && python.parent()?.with_file_name("pyvenv.cfg").is_file();

@@ -39,7 +39,7 @@ pub use {
     rumormill_store_service::{fuzz_answer, movies},
 };
 
-// Links the other built-in systems, which register themselves.
+// Force the linker to include the other built-in systems, which register themselves.
 #[cfg(feature = "systems")]
 use {
     rumormill_charts_service as _, rumormill_dht_service as _, rumormill_flood_service as _,

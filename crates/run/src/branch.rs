@@ -82,7 +82,7 @@ impl Workbench {
         Ok(resolved)
     }
 
-    /// Returns the earliest time at which a fault would follow all events up to `after`: `after` itself, or 1 ns later.
+    /// Returns the earliest fault time that is ordered after all events up to `after`: either `after` or 1 ns later.
     ///
     /// # Errors
     /// When the run is not a simulation, or ended before `after`.
@@ -209,7 +209,7 @@ fn of_type(name: &str, value: &Value) -> Parameter {
     }
 }
 
-/// Maps a validation error in the faults that a branch adds to the input field that caused it.
+/// Converts a validation error in a branch's faults to a problem that names the offending request field.
 fn fault_problem(error: &SettingsError, planned: usize) -> Problem {
     let text = error.to_string();
     let why = text.strip_prefix(&format!("{}: ", error.field())).unwrap_or(&text).to_string();

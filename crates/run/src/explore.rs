@@ -51,7 +51,7 @@ impl Default for Effort {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Found {
-    /// The number of seeds that passed. If a seed failed, only lower seeds are counted.
+    /// The number of seeds that passed. After a failure, only seeds below the failing one are counted.
     pub held: u64,
     /// Whether the search was cancelled before all seeds were tried.
     pub cancelled: bool,
@@ -59,7 +59,7 @@ pub struct Found {
     pub failure: Option<Failure>,
     /// The lowest nondeterministic seed. It is reported instead of a failure and is not shrunk.
     pub nondeterminism: Option<Nondeterminism>,
-    /// Why the search is inconclusive, although seeds ran and none failed.
+    /// If no seed failed but the search is still inconclusive, the reason.
     pub inconclusive: Option<Inconclusive>,
     /// The failures, grouped by cause. There can be several causes only if all seeds are tried.
     pub causes: Vec<Cause>,
@@ -93,7 +93,7 @@ pub struct Failure {
     pub outcome: Outcome,
     /// The violation in the shrunk run, if that is why it failed.
     pub violation: Option<Violation>,
-    /// The shrunk run's error if its outcome is `failed` or, if it timed out, what it was still waiting for.
+    /// The error message if the shrunk run failed, or what the run was still waiting for if it timed out.
     pub error: Option<String>,
     /// If the failure was found by branching from a passing run, the time of the branch point in seconds.
     pub branched_at_s: Option<f64>,

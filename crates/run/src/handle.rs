@@ -51,7 +51,7 @@ impl RunHandle {
         self.control.lock().progress.clone()
     }
 
-    /// Returns the run file as of the start, which holds the run's name, its request and the resolved parameters.
+    /// Returns the initial run file, which holds the run's name, its request and the resolved parameters.
     #[must_use]
     pub fn file(&self) -> &RunFile {
         &self.file

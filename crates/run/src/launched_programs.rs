@@ -111,7 +111,7 @@ impl Running {
             } else {
                 Err(InjectError::Wrong { field: "fault".into(), why: SUPPORTED.into() })
             };
-            // The requester may have stopped waiting.
+            // Ignore send errors: the requester may have stopped waiting.
             _ = answer.send(result);
         }
         Ok(())

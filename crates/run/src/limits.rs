@@ -13,10 +13,10 @@ pub const PROCESSES_MAX: u32 = 200;
 /// By default, each peer gets its own process in runs with at most this many peers.
 const OWN_PROCESS_UP_TO: u32 = 50;
 
-/// The default number of processes in larger runs.
+/// The default number of processes for a run with more than `OWN_PROCESS_UP_TO` peers.
 const SHARED_PROCESSES: u32 = 20;
 
-/// The simulator's memory overhead per peer and per neighbor. The latter includes one in-flight message.
+/// The simulator's memory overhead per peer, and per neighbor link (including one in-flight message).
 const PEER_BYTES: u64 = 128;
 const NEIGHBOR_BYTES: u64 = 40;
 

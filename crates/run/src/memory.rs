@@ -20,7 +20,7 @@ impl Memory {
     }
 }
 
-/// The file names of one version of the kernel's memory controller.
+/// The file names used by the memory controller of cgroup v1 or v2.
 struct Controller {
     /// The controller's name in the second column of `/proc/self/cgroup`, and its folder in `/sys/fs/cgroup`.
     name: &'static str,
@@ -101,7 +101,7 @@ mod tests {
     const MIB: u64 = 1 << 20;
     const HOST: Memory = Memory { available: 60 << 30, total: 64 << 30 };
 
-    /// Returns the pools detected on [`HOST`], given mock contents of `/proc/self/cgroup` and `/sys/fs/cgroup`.
+    /// Returns the memory limits detected on [`HOST`], given mock contents of `/proc/self/cgroup` and `/sys/fs/cgroup`.
     fn pools_with(cgroup: &str, files: &[(&str, String)]) -> Vec<Memory> {
         let root = tempfile::tempdir().unwrap();
         let write = |path: &str, text: &str| {

@@ -51,13 +51,13 @@ pub struct Progress {
     pub events: u64,
     /// Message counts, summed over all peers.
     pub messages: Messages,
-    /// The peers' progress towards each target, by target name.
+    /// The peers' status for each progress target that the protocol reports, by target name.
     pub targets: BTreeMap<String, Target>,
     /// Number of peers.
     pub peers: u32,
     /// The number of peers that are up.
     pub up: u32,
-    /// The number of peers that are up and done.
+    /// The number of running peers whose protocol has called `done`.
     pub done: u32,
     /// The ids of the peer processes. Empty in a simulation.
     pub pids: Vec<u32>,

@@ -228,7 +228,7 @@ pub(super) fn parameter_problem(error: &rumormill_core::ParameterError) -> Probl
     }
 }
 
-/// Maps a settings path to the request field to report. Plan errors map to `experiment`, which defines the plan.
+/// Returns the request field to blame for an invalid setting. Plan errors go to `experiment`, which defines the plan.
 fn settings_field(path: &str) -> &str {
     if path.starts_with("plan") { "experiment" } else { path }
 }

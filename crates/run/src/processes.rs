@@ -131,7 +131,7 @@ impl Running {
                 None => Err(InjectError::Over),
             };
             timed.iter().for_each(|timed| self.note_fault(timed));
-            // The requester may have stopped waiting.
+            // Ignore send errors: the requester may have stopped waiting.
             let _ = answer.send(timed);
         }
         let should_stop = self.control.is_stopped() || self.sinks.is_violated();

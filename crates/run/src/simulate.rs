@@ -20,7 +20,7 @@ const SLICE: Duration = Duration::from_millis(40);
 /// The interval between the steps of a paced run.
 const TICK: Duration = Duration::from_millis(20);
 
-/// A failure is not explained if its run exceeds this activation count or wall time, as that takes dozens of reruns.
+/// Explaining a failure takes dozens of reruns, so it is skipped for runs that exceed these limits.
 const EXPLAINED_EVENTS_MAX: u64 = 100_000;
 const EXPLAINED_BUSY_MAX: Duration = Duration::from_secs(5);
 
@@ -77,7 +77,7 @@ impl Running {
                 let injected = simulation.inject(fault.clone()).map_err(|error| InjectError::of(&error));
                 let timed = injected.map(|at| Timed { at, fault });
                 timed.iter().for_each(|timed| self.note_fault(timed));
-                // The requester may have stopped waiting.
+                // Ignore send errors: the requester may have stopped waiting.
                 let _ = answer.send(timed);
             }
             if self.control.is_stopped() {

@@ -6,7 +6,7 @@ use rumormill_core::Instant;
 
 use super::{Mode, Resolved, Speed, Workbench};
 
-/// The default speed is the slowest in a 1-2-5 series at which playback takes at most this many seconds.
+/// The maximum playback time. The default speed is the slowest of ..., 0.5, 1, 2, 5, 10, ... that stays within it.
 const WATCH_SECONDS: f64 = 25.0;
 
 /// Limits on the trial run that measures a simulation's length. A simulation that exceeds them plays in real time.

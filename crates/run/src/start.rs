@@ -166,7 +166,7 @@ fn prefix(file: &RunFile) -> String {
     file.error.as_ref().map(|error| format!("{error}; ")).unwrap_or_default()
 }
 
-/// The consumers of a run's events. Only one thread locks them for each event, so the lock is uncontended.
+/// The consumers of a run's events. The lock is taken for every event, but by only one thread, so it is uncontended.
 #[derive(Clone)]
 pub(super) struct EventSinks(Arc<Mutex<Consumers>>);
 

@@ -68,7 +68,7 @@ pub struct Point {
     pub done: u64,
     /// The number of runs with each outcome.
     pub outcomes: BTreeMap<&'static str, u64>,
-    /// Seeds whose run did not complete, ascending.
+    /// The seeds of the runs that did not complete, in ascending order.
     pub failing: Vec<u64>,
     /// The metrics by name.
     pub measures: BTreeMap<String, Measure>,
@@ -98,21 +98,21 @@ pub struct Measure {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct RunOfSweep {
-    /// The index of the run's parameter value in the sweep's points.
+    /// The index of this run's value in the list of swept parameter values.
     pub point: usize,
     /// Its seed.
     pub seed: u64,
     /// Its outcome.
     pub outcome: Outcome,
-    /// Its metrics: name, unit and value.
+    /// The run's metrics, as (name, unit, value).
     pub measures: Vec<(String, &'static str, f64)>,
 }
 
 impl Workbench {
-    /// Validates a sweep and resolves each of its points.
+    /// Validates a sweep, and returns one resolved run request for each value of the swept parameter.
     ///
     /// # Errors
-    /// The problems of the first invalid point, with its value.
+    /// When a parameter value is invalid. Only the errors for the first such value are returned.
     pub fn check_sweep(&self, sweep: &Sweep) -> Result<Vec<Resolved>, Problems> {
         if sweep.points.is_empty() || sweep.seeds.is_empty() {
             let field = if sweep.points.is_empty() { "points" } else { "seeds" };
@@ -145,7 +145,7 @@ impl Workbench {
     /// each run, from any thread. The result is sorted by point and seed.
     ///
     /// # Errors
-    /// The problems of the first invalid point, with its value.
+    /// When a parameter value is invalid. Only the errors for the first such value are returned.
     pub fn sweep(
         &self,
         sweep: &Sweep,

@@ -17,7 +17,7 @@ inventory::submit!(rumormill_experiment::Experiments(rumormill_test_kit::FLOOD_E
 inventory::submit!(crate::Protocols(|registry| registry.protocol::<rumormill_flood_protocol::Flood>("flood")));
 
 fn workbench() -> Workbench {
-    // Tests that start peer processes need the binary, so they are not in this crate.
+    // This crate has no peer binary, so tests that start peer processes live elsewhere.
     let peer = PeerCommand { binary: "/nonexistent/rumormill".into(), args: vec!["peer".into()] };
     Workbench { gallery: Gallery::new(), registry: Registry::new(), peer }
 }

@@ -18,7 +18,6 @@ use rumormill_experiment::Setup;
 /// The virtual time between checks for cancellation.
 const SLICE: Duration = Duration::from_millis(100);
 
-/// The polling interval for a run of real processes.
 const TICK: Duration = Duration::from_millis(20);
 
 /// The results of one run.

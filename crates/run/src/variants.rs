@@ -63,7 +63,7 @@ impl Variants {
         &self.searched[(seed % self.searched.len() as u64) as usize]
     }
 
-    /// Returns the variant whose parameters match `settings`, falling back to the seed's variant.
+    /// Returns the variant whose parameters match `settings`, or else the variant assigned to the seed in `settings`.
     pub(super) fn of_settings(&self, settings: &Settings) -> Resolved {
         let derived = self.derived.lock().unwrap_or_else(PoisonError::into_inner);
         let found = derived.iter().find(|resolved| resolved.setup.parameters == settings.parameters);

@@ -17,7 +17,8 @@ use crate::checks::recorded;
 const SLICE: Duration = Duration::from_millis(100);
 
 impl Running {
-    /// Returns a simulation's violations. If global invariants were checked periodically, reruns it to find the event.
+    /// Returns a simulation's violations. If a periodic check found one, reruns the simulation with a check after every
+    /// activation to locate the exact event.
     pub(super) fn violations(&self, report: &Report) -> Vec<Violation> {
         let coarse = || report.violations.iter().map(recorded).collect();
         let Some(well_at) = report.well_at else { return coarse() };
@@ -48,7 +49,7 @@ impl Running {
         }
     }
 
-    /// Updates the outcome of a run of real peers with the checker's verdict. An incomplete trace counts as unchecked.
+    /// Applies the trace checker's verdict to a run of real peers. A run that dropped events is recorded as unchecked.
     pub(super) fn finish_checking(&mut self, end: End) -> End {
         let Some(mut trace_checker) = self.sinks.lock().trace_checker.take() else { return end };
         if self.control.lock().progress.trace_dropped > 0 {

@@ -8,7 +8,7 @@ use tokio::sync::Semaphore;
 /// The number of descriptors reserved for databases, sockets and the runtime.
 const RESERVED: u64 = 128;
 
-/// The number of file descriptors for clients. Initialization raises the soft limit to the hard limit, if allowed.
+/// The file descriptor budget for client connections. First use raises the soft limit to the hard limit, if allowed.
 static FOR_CLIENTS: LazyLock<usize> = LazyLock::new(|| {
     let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
     let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });

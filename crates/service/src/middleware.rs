@@ -58,7 +58,7 @@ fn is_allowed(method: &Method, headers: &HeaderMap, authority: Option<&str>, is_
         let origin = origin.strip_prefix("http://");
         origin.zip(host).is_some_and(|(origin, host)| origin.eq_ignore_ascii_case(host))
     };
-    // A user may follow a link to this server from any page.
+    // Allow top-level navigation, so that a user can follow a link to this server from any site.
     let is_followed = *method == Method::GET && text("sec-fetch-mode") == Some("navigate");
     (is_authenticated || host.is_none_or(is_ip_or_localhost))
         && text(ORIGIN.as_str()).is_none_or(is_own)

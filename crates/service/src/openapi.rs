@@ -17,7 +17,6 @@ use utoipa_axum::routes;
 
 use crate::problem;
 
-/// The name of the schema of error responses.
 const PROBLEM: &str = "Problem";
 
 /// Creates an empty route table with the API's title, description and `(name, description)` tags.

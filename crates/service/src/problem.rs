@@ -15,12 +15,12 @@ use utoipa::ToSchema;
 pub struct Problem {
     status: StatusCode,
     message: String,
-    /// The invalid part of the request.
+    /// The name of the invalid request field, if any.
     field: Option<Cow<'static, str>>,
 }
 
 impl Problem {
-    /// Creates an error with any status.
+    /// Creates an error with the given HTTP status.
     pub fn new(status: StatusCode, message: impl Into<String>) -> Self {
         Self { status, message: message.into(), field: None }
     }

@@ -3,7 +3,7 @@
 use rumormill_core::trace::Event;
 use rumormill_core::{Duration, Instant};
 
-/// The interval, in seeds, between determinism checks. The first seed and every failing seed are also rerun.
+/// One seed in this many is run twice to check determinism. The first seed and every failing seed are also rerun.
 pub const RERUN_EVERY: u64 = 16;
 
 /// The maximum number of run pairs to compare. Two runs of a nondeterministic protocol can be equal by chance.

@@ -36,7 +36,7 @@ where
     type Recorder = R;
 }
 
-/// The storage of a value in the queue.
+/// Defines how a message or timer is stored in a queued event: inline or boxed.
 pub(crate) trait Hold<V>: Clone + Send {
     fn hold(value: V) -> Self;
     fn release(self) -> V;
@@ -86,7 +86,7 @@ impl<V: Clone + Send> Hold<V> for Boxed<V> {
 pub(crate) struct Event<M, T, C> {
     /// The destination peer's number, or 0 for a run-wide event.
     pub(crate) to: u32,
-    /// The sender of a message, or the peer's incarnation for an event that it scheduled itself.
+    /// For a message, the sender's number. For an event that a peer scheduled for itself, that peer's incarnation.
     pub(crate) from: u32,
     /// The trace event that caused this one.
     pub(crate) cause: C,
@@ -100,7 +100,7 @@ pub(crate) type EventOf<P, F> =
 pub(crate) enum Input<M, T> {
     Message(M),
     Timer(T),
-    /// The oldest writes of the peer's disk become durable.
+    /// The oldest pending writes on the peer's disk become durable.
     Flush,
     /// A slow peer is ready to handle its next input.
     Wake,
@@ -110,7 +110,8 @@ pub(crate) enum Input<M, T> {
     Return(DiskFate),
     /// Boots the initial peers.
     Begin,
-    /// Applies the fault at this timeline index. If the event is addressed to a peer, delivers a request fault to it.
+    /// Applies the fault at this timeline index. If the event is addressed to a peer, the fault is a scheduled request,
+    /// which is delivered to that peer.
     Fault(u32),
     /// Wakes the director, which generates adaptive faults.
     Direct,

@@ -17,7 +17,7 @@ pub enum SeedResult {
 pub struct Exploration {
     /// The lowest failing seed and its reason.
     pub failing: Option<(u64, String)>,
-    /// The number of seeds that passed. If a seed failed, only lower seeds are counted.
+    /// The number of seeds that passed. After a failure, only seeds below the failing one are counted.
     pub held: u64,
     /// Whether the search was cancelled before it found a failure or tried all seeds.
     pub cancelled: bool,

@@ -1,4 +1,4 @@
-//! The runtime state of a simulated peer, as opposed to its protocol state.
+//! The state that the simulator keeps for a peer (timers, queued input, clock and disk), excluding protocol state.
 
 use rumormill_core::{Instant, PeerId};
 
@@ -8,7 +8,7 @@ use rumormill_core::{Instant, PeerId};
 pub struct Inspection {
     /// Whether the peer is up and receives its input.
     pub status: PeerStatus,
-    /// The number of activations over all its incarnations.
+    /// The number of activations, summed over all of the peer's incarnations.
     pub activations: u32,
     /// The number of trace events from this peer, or 0 if events are not counted.
     pub recorded: u64,

@@ -8,8 +8,8 @@ pub const WAITING_PER_PEER: usize = 1 << 16;
 /// crashes, like a process that runs out of memory.
 pub const HELD_PER_PEER: usize = 1 << 16;
 
-/// How much longer than the disk's latency a [`write_behind`](rumormill_core::Context::write_behind) takes to become
-/// durable, unless a later awaited write flushes it first.
+/// The delay, on top of the disk's latency, until a [`write_behind`](rumormill_core::Context::write_behind) becomes
+/// durable. A later ordinary write flushes it sooner.
 pub const WRITE_BEHIND_LAG: std::time::Duration = std::time::Duration::from_millis(20);
 
 /// The maximum number of clients in one [`Clients`](rumormill_core::plan::Clients). Larger values are rejected.

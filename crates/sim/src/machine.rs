@@ -53,9 +53,9 @@ pub(crate) trait Control: Send {
 }
 
 pub(crate) struct FaultCounts {
-    /// The number of faults in the timeline, plus role-targeted and triggered faults that never entered it.
+    /// The number of scheduled faults, including role-targeted and triggered faults that never fired.
     pub(crate) planned: u64,
-    /// The number of faults in the timeline that were applied.
+    /// The number of scheduled faults that were applied.
     pub(crate) applied: u64,
     /// Crashes of peers, whatever their cause.
     pub(crate) crashes: u64,
@@ -69,7 +69,8 @@ pub(crate) trait Machine<P: Protocol>: Control {
     fn watch(&mut self, peerid: u32, clone: fn(&P) -> P);
     /// The watched peer's state before its last activation.
     fn before(&self, peerid: u32) -> Option<&P>;
-    /// The watched peer's state just after the seek's target event, if the peer has been activated again since.
+    /// The watched peer's state right after the event that `seek` stopped at. `None` unless the peer has been activated
+    /// again since that event.
     fn state_after_event(&self, peerid: u32) -> Option<&P>;
     fn duplicate(&self, clone: fn(&P) -> P) -> Box<dyn Machine<P>>;
     /// Returns the protocol-independent and protocol-specific parts of a snapshot, or `None` if the plan is adaptive.

@@ -22,8 +22,8 @@ use crate::shard::{CauseOf, Shard};
 /// In runs of up to this many peers, global invariants are checked after every activation.
 pub const EXACT_PEERS: u32 = 256;
 
-/// In larger runs, global invariants are checked every `peers / LOOK_PEERS` activations, so the amortized cost is
-/// `LOOK_PEERS` peer states per activation.
+/// In runs with more than `EXACT_PEERS` peers, global invariants are checked every `peers / LOOK_PEERS` activations, so
+/// the amortized cost is `LOOK_PEERS` peer states per activation.
 pub const LOOK_PEERS: u32 = 16;
 
 /// The properties to check in a run.
@@ -37,7 +37,7 @@ pub struct Checks<P: Protocol> {
 }
 
 impl<P: Protocol> Checks<P> {
-    /// Creates checks whose frequency depends on the number of peers.
+    /// Creates a set of checks. How often global invariants are checked depends on the number of peers.
     #[must_use]
     pub fn new(properties: Vec<Property<P>>) -> Self {
         Self { properties, exactly_from: None }

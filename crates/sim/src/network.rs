@@ -246,7 +246,7 @@ impl Network {
         })
     }
 
-    /// Returns the latest conditions set for a link, or else the network's.
+    /// Returns the conditions of the latest fault that matches a link, or else the network's defaults.
     fn conditions_of(&self, from: u32, to: u32) -> Conditions {
         let own = self.links.iter().rev().find(|scheduled| {
             let sets = scheduled.sets().all();

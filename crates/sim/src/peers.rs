@@ -26,9 +26,9 @@ pub(crate) struct PeerMeta {
     pub(crate) activations: u32,
     /// The number of messages sent over all incarnations. It seeds the network's random numbers.
     pub(crate) sends: u32,
-    /// The number of crashes, wrapping. Timers of an earlier incarnation are discarded.
+    /// A wrapping count of the peer's crashes, used to discard timers that an earlier incarnation set.
     pub(crate) incarnation: u16,
-    /// The number of unmet targets that the peer has reported in this incarnation.
+    /// The number of progress targets that the peer has reported in this incarnation but not met.
     pub(crate) unmet: u16,
     /// A bit set of the flags below.
     pub(crate) flags: u16,
@@ -47,7 +47,7 @@ pub(crate) const UP: u16 = 1;
 pub(crate) const CRASHED: u16 = 1 << 1;
 /// The peer has called `done` in this incarnation.
 pub(crate) const DONE: u16 = 1 << 2;
-/// The peer is up, done, and meets all its reported targets.
+/// The peer is up, has called `done`, and has met all progress targets that it reported.
 pub(crate) const FINISHED: u16 = 1 << 3;
 /// The peer is paused or slow, so its input goes through a backlog.
 pub(crate) const BACKLOGGED: u16 = 1 << 4;
@@ -88,7 +88,7 @@ impl BuildHasher for FixedState {
     }
 }
 
-/// Mixes 64 bits at a time, because all keys are integers.
+/// A hasher for integer keys, which mixes 64 bits at a time.
 pub(crate) struct FixedHasher(u64);
 
 impl Hasher for FixedHasher {

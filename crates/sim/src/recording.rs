@@ -64,12 +64,12 @@ pub(crate) trait Recording: Clone + Send + 'static {
         let _ = empty;
     }
 
-    /// From now on, builds only events of these kinds and the event that a seek stops at. Others are only counted.
+    /// From now on, records only events of these kinds and the target event of a seek. Others are only counted.
     fn build_only(&mut self, kinds: Kinds) {
         let _ = kinds;
     }
 
-    /// The kinds of events that may be built.
+    /// The event kinds that may be recorded rather than only counted.
     fn kinds(&self) -> Kinds {
         Kinds::NONE
     }
@@ -79,7 +79,7 @@ pub(crate) trait Recording: Clone + Send + 'static {
         let _ = event;
     }
 
-    /// Returns the event that the current seek stops at, once it has occurred.
+    /// Returns the target event of the current seek, once it has occurred.
     fn found(&self) -> Option<&Event> {
         None
     }
@@ -122,8 +122,8 @@ pub(crate) struct Tracing {
     counts: Counts,
     community: &'static str,
     kinds: Kinds,
-    /// Whether a seek may follow. If so, effects must keep their text, because a later seek may stop at an effect that
-    /// is still waiting for the disk.
+    /// Whether seeking is enabled. If so, effects keep their trace text, because a later seek may target an effect that
+    /// is still waiting for a disk write.
     is_seekable: bool,
     sought: Option<EventId>,
     events: Vec<Event>,
@@ -273,7 +273,7 @@ pub(crate) fn text_of(value: &(impl Debug + ?Sized)) -> String {
 /// Formats `value` with `Debug`, truncated to `limit` characters.
 pub(crate) fn text_within(value: &dyn Debug, limit: usize) -> String {
     let mut text = Truncating { text: String::with_capacity(64), left: limit };
-    // An error means that the limit was reached.
+    // A write error only means that the text was truncated at the limit.
     let _ = write!(text, "{value:?}");
     text.text
 }

@@ -53,7 +53,7 @@ impl Totals {
         }
     }
 
-    /// Marks a matrix as copy-on-write, so that later clones share it. A sparse map is always copied.
+    /// Makes the dense matrix copy-on-write, so that later clones share it. Does nothing for the sparse map.
     pub fn share(&mut self) {
         if let Self::Groups(links) = self {
             links.share();

@@ -5,7 +5,7 @@ use std::time::Instant;
 use rumormill_core::{Context, Launch, Link, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
 use serde::{Deserialize, Serialize};
 
-/// Number of one-way messages that one acknowledgement covers.
+/// When messages get no individual replies, the receiver sends one acknowledgement per this many messages.
 const ACKNOWLEDGED_AT_ONCE: u64 = 64;
 
 #[derive(Clone, Debug)]

@@ -16,7 +16,6 @@ const CHUNK_BYTES: usize = 64 << 10;
 const LAST: u32 = 1 << 31;
 const MAX_MESSAGE_BYTES: usize = 512 << 20;
 
-/// The maximum number of messages queued at each end.
 const QUEUED: usize = 8;
 
 const HEARTBEAT: Duration = Duration::from_secs(1);

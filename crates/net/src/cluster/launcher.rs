@@ -90,7 +90,7 @@ pub(super) struct Launcher {
     pub stdin: ChildStdin,
     pub stdout: BufReader<ChildStdout>,
     stderr: JoinHandle<String>,
-    /// The name of this launcher's hosts in error messages.
+    /// How error messages refer to this launcher's hosts.
     name: String,
 }
 

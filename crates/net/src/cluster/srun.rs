@@ -74,7 +74,7 @@ async fn explain_wait(notices: &mut mpsc::UnboundedReceiver<Notice>, clusters: O
                         Ok(Ok(ArrayState { pending: Some(reason), .. })) => format!("the job is pending: {reason}"),
                         _ => continue,
                     },
-                    // `srun` takes a minute or more to report the reason, so suggest the likely one now.
+                    // `srun` takes a minute or more to say why the step is waiting, so suggest the likely cause now.
                     (None, Ok(id)) if delay > STEP_NOTICE => format!(
                         "still waiting for a step in Slurm job {id}; if its other steps hold the CPUs, end them or \
                          pass --slurm-option=--overlap"

@@ -24,7 +24,7 @@ pub(super) struct Evidence {
 }
 
 impl Mark {
-    /// Reads the mark in `folder`. A missing mark yields the default.
+    /// Reads the commit mark in `folder`. A missing file counts as zero commits.
     pub fn read(folder: &Path) -> io::Result<Evidence> {
         let bytes = match fs::read(folder.join(MARK)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Evidence::default()),
@@ -50,7 +50,6 @@ impl Mark {
         File::options().write(true).open(path).map(Self)
     }
 
-    /// Records the number of durable commits.
     pub fn record(&self, commits: u64) -> io::Result<()> {
         self.0.write_all_at([commits.to_be_bytes(); 2].as_flattened(), 0)
     }

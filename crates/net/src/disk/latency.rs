@@ -27,7 +27,6 @@ impl CommitLatency {
         Self { estimate: Duration::ZERO }
     }
 
-    /// Whether a commit of this size is expected to be fast.
     pub fn is_fast(&self, bytes: usize) -> bool {
         bytes <= MAX_BYTES && self.estimate < FAST
     }

@@ -55,7 +55,7 @@ pub(crate) enum ErrorKind {
     BadJournal,
     /// The database files are corrupt.
     Damaged,
-    /// The data may be intact, for example when the disk is full.
+    /// Any other error, such as a full disk. The stored data may be intact.
     Other,
 }
 
@@ -172,7 +172,7 @@ impl Disk {
         self.running.is_some() || !self.waiting.is_empty()
     }
 
-    /// Whether to commit the queued writes on this thread. Never true for write-behind alone, which must not block.
+    /// Whether to commit the queued writes on this thread. False if all are write-behind, which must never block.
     fn is_fast(&self) -> bool {
         self.is_awaited && self.latency.as_ref().is_some_and(|latency| latency.is_fast(self.waiting_bytes))
     }
@@ -189,8 +189,8 @@ impl Disk {
         }
     }
 
-    /// Starts a commit of the waiting writes unless one is in progress, waits for it, and returns its last ticket.
-    /// Never returns if there is nothing to commit. It is cancel safe.
+    /// Starts committing the queued writes unless a commit is in progress, waits for the commit, and returns the ticket
+    /// of its last write. Never returns if there is nothing to commit. It is cancel safe.
     pub async fn committed(&mut self) -> Result<u64, DiskError> {
         if self.running.is_none() && !self.waiting.is_empty() {
             let (ticket, bytes, is_fast) = (self.newest, self.waiting_bytes, self.is_fast());
@@ -227,7 +227,7 @@ mod tests {
         (key.to_vec(), Some(value.to_vec()))
     }
 
-    /// Returns a commit's last ticket. `begun` is the result of polling the commit once; if `None`, awaits the commit.
+    /// Returns the ticket of a commit's last write. Awaits the commit if its first poll, `begun`, gave no result.
     async fn first(disk: &mut Disk, begun: Option<Result<u64, DiskError>>) -> u64 {
         match begun {
             Some(ended) => ended.unwrap(),

@@ -131,8 +131,8 @@ fn put_back(saved: &Path, database: &Path) -> io::Result<()> {
     remove(saved)
 }
 
-/// Truncates the file that prevents the database from opening to its longest usable prefix, and returns whether it did.
-/// The engine cannot stop at a bad checksum, so this uses bisection, which needs no knowledge of the format.
+/// Finds the file that prevents the database from opening, and truncates it to its longest usable prefix. Returns
+/// whether that succeeded. The engine cannot stop at a bad checksum, so this bisects, which works for any format.
 fn salvage(saved: &Path, database: &Path, opens: impl Fn() -> bool) -> io::Result<bool> {
     for file in files(saved)? {
         let whole = fs::read(&file)?;

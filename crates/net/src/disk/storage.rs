@@ -105,7 +105,7 @@ impl StorageEngine {
         sync_directory(folder)?;
         let open = self.open_at(&self.path)?;
         std::fs::remove_file(&marker)?;
-        // Sync the removal: a marker that reappeared after a power failure would wipe later commits.
+        // Make the marker's removal durable. If it reappeared after a power failure, the database would be wiped.
         sync_directory(folder)?;
         Ok(open)
     }

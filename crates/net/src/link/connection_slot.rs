@@ -12,7 +12,7 @@ pub(super) struct Established {
     pub dialler: PeerId,
     /// The other side's boot number: see [`crate::frame::Hello::boot`].
     pub boot: u64,
-    /// This side's stream, until the writer takes it.
+    /// The connection's send stream, until the writer task takes it.
     pub stream: RefCell<Option<quinn::SendStream>>,
     /// The time of the last message in either direction.
     pub used: Cell<tokio::time::Instant>,
@@ -61,7 +61,7 @@ impl Slot {
         !keeps
     }
 
-    /// Releases a connection. Returns whether it was the current one.
+    /// Removes a lost connection from the slot. Returns whether it was the current connection.
     pub fn lose(&self, lost: &Rc<Established>) -> bool {
         let uses = self.uses(lost);
         if uses {

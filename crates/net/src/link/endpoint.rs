@@ -51,7 +51,7 @@ impl Transport {
         // MTU discovery sends a single large probe, because a full search would slow down short runs.
         packets.upper_bound(LOOPBACK_PACKET).minimum_change(LOOPBACK_PACKET / 2);
         let mut loopback = limits();
-        // A batch of several large packets would exceed the operating system's limit for one send.
+        // Disable GSO: a batch of several large packets would exceed the operating system's size limit for one send.
         loopback.mtu_discovery_config(Some(packets)).enable_segmentation_offload(false);
         Self { loopback: Configs::new(handshakes, loopback), remote: Configs::new(handshakes, limits()) }
     }

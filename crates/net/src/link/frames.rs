@@ -4,7 +4,7 @@ use bytes::{Buf as _, Bytes, BytesMut};
 
 use crate::frame::FrameError;
 
-/// The size of a frame's length prefix.
+/// The size of a frame's length prefix, in bytes.
 const PREFIX: usize = 4;
 
 /// A stream's reassembly buffer. It holds at most one partial frame plus the most recently pushed chunks.

@@ -67,7 +67,7 @@ pub(crate) const IDLE_AFTER: Duration = Duration::from_secs(20);
 /// The timeout of a handshake or a dial.
 pub(crate) const HANDSHAKE: Duration = Duration::from_secs(3);
 
-/// Maximum number of sent records tracked per link. At the limit, the set is cleared.
+/// Maximum size of a link's set of already sent peer records. At the limit, the set is cleared.
 const MAX_SENT_RECORDS: usize = 4_096;
 
 /// The application error code with which a connection is closed. [`Refusal`] has further codes.
@@ -161,9 +161,9 @@ struct Entry {
     queue: Queue<Outgoing>,
     slot: Rc<Slot>,
     writer: AbortHandle,
-    /// The records already sent over this link, by peer and sequence number.
+    /// The peer records already sent over this link, as (peer id, sequence number).
     sent_records: BTreeSet<(PeerId, u64)>,
-    /// Whether this peer has sent its own record over this link.
+    /// Whether this peer has sent its own peer record over this link.
     introduced: bool,
 }
 
@@ -285,7 +285,7 @@ impl Links {
         self.0.refused.counts()
     }
 
-    /// Encodes a message's frame, piggybacking any records of mentioned peers that `to` may lack.
+    /// Encodes a message frame, piggybacking the peer records for `mentions` that `to` may not have yet.
     pub fn frame(&self, to: PeerId, cause: Option<EventId>, mentions: &[PeerId], body: &[u8]) -> Bytes {
         let mut links = self.0.links.borrow_mut();
         let mut entry = links.get_mut(&to);
@@ -411,7 +411,7 @@ impl Inner {
         }
     }
 
-    /// Clears the set of records sent to `remote`, which may have been lost with the previous connection.
+    /// Forgets which peer records were sent to `remote`, because they may have been lost with the old connection.
     fn forget_sent_records(&self, remote: PeerId) {
         if let Some(entry) = self.links.borrow_mut().get_mut(&remote) {
             entry.sent_records.clear();

@@ -58,7 +58,7 @@ impl EstablishError {
         if let Self::Lost(error) = self { Refusal::of(error) } else { None }
     }
 
-    /// Returns the refusal reason, if the remote peer's capability chain was missing or rejected.
+    /// Returns the reason if this side refused the connection because of a missing or invalid capability chain.
     fn own_refusal(&self) -> Option<Refusal> {
         match self {
             Self::Pass(error) => Some(error.into()),
@@ -90,7 +90,7 @@ pub(super) async fn accept(inner: Rc<Inner>) {
         let from = incoming.remote_address();
         let (inner, limits) = (Rc::clone(&inner), inner.transport.server(from));
         tokio::task::spawn_local(async move {
-            // A remote that fails here is unauthenticated, so most failures are only logged at debug level.
+            // The remote side is still unauthenticated here, so most failures are logged only at debug level.
             let connected = async { Ok::<_, EstablishError>(incoming.accept_with(limits)?.await?) };
             let established = match timeout(HANDSHAKE, connected).await {
                 Ok(Ok(connection)) => establish(&inner, connection, None).await,

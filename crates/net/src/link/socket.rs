@@ -36,7 +36,6 @@ impl LinkSocket {
     }
 }
 
-/// Registers a socket with the reactor for `interest` only.
 #[expect(deprecated, reason = "the replacement is unsafe, because descriptors may change; this one does not")]
 fn watched(socket: UdpSocket, interest: Interest) -> io::Result<AsyncFd<UdpSocket>> {
     AsyncFd::with_interest(socket, interest)

@@ -149,7 +149,7 @@ fn link_is_ordered_and_bidirectional() {
         for number in 0..100 {
             assert_eq!(two.message().await, Some((one.id(), vec![number])));
         }
-        // The reply needs no record, because it reuses the connection.
+        // Peer 2 can reply without knowing peer 1's address, because it reuses the connection.
         two.send(&one, b"back");
         assert_eq!(one.message().await, Some((two.id(), b"back".to_vec())));
     });

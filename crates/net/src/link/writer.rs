@@ -53,7 +53,6 @@ struct Writer {
     using: Option<(Rc<Established>, SendStream)>,
     /// The dial in progress.
     dialling: Option<JoinHandle<()>>,
-    /// The number of consecutive failed dials.
     failures: u32,
 }
 
@@ -149,7 +148,7 @@ impl Writer {
         }
     }
 
-    /// Dials once, and returns whether there is a connection afterwards, dialled by either side.
+    /// Makes one dial attempt. Returns whether the link is then connected, regardless of which side dialled.
     async fn connect(&mut self) -> bool {
         let dial = match self.dialling.take() {
             Some(dial) => dial,
@@ -158,8 +157,8 @@ impl Writer {
                 None => return false,
             },
         };
-        // The other side's simultaneous dial may finish first. This dial then continues, because the other side may
-        // already be using it. At most one dial is in progress.
+        // If the remote peer's simultaneous dial finishes first, keep our dial running, because the remote peer may
+        // already be using that connection. At most one dial is in progress.
         let dial = self.dialling.insert(dial);
         tokio::select! {
             _ = dial => self.dialling = None,
@@ -195,7 +194,7 @@ impl Writer {
 
 /// Waits for a dial permit, then tries the peer's addresses in order until one connects.
 async fn dial(inner: Rc<Inner>, contact: Contact) {
-    // A refusal arrives after a successful handshake and so does not count as a failed dial. Back off here instead.
+    // A refusal arrives after the handshake, so it does not trigger the backoff for failed dials. Back off here.
     if inner.slot(contact.key.id()).is_some_and(|slot| slot.refusal.get().is_some()) {
         sleep(BACK_OFF_MAX).await;
     }

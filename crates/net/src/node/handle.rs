@@ -157,7 +157,8 @@ impl<P: Protocol> NodeHandle<P> {
         self.execute(|answer| Command::Status { answer }).await
     }
 
-    /// Returns each peer's known key and addresses, in order. The node's own ID yields its advertised addresses.
+    /// Returns the known key and addresses of each of `peers`, in the same order. For the node's own ID, returns its
+    /// advertised addresses.
     ///
     /// # Errors
     /// When the node has stopped.

@@ -170,7 +170,7 @@ impl<P: Launch + 'static> Node<P> {
         let body = move || {
             LocalSet::new().block_on(&runtime, async move {
                 let result = Self::start(settings, config).await;
-                // Waits without holding a handle, which would keep the node alive.
+                // Subscribe to the exit result instead of holding a handle, which would keep the node alive.
                 let ended = result.as_ref().ok().map(|(handle, _)| handle.watch());
                 let _ = answer.send(result);
                 if let Some(mut ended) = ended {

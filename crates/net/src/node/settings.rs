@@ -52,7 +52,7 @@ pub struct NodeSettings {
     pub members: Vec<Member>,
     /// Whether the node accepts any authenticated peer. If so, `members` only lists the peers to keep dialling.
     pub open: bool,
-    /// For a node with open membership, the only keys that may connect.
+    /// An optional allow list for a node with open membership. If set, only these keys may connect.
     pub allow: Option<BTreeSet<PeerKey>>,
     /// The admission policy, if `open` is set. Peers must then present a valid capability chain for the network.
     #[doc(alias = "admission_policy")]

@@ -22,7 +22,7 @@ pub struct NodeStatus {
     pub misbehaved: u64,
     /// Protocol handler invocations.
     pub activations: u64,
-    /// Group commits to the disk. Each includes all writes that arrived during the previous commit.
+    /// The number of group commits. Each includes all writes that arrived during the previous commit.
     pub commits: u64,
     /// Writes in these commits.
     pub writes: u64,

@@ -108,7 +108,7 @@ enum Wake<P: Hosted> {
 /// Waits until `until`, or forever if that is `None`.
 async fn sleep(clock: RunClock, now: Instant, until: Option<Instant>, sleeper: &mut ReusableSleep) {
     match until {
-        // Skip the timer if overdue: tokio would fire it 1 ms late, and a steady message stream could starve it.
+        // Return at once if overdue: a tokio timer would fire 1 ms late, and a steady message stream could starve it.
         Some(moment) if moment <= now => {}
         Some(moment) => sleeper.until(clock, moment).await,
         None => pending().await,

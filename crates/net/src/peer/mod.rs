@@ -105,7 +105,7 @@ pub(crate) enum Command {
     Stop,
 }
 
-/// A function that runs like one of the protocol's handlers.
+/// A closure that is run as an activation, with access to the protocol's state and context.
 pub(crate) type Handler<P> = Box<dyn FnOnce(&mut P, &mut rumormill_core::Context<'_, P>) + Send>;
 
 /// A callback with read-only access to a running peer.
@@ -216,7 +216,7 @@ impl<P: Hosted + 'static> Peer<P> {
     pub fn assemble(setup: PeerSetup<P>) -> Result<(Self, Handle), PeerFailure> {
         let PeerSetup { world, identity, seat, incarnation, disk, hello, trust, book, listen, neighbors, .. } = setup;
         let (peer_clock, channel, port) = (setup.peer_clock, setup.channel, Port::open(identity.id(), setup.loopback));
-        // A node's boot number is truncated: its low bits suffice to distinguish incarnations in a trace.
+        // Truncate a standalone node's boot number: its low bits suffice to distinguish incarnations in a trace.
         let emitter =
             TraceEmitter::new(Rc::clone(&world.outbox), Arc::clone(&world.members), seat.peerid, incarnation as u32);
         let inbox = Queue::new(MAX_INBOX);

@@ -106,7 +106,7 @@ async fn serve(
     let mut machine = Machine::open(binary, *run, folder, listen, router).await.map_err(io::Error::other)?;
     let (processes, records) = (Processes::default(), machine.tracker.subscribe());
     let (pong, pongs) = mpsc::channel(1);
-    // Commands are read even while sending reports blocks, so that an unresponsive coordinator is detected.
+    // Keep reading commands while a report is blocked on sending, so that an unresponsive coordinator is detected.
     let error = tokio::select! {
         Err(error) = handle_commands(receiver, &mut machine, &processes, pong) => error,
         never = report(sender, &processes, notifications, records, pongs) => never,

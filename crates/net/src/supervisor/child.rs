@@ -16,7 +16,7 @@ use tokio::time::timeout;
 /// Number of trailing lines of a child's standard error that are kept.
 const MAX_LINES: usize = 20;
 
-/// Each line is truncated to this length.
+/// Maximum length of a captured line of a child's output, in bytes.
 const MAX_LINE_BYTES: usize = 400;
 
 /// Maximum number of signals queued for one child.
@@ -29,7 +29,6 @@ pub(super) struct Exit {
     pub how: String,
     /// Whether the child was killed by a signal.
     pub signalled: bool,
-    /// Whether the exit code was 0.
     pub is_success: bool,
     /// The last lines of the child's standard error.
     pub stderr: String,
@@ -89,7 +88,7 @@ impl Spawner {
         let monitor = async move {
             let feed = async {
                 if let Some(mut stdin) = stdin {
-                    // A child that exits before it has read everything reports why on standard error.
+                    // Ignore write errors: a child that exits early reports why on standard error.
                     let _ = stdin.write_all(&input).await;
                 }
             };

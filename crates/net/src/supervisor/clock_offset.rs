@@ -45,7 +45,7 @@ mod tests {
     #[test]
     fn offset_estimate_tracks_drift_despite_slow_round_trips() {
         const SECOND: u64 = 1_000_000_000;
-        // 500 s behind, and 80 ppm fast.
+        // The remote clock is 500 s behind and runs 80 ppm fast.
         let remote = |time: u64| time - 500 * SECOND + time / 12_500;
         let (mut offset, start) = (ClockOffset::default(), 1_000 * SECOND);
         offset.sample(start, remote(start + 100_000), start + 200_000);

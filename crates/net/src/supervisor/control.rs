@@ -17,7 +17,7 @@ use super::meter::Sample;
 use crate::IdentityError;
 use crate::control::{Down, MAX_DOCUMENT_BYTES, MAX_HELLO_BYTES, Up, read, write};
 
-/// How long a connection may take to authenticate.
+/// How long a new control connection may take to authenticate.
 const HELLO: Duration = Duration::from_secs(2);
 
 /// Maximum number of unauthenticated connections.
@@ -38,7 +38,6 @@ pub(super) struct ProcessIncarnation {
 pub(super) enum Notification {
     /// The process has authenticated, and takes commands on this channel.
     Connected(mpsc::Sender<Down>),
-    /// The process has sent a report.
     Report(Up),
     /// The process's control connection has closed.
     Closed,

@@ -226,7 +226,7 @@ impl Coordinator {
                 self.failure = Some(format!("peer {peerid}: {error}"))
             }
             Notification::Report(Up::Hello { .. } | Up::Trace { .. }) => {}
-            // Reports are still in flight, and the process's events must precede its crash in the trace.
+            // Defer the exit until the remaining reports are read, so that the crash is traced after them.
             Notification::Exited(exit) if unit.connected => unit.exit = Some(exit),
             Notification::Exited(exit) => self.exited(index, exit).await,
         }

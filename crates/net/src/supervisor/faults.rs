@@ -8,7 +8,7 @@ use super::coordinator::{Condition, Coordinator};
 use super::timeline::Action;
 use crate::control::{Down, TimedFault};
 
-/// Maximum length of the fault history that is replayed to new processes. A heal removes all link faults from it.
+/// Maximum length of the fault history that is replayed to new processes. `Fault::Heal` clears its link faults.
 const MAX_FAULT_HISTORY: usize = 4_096;
 
 impl Coordinator {

@@ -13,7 +13,6 @@ use super::StartError;
 use crate::disk;
 use crate::{Identity, PeerKey};
 
-/// The name prefix of temporary folders.
 const PREFIX: &str = "rumormill-";
 
 /// The file in a temporary folder that its supervisor keeps locked while it runs.
@@ -49,7 +48,6 @@ impl PeersFolder {
         Ok(Self { path, _temporary: temporary })
     }
 
-    /// Returns the folder of one peer.
     pub fn of(&self, peerid: u32) -> PathBuf {
         self.path.join(peerid.to_string())
     }
@@ -94,8 +92,8 @@ fn temporary(parent: &Path) -> io::Result<(TempDir, File)> {
     Ok((folder, lock))
 }
 
-/// Removes the unlocked temporary folders that killed supervisors left behind. Failures are ignored: such a folder
-/// belongs to another user, or a later sweep removes it.
+/// Removes the unlocked temporary folders that killed supervisors left behind. Errors are ignored: either the folder
+/// belongs to another user, or a later call will remove it.
 fn sweep(parent: &Path) {
     let Ok(entries) = fs::read_dir(parent) else { return };
     for entry in entries.flatten() {

@@ -25,7 +25,7 @@ use crate::control::{Down, Up};
 const FIRST_PINGS: usize = 8;
 const PING_EVERY: Duration = Duration::from_millis(500);
 
-/// Reads from agents pause at this many queued event batches, to reserve capacity for the coordinator's own events.
+/// Reading from agents pauses once this many event batches are queued, leaving room for the coordinator's own events.
 const BACK_PRESSURE_BATCHES: usize = 64;
 
 /// The queue of messages to one agent. It is unbounded, so the coordinator never waits.

@@ -32,7 +32,7 @@ pub(super) struct Sample {
 }
 
 impl Meter {
-    /// Samples each process, given as (PID, peers), if a sample is due.
+    /// If a sample is due, reads the resource usage of each running process, given as (PID, peer numbers).
     pub fn sample<'a>(&mut self, running: impl Iterator<Item = (u32, &'a [u32])>) -> Vec<Sample> {
         let (now, mut samples) = (Instant::now(), Vec::new());
         let since = self.last.map(|last| now - last);

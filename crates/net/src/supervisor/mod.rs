@@ -73,7 +73,7 @@ pub struct LaunchConfig {
     pub seed: u64,
     /// The number of peers.
     pub peers: u32,
-    /// The number of peers that share a process.
+    /// The number of peers per process.
     pub peers_per_process: u32,
     /// The topology, which determines each peer's neighbors.
     pub topology: Topology,
@@ -175,7 +175,7 @@ pub enum StartError {
     /// A process exited before all peers had started.
     #[error("the process of {peers} exited during startup ({how}){}", stderr_suffix(stderr))]
     Died {
-        /// A description of the process's peers.
+        /// The peers that the process was running, formatted for display.
         peers: String,
         /// The exit code or signal.
         how: String,
@@ -222,12 +222,12 @@ pub struct Messages {
     pub bytes: u64,
 }
 
-/// The peers' progress towards one of the protocol's progress targets.
+/// How many peers have met one of the protocol's progress targets.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct TargetReport {
     /// The number of peers that have met the target.
     pub met: u32,
-    /// The number of peers that have the target.
+    /// The number of peers that have reported progress towards the target.
     pub peers: u32,
 }
 
@@ -249,7 +249,7 @@ pub struct NetReport {
     pub targets: BTreeMap<String, TargetReport>,
     /// The number of peers that are booting or running, or were when the run ended.
     pub up: u32,
-    /// The number of peers that are done.
+    /// The number of peers whose protocol has called `done`.
     pub done: u32,
     /// The number of events dropped because the supervisor or the trace's consumer did not keep up.
     pub trace_dropped: u64,
@@ -282,7 +282,7 @@ pub struct Remote {
 /// The status that the coordinator publishes to all handles.
 #[derive(Debug)]
 struct SharedStatus {
-    /// The id and the peers of each running process.
+    /// The PID and the peer numbers of each running process.
     processes: Mutex<Vec<(u32, Vec<u32>)>>,
     report: Mutex<NetReport>,
     trace_dropped: AtomicU64,
@@ -405,7 +405,7 @@ impl Remote {
         self.processes().into_iter().map(|(pid, _)| pid).collect()
     }
 
-    /// Returns the id and the peers of each running process.
+    /// Returns the PID and the peer numbers of each running process.
     #[must_use]
     pub fn processes(&self) -> Vec<(u32, Vec<u32>)> {
         lock(&self.shared_status.processes).clone()

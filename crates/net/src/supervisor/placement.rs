@@ -10,7 +10,7 @@ use super::{LaunchConfig, StartError};
 /// Maximum number of processes of one run on one host.
 pub const MAX_PROCESSES: usize = 1_024;
 
-/// Maximum number of dedicated processes for peers that the plan's faults target.
+/// Peers that the plan's faults target get dedicated processes only if a host has at most this many of them.
 pub const MAX_LONE: usize = 128;
 
 /// Returns the range of peer numbers that is assigned to a host. Hosts are numbered from 0.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{Messages, NetReport, TargetReport};
 use crate::control::{Counts, PeerStatus};
 
-/// The latest reports of all peers.
+/// The latest status reports of all peers.
 #[derive(Debug)]
 pub(super) struct Tally {
     /// Indexed by peer number minus 1.

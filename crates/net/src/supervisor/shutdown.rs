@@ -43,7 +43,7 @@ impl Coordinator {
         self.drain(if is_cluster { KILL_TIMEOUT_CLUSTER } else { KILL_TIMEOUT }, &mut unclean).await;
         let left = self.units.iter().enumerate().filter(|(_, unit)| unit.running.is_some() && unit.ready);
         unclean.extend(left.map(|(index, _)| (index, "killed at the end of the run".into())));
-        // Trace the crashes last, so that each follows all events of its process.
+        // Trace the crashes last, so that each crash comes after all other events of its process.
         for (index, how) in unclean {
             for peerid in self.units[index].peers.clone() {
                 if matches!(self.peer(peerid).condition, Condition::Up | Condition::Dying) {

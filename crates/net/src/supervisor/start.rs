@@ -93,7 +93,7 @@ impl Coordinator {
             };
             match received {
                 Ok(Some((incarnation, notifications))) => {
-                    // Extend the deadline on any progress, so that startup does not time out on a busy machine.
+                    // Extend the deadline whenever a process connects or is ready, to tolerate a busy machine.
                     if matches!(notifications, Notification::Connected(_) | Notification::Report(Up::Ready)) {
                         deadline = tokio::time::Instant::now() + time_limit;
                     }

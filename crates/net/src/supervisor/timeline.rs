@@ -1,4 +1,4 @@
-//! The schedule of actions on peers.
+//! The schedule of a run's planned faults, churn and process restarts.
 
 use std::time::Duration;
 

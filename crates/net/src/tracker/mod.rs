@@ -104,7 +104,6 @@ impl Drop for Tracker {
     }
 }
 
-/// The state that all connections share.
 #[derive(Debug)]
 struct Shared {
     registry: Mutex<Registry>,

@@ -127,7 +127,7 @@ mod tests {
         Instant::ZERO + Duration::from_secs(seconds)
     }
 
-    /// Advances time, sweeping at the tracker's interval.
+    /// Advances time through `seconds`, removing dead peers at the same interval as the tracker.
     fn advance(registry: &mut Registry, seconds: std::ops::Range<u64>) {
         seconds.step_by(SWEEP_EVERY.as_secs() as usize).for_each(|second| registry.sweep(at(second)));
     }

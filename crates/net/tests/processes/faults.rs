@@ -47,7 +47,7 @@ fn notes<'t>(trace: &'t [Event], number: u64, prefix: &str) -> Vec<&'t str> {
         .collect()
 }
 
-/// Returns a predicate that matches the note of a peer's first boot.
+/// Returns a predicate that matches the trace note that a peer emits at its first boot.
 fn booted(number: u64) -> impl Fn(&Event) -> bool {
     move |event| event.peer == PeerId(number) && event.text == "boot 1"
 }
@@ -73,7 +73,7 @@ async fn partition_blocks_messages_until_healed() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn crashed_peers_restart_with_their_disk_intact_or_wiped() {
     let mut supervisor = Supervisor::start(probes(100, |_| {})).await.unwrap();
-    // The boot note is emitted only once the boot's write is durable.
+    // A peer emits its boot note only after its boot counter is durable, so it is then safe to crash it.
     let trace = until(&mut supervisor, &[&booted(2), &booted(3)]).await;
     supervisor.inject(Fault::Crash { peers: Peers::Numbers(vec![2, 3]) }).await;
     supervisor.inject(Fault::Restart { peers: one(2), disk: DiskFate::Kept }).await;

@@ -24,7 +24,7 @@ fn three_nodes_exchange_messages_pairwise() {
                 assert!(sides[from - 1].ping(system.id(to as u32), 1).await.is_some(), "{from} to {to}");
             }
         }
-        // A simultaneous open leaves one connection, and a link may be down briefly while it switches over.
+        // After a simultaneous open, the peers keep one of the two connections. The link may be down during the switch.
         let connected = async {
             loop {
                 let status = sides[0].node.status().await.unwrap();
@@ -131,7 +131,7 @@ fn dialler_reconnects_after_peer_crash_and_restart() {
     local(async {
         let mut system = System::new(2);
         let mut one = system.start(1).await;
-        // The child has a wrong address for node 1, so only node 1 can connect.
+        // Give the child process (node 2) a wrong address for node 1, so that only node 1 can dial successfully.
         system.members[0].addresses = vec!["127.0.0.1:1".parse().unwrap()];
         let (two, _) = system.spawn_second();
         let before = one.reach(system.id(2), 1).await;

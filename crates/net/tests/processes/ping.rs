@@ -15,7 +15,7 @@ pub struct Ping {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Message {
     Ping(u64),
-    /// The reply, sent once the ping's count is durable.
+    /// The reply to a ping, sent once the updated ping counter is durable.
     Pong {
         number: u64,
         answered: u64,

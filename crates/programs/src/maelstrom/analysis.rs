@@ -7,7 +7,7 @@ use rumormill_check::jepsen::{Analysis, Checker, Datum, History, Model, Outcome}
 use super::evidence::Evidence;
 use super::{Counts, FaultKind, Options, Report, Results, Step, Traffic, Workload, kafka};
 
-/// The quantiles of stable latencies that Maelstrom reports.
+/// The quantiles that Maelstrom reports for the time until an element is visible to all reads (`stable-latencies`).
 const QUANTILES: [f64; 5] = [0.0, 0.5, 0.95, 0.99, 1.0];
 
 /// The data collected during a test, before analysis.

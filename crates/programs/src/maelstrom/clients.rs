@@ -107,7 +107,6 @@ impl<'a> Clients<'a> {
         self.next.filter(|_| !self.idle.is_empty())
     }
 
-    /// Invokes the operations that are due.
     pub(super) fn generate(&mut self, network: &mut Network<'_>) {
         let now = network.emitter.now;
         while let Some(due) = self.due().filter(|&due| due <= now) {
@@ -184,10 +183,10 @@ impl<'a> Clients<'a> {
         let Some(Pending { call, request, result, .. }) = worker.pending.take_if(|_| is_awaited) else { return Ok(()) };
         let kind = body.get("type").and_then(Datum::text).unwrap_or_default();
         let (mut outcome, is_first) = (Outcome::Info, result.is_none());
-        // Maelstrom's Go library omits the code 0.
+        // A missing error code means 0, because Maelstrom's Go library omits that value.
         let code = body.get("code").filter(|code| **code != Datum::Nil).map_or(Some(0), Datum::int);
         let result = match code.filter(|_| kind == "error") {
-            // Record a read of nil, because a failed read would hide that the store has lost the key.
+            // Record this as a successful read of nil. As a failed read, it would hide that the store lost the key.
             Some(KEY_DOES_NOT_EXIST) if self.options.workload == Workload::LinKv && call.0 == "read" => {
                 outcome = Outcome::Ok;
                 Ok(call.1.clone())

@@ -59,7 +59,7 @@ impl<'a> Evidence<'a> {
         })
     }
 
-    /// Describes what the test failed to exercise, and how to fix that.
+    /// Describes what the test failed to exercise, if anything, and which options would fix that.
     pub(super) fn missing(&self) -> Option<String> {
         let lengthen = |lack: &str| format!("{lack}; if the nodes are correct, raise --time-limit or --rate");
         self.missing_function()

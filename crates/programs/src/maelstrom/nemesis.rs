@@ -45,7 +45,6 @@ impl Nemesis {
         Self { schedules: possible.map(schedule).collect(), interval, nodes }
     }
 
-    /// Returns the time of the next action.
     pub(super) fn due(&self) -> Option<Instant> {
         self.schedules.iter().map(|schedule| schedule.next).min()
     }

@@ -1,4 +1,4 @@
-//! The network of a test: addresses, parsing, latency, partitions, counts and the trace. It does no I/O.
+//! The simulated network of a Maelstrom test: parses, delays, drops, counts and traces messages. It does no I/O.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -57,13 +57,13 @@ pub(super) struct Packet {
 pub struct Traffic {
     /// Messages sent to or from a client.
     pub clients: u64,
-    /// Messages sent between nodes and services.
+    /// Messages that involve no client: those among the nodes and the services.
     pub servers: u64,
     /// Delivered messages.
     pub delivered: u64,
     /// Dropped messages.
     pub dropped: u64,
-    /// The bytes of all sent bodies.
+    /// The total size of all sent message bodies, in bytes.
     pub bytes: u64,
 }
 
@@ -267,7 +267,7 @@ impl<'a> Network<'a> {
         }
     }
 
-    /// Formats a message as its receiver reads it, without the line break.
+    /// Formats a message as the JSON line that is written to the receiver, without the trailing newline.
     pub(super) fn line(&self, packet: &Packet) -> impl std::fmt::Display {
         let [src, dest] = [packet.from, packet.to].map(|address| &self.addresses[address].quoted);
         std::fmt::from_fn(move |f| {

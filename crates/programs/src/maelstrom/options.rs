@@ -129,7 +129,8 @@ impl Options {
         self.concurrency.max(self.nodes.len())
     }
 
-    /// Maps a client process ID to its node's index. A worker's successive process IDs are [`Options::workers`] apart.
+    /// Returns the index of the node that a client process talks to. A worker's process ID grows by
+    /// [`Options::workers`] at each client crash, so the worker keeps its node.
     pub(super) fn node_of(&self, process: i64) -> usize {
         process as usize % self.workers() % self.nodes.len()
     }

@@ -73,10 +73,10 @@ pub struct Report {
     pub violations: Vec<Violation>,
 }
 
-/// A step of the nemesis: the start or the end of a fault.
+/// A nemesis operation, which starts or ends a fault.
 #[derive(Clone, Debug, Serialize)]
 pub struct Step {
-    /// Jepsen's name for the step: `start-partition`, `stop-partition`, `kill`, `start`, `pause` or `resume`.
+    /// Jepsen's name for the operation: `start-partition`, `stop-partition`, `kill`, `start`, `pause` or `resume`.
     pub f: &'static str,
     /// The affected nodes. For a partition, a map from each node to those that it cannot reach.
     pub value: Datum,
@@ -84,7 +84,7 @@ pub struct Step {
     pub text: String,
     /// Nanoseconds since the test began.
     pub time: u64,
-    /// The history index of the step's invocation. Its completion follows immediately.
+    /// The history index of this operation's invocation event. Its completion event has the next index.
     pub index: usize,
     #[serde(skip)]
     pub(super) action: Action,

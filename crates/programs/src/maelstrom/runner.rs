@@ -31,7 +31,7 @@ const FINAL_POLLS: Duration = Duration::from_secs(10);
 /// The pause before a failed final read is repeated.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
-/// The maximum number of warnings about messages. Further ones are dropped.
+/// The maximum number of warnings about the nodes' messages. Further warnings are dropped.
 const WARNINGS_MAX: usize = 20;
 
 /// The polling interval for timeouts, exits and interruptions.
@@ -94,7 +94,7 @@ pub fn run_with_report(
     let folder = tempfile::tempdir().map_err(|error| format!("cannot create a temporary directory: {error}"))?;
     let emitter = Emitter::new(sink, options.workload.name().into());
     let mut network = Network::new(emitter, &options.nodes, (options.latency, options.latency_dist), options.seed);
-    // As in Maelstrom, the first clients are those that initialize the nodes.
+    // Allocate the clients that send `init` first, so that client IDs match Maelstrom's.
     let setups: Vec<usize> = (0..options.nodes.len()).map(|node| network.add_client(Owner::Setup(node))).collect();
     let mut test = Test {
         options,
@@ -430,6 +430,6 @@ impl Test<'_> {
 }
 
 fn log(line: std::fmt::Arguments<'_>) {
-    // A closed pipe must not end the test.
+    // Ignore write errors: a closed standard error must not abort the test.
     _ = writeln!(std::io::stderr(), "{line}");
 }

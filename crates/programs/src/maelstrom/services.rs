@@ -158,7 +158,7 @@ mod tests {
                     ask(services, "seq-kv", 1, json!({"type": "write", "key": "k", "value": value}), 0);
                 }
                 let is_done = ask(services, "seq-kv", 2, update.clone(), seed)["type"] != "error";
-                // The newest state still has the last of the three writes.
+                // The update ran on a stale state if it succeeded but left the last written value, 3, in place.
                 is_done && services.sequential.versions[&"k".into()].back().unwrap().1 == Datum::Int(3)
             })
         };

@@ -69,7 +69,7 @@ fn result(workload: Workload, Operation { f, argument, result, outcome, .. }: &O
     }
 }
 
-/// Converts each anomaly to a violation, timed at the node failure or else at the last operation involved.
+/// Converts each anomaly to a violation, with the time of its node failure or, if it has none, of its last operation.
 pub(super) fn violations(
     options: &Options,
     results: &Results,

@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 
 use super::{Options, Workload};
 
-/// A `lin-kv` key is retired after this many processes or operations, to bound the linearizability checker's search.
+/// A `lin-kv` key is replaced once this many client processes or operations have used it, which bounds the
+/// linearizability checker's search.
 const PROCESSES_PER_KEY: usize = 20;
 const OPERATIONS_PER_KEY: u32 = 1_000;
 
@@ -104,7 +105,8 @@ impl<'a> Generator<'a> {
         }
     }
 
-    /// Generates a `lin-kv` operation. Groups of `2 * nodes` workers share a key; half of a full group are read-only.
+    /// Generates a `lin-kv` operation. Each group of `2 * nodes` workers shares one key. In a group of full size, half
+    /// of the workers only read.
     fn access(&mut self, worker: usize) -> Call {
         let size = 2 * self.options.nodes.len();
         let (group, rank) = (worker / size, worker % size);

@@ -27,7 +27,7 @@ const IDS_MAX: usize = 10_000;
 const NOTES_MAX: u32 = 100;
 const UNRESOLVED_MAX: usize = 100_000;
 
-/// The time that programs get to exit after their release, or after a shutdown fault.
+/// How long programs may take to exit after the launcher's final `OK`, or after a shutdown fault.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Dispersy's abstract base class. Peers report it as a community, but it is not a real one.
@@ -55,7 +55,7 @@ pub struct Totals {
     pub records: u64,
     /// The number of reported messages.
     pub messages: u64,
-    /// For each progress target: the numbers of running peers that have met it, and that have reported it.
+    /// For each progress target: how many running peers have met it, and how many have reported it.
     pub targets: BTreeMap<String, (u64, u64)>,
     /// The number of peers that have reported `END`.
     pub done: u32,

@@ -89,7 +89,7 @@ pub struct Parser {
 }
 
 impl Parser {
-    /// Returns the records that end in these bytes. A record may be split over chunks at any byte.
+    /// Parses the next chunk and returns the records that it completes. A record may span any number of chunks.
     pub fn push(&mut self, mut bytes: &[u8]) -> Vec<Result<Record, BadRecord>> {
         let mut records = Vec::new();
         while let Some(end) = bytes.iter().position(|&byte| byte == b';') {

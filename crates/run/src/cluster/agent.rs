@@ -66,7 +66,7 @@ impl Workbench {
             }
             Ok(())
         });
-        // A thread may be blocked in a read of standard input.
+        // Do not wait for the runtime's threads: one may be blocked reading standard input.
         runtime.shutdown_background();
         served
     }

@@ -76,7 +76,7 @@ impl Workbench {
         array.save().map(|()| array)
     }
 
-    /// Runs one task of a job array, unless its result exists.
+    /// Runs one task of a job array, unless its result file already exists.
     ///
     /// # Errors
     /// When the shard cannot run, or its result cannot be written.

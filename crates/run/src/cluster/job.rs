@@ -19,7 +19,7 @@ pub const SHARDS_MAX: u32 = 1_000;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Work {
-    /// A search. Each shard has a range of the seeds.
+    /// A search over seeds. Each shard runs a contiguous range of them.
     Explore {
         /// See [`Effort::is_guided`](crate::Effort::is_guided).
         is_guided: bool,

@@ -19,7 +19,7 @@ pub const EXTENSION: &str = "shard";
 
 const MAGIC: &[u8] = b"rumormill shard 1\n";
 
-/// A [`RunOfSweep`] that can be deserialized.
+/// A deserializable form of [`RunOfSweep`].
 type SweepRun = (usize, u64, Outcome, Vec<(String, String, f64)>);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -156,7 +156,7 @@ impl Results {
         }
     }
 
-    /// Returns the shards that have no result yet. If the search stops at its first failure, later shards are omitted.
+    /// Returns the shards that have no result yet, omitting those after a failure that stops the search.
     #[must_use]
     pub fn missing(&self) -> Vec<u32> {
         let stops = matches!(self.job.work, Work::Explore { all: false, .. });
@@ -165,8 +165,8 @@ impl Results {
         (1..).zip(needed).filter(|(_, shard)| shard.is_none()).map(|(number, _)| number).collect()
     }
 
-    /// Returns the number of completed runs. `running` gives the count for each unfinished shard. With a time budget,
-    /// finished shards are not counted.
+    /// Returns the number of completed runs. `running` gives the count for each unfinished shard. Finished shards are
+    /// left out if there is a time budget, because their run count is then unknown.
     pub(super) fn progress(&self, running: impl Fn(u32) -> u64) -> u64 {
         let (missing, shards) = (self.missing(), u128::from(self.job.shards));
         let finished = u128::from(self.job.runs()) * (shards - missing.len() as u128) / shards;

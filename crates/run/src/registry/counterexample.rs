@@ -100,8 +100,8 @@ impl Workbench {
         Ok((name.clone(), protocol))
     }
 
-    /// Finds the protocol that the counterexample or its file name refers to. Otherwise looks for the only protocol
-    /// that has the violated property and accepts the parameters, preferring one whose experiment declares all of them.
+    /// Finds the protocol that the counterexample or its file name refers to. Failing that, looks for a unique protocol
+    /// that has the violated property and accepts the parameters, preferring one whose experiment declares them all.
     fn search_protocol(&self, case: &Case, file: &Path) -> Result<Named, Problem> {
         // In a project, the `experiments` folder is next to `failures`.
         let gallery = self.gallery.clone().with_folder(file.with_file_name("../experiments"));
@@ -119,7 +119,8 @@ impl Workbench {
                 return found;
             }
         }
-        // If the file names a protocol, the linked-in ones were checked above. With no property, too many would match.
+        // Try the linked-in protocols only if the file names no protocol (a named one was tried above) but does name a
+        // property, without which too many would match.
         let linked = self.linked().filter(|_| case.protocol.is_none() && case.property().is_some());
         let may_be_program = case.protocol.as_ref().is_none_or(|name| name.contains("::"));
         let programs = programs.filter(|_| may_be_program).filter_map(|it| self.protocol_with_name(it).ok());

@@ -38,7 +38,7 @@ pub struct Registry {
     pub(crate) cluster: Option<Arc<crate::cluster::Cluster>>,
 }
 
-/// Adds a system's protocols to [`Registry::new`]. A system submits one value of this type with [`inventory::submit!`].
+/// Registers a system's protocols with [`Registry::new`]. Each system submits one with [`inventory::submit!`].
 pub struct Protocols(pub fn(Registry) -> Registry);
 
 inventory::collect!(Protocols);
@@ -258,7 +258,7 @@ pub enum SimulateError {
     /// The simulator rejects the settings.
     #[error(transparent)]
     Settings(#[from] SettingsError),
-    /// A custom [`Runnable`] does not support rewinding.
+    /// The protocol is a custom [`Runnable`] that does not support rewinding.
     #[error("this protocol cannot be rewound")]
     Opaque,
 }

@@ -167,7 +167,7 @@ impl Runnable for External {
         let checks =
             Checks { exactly_from: checked.exactly_from, ..Checks::new(checks::chosen(self.all(), checked.names)) };
         let config = self.config(parameters, allow_batches(&checks.properties))?;
-        // With `exactly_from`, this repeats a run that has already stopped at its breakpoints.
+        // Skip breakpoints if `exactly_from` is set: this is then a rerun, and the user has already seen them.
         let config = if checked.exactly_from.is_none() { config.interactive() } else { config };
         let settings = self.settings(parameters, settings);
         Ok(match sink {

@@ -51,7 +51,7 @@ pub(super) struct Cache {
     front: Run,
     ended: Option<Outcome>,
     peers: u32,
-    /// The peer and the replay of the last query, cached because the next query is usually for a slightly later time.
+    /// The last query's peer and replay. Cached because the next query is usually for a slightly later time.
     cursor: Option<(u32, Run)>,
 }
 
@@ -134,7 +134,7 @@ impl Cache {
         }
     }
 
-    /// Returns a replay that starts at checkpoint `place`, or at time zero if there are none, and watches `peer`.
+    /// Returns a replay that tracks `peer`'s state, from checkpoint `place` or, without checkpoints, from time zero.
     fn resume(&self, place: usize, peer: u32) -> Option<Run> {
         let mut run = self.restart.as_ref().map_or_else(|| Some(self.checkpoints[place].run.clone()), |it| it())?;
         run.watch(peer);

@@ -63,7 +63,7 @@ pub trait Rewind: Send {
     /// When there is no such peer or event.
     fn state(&mut self, peer: u32, at: At, latest: Instant) -> Result<Seen, RewindError>;
 
-    /// Returns the event as recorded, and its message.
+    /// Returns a trace event and the body of the message that it refers to.
     ///
     /// # Errors
     /// When the event does not exist or has no message.

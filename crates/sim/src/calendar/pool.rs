@@ -1,6 +1,5 @@
 //! Chunked lists that share one pool, so that millions of short lists stay compact and cache-friendly.
 
-/// The number of entries in a chunk.
 const CHUNK: usize = 32;
 const NONE: u32 = u32::MAX;
 
@@ -73,7 +72,6 @@ impl<E> Pool<E> {
         list.len += 1;
     }
 
-    /// Appends an empty chunk to a list.
     fn extend(&mut self, list: &mut List) {
         let id = if self.free == NONE {
             assert!(self.chunks.len() < NONE as usize, "the event pool is exhausted");

@@ -1,4 +1,4 @@
-//! Sorts the open bucket by 64-bit keys that pack time, source and position.
+//! Sorts the calendar's current bucket by 64-bit keys that pack each entry's time, source and position.
 
 use super::pool::{ChunkAt, List, Place, Pool};
 use super::{BUCKET_BITS, Entry};
@@ -9,7 +9,7 @@ const SOURCE_BITS: u32 = 24;
 const PLACE_MASK: u64 = (1 << PLACE_BITS) - 1;
 const SLOT_BITS: u32 = 5;
 
-/// The sort order of the open bucket. The entries stay in the pool until they are taken.
+/// The sort order of the calendar's current bucket. The entries stay in the pool until they are taken.
 #[derive(Clone, Default)]
 pub(super) struct Sorted {
     /// The sort keys in ascending order. Each packs (time within the bucket, source, position).
@@ -90,7 +90,7 @@ impl Sorted {
         (self.next..self.keys.len()).filter_map(|index| self.at(index))
     }
 
-    /// Releases the open bucket's chunks back to the pool.
+    /// Returns the current bucket's chunks to the pool.
     pub(super) fn release<E>(&mut self, pool: &mut Pool<E>) {
         self.chunks.drain(..).rev().for_each(|chunk| pool.free(chunk.id));
     }

@@ -67,7 +67,7 @@ impl<E> Exchange<E> {
         self.sides[window % 2].statuses.iter().map(|shard_status| *lock(shard_status)).collect()
     }
 
-    /// Passes a shard's mailboxes to `accept` in sender order.
+    /// Calls `accept` with each mailbox addressed to `shard`, ordered by sending shard.
     pub(super) fn collect(&self, window: usize, shard: usize, mut accept: impl FnMut(&mut Vec<(u64, E)>)) {
         for from in 0..self.shards {
             accept(&mut lock(&self.sides[window % 2].messages[from * self.shards + shard]));
@@ -144,7 +144,7 @@ impl Barrier {
         if self.round.load(Ordering::Acquire) == round { Err(Broken) } else { Ok(()) }
     }
 
-    /// Wakes all sleeping threads. They check the barrier's round under the lock, so locking prevents lost wakeups.
+    /// Wakes all sleeping threads. A thread holds the lock from its last check until it sleeps, so no wakeup is lost.
     fn wake_all(&self) {
         if *lock(&self.sleepers) > 0 {
             self.wake.notify_all();

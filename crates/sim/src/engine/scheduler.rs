@@ -15,7 +15,7 @@ pub(crate) struct Scheduler {
     width: u64,
     time_limit: u64,
     stop: StopRule,
-    /// All events up to this time have occurred.
+    /// The current virtual time. All events up to and including this time have been processed.
     time: u64,
     /// If the run was paused mid-window, the bucket at which that window ends (exclusive). Termination is checked only
     /// between windows; otherwise the outcome would depend on where the run was paused.
@@ -65,12 +65,12 @@ impl Scheduler {
             && self.window.is_none_or(holds_now)
     }
 
-    /// Returns the current time. Exactly the events up to this time have been processed.
+    /// Returns the current virtual time. All events up to it have been processed, and no later ones.
     pub(crate) fn now(&self) -> u64 {
         self.time
     }
 
-    /// Returns the reason if the scheduler itself failed the run.
+    /// Returns an error message if the run failed because all peers are permanently down.
     pub(crate) fn failure(&self) -> Option<String> {
         self.all_down.then(|| "all peers are permanently down".into())
     }

@@ -12,7 +12,7 @@ use rumormill_core::time::nanos;
 use crate::faults::ScheduledFault;
 use crate::peers::Sparse;
 
-/// Flag bits in a NAT table key, above the 24-bit peer number. In snapshots they distinguish it from link queue keys.
+/// Flag bits of a NAT table key, above the 24-bit peer number. In snapshots they tell NAT keys from link queue keys.
 const SENT: u64 = 1 << 31;
 const RECEIVED: u64 = 1 << 30;
 

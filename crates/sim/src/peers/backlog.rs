@@ -9,10 +9,10 @@ pub(crate) struct Backlog<E> {
     pub(crate) paused: bool,
     /// The processing time of each input in nanoseconds.
     pub(crate) by: u64,
-    /// Whether a wake-up is scheduled to handle the first input.
+    /// Whether a wake-up is scheduled for the input at the head of the queue.
     pub(crate) waking: bool,
     waiting: VecDeque<E>,
-    /// The number of messages in `waiting`.
+    /// The number of messages in `waiting`, not counting other inputs.
     messages: usize,
 }
 

@@ -37,7 +37,7 @@ pub(crate) struct FaultState {
     pub(crate) is_rolled_back: bool,
 }
 
-/// An entry of a disk's outbox.
+/// A pending write batch, or an effect that waits for earlier writes.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) enum Held<W> {
     /// The writes of one activation.
@@ -50,7 +50,7 @@ pub(crate) enum Held<W> {
     Effect(W),
 }
 
-/// A disk's queue has exceeded its bound.
+/// The error returned when a disk has too many pending writes or effects.
 #[derive(Debug)]
 pub(crate) struct OutOfMemory;
 
@@ -160,7 +160,6 @@ impl<W> Disk<W> {
         }
     }
 
-    /// Returns whether the outbox is empty.
     pub(crate) fn is_idle(&self) -> bool {
         self.outbox.is_empty()
     }
@@ -180,7 +179,6 @@ impl<W> Disk<W> {
         }
     }
 
-    /// Replaces the disk with an empty one.
     pub(crate) fn wipe(&mut self) {
         self.durable.clear();
         self.faults.undo.clear();
@@ -239,7 +237,7 @@ mod tests {
             assert!(disk.is_idle());
             kept_some += u32::from(kept > 0);
         }
-        // Half of the crashes keep a random prefix of the pending writes. Eight of the nine prefixes are non-empty.
+        // Half of the crashes keep a random prefix of the 8 pending writes, which is non-empty with probability 8/9.
         assert!((180..270).contains(&kept_some), "{kept_some}");
     }
 

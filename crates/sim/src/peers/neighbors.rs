@@ -13,11 +13,11 @@ pub(crate) enum Neighbors {
     Rows(Arc<Vec<PeerId>>),
     /// A complete graph, stored as one shared list of all peers except the one that was last activated.
     Complete {
-        /// The first peer of the shard.
+        /// The number of the shard's first peer.
         first: u32,
         /// The peer that is currently omitted from `ids`.
         without: u32,
-        /// All other peers in ascending order.
+        /// The ids of all peers except `without`, in ascending order.
         ids: Vec<PeerId>,
     },
 }

@@ -29,7 +29,7 @@ struct Target {
 pub(crate) enum TargetState {
     /// Never reported.
     Unknown,
-    /// Reported in an earlier incarnation only.
+    /// The peer reported the target before its last crash, but not since.
     Past,
     /// Reported and not met.
     Unmet,
@@ -67,7 +67,7 @@ impl Targets {
         self.all[usize::from(number)].name.clone()
     }
 
-    /// Returns a hash of the target's name. The digest uses it because indices differ between shards.
+    /// Returns a hash of the target's name. The run digest uses this instead of the index, which varies by shard.
     pub(crate) fn hash(&self, number: u16) -> u64 {
         self.all[usize::from(number)].hash
     }
@@ -109,7 +109,7 @@ impl Targets {
         self.all.iter().map(|target| (target.name.as_ref(), target.target_states.as_slice()))
     }
 
-    /// Like `number`, for a name from a snapshot.
+    /// Like `number`, but takes a non-static name, as read from a snapshot.
     pub(crate) fn number_of_stored(&mut self, name: &str) -> u16 {
         match self.all.iter().position(|target| target.name == name) {
             Some(number) => number as u16,
