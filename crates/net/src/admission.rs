@@ -138,7 +138,7 @@ mod tests {
     use crate::{Identity, Invitation};
 
     #[test]
-    fn issuer_can_revoke_only_keys_after_it_in_the_capability_chain() {
+    fn an_issuer_can_revoke_only_keys_downstream_of_it_in_the_chain() {
         let [founder, admin, guest] = [1, 2, 3].map(|seed| Identity::from_seed(&[seed; 32]));
         let policy = AdmissionPolicy::new(CapabilityChain::founder(founder.key()));
         let granted = |right| Granted { right, until: now() + 1_000 };

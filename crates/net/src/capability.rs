@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn delegated_invitation_honors_issuer_expiry_and_revocation() {
+    fn an_invitation_inherits_its_issuers_expiry_and_can_be_revoked() {
         let (founder, admin, guest) = (identity(1), identity(2), identity(3));
         let chain = CapabilityChain::founder(founder.key());
         let invitation = Invitation::new(&chain, &founder, given(Right::Admin, 100), 9).unwrap();

@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_outbox_drops_and_counts_new_events() {
+    fn new_trace_events_are_dropped_and_counted_when_the_outbox_is_full() {
         let outbox = Rc::new(RefCell::new(Outbox::new(true, "flood")));
         let emitter = emitter(&outbox, 3, 0);
         for _ in 0..MAX_WAITING_EVENTS + 5 {

@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn link_reset_takes_precedence_over_wildcard_override() {
+    fn resetting_one_link_overrides_conditions_set_for_all_links() {
         let lossy = Some(Conditions { loss: 1.0, ..Conditions::default() });
         let mut injector = ideal();
         injector.apply(&Fault::Link { from: Peers::All, to: Peers::All, conditions: lossy });

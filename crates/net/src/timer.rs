@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn rearmed_precise_timer_never_fires_early() {
+    async fn precise_timer_never_fires_early_after_being_rearmed() {
         let clock = RunClock::new(crate::clock::monotonic_ns());
         let mut timer = PreciseTimer::default();
         let later = |ms| clock.now() + Duration::from_millis(ms);

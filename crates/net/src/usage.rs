@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn proc_files_are_parsed_for_any_command_name() {
+    fn proc_parsing_handles_parentheses_in_the_command_name_and_zombies() {
         let stat = "4711 (a) b (c) R 1 4711 4711 0 -1 4194304 100 0 0 0 250 50 0 0 20 0 8 0 12345 1000 200 18446744073709551615";
         assert_eq!(cpu(stat), Some(Duration::from_secs(3)));
         assert_eq!((cpu("4711 (x"), cpu("")), (None, None));

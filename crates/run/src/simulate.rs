@@ -187,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_step_size_adapts_at_full_speed() {
+    fn an_unpaced_run_adapts_its_step_size_to_the_time_each_step_takes() {
         let mut pace = Pace::new(Speed::Max, Instant::ZERO);
         for _ in 0..10 {
             pace.next();

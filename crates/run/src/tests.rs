@@ -55,7 +55,7 @@ impl Observer for Counter {
 }
 
 #[test]
-fn completion_is_reported_to_run_file_and_observer() {
+fn completion_is_recorded_in_the_run_file_and_reported_to_the_observer() {
     let (workbench, counter) = (workbench(), Counter::default());
     let messages = json!("100 if peerid == 1 else 0");
     let handle = workbench

@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn digest_is_field_sensitive_and_order_independent() {
+    fn digest_depends_on_every_event_field_but_not_on_insertion_order() {
         let event = |entry, time, place, content| {
             let mut digest = Digest::default();
             digest.add(entry, time, place, content);

@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fast_disk_detection_requires_several_samples() {
+    fn a_disk_counts_as_fast_only_after_several_fast_commits() {
         let (mut latency, fast, slow) = (CommitLatency::default(), FAST / 4, 30 * FAST);
         let until_fast = |latency: &mut CommitLatency| {
             (1..1_000).find(|_| {

@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn copied_database_reports_rollback_on_first_open() {
+    fn a_copied_database_reports_a_rollback_when_first_opened() {
         let (folder, ..) = written();
         let copy = folder.path().with_extension("copy");
         assert!(std::process::Command::new("cp").arg("-Rp").args([folder.path(), &copy]).status().unwrap().success());

@@ -95,7 +95,7 @@ mod tests {
     const LARGE: PeerId = PeerId(2);
 
     #[test]
-    fn smaller_peer_id_wins_simultaneous_dials() {
+    fn a_simultaneous_open_keeps_the_connection_dialled_by_the_smaller_id() {
         // In either order of arrival, the connection dialled by the smaller id wins.
         assert!(replaces((5, 5), (LARGE, SMALL), SMALL));
         assert!(!replaces((5, 5), (SMALL, LARGE), SMALL));

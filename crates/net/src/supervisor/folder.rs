@@ -115,7 +115,7 @@ mod tests {
     use std::time::SystemTime;
 
     #[test]
-    fn sweep_removes_only_abandoned_run_folders() {
+    fn cleanup_removes_only_abandoned_run_folders() {
         let parent = tempfile::tempdir().unwrap();
         let old = SystemTime::now() - 2 * SWEPT_AFTER;
         let (living, lock) = temporary(parent.path()).unwrap();

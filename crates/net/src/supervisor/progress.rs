@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn new_incarnation_resets_progress_but_not_counters() {
+    fn a_restart_resets_a_peers_progress_but_keeps_its_counters() {
         let mut tally = Tally::new(2);
         tally.update(status(0, true, 5, 10));
         assert!(tally.complete(1) && !tally.complete(2));

@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn registry_ignores_stale_disconnects_and_records() {
+    fn registry_ignores_old_records_and_the_loss_of_a_replaced_connection() {
         let mut registry = Registry::default();
         let id = record(1, 1).id();
         registry.register(record(1, 1), 1, at(0));

@@ -233,7 +233,7 @@ fn request_bursts_do_not_overflow_link_queues() {
 }
 
 #[test]
-fn wiped_member_rejoins_with_a_new_key() {
+fn a_member_that_lost_its_folder_rejoins_with_a_new_key() {
     local(async {
         let mut system = System::new(2);
         let mut one = system.start(1).await;
@@ -251,7 +251,7 @@ fn wiped_member_rejoins_with_a_new_key() {
 }
 
 #[test]
-fn folder_in_use_error_names_the_owner_pid() {
+fn the_error_for_a_locked_folder_names_the_owning_process() {
     local(async {
         let system = System::new(2);
         let (two, _) = system.spawn_second();
@@ -310,7 +310,7 @@ fn unread_indications_apply_back_pressure_without_loss() {
 }
 
 #[test]
-fn stop_releases_the_port_despite_a_full_inbox() {
+fn stopping_a_node_releases_its_port_even_if_its_inbox_is_full() {
     local(async {
         let system = System::new(2);
         let one = system.start(1).await;
@@ -329,7 +329,7 @@ fn stop_releases_the_port_despite_a_full_inbox() {
 }
 
 #[test]
-fn a_node_stops_on_request_on_drop_and_on_panic() {
+fn a_node_stops_when_asked_when_dropped_and_when_its_protocol_panics() {
     local(async {
         let system = System::new(1);
         let one = system.start(1).await;

@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn only_lww_kv_has_non_monotonic_reads() {
+    fn reads_are_monotonic_in_seq_kv_but_not_in_lww_kv() {
         for (service, regresses) in [("seq-kv", false), ("lww-kv", true)] {
             let services = &mut Services::default();
             let mut read_after_write = |value: u64| {

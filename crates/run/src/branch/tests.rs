@@ -84,7 +84,7 @@ fn branching_does_not_need_the_experiment_file() {
 }
 
 #[test]
-fn invalid_change_error_names_the_field() {
+fn an_invalid_branch_request_is_rejected_with_the_field_name() {
     let (workbench, folder) = (workbench(), tempfile::tempdir().unwrap());
     let (file, _) = parent(&workbench, &folder);
     let error_of = |change: Change| workbench.branch(&file, millis(500), &change).unwrap_err().to_string();

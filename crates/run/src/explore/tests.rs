@@ -135,7 +135,7 @@ fn panic_report_includes_peer_and_source_location() {
 }
 
 #[test]
-fn timer_loop_is_detected_with_checks_disabled() {
+fn an_endless_timer_loop_is_detected_even_without_property_checks() {
     let failure = explore("loop", "check = [],").failure.unwrap();
     assert!(failure.error.unwrap().starts_with("peer 2: it set more than 131072 timers"));
 }

@@ -179,7 +179,7 @@ fn everything() -> Everything {
 }
 
 #[test]
-fn every_serde_type_converts_to_a_tree() {
+fn every_serde_type_converts_to_a_display_tree() {
     let reported = serde_json::to_value(tree(&everything())).unwrap();
     let leaf = |text: &str| json!({ "type": "leaf", "text": text });
     assert_eq!((&reported["type"], &reported["name"]), (&json!("struct"), &json!("Everything")));
@@ -210,7 +210,7 @@ fn every_serde_type_converts_to_a_tree() {
 }
 
 #[test]
-fn a_tree_diff_lists_the_changed_paths() {
+fn diffing_two_state_trees_lists_the_changed_paths() {
     let before = everything();
     let mut after = before.clone();
     assert!(tree(&after).differs_from(&tree(&before)).is_empty());

@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn ring_that_links_all_pairs_is_stored_as_a_complete_graph() {
+    fn a_fully_connected_ring_is_stored_as_a_complete_graph() {
         let (peers, topology) = (2_001, Topology::Ring { reach: 1_000 });
         let mut metas = [PeerMeta::default()];
         let mut neighbors = Neighbors::new(topology, 7, peers, 9, metas.iter_mut());

@@ -131,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn target_report_counts_each_peer_once() {
+    fn repeated_progress_reports_count_a_peer_only_once() {
         let mut targets = Targets::new(3);
         let heard = targets.number("heard");
         assert_eq!((heard, targets.number("seen"), targets.number("heard")), (0, 1, 0));
