@@ -94,7 +94,7 @@ impl<'a> Table<'a> {
             && let Some(number) = lines.next(&mut line)?
         {
             sample.push_back((number, std::mem::take(&mut line)));
-            // Skip comments, which do not reveal the separator and can be long, as in a licence header.
+            // Skip leading comments: they do not reveal the separator, and a long licence could fill the sample.
             if sample.len() == SAMPLE_LINES && number < 1_000 && separator::is_comment(&sample[0].1) {
                 sample.pop_front();
             }

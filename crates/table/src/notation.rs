@@ -9,7 +9,7 @@ pub enum NumberError {
     Ambiguous,
 }
 
-/// How a table writes numbers. Only numbers like `1,234` and `1.234` depend on it.
+/// A table's number format. It matters only for ambiguous numbers such as `1,234` and `1.234`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Notation {
     has_semicolons: bool,

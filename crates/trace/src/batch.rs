@@ -235,7 +235,7 @@ pub(crate) struct Names {
 }
 
 impl Names {
-    /// The size of the address cache. Programs have a few dozen static names, and the search is linear.
+    /// The capacity of the pointer cache. It is searched linearly, and programs have only a few dozen static names.
     const ADDRESSES_MAX: usize = 24;
 
     /// The sentinel for a missing name.

@@ -22,7 +22,7 @@ impl Done {
         }
     }
 
-    /// Returns the state with one target's status updated. For a new target, `was_unmet` is false.
+    /// Returns the state after one progress target is updated. For a new target, `was_unmet` is false.
     pub(crate) fn with_target(self, was_unmet: bool, is_unmet: bool) -> Self {
         Self { unmet: self.unmet.saturating_add(is_unmet.into()).saturating_sub(was_unmet.into()), ..self }
     }

@@ -10,8 +10,8 @@ use crate::batch::{Batch, EventRef};
 use crate::run::Segment;
 use crate::segment::{Projection, ReadError, SegmentReader};
 
-/// Maximum number of segments merged at once. A live run's segments overlap by a second. If more segments overlap than
-/// the limit allows, their events are returned in segment order.
+/// Maximum number of segments merged at once. In a live run, segments overlap in time by about a second. If more
+/// segments than this overlap, their events are returned in segment order instead of time order.
 const OPEN_MAX: usize = 16;
 
 /// The iterator behind [`Run::events`](crate::Run::events). A corrupt segment yields one error and is then skipped.
@@ -34,7 +34,7 @@ pub struct Events {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EventPosition {
     count: u64,
-    /// The sort key of the last segment that had been opened.
+    /// The sort key of the last segment that was opened before this position.
     opened: Option<(Instant, u32)>,
     /// (segment number, events read) for each partly read segment, at most [`OPEN_MAX`].
     open: Vec<(u32, u64)>,
@@ -72,8 +72,8 @@ impl Events {
         Self { waiting, open, count: position.count, error, ..Self::new(segments) }
     }
 
-    /// Returns the current position. Resuming from it yields the same events in the same order, unless a segment that
-    /// begins earlier is added.
+    /// Returns the current position. Resuming from it yields the same events in the same order, unless a segment with
+    /// an earlier start time has been added since.
     #[must_use]
     pub fn place(&self) -> EventPosition {
         let last = self.waiting.checked_sub(1).and_then(|last| self.segments.get(last));

@@ -38,7 +38,8 @@ impl Link {
 pub(crate) struct Links {
     links: FastMap<(PeerId, PeerId), Link>,
     links_max: usize,
-    /// Whether each peer is the sender of a tracked link. In a very large run most are not, which saves a map lookup.
+    /// Whether each peer is the sender on any tracked link. In a very large run most are not, so checking this first
+    /// saves a lookup in `links`.
     senders: PeerTable<bool>,
     /// The number of messages sent on links that are not tracked because the limit was reached.
     pub(crate) uncounted: u64,

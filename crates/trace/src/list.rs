@@ -15,7 +15,7 @@ pub struct Listed {
     pub name: String,
     /// The run's folder.
     pub folder: PathBuf,
-    /// The contents of its `run.json`, or the reason that it cannot be read.
+    /// The contents of the run's `run.json`, or why it cannot be read.
     pub run: Result<RunFile, String>,
 }
 

@@ -8,7 +8,6 @@ use std::time::SystemTime;
 /// Maximum number of runs with the same experiment and seed that can start within one second.
 const SAME_MAX: u32 = 1000;
 
-/// Formats a time as RFC 3339 in UTC, to the second.
 pub(crate) fn rfc3339(time: SystemTime) -> String {
     humantime::format_rfc3339_seconds(time).to_string()
 }

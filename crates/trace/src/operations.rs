@@ -18,7 +18,7 @@ const TEXT_MAX: usize = 200;
 pub struct Operation {
     /// The peer that performs the operation.
     pub peer: u64,
-    /// The operation's id at that peer.
+    /// The id that identifies the operation at `peer`.
     pub id: u64,
     /// A description of the request.
     pub text: String,
@@ -32,7 +32,7 @@ pub struct Operation {
     pub completed: Option<(EventId, Instant)>,
     /// The result, or why it failed.
     pub result: String,
-    /// Whether it is known to have failed.
+    /// Whether the operation is known to have failed.
     pub has_failed: bool,
 }
 
@@ -105,7 +105,7 @@ impl Operations {
     }
 
     fn complete(&mut self, event: &Event, id: u64) {
-        // Any peer may answer a client's call.
+        // Match a client's call regardless of the peer, because any peer may complete it.
         let is_call = event.name == COMPLETED;
         let is_it =
             |it: &Operation| it.id == id && if is_call { it.invoked.0.peerid() == 0 } else { it.peer == event.peer.0 };

@@ -4,8 +4,8 @@ use rumormill_core::PeerId;
 
 use crate::hash::FastMap;
 
-/// Values by peer number, mostly in a vector. The vector grows only in proportion to its use, and higher numbers spill
-/// into a hash map, so a huge peer number in a file cannot force a large allocation.
+/// A map keyed by peer number. Low numbers index a vector that grows only in proportion to its use. Higher numbers
+/// spill into a hash map, so a huge peer number in a file cannot force a large allocation.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PeerTable<T> {
     dense: Vec<T>,
@@ -41,7 +41,7 @@ impl<T: Default> PeerTable<T> {
         usize::try_from(peer.0).ok().and_then(|index| self.dense.get(index)).or_else(|| self.sparse.get(&peer))
     }
 
-    /// Prefetches a value. Touching several in a row lets their cache misses overlap.
+    /// Prefetches a peer's value into the CPU cache. Consecutive calls let their cache misses overlap.
     #[inline]
     pub(crate) fn touch(&self, peer: PeerId)
     where

@@ -231,14 +231,13 @@ impl Drop for Recorder {
     }
 }
 
-/// The queue of events for the writer thread.
 struct EventQueue {
     open: Mutex<Open>,
     /// Notified when there is something to write.
     work: Condvar,
     /// Notified when the queue has free capacity, or the writer has failed.
     room: Condvar,
-    /// Whether the producer waits for room instead of dropping events.
+    /// Whether the producer blocks on a full queue instead of dropping events.
     waits: bool,
 }
 
@@ -282,7 +281,8 @@ impl EventQueue {
         }
     }
 
-    /// Waits until the queued events are due and swaps them into `batch`. Returns false once closed and drained.
+    /// Waits until the queue is full, closed or `age_max` old, then swaps its events into `batch`. Returns false once
+    /// the queue is closed and drained.
     fn take(&self, batch: &mut Batch, age_max: Duration) -> bool {
         let mut open = self.lock();
         loop {
@@ -318,7 +318,7 @@ impl Open {
     }
 }
 
-/// The totals of the writer thread.
+/// The statistics that the writer thread returns when it exits.
 #[derive(Default)]
 struct Written {
     aggregates: Aggregates,

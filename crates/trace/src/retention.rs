@@ -12,7 +12,7 @@ use rumormill_core::trace::{Event, Kind};
 use crate::batch::Batch;
 use crate::segment::{Projection, SegmentReader, file_name, write_segment};
 
-/// Each eviction frees `1 / PARTS` of the size limit. Evictions should be rare: live readers must then start over.
+/// Each eviction frees `1 / PARTS` of the size limit. This keeps evictions rare, as each makes live readers start over.
 const PARTS: u64 = 8;
 
 /// Maximum number of active states retained for one peer.

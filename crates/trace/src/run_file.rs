@@ -45,7 +45,7 @@ pub struct RunFile {
     pub topology: Topology,
     /// Network, disk, faults and churn.
     pub plan: Plan,
-    /// The time limit in seconds of run time, if there is one.
+    /// The time limit, in seconds on the run's own clock, if there is one.
     pub time_limit_s: Option<f64>,
     /// The stop condition: `targets-met` or `time-limit`.
     pub stop: String,
@@ -113,11 +113,11 @@ pub struct Parent {
 pub struct Violation {
     /// The property's name.
     pub property: String,
-    /// The time at which it was detected, in seconds of run time.
+    /// When the violation was detected, in seconds since the start of the run.
     pub at_s: f64,
-    /// The event that revealed it, or `None` if it was detected at the end of the run.
+    /// The event that revealed the violation, or `None` if it was detected at the end of the run.
     pub event: Option<EventId>,
-    /// The peer at which it was detected, or 0 for the run as a whole.
+    /// The peer at which the violation was detected, or 0 for the run as a whole.
     pub peer: u32,
     /// A human-readable description.
     pub text: String,
@@ -218,7 +218,7 @@ pub enum Mode {
     Processes,
     /// As processes on several machines.
     Cluster,
-    /// As external programs that report over the line protocol.
+    /// As external programs that report their events over the line protocol.
     Reporter,
 }
 
@@ -331,7 +331,7 @@ pub struct Messages {
     pub bytes: u64,
 }
 
-/// The peers' progress towards a target.
+/// How many peers met one progress target.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Target {
     /// Number of peers that met the target.

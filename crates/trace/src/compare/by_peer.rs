@@ -19,7 +19,7 @@ struct Step {
     kind: Kind,
     name: u32,
     other: Option<PeerId>,
-    /// The id and time are not compared. They are used to look up the event and to order differences.
+    /// Not compared: `id` is used to look up the full event, and `time` to order the differences.
     id: EventId,
     time: Instant,
 }
@@ -48,7 +48,7 @@ impl Step {
 /// The state of the comparison of one peer's events in the two runs.
 #[derive(Default)]
 struct Pair {
-    /// The events of one run that await their counterparts from the other run.
+    /// The left run's events that await a counterpart from the right run. `right` is the reverse.
     left: VecDeque<Step>,
     right: VecDeque<Step>,
     same: u64,
@@ -93,7 +93,7 @@ pub(super) fn compare(left: &Run, right: &Run) -> Comparison {
     let (mut lefts, mut rights) = (Scan::new(left), Scan::new(right));
     let (mut table, mut counts, mut open) = (Table::default(), [0_u64; 2], [true; 2]);
     while open != [false; 2] {
-        // Advances the run that is behind, which keeps the buffers small.
+        // Read from the run that is behind, which keeps the buffers small.
         let side = if open[0] && (counts[0] <= counts[1] || !open[1]) { Side::Left } else { Side::Right };
         let scan = if side == Side::Left { &mut lefts } else { &mut rights };
         match scan.next() {
@@ -135,7 +135,7 @@ impl Table {
         self.ahead <= AHEAD_MAX
     }
 
-    /// Returns the number of matching steps and the earliest difference at any peer.
+    /// Returns the number of matching events and the earliest difference at any peer.
     fn end(self, left: &Run, right: &Run) -> (u64, Option<Difference>) {
         let is_whole = self.ahead <= AHEAD_MAX;
         let same = self.peers.values().map(|pair| pair.same).sum();

@@ -43,7 +43,7 @@ pub struct Difference {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub enum Aligned {
-    /// In the run's order, comparing all fields. Used for two simulations.
+    /// Event by event in recorded order, comparing all fields. Used for two simulations.
     #[serde(rename = "event by event")]
     Events,
     /// Per peer, comparing kind, name and remote peer. Used if either run has real peers, because times, sizes and

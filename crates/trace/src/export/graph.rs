@@ -8,7 +8,7 @@ use rumormill_core::trace::Kind;
 use crate::links::Links;
 use crate::scan::Scan;
 
-/// Maximum number of links. A graph of this size takes a few hundred megabytes, and no tool can draw it.
+/// Maximum number of links. A graph of this size takes a few hundred megabytes and is already too large to draw.
 const LINKS_MAX: usize = 2_000_000;
 
 pub(super) struct Graph {

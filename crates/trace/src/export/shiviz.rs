@@ -61,7 +61,7 @@ impl Clocks {
         let clock = self.peers.entry(event.peer).or_default();
         let before = clock.len();
         *clock.entry(event.peer.0).or_default() += 1;
-        // A message may be delivered twice, so its clock is not removed.
+        // Keep the sender's vector clock in the map, because the message may be delivered again.
         let sender_clock = event.cause.filter(|_| event.kind == Kind::Delivered).and_then(|sent| self.sent.get(&sent));
         for (&peer, &count) in sender_clock.into_iter().flatten() {
             let known = clock.entry(peer).or_default();

@@ -33,7 +33,7 @@ pub(super) struct MessageKind {
     pub(super) name: String,
     messages: [TrackId; 3],
     bytes: [TrackId; 3],
-    /// The total latency in seconds and the number of messages measured, both by arrival time.
+    /// The sum of the latencies, in seconds, of the messages that arrived in each time bucket. `arrived` counts them.
     pub(super) latency_sum: TrackId,
     pub(super) arrived: TrackId,
     pub(super) latencies: Latencies,

@@ -28,7 +28,7 @@ const WIDE: f64 = 50.0;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct InFlight {
-    /// Each sender's latest burst of simultaneous sends. In a large run these hold most messages and avoid hashing.
+    /// Each sender's latest burst of simultaneous sends. In a large run, this avoids a hash lookup for most messages.
     bursts: PeerTable<Burst>,
     /// The send times of messages that are not part of a burst.
     sent: FastMap<EventId, Instant>,
@@ -76,7 +76,7 @@ impl InFlight {
         None
     }
 
-    /// Records a delivery or a drop, and returns the send time. Only a message's first arrival counts.
+    /// Records a message's delivery or drop, and returns its send time. Only the first such event is counted.
     pub(super) fn record_arrival(&mut self, sent: EventId, at: Instant) -> Option<Instant> {
         let burst = self.bursts.entry(PeerId(sent.peerid().into()));
         if burst.in_flight & burst.bit(sent) != 0 {
@@ -155,7 +155,7 @@ impl Latencies {
     pub(super) fn histogram(&self, name: &str) -> Option<Histogram> {
         let n = self.recorded.len();
         (n > 0).then(|| {
-            // Bucket bounds can lie beyond the observed extremes.
+            // Clamp the quantile, because a bucket's bounds can lie outside the range of the recorded latencies.
             let at = |quantile| seconds(self.recorded.value_at_quantile(quantile).clamp(self.least, self.most));
             Histogram {
                 id: format!("latency:{name}"),

@@ -12,10 +12,10 @@ use super::targets::{Moved, Target};
 use super::tracks::{Fold, TrackId, Tracks};
 use crate::batch::{EventRef, Row};
 
-/// Maximum number of distinct names in each category: targets, indications, drop reasons and gauges.
+/// Maximum number of distinct names in each category: progress targets, indications, drop reasons and gauges.
 const NAMES_MAX: usize = 64;
 
-/// The name under which all names beyond the limit are counted.
+/// The catch-all name under which events are counted once their category has too many distinct names.
 const OTHERS: &str = "others";
 
 /// Maximum number of processes that are tracked for one gauge.

@@ -23,11 +23,11 @@ pub const COLUMNS_USUAL: usize = 600;
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Metrics {
-    /// The start of the first column, in seconds of run time.
+    /// The start of the first time bucket, in seconds since the start of the run.
     pub from: f64,
-    /// The time that the run has reached, in seconds. The last column may end later.
+    /// The time that the run has reached, in seconds. The last time bucket may end later.
     pub to: f64,
-    /// The width of a column, in seconds.
+    /// The width of a time bucket, in seconds.
     pub dt: f64,
     /// The number of events counted.
     pub events: u64,
@@ -53,7 +53,7 @@ pub struct Series {
     pub group: &'static str,
     /// How to interpret the values.
     pub kind: SeriesKind,
-    /// One value for each column, or `None` where there is no data.
+    /// One value for each time bucket, or `None` where there is no data.
     pub values: Vec<Option<f64>>,
     /// The largest value.
     pub peak: Option<f64>,
@@ -66,11 +66,11 @@ pub struct Series {
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum SeriesKind {
-    /// The mean rate per second in each column. The values times the column width add up to the total.
+    /// The mean rate per second in each time bucket. Multiplying a value by the bucket width gives the bucket's total.
     Rate,
-    /// A reading at the end of each column, or the mean over it.
+    /// A reading at the end of each time bucket, or the mean over the bucket.
     Gauge,
-    /// A count at the end of each column.
+    /// A count at the end of each time bucket.
     Count,
 }
 

@@ -66,7 +66,7 @@ impl Peers {
         self.states.touch(peer);
     }
 
-    /// Applies `change` to a peer's state. Returns false if there is no room to track the peer.
+    /// Applies `change` to a peer's state. Returns false if the peer is new and the limit on tracked peers is reached.
     fn update(
         &mut self,
         tracks: &mut Tracks,

@@ -8,7 +8,7 @@ use super::peers::PEERS_MAX;
 use super::tracks::TrackId;
 use super::{Histogram, Meter, Metrics, Series, SeriesKind};
 
-/// Maximum number of columns that can be requested.
+/// Maximum number of time buckets that can be requested.
 const WIDTH_MAX: usize = 10_000;
 
 impl Meter {

@@ -14,9 +14,9 @@ pub(super) struct Target {
     peers: PeerTable<Option<Progress>>,
     /// The number of peers that have reported this target.
     pub(super) peers_known: u64,
-    /// The number of peers with each value.
+    /// A histogram that maps each progress value to the number of peers that have it.
     values: BTreeMap<u64, u64>,
-    /// The time of the last change, if the statistics for that time bucket have not been written yet.
+    /// When a peer's value last changed, or `None` if the statistics for that time bucket are already written.
     moved: Option<Instant>,
     pub(super) least: TrackId,
     pub(super) median: TrackId,
@@ -40,7 +40,7 @@ pub(super) enum Moved {
     Known { was_met: bool },
     /// The peer is newly tracked.
     New,
-    /// There is no room to track the peer.
+    /// The update was ignored, because the limit on tracked peers was reached.
     Untracked,
 }
 
@@ -52,7 +52,7 @@ impl Target {
         Self { name: name.into(), peers, peers_known: 0, values, moved: None, least, median, most, sum, met }
     }
 
-    /// Sets a peer's value and goal. A new peer is added only if `has_room` is true.
+    /// Sets a peer's progress value and goal. A new peer is added only if `has_room` is true.
     pub(super) fn move_to(
         &mut self,
         tracks: &mut Tracks,
@@ -62,7 +62,7 @@ impl Target {
         has_room: bool,
     ) -> Moved {
         let column = tracks.column(time);
-        // Each time bucket stores the statistics as of its end, so flush when a change falls into a later one.
+        // A time bucket stores the statistics as of its end, so flush them when a change falls into a later bucket.
         if let Some(moved) = self.moved
             && tracks.column(moved) < column
         {

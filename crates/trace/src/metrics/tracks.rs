@@ -2,7 +2,7 @@
 
 use rumormill_core::Instant;
 
-/// Maximum number of stored time buckets. A long run uses between half and all of them.
+/// Maximum number of stored time buckets. At the limit, adjacent buckets are merged, which halves their number.
 pub(super) const COLUMNS_MAX: usize = 2_400;
 
 /// The initial width of a time bucket.

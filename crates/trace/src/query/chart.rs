@@ -34,7 +34,7 @@ pub struct Charts {
     pub peers: BTreeMap<u32, Vec<(String, String)>>,
 }
 
-/// The observed statechart of a community.
+/// The statechart of a community, reconstructed from the states that its peers reported.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct SeenChart {
@@ -72,7 +72,7 @@ pub struct SeenTransition {
     pub to: String,
     /// The number of times that the transition was taken.
     pub count: u64,
-    /// Its triggers (message kinds, timers and requests) with their counts, most frequent first.
+    /// The transition's triggers (message kinds, timers and requests) with their counts, most frequent first.
     pub triggers: Vec<(String, u64)>,
 }
 
@@ -99,7 +99,6 @@ impl Run {
 #[derive(Default)]
 pub struct ChartsSoFar {
     builder: ChartBuilder,
-    /// The first segment that has not been read.
     next: u32,
 }
 
@@ -118,7 +117,8 @@ impl ChartsSoFar {
 }
 
 impl Charts {
-    /// Merges the protocol's published chart, and marks the ancestors of active states as active (peers report leaves).
+    /// Merges in the chart that the protocol published. Also marks the ancestors of active states as active, because
+    /// peers report only their innermost states.
     pub fn complete(&mut self, published: &chart::Chart) {
         let index = self.charts.iter().position(|seen| seen.name == published.name).unwrap_or_else(|| {
             self.charts.push(SeenChart { name: published.name.to_string(), ..SeenChart::default() });
@@ -180,7 +180,7 @@ impl SeenChart {
 struct Numbers(BTreeMap<(String, String), u32>);
 
 impl Numbers {
-    /// Returns the number of a state in a community, or `None` if there are too many states.
+    /// Returns the interned id of a community's state, or `None` if there are too many states.
     fn of(&mut self, community: &str, name: &str) -> Option<u32> {
         let key = (community.to_owned(), name.to_owned());
         if let Some(&number) = self.0.get(&key) {

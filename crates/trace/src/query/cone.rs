@@ -32,10 +32,10 @@ pub struct Cone {
     pub future: Frontier,
     /// The chain of direct causes that ends with the event, oldest first. It has at most [`PATH_MAX`] events.
     pub path: Vec<Event>,
-    /// Whether earlier events of the chain were left out.
+    /// Whether `path` was truncated, so that it lacks the oldest events of the causal chain.
     pub is_path_cut: bool,
-    /// The index in `path` at which the relevant part starts: the activation that began the latest operation on the
-    /// path, or else the latest timer that another timer set. The events before it are mostly unrelated.
+    /// The index in `path` of the first relevant event: the activation that began the latest operation on the path or,
+    /// failing that, the latest timer that was set by a timer handler. Earlier events are mostly unrelated.
     pub origin: usize,
 }
 

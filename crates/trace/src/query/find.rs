@@ -39,7 +39,7 @@ impl SegmentIndex {
 }
 
 impl Segment {
-    /// Returns the event ids in row order, up to any corruption.
+    /// Returns the segment's event ids in row order, stopping at the first corrupt batch.
     fn ids(&self) -> Vec<EventId> {
         let mut ids = Vec::new();
         let Ok(mut reader) = SegmentReader::open(&self.path, Projection::IDS) else { return ids };

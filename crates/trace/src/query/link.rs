@@ -34,7 +34,7 @@ pub struct LinkTimes {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct LinkLatency {
-    /// The number of deliveries measured: at most the latest [`LINK_TIMES_MAX`].
+    /// The number of deliveries whose latency was measured. Only the latest [`LINK_TIMES_MAX`] are used.
     pub measured: u64,
     /// The minimum.
     pub least: Duration,

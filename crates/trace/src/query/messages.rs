@@ -14,15 +14,15 @@ use crate::hash::FastMap;
 pub struct Message {
     /// Its `Sent` event.
     pub sent: EventId,
-    /// Its delivery or drop event, or `None` if neither was recorded.
+    /// The message's delivery or drop event, or `None` if neither was recorded.
     pub end: Option<EventId>,
     /// The sender's number.
     pub from: u32,
     /// The receiver's number.
     pub to: u32,
-    /// The time at which it was sent.
+    /// The time at which the message was sent.
     pub sent_at: Instant,
-    /// The time at which it was delivered or dropped.
+    /// The time at which the message was delivered or dropped.
     pub ended_at: Option<Instant>,
     /// The kind of message.
     pub kind: String,
@@ -51,7 +51,7 @@ impl<'a> Messages<'a> {
         Self { rows, sample_max, threshold: u64::MAX, all: Vec::new(), indices: FastMap::default(), open: 0 }
     }
 
-    /// Processes the next event, and returns whether it is a send between two of the peers shown.
+    /// Processes the next event, and returns whether it is a send between two displayed peers.
     pub(super) fn take(&mut self, event: &EventRef<'_>) -> bool {
         match event.kind {
             Kind::Sent => self.leave(event),

@@ -19,7 +19,7 @@ use crate::batch::EventRef;
 /// Maximum length of a pattern, in bytes.
 pub const PATTERN_BYTES_MAX: usize = 1_000;
 
-/// Maximum number of quoted strings in one part.
+/// Maximum number of quoted strings in the description of one event.
 const TEXTS_MAX: usize = 8;
 
 const EXAMPLE: &str = "sent push then delivered digest within 500ms on the same peer";
@@ -55,10 +55,10 @@ pub struct Part {
     pub kind: Option<Kind>,
     /// Its name.
     pub name: Option<String>,
-    /// Substrings that must all occur in its name or text, ignoring ASCII case. For a `Related` event, a number must
-    /// exactly match one of the listed peers.
+    /// Substrings that must all occur in the event's name or text, ignoring ASCII case. For a `Related` event, a number
+    /// must exactly match one of the listed peers.
     pub texts: Vec<String>,
-    /// The peer at which it happened.
+    /// The peer at which the event occurred.
     pub peer: Option<u32>,
     /// The peer at the other end of the message.
     pub other: Option<u32>,
@@ -110,7 +110,7 @@ impl Pattern {
 }
 
 impl Part {
-    /// Whether the event matches. Its name may also be one of `renamed`, and a violation matches its property's label.
+    /// Whether the event matches. The names in `renamed` also match, as does the label of a violated property.
     pub(super) fn matches(&self, event: &EventRef<'_>, renamed: &[&str]) -> bool {
         let is = |peer: u64, wanted: u32| peer == u64::from(wanted);
         let is_label = |name: &str| event.kind == Kind::Violated && label(event.name) == name;

@@ -8,8 +8,8 @@ use crate::batch::Batch;
 use crate::run::Segment;
 use crate::segment::{Projection, SegmentReader};
 
-/// Maximum number of events buffered while merging segments. A live run's segments overlap by seconds. If the overlap
-/// exceeds the limit, events are returned in segment order.
+/// Maximum number of events buffered while merging segments, whose time ranges overlap by seconds in a live run. If the
+/// overlap contains more events than this, they are returned in segment order instead of time order.
 const WAITING_MAX: usize = 4 << 20;
 
 /// An event's time, location, id and cause.

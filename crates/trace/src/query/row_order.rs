@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 /// Maximum number of passes of adjacent swaps.
 const ROUNDS_MAX: usize = 20;
 
-/// Maximum number of peers that are arranged. Larger sets stay in numerical order.
+/// Maximum number of peers whose rows are reordered. With more peers, rows stay in numerical order.
 pub(super) const ARRANGED_MAX: usize = 512;
 
 /// The number of messages between two peers in both directions, keyed by (lower, higher) peer number.
@@ -75,7 +75,8 @@ fn exchange(mut order: Vec<usize>, links: &Links) -> Vec<usize> {
         let mut is_better = false;
         for at in 0..order.len() - 1 {
             let (left, right) = (order[at], order[at + 1]);
-            // The length that a peer's arrows lose if it moves by one row. Arrows between the swapped peers keep theirs.
+            // Returns how much shorter the arrows of `peer` become if it swaps rows with `other`. Arrows between these
+            // two peers keep their length, so they are ignored.
             let gain = |peer: usize, other: usize, is_right: bool| -> i64 {
                 let pulls = links[peer].iter().filter(|&&(linked, _)| linked != other);
                 let pulls =

@@ -19,7 +19,7 @@ pub const RESULTS_MAX: usize = 500;
 /// Maximum number of events that one search scans, which takes a few seconds.
 pub const SCANNED_MAX: u64 = 50_000_000;
 
-/// Maximum number of matches that await a second event. At the limit, the oldest is resolved as not followed.
+/// Maximum number of matches that await a second event. At the limit, the oldest is treated as having none.
 const WAITING_MAX: usize = 200_000;
 
 /// A search query.
@@ -105,7 +105,7 @@ impl Run {
         Found { results: self.results(&search.found), more, next, scanned }
     }
 
-    /// Loads the events of the results.
+    /// Loads the full events that the hits refer to.
     fn results(&self, found: &[Hit]) -> Vec<(Event, Option<Event>)> {
         let ids = found.iter().flat_map(|(first, second)| std::iter::once(first).chain(second)).map(|&(id, _)| id);
         let events: BTreeMap<EventId, Event> =
@@ -121,14 +121,14 @@ type Hit = ((EventId, Instant), Option<(EventId, Instant)>);
 struct Search<'a> {
     first: &'a Part,
     follow: Option<&'a Follow>,
-    /// If `first` uses a former label, the labels that replaced it. `follow_renamed` is the same for `follow`.
+    /// The current names for the label in `first`, if it was renamed. `follow_renamed` holds those for `follow`.
     first_renamed: Vec<&'static str>,
     follow_renamed: Vec<&'static str>,
     cause: Option<EventId>,
-    /// The pagination cursor, until the scan has passed it.
+    /// The pagination cursor from the previous page of results. Cleared once the scan has passed that event.
     cursor: Option<EventId>,
     found: Vec<Hit>,
-    /// Matches of the pattern's first event, in order, that are unresolved or queued behind an unresolved one.
+    /// Matches of the pattern's first event, in order. Each stays queued until it and all earlier ones are resolved.
     waiting: VecDeque<Waiting>,
     /// The number of matches removed from `waiting`, which is also the sequence number of its first element.
     left: u64,
@@ -194,7 +194,7 @@ impl<'a> Search<'a> {
         self.waiting.push_back(Waiting { id: event.id, time: event.time, resolution: Resolution::Open });
     }
 
-    /// Resolves the pending matches for which this event is the pattern's second event.
+    /// If `event` matches the second part of the pattern, resolves the pending matches that it follows.
     fn follow(&mut self, event: &EventRef<'_>) {
         let Some(follow) = self.follow.filter(|follow| follow.part.matches(event, &self.follow_renamed)) else {
             return;
@@ -245,7 +245,7 @@ impl<'a> Search<'a> {
         self.emit_resolved();
     }
 
-    /// Emits the resolved prefix of `waiting`.
+    /// Emits the resolved matches at the front of `waiting`, stopping at the first unresolved one.
     fn emit_resolved(&mut self) {
         let is_absent = self.follow.is_some_and(|follow| follow.is_absent);
         while let Some(first) = self.waiting.pop_front_if(|first| !matches!(first.resolution, Resolution::Open)) {

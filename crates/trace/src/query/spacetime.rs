@@ -66,13 +66,13 @@ pub struct Spacetime {
     pub from: Instant,
     /// The end of the time range, inclusive.
     pub to: Instant,
-    /// The number of events of the selected kinds in the range that are run-wide or belong to a displayed peer.
+    /// The number of events of the selected kinds in the time range, counting only run-wide events and displayed peers.
     pub total: u64,
     /// Like `total`, but including the peers that are not shown.
     pub total_all: u64,
     /// The peer of each row, from top to bottom.
     pub peers: Vec<u32>,
-    /// The number of peers that have events in the range but no row.
+    /// The number of peers that have events in the time range but are not displayed.
     pub hidden_peers: u32,
     /// The number of peers without events in the range.
     pub quiet_peers: u32,
@@ -86,9 +86,9 @@ pub struct Spacetime {
 pub enum Picture {
     /// Individual events and messages.
     Detail {
-        /// The events at the peers shown and the run-wide events, in time order.
+        /// The run-wide events and those of the displayed peers, in time order.
         events: Vec<Event>,
-        /// The messages between the peers shown that are in flight during the range.
+        /// The messages between displayed peers that are in flight during the time range.
         messages: Vec<Message>,
     },
     /// Event counts by peer and time.
@@ -275,7 +275,7 @@ fn events(run: &Run, scope: Scope, rows: &Rows) -> Vec<Event> {
     events
 }
 
-/// Returns the messages between the peers shown that are in flight during the range.
+/// Returns the messages between displayed peers that are in flight during the time range.
 fn messages(run: &Run, scope: Scope, rows: &Rows) -> Vec<Message> {
     let mut messages = Messages::new(rows, EVENTS_SHOWN_MAX);
     let mut after = 0;

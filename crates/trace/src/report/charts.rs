@@ -33,13 +33,12 @@ pub(super) struct Chart<'a> {
     pub lines: Vec<Line<'a>>,
     /// Whether to fill the area between the first and the last line.
     pub is_area: bool,
-    /// The minimum extent of the y-axis.
+    /// The y-axis extends at least to this value.
     pub top: f64,
     pub marks: &'a [f64],
 }
 
 impl Chart<'_> {
-    /// Renders the chart and its legend.
     pub fn draw(&self) -> String {
         let known = self.lines.iter().flat_map(|line| line.values.iter().flatten());
         let most = known.fold(self.top, |most, value| most.max(*value));

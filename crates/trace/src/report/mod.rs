@@ -76,7 +76,6 @@ struct Page<'a> {
     summary: Summary,
     metrics: Metrics,
     links: Vec<Link>,
-    /// The rendered HTML of the violations.
     violations: String,
 }
 

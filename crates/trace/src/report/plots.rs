@@ -8,7 +8,6 @@ use crate::{Metrics, RunFile, Series};
 /// Maximum number of targets that are plotted.
 const TARGETS_MAX: usize = 4;
 
-/// Renders all plots in a grid.
 pub(super) fn draw(file: &RunFile, summary: &Summary, metrics: &Metrics) -> String {
     let marks: Vec<f64> = summary.faults.iter().map(|fault| fault.at_s).collect();
     let plots = Plots { metrics, marks: &marks };

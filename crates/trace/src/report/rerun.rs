@@ -23,7 +23,7 @@ pub(super) fn commands(file: &RunFile) -> Vec<Command> {
     if is_replayable(file) {
         let purpose = "repeats this run exactly, from this file and the protocol's code";
         commands.push(Command { line: "rumormill replay report.html".into(), purpose });
-        // Offer no other command. A failure often comes from a shrunk experiment that the reader does not have.
+        // Offer only the replay: a failure often comes from a shrunk experiment that the reader does not have.
         if file.outcome != Some(Outcome::Completed) || file.by_hand > 0 {
             return commands;
         }

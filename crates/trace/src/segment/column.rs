@@ -12,7 +12,6 @@ pub(super) struct Column<V> {
     pages: Pages,
     /// The definition levels of an optional column: for each row of the page, 1 if it has a value.
     levels: Option<Vec<u32>>,
-    /// The number of rows in the current page.
     rows: usize,
     next_row: usize,
     next_value: usize,

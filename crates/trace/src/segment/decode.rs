@@ -101,7 +101,7 @@ impl Iterator for Bits<'_> {
     #[inline]
     fn next(&mut self) -> Option<u64> {
         let rest = self.bytes.get(self.next / 8..).unwrap_or_default();
-        // An unaligned 64-bit value spans nine bytes.
+        // Read 16 bytes, because a 64-bit value that is not byte-aligned spans nine.
         let window = match rest.first_chunk::<16>() {
             Some(window) => *window,
             None => {

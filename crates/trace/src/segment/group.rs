@@ -101,7 +101,7 @@ impl Group {
     pub(super) fn read(&mut self, batch: &mut Batch, rows_max: usize) -> Result<usize, String> {
         let rows_max = rows_max.min(self.rows_left).min(STEP);
         let mut count = 0;
-        // Even a few rows can hold a lot of text.
+        // Limit the text size as well as the row count, because a few rows can hold a lot of text.
         while count < rows_max && batch.text_bytes() < TEXT_BYTES_STEP {
             let row = self.row(batch)?;
             batch.rows.push(row);
@@ -151,7 +151,6 @@ fn kind(column: &mut Column<Texts>) -> Result<Kind, String> {
     Ok(Kind::ALL[position as usize])
 }
 
-/// Truncates a text for an error message.
 fn cut(text: &str) -> &str {
     &text[..text.floor_char_boundary(40)]
 }

@@ -28,7 +28,6 @@ pub(crate) fn file_name(number: u32) -> String {
     format!("events-{number:05}.parquet")
 }
 
-/// Parses the segment number in a file name.
 pub(crate) fn number(file_name: &str) -> Option<u32> {
     let digits = file_name.strip_prefix("events-")?.strip_suffix(".parquet")?;
     (digits.len() >= 5 && digits.bytes().all(|digit| digit.is_ascii_digit())).then(|| digits.parse().ok())?
@@ -44,7 +43,7 @@ struct Column {
 enum Shape {
     /// An unsigned 64-bit event ID, whose high bits hold the peer number.
     Id,
-    /// A signed 64-bit integer, so that differences in a query can be negative.
+    /// A 64-bit integer. It is signed so that subtracting two values in a query cannot underflow.
     Number,
     Text,
     Bytes,

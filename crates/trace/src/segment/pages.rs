@@ -10,7 +10,8 @@ use super::thrift::Thrift;
 /// Maximum uncompressed size of a page. The writer closes a page at 1 MiB, but may overshoot by one batch of values.
 const BYTES_MAX: usize = 4 << 20;
 
-/// Maximum number of values in a page; Rumormill writes 20,000. Repeated values are tiny in the file but not in memory.
+/// Maximum number of values in a page (Rumormill writes 20,000). The byte limit alone would not bound memory, because
+/// repeated values compress to almost nothing.
 const VALUES_MAX: usize = 1 << 18;
 
 /// A decompressed page.
@@ -30,7 +31,6 @@ pub(super) enum Encoding {
     Delta,
 }
 
-/// The remaining pages of a column.
 pub(super) struct Pages {
     rest: Bytes,
     decompressor: Option<Decompressor<'static>>,

@@ -46,9 +46,7 @@ pub struct ReadError {
 /// The metadata in a segment's footer.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct SegmentInfo {
-    /// The time of the first event.
     pub(crate) first: Instant,
-    /// The time of the last event.
     pub(crate) last: Instant,
     pub(crate) events: u64,
 }

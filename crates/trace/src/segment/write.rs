@@ -35,7 +35,7 @@ static PROPERTIES: LazyLock<WriterPropertiesPtr> = LazyLock::new(|| {
         // Column chunk statistics let a time-range scan skip segments. Pages are too small to benefit from statistics.
         .set_statistics_enabled(EnabledStatistics::Chunk)
         .set_offset_index_disabled(true);
-    // These values rarely repeat, but their deltas are small.
+    // Delta-encode these columns: their values rarely repeat, but consecutive values are close.
     for name in ["id", "time_ns", "peer", "other", "cause"] {
         let column = ColumnPath::from(name);
         properties = properties

@@ -23,9 +23,9 @@ pub struct Summary {
     pub events: u64,
     /// Notes that explain which events were left out of the counts.
     pub notes: Vec<String>,
-    /// The number of peers with events.
+    /// The number of peers that have at least one event.
     pub peers: u64,
-    /// The number of peers that meet all their targets at the end of the run.
+    /// The number of peers that meet all their progress targets at the end of the run.
     pub done: u64,
     /// Time of the last event, in seconds.
     pub last_s: f64,
@@ -53,7 +53,7 @@ pub struct Summary {
     pub activity: Activity,
 }
 
-/// The counts for one message name.
+/// The counts for one kind of message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct MessageCount {
@@ -67,7 +67,7 @@ pub struct MessageCount {
     pub bytes: u64,
 }
 
-/// The peers' progress towards a target.
+/// How many peers met one progress target, and when.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct TargetCount {

@@ -1,4 +1,4 @@
-//! Tracks each peer's targets and whether it is done.
+//! Tracks each peer's progress targets, and whether the peer is done.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use crate::batch::{EventRef, Row};
 use crate::completion::Done;
 use crate::peer_table::PeerTable;
 
-/// Maximum number of tracked targets, over all peers.
+/// Maximum number of tracked (peer, progress target) pairs.
 const TARGETS_MAX: usize = 2_000_000;
 
 #[derive(Default)]
@@ -71,7 +71,7 @@ impl Progress {
         }
     }
 
-    /// Updates a peer's target. Returns `(was_unmet, is_unmet)`.
+    /// Updates one of a peer's progress targets. Returns `(was_unmet, is_unmet)`.
     fn update_target(&mut self, event: &EventRef<'_>) -> (bool, bool) {
         let index = self.targets.iter().position(|(name, _)| name == event.name);
         let known = index.and_then(|index| *self.targets[index].1.get(event.peer)?);

@@ -18,7 +18,7 @@ const FAULTS_MAX: usize = 1000;
 
 const LINKS_MAX: usize = 500_000;
 
-/// Length of the lists of busiest links and slowest peers.
+/// The number of entries in the list of busiest links, and in the list of slowest peers.
 const TOP: usize = 10;
 
 pub(crate) struct Tally {

@@ -4,7 +4,7 @@ use rumormill_core::Instant;
 use rumormill_core::trace::Kind;
 use serde::Serialize;
 
-/// Maximum number of time buckets. A long run uses at least half of them.
+/// Maximum number of time buckets. At the limit, adjacent buckets are merged, which halves their number.
 const STEPS_MAX: usize = 240;
 
 /// A run's activity, counted in time buckets of equal length.

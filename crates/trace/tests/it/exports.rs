@@ -287,7 +287,7 @@ fn the_report_is_complete_and_self_contained() {
     for foreign in ["http:", "https:", "<script", "src=", "@import", "url("] {
         assert!(!page.contains(foreign), "{foreign}");
     }
-    // A report rendered later differs only in the run's name, which was changed after recording.
+    // Rendering the report again changes only the run's name, because the folder was renamed after recording.
     let named = |page: &str| page.lines().filter(|line| !line.contains("flood-42")).collect::<Vec<_>>().join("\n");
     assert_eq!(named(&page), named(&report(&run)));
 }

@@ -23,7 +23,7 @@ fn past_of(events: &[Event], id: EventId) -> BTreeSet<EventId> {
     past
 }
 
-/// Computes the sorted latencies of one direction naively, by looking up the send of each delivery.
+/// Returns the sorted latencies of the messages from `from` to `to`, naively looking up the send of each delivery.
 fn times_of(events: &[Event], from: u64, to: u64) -> Vec<u64> {
     let arrivals = events
         .iter()

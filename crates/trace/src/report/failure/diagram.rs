@@ -70,7 +70,7 @@ impl<'a> Diagram<'a> {
         self.evidence.with_names(&format!("peer {peer}"))
     }
 
-    /// Returns the CSS class for the operation with this index among those that the violation names.
+    /// Returns an operation's CSS class. `operation` indexes the operations that the violation cites.
     fn colour(&self, operation: Option<usize>) -> String {
         let Evidence { operations, linearization, focus, .. } = self.evidence;
         let culprit = linearization.as_ref().map(|it| it.stuck.last_event().0).or(focus.as_ref().map(|it| it.id));

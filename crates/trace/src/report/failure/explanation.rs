@@ -17,7 +17,7 @@ const LATEST_MAX: usize = 3;
 /// An explanation with up to this many steps fits on one screen, and needs no overview.
 const SHORT: usize = 5;
 
-/// Restricts the diagram to the explanation's steps, unless it shows the witness of a history check.
+/// Restricts the diagram to the explanation's steps, unless the diagram shows the operations that a violation cites.
 pub(super) fn select(story: &Explanation, run: &Run, evidence: &mut Evidence) {
     if !evidence.operations.is_empty() {
         return;

@@ -26,7 +26,7 @@ const EXPLAINED_MAX: usize = 5;
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Explanation {
-    /// The event that exposes the violation. For a history check, this is the last completion in the witness.
+    /// The event that exposes the violation. For a history check, this is the last completion of a cited operation.
     pub event: Option<EventId>,
     /// The peers involved.
     pub peers: Vec<u64>,
@@ -71,7 +71,7 @@ fn explain(run: &Run, violation: &Violation, is_first: bool) -> Explanation {
     Explanation { event: evidence.focus.map(|focus| focus.id), peers: evidence.peers.into_iter().collect(), html }
 }
 
-/// Returns the time in seconds at which the witness operations end, if the violation was detected later than that.
+/// Returns when the operations that the violation cites ended, in seconds, if it was detected later than that.
 fn witness_end(violation: &Violation, evidence: &Evidence) -> Option<f64> {
     let end_s = evidence.focus.as_ref()?.time.as_secs_f64();
     (!evidence.operations.is_empty() && end_s + 1e-6 < violation.at_s).then_some(end_s)

@@ -24,13 +24,13 @@ const RECENT_MAX: usize = 12;
 /// Maximum number of steps shown from the end of a causal chain.
 const STEPS_MAX: usize = 12;
 
-/// Above this many events, only the violation's own causal chain is computed, as each chain takes several scans.
+/// Each causal chain takes several scans, so in a trace with more events than this, only the violation's is computed.
 const SHORT_TRACE: u64 = 1_000_000;
 
 /// The parts of a trace that explain a violation.
 #[derive(Default)]
 pub(super) struct Evidence {
-    /// The event that exposes the violation. For a history check, this is the last completion in the witness.
+    /// The event that exposes the violation. For a history check, this is the last completion of a cited operation.
     pub focus: Option<Event>,
     pub peers: BTreeSet<u64>,
     /// The witness: the operations that the violation's text cites as `#ID`.

@@ -81,7 +81,7 @@ impl Views {
                     inputs.iter().find(|(id, _)| Some(*id) == event.cause).map_or(event.time, |(_, time)| *time);
             }
             match event.kind {
-                // Half a nanosecond covers the rounding of `until_s`.
+                // Allow half a nanosecond for the rounding error in `until_s`.
                 _ if event.time.as_secs_f64() > until_s + 0.5e-9 => {}
                 Kind::Delivered | Kind::Timer | Kind::Fault => {
                     inputs.push_front((event.id, event.time));
@@ -122,7 +122,7 @@ impl Views {
         self.logs.values().flatten().flat_map(|(_, log)| &log.truncations)
     }
 
-    /// Looks up the events that [`Views::quotes`] needs.
+    /// Looks up the events that caused the log truncations, for [`Views::quotes`].
     pub fn with_causes(mut self, run: &Run) -> Self {
         self.causes = run.find(&self.truncations().filter_map(|(note, _)| note.cause).collect::<Vec<_>>());
         self.causes.extend(run.find(&self.causes.iter().filter_map(|input| input.cause).collect::<Vec<_>>()));
@@ -178,8 +178,8 @@ impl Views {
         Ok(())
     }
 
-    /// Shows the input that caused each log truncation in `steps` or, if there is none, the latest truncation. Like the
-    /// logs, the messages come from the trace, because a reduced replay may send different ones.
+    /// Shows the input that caused each log truncation in `steps`, or the latest truncation if `steps` has none. Both
+    /// logs and messages come from the trace, because a reduced replay may send different messages.
     pub fn quotes(&self, f: &mut fmt::Formatter<'_>, steps: &[Step]) -> fmt::Result {
         let step_of = |note: &Event| steps.iter().position(|step| Some(step.event) == note.cause);
         let mut quoted: Vec<_> = self.truncations().filter(|(note, _)| step_of(note).is_some()).collect();

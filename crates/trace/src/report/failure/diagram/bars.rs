@@ -11,8 +11,9 @@ use super::{BAR_HEIGHT, BAR_ROW, Diagram, LABEL_MAX, LEFT, RIGHT, WIDTH, fit, ro
 use crate::Operation;
 use crate::export::xml;
 
-/// The y-coordinate of the first row, and the offset of a text's baseline in a row.
+/// The y-coordinate of the first row.
 const TOP: f64 = 4.0;
+/// The offset of the text baseline from the top of a row.
 const BASELINE: f64 = 13.5;
 
 /// The padding around a label, which is also the unscaled distance between two events.

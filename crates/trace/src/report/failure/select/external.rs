@@ -1,4 +1,4 @@
-//! Selects the messages of external programs by time, because their traces do not record what caused a message.
+//! Selects the relevant messages of external programs by timestamp, because their traces do not record message causes.
 
 use std::collections::BTreeSet;
 

@@ -11,8 +11,9 @@ use crate::{Operation, Operations, Run};
 /// The maximum number of operations in a history that is linearized for display.
 const HISTORY_MAX: usize = 10_000;
 
-/// Limits on the operations shown: those that are linearized, and those concurrent with the non-linearizable one.
+/// The maximum number of linearized operations shown.
 const POINTS_MAX: usize = 7;
+/// The maximum number of operations shown that are concurrent with the non-linearizable one.
 const CONCURRENT_MAX: usize = 4;
 
 /// The minimum number of state changes to show, even if they precede the violating operations.
