@@ -34,7 +34,7 @@ pub struct Retrace<P: ?Sized> {
     protocol: PhantomData<fn(&P)>,
 }
 
-/// An event that a replay has reached.
+/// The event at which a replay stopped.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Found {
     /// The event, as it appears in a recording.
@@ -93,7 +93,7 @@ impl<P: ?Sized> Retrace<P> {
         self.machine.advance(until, &mut |_| {})
     }
 
-    /// Runs about `activations` more activations, stopping at a time window boundary or at `until`.
+    /// Advances by about `activations` activations, stopping at the end of a simulation time window or at `until`.
     pub fn run_some(&mut self, until: Instant, activations: u64) -> Option<Outcome> {
         self.machine.advance_activations(until, activations)
     }

@@ -24,21 +24,21 @@ pub struct Report {
     pub events: u64,
     /// Message counts.
     pub messages: Messages,
-    /// The targets that peers reported, by name.
+    /// The progress targets that peers reported, by name.
     pub targets: BTreeMap<String, TargetReport>,
     /// The number of peers that are up.
     pub up: u32,
-    /// The number of peers that are up, done, and meet all their targets.
+    /// The number of peers that are up, have declared themselves done, and meet all their progress targets.
     pub done: u32,
     /// The digest of the run.
     pub digest: Digest,
-    /// The number of planned or injected faults that were applied. A run that ends early does not reach its later ones.
+    /// The number of planned or injected faults that were applied. Those due after the run ended are not counted.
     #[serde(default)]
     pub faults: u64,
     /// The violation that ended the run, or all violations found at its end.
     pub violations: Vec<Violation>,
-    /// The event count at which a violated global invariant last held. Set only if the invariant was checked
-    /// periodically ([`EXACT_PEERS`](crate::EXACT_PEERS)). Rerun with
+    /// The event count at which the violated global invariant was last seen to hold. Set only if the invariant was
+    /// checked periodically rather than after every event (see [`EXACT_PEERS`](crate::EXACT_PEERS)). Rerun with
     /// [`Checks::exactly_from`](crate::Checks::exactly_from) to find the exact event.
     pub well_at: Option<u64>,
 }
@@ -61,9 +61,9 @@ pub struct Messages {
 /// How many peers have reached one progress target, which they report with `Context::progress`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TargetReport {
-    /// The number of peers that meet it now.
+    /// The number of peers that currently meet the target.
     pub met: u32,
-    /// The number of peers that have ever reported it.
+    /// The number of peers that have ever reported progress towards the target.
     pub peers: u32,
 }
 
@@ -79,13 +79,13 @@ pub struct Status {
     pub peers: u32,
     /// The number of peers that are up.
     pub up: u32,
-    /// The number of peers that are up, done, and meet all their targets.
+    /// The number of peers that are up, have declared themselves done, and meet all their progress targets.
     pub done: u32,
     /// The number of peers that must be done for the run to complete: all except those that are permanently down.
     pub expected: u32,
     /// Message counts.
     pub messages: Messages,
-    /// The targets that peers reported, by name.
+    /// The progress targets that peers reported, by name.
     pub targets: BTreeMap<String, TargetReport>,
 }
 

@@ -61,8 +61,8 @@ pub(crate) struct StoredSettings {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum StopRule {
-    /// The run completes when every peer is done and meets all its reported targets at the same time. Peers that are
-    /// permanently down do not count; peers that the plan starts or restarts later do. A run with no peers left fails.
+    /// The run completes once all peers are done and currently meet their progress targets. It ignores permanently down
+    /// peers, but waits for those that the plan starts or restarts later. If no peers remain, the run fails.
     #[default]
     TargetsMet,
     /// The run completes at the time limit.
@@ -128,7 +128,7 @@ pub enum SettingsError {
     Value {
         /// The path of the field.
         field: String,
-        /// What is wrong and what is allowed.
+        /// A description of the problem and of the allowed values.
         why: String,
     },
 }

@@ -147,7 +147,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     }
 
     /// Returns the plan, including injected faults, with [adaptive](Fault::is_adaptive) faults replaced by the concrete
-    /// ones generated so far. This plan reproduces the run up to now. After that, it only undoes the active faults.
+    /// ones generated so far. It reproduces the run up to now; its later entries only undo the faults still active.
     #[must_use]
     pub fn concrete_plan(&self) -> Plan {
         self.backend.control().concrete_plan()

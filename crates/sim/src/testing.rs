@@ -79,7 +79,7 @@ pub struct Summary {
     pub crashes: u64,
     /// Faults in the plans.
     pub faults_planned: u64,
-    /// Faults that were applied. A run that completes early does not reach its later faults.
+    /// The number of faults that were applied. Those due after a run completed are not counted.
     pub faults_applied: u64,
     /// The handlers, operations and faults that the passing runs exercised.
     pub activity: Activity,
@@ -90,7 +90,7 @@ pub struct Summary {
     /// The number of distinct pairs of consecutive steps at a peer. A step consists of the peer's state, the kinds of
     /// message received and sent, and whether it wrote to disk.
     pub message_orders: u64,
-    /// The number of distinct values of each abstract state.
+    /// For each state abstraction used for coverage, the number of distinct values observed.
     pub states: Vec<(&'static str, u64)>,
     /// The number of runs that satisfied each `sometimes` and `reachable` assertion.
     pub assertions: Vec<(&'static str, u64)>,

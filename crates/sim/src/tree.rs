@@ -22,7 +22,7 @@ pub enum Tree {
     },
     /// A map.
     Map {
-        /// The first entries, with each key as text.
+        /// The map's entries up to the size limit, with each key formatted as text.
         entries: Vec<(String, Tree)>,
         /// The number of omitted entries.
         more: u64,

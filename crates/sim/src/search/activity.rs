@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 /// The maximum number of distinct operation kinds. Further kinds count as `other`.
 const KINDS_MAX: usize = 16;
 
-/// What the passing runs of a search exercised, excluding runs that branched from them.
+/// Statistics on what the passing runs of a search exercised. Runs that branched from them are not counted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Activity {

@@ -108,7 +108,7 @@ impl Case {
         Settings { topology, parameters, time_limit, stop, plan, ..Settings::new(seed, peers) }
     }
 
-    /// Returns the violated property, unless the simulator itself checks it.
+    /// Returns the violated property, unless it is one of the simulator's built-in checks, such as `no_panic`.
     #[must_use]
     pub fn property(&self) -> Option<&str> {
         self.property.as_deref().filter(|name| !GUARDS.contains(name))

@@ -12,7 +12,7 @@ use crate::Settings;
 use crate::shard::observer::{Hook, Observer};
 
 /// An observer that forwards the full text of each sent or delivered message, with the id of its send event. The
-/// channel is drained after each window.
+/// channel is drained after each simulation time window.
 struct Texts(Sender<(EventId, String)>);
 
 impl Observer<Dynamic> for Texts {

@@ -29,7 +29,7 @@ impl fmt::Display for Inconclusive {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Witnessed(BTreeMap<String, Best>);
 
-/// An owned [`Evidence`]. The variants are ordered from weakest to strongest.
+/// An owned version of [`Evidence`]. The variants are ordered from weakest to strongest.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 enum Best {
     Absent,
@@ -64,7 +64,7 @@ impl Witnessed {
     }
 }
 
-/// Returns why a search without failures is inconclusive, if it is. Explicitly allowed gaps are ignored.
+/// Returns why a search without failures is inconclusive, if it is. Reasons in `search.allowed` are ignored.
 pub(super) fn find_gap(search: &Search<'_>, summary: &Summary, witnessed: &Witnessed) -> Option<Inconclusive> {
     let Operations { invoked, succeeded, failed } = summary.activity.all_operations();
     let Handlers { message, timer, request, .. } = summary.activity.handlers;
@@ -116,7 +116,8 @@ pub(super) fn find_gap(search: &Search<'_>, summary: &Summary, witnessed: &Witne
             "no run gave {names} anything to check. Add the faults or requests that they are about, or other properties"
         )
     });
-    // Missing operations or idle runs explain the lack of evidence, so report only that gap. Allowing it then suffices.
+    // If the runs had no operations or were idle, report only that, since it explains the lack of evidence. The user
+    // then has to allow only that one gap.
     let unchecked = unchecked.filter(|_| operations.is_none() && idle.is_none()).map(|text| (Gap::NoEvidence, text));
     let mut gaps = [operations, idle.map(|text| (Gap::Idle, text)), unchecked].into_iter().flatten();
     gaps.find(|(gap, _)| !search.allowed.contains(gap)).map(|(gap, text)| {

@@ -16,7 +16,7 @@ pub(super) enum ActiveFault {
     /// Overridden link conditions, identified by the `Debug` text of the senders and receivers.
     Link(String),
     Conditions,
-    /// Held messages, identified by the `Debug` text of their selection.
+    /// Messages held back by an intercept rule, identified by the `Debug` text of the rule's message selector.
     Hold(String),
 }
 

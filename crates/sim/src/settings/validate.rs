@@ -157,7 +157,8 @@ impl Settings {
         }
     }
 
-    /// Rejects a time limit that ends before the nemesis's settling period does, as even a correct protocol would fail.
+    /// Rejects a time limit that cuts off the nemesis's settling period or the clients' last timeout, because even a
+    /// correct protocol would then fail.
     fn fits_time_limit(&self, field: &str, Timed { at, fault }: &Timed) -> Result<(), SettingsError> {
         let end = match fault {
             Fault::Nemesis(nemesis) => *at + nemesis.duration + nemesis.settle,

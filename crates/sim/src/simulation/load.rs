@@ -26,7 +26,7 @@ use crate::settings::protocol::Validators;
 use crate::shard::buffer::Effect;
 use crate::shard::{Shard, Tally};
 
-/// The maximum number of targets in a saved run. Each costs memory for every peer.
+/// The maximum number of progress targets in a saved run. Each target allocates memory for every peer.
 const TARGETS_MAX: usize = 256;
 
 pub(super) fn load<P>(config: P::Config, bytes: &[u8], threads: u32) -> Result<Box<dyn Machine<Dynamic>>, LoadError>

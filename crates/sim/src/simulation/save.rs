@@ -29,7 +29,7 @@ pub(super) const WITHOUT_DISK_FAULTS: u8 = 2;
 /// The last format version without the [`Pending`] section.
 pub(super) const WITHOUT_PENDING: u8 = 3;
 
-/// The sentinel time that marks a message held by an intercept rule in the saved event list.
+/// In the saved event list, this sentinel time marks a message that an intercept rule is holding back.
 pub(super) const HELD_UNTIL_RELEASE: u64 = u64::MAX;
 
 /// A run could not be saved.
@@ -117,7 +117,7 @@ pub(crate) struct Body<S, M, T, D> {
     pub(super) backlogs: Vec<StoredBacklog<M, T>>,
 }
 
-/// An event's `to`, `from` (sender or incarnation) and input.
+/// A saved event: the receiving peer, the sender or incarnation number, and the input.
 pub(super) type StoredEvent<M, T> = (u32, u32, Input<M, T>);
 
 #[derive(Serialize, Deserialize)]
@@ -136,7 +136,8 @@ pub(super) struct StoredBacklog<M, T> {
     pub(super) waiting: Vec<StoredEvent<M, T>>,
 }
 
-/// An effect that is waiting for the disk. Timers and writes never wait, and trace-only effects are not saved.
+/// An effect that is deferred until a disk write is durable. Timers and writes are never deferred, and effects that
+/// only add trace events are not saved.
 #[derive(Serialize, Deserialize)]
 pub(super) enum StoredEffect<M> {
     Send(PeerId, M),

@@ -7,7 +7,7 @@ use rumormill_core::explanation::Change;
 use super::Tree;
 use crate::recording::text_within;
 
-/// A list of up to this many characters is shown whole when it changes.
+/// A changed list is shown in full, rather than as a diff, if its text has at most this many characters.
 const SHORT: usize = 30;
 
 /// Formats the tree on one line.
@@ -75,7 +75,7 @@ pub(crate) fn changes(path: &str, before: Option<&Tree>, after: Option<&Tree>, a
         || before.iter().chain(&after).all(|tree| text_within(&format_args!("{tree}"), SHORT).len() <= SHORT);
     match before.zip(after) {
         _ if before == after => {}
-        // The state had no fields before the peer started, as with Python peers, so list every field as new.
+        // Some states, such as a Python peer's, have no fields until the peer starts. List every field as new.
         Some((Tree::Leaf { .. }, new)) if path.is_empty() && !new.fields().is_empty() && !new.is_tuple() => {
             new.fields().iter().for_each(|(name, field)| changes(name, None, Some(field), all));
         }

@@ -39,7 +39,7 @@ struct Encoder<'a> {
     depth: usize,
 }
 
-/// The state that the encoders of one tree share.
+/// State shared by all the encoders that build one tree.
 #[derive(Default)]
 struct Seen {
     nodes: usize,
@@ -58,7 +58,6 @@ impl<T: Serialize + ?Sized> Show for &T {
     }
 }
 
-/// Builds the tree of a compound value.
 struct Compound<'a> {
     seen: &'a mut Seen,
     /// The number of tree nodes that were created before this value.

@@ -9,7 +9,7 @@ use rumormill_core::{
 use rumormill_sim::{Settings, Simulation, StopRule};
 use serde::{Deserialize, Serialize};
 
-/// One peer's log. All times are on its local clock.
+/// A peer that logs its timer ticks and received heartbeats. All times are on its local clock.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Beacon {
     /// The time, sender and contents of each received message.
@@ -72,7 +72,7 @@ impl Beacon {
     }
 }
 
-/// Four fully connected peers with a latency of 10 ms, for one second. Broadcasts 1 to 9 arrive in that time.
+/// Settings for a one-second run of four fully connected peers with 10 ms latency. Heartbeats 1 to 9 arrive in time.
 pub fn settings() -> Settings {
     let mut settings = Settings { topology: Topology::Full, stop: StopRule::TimeLimit, ..Settings::new(1, 4) };
     settings.plan.network.latency = Latency::Constant(Duration::from_millis(10));

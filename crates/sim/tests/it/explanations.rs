@@ -119,7 +119,7 @@ fn subject(property: &str) -> Subject {
     Subject::new(Backup::properties().into_iter().filter(|it| it.name == property).collect())
 }
 
-/// Requests one of `values` every 100 ms.
+/// Returns settings that submit `values` as requests, one every 100 ms.
 fn settings(mut plan: Plan, values: &[u64]) -> Settings {
     plan.network.latency = Latency::Constant(ms(10));
     for (index, value) in (1..).zip(values) {

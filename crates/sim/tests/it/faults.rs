@@ -24,7 +24,7 @@ fn without_faults_every_message_arrives_on_time() {
     assert_eq!(heard(&simulation, 1, 4), ALL);
     assert_eq!(simulation.state(1).unwrap().heard[0].0, millis(110));
     let messages = simulation.report().messages;
-    // Four peers send ten beats to three peers each. The tenth, sent at one second, is still in flight at the end.
+    // Four peers send ten heartbeats to three peers each. The tenth, sent at 1 s, is still in flight at the end.
     assert_eq!((messages.sent, messages.delivered, messages.dropped), (120, 108, 0));
     assert_eq!(messages.bytes, 120);
 }
@@ -68,7 +68,7 @@ fn link_conditions_override_network_conditions() {
     let lossy = Conditions { loss: 1.0, ..Conditions::default() };
     let link = |conditions| Fault::Link { from: peers([1]), to: peers([2]), conditions };
     let simulation = run(with([(50, link(Some(slow))), (250, Fault::Conditions(lossy)), (450, link(None))]));
-    // Heartbeats 1 to 4 use the slow link's override. After that, the link is as lossy as all others.
+    // Heartbeats 1 to 4 are delayed but not lost. Once the link override is removed, the network's loss rate applies.
     assert_eq!(heard(&simulation, 2, 1), [1, 2, 3, 4]);
     assert_eq!(simulation.state(2).unwrap().heard.iter().find(|heard| heard.1 == 1).unwrap().0, millis(610));
     assert_eq!(heard(&simulation, 1, 2), [1, 2]);
@@ -125,9 +125,9 @@ fn slow_peer_handles_inputs_sequentially() {
     let simulation = run(with([(150, slow(20)), (450, slow(0))]));
     let first = simulation.state(1).unwrap();
     let times: Vec<Instant> = first.heard.iter().filter(|heard| heard.2.0 == 2).map(|heard| heard.0).collect();
-    // The timer due at 200 ms is handled at 220 ms. The beats that arrive at 210 ms follow, 20 ms each.
+    // The timer due at 200 ms is handled at 220 ms, followed by the heartbeats from 210 ms, which take 20 ms each.
     assert_eq!(times, [240, 260, 280].map(millis));
-    // The timer due at 320 ms queues behind the beats that arrive at 310 ms, which take until 370 ms.
+    // The timer due at 320 ms queues behind the heartbeats that arrive at 310 ms, which take until 370 ms.
     assert_eq!(first.ticks[..3], [100, 220, 390].map(millis));
     assert_eq!(heard(&simulation, 1, 2), ALL, "nothing is lost");
 }

@@ -69,7 +69,7 @@ fn fault() -> impl Strategy<Value = Fault> {
             offset_ns: offset * 1_000_000,
             drift_ppm,
         }),
-        // The plan defers the starts of only these two peers.
+        // Only these two peers can join, because the plan defers only their starts.
         Just(Fault::Join { peers: Peers::Numbers(vec![2, PEERS]) }),
         peers().prop_map(|peers| Fault::Request { peers, text: "ask all".into() }),
         (0_u64..=5).prop_map(fanout),

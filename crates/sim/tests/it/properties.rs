@@ -1,4 +1,4 @@
-//! Property checks locate violations exactly, regardless of pacing, and do not affect the run.
+//! Property checks find the exact violating event regardless of how the run is paused, and do not affect the run.
 
 use std::time::Duration;
 
@@ -88,7 +88,7 @@ impl Monitor for Heard {
 #[test]
 fn a_trace_monitor_receives_events_in_order() {
     let (found, event) = violation(&Property::on_trace("heard", "peer 2 hears nine", || Heard { left: 10 }));
-    // Three messages arrive at 110 ms, 210 ms and so on, so the tenth is the first of the fourth round.
+    // Peer 2 receives three messages per round, at 110 ms, 210 ms and so on, so the tenth is the first of round four.
     assert_eq!((found.time, found.peer), (Instant::ZERO + Duration::from_millis(410), 2));
     assert_eq!((event.kind, event.other.unwrap().0, &*found.text), (Kind::Delivered, 1, "heard enough"));
 }

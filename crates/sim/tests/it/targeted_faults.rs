@@ -1,4 +1,4 @@
-//! Faults that target messages, roles and trigger points, and the semantics shared with real peers.
+//! Tests faults that target messages, roles and trigger points, and the fault semantics shared with real peers.
 
 use std::time::Duration;
 

@@ -39,7 +39,7 @@ pub(super) struct Describer {
     view: StateView,
     /// Each peer's state after its last activation, if details were recorded for that activation.
     states: BTreeMap<u32, Option<Tree>>,
-    /// The last published value of each view at each peer.
+    /// The last value that each peer published for each view (a role, a log or a table cell).
     pub published: BTreeMap<(String, u32), String>,
 }
 
@@ -58,7 +58,8 @@ impl Describer {
         self.states.get(&peer).cloned().unwrap_or_else(|| self.tree(current))
     }
 
-    /// Saves the state to diff against. After a restart this is the pre-crash state, to show what was lost.
+    /// Saves a peer's state before an activation, for diffing. After a restart, the pre-crash state is kept instead, so
+    /// that the diff shows what was lost.
     pub fn before(&mut self, peer: u32, state: &Dynamic) {
         if !self.states.contains_key(&peer) {
             self.states.insert(peer, self.tree(state));

@@ -29,7 +29,6 @@ pub(super) struct Step {
     pub input: Input,
     /// The id of the step that sent the message or set the timer.
     pub origin: Option<usize>,
-    /// Whether the message has been delivered before.
     pub is_duplicate: bool,
 }
 
@@ -57,7 +56,7 @@ impl Input {
         Self::Message { from, kind: message.kind(), content: message.measure().hash }
     }
 
-    /// Creates the input for a timer. Timers that differ only in digits, such as an epoch, get the same kind.
+    /// Creates the input for a timer. Timers whose texts differ only in digits, such as an epoch, share a `kind`.
     pub fn timer(timer: &Timer) -> Self {
         let text = text_of(timer);
         Self::Timer { kind: hash(&text.replace(|c: char| c.is_ascii_digit(), "")), content: hash(&text) }

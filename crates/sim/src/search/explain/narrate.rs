@@ -127,8 +127,8 @@ fn effects(details: &Details, whole: &Journal, shown: &[Step], step: &Step) -> V
     effects
 }
 
-/// Fills in the final states of the explanation's peers. If there are too many fields, keeps the published views, and
-/// then the fields that the last steps changed.
+/// Fills in the final states of the explanation's peers. If there are too many rows, the protocol's published views
+/// take priority, followed by the fields that the last steps changed.
 pub(super) fn add_states(run: &Recorded, explanation: &mut Explanation) {
     let (Some(describer), peers) = (&run.journal.describer, &explanation.peers) else { return };
     let mut rows = Vec::new();

@@ -117,7 +117,7 @@ pub(super) fn scores(journal: &Journal, clues: &Clues<'_>) -> Vec<u32> {
     if let Some(last) = scores.last_mut().filter(|_| clues.ends_with_violation) {
         *last = 100;
     }
-    // The step that sent a relevant message is relevant too.
+    // Propagate relevance from each delivery back to the step that sent the message.
     for (index, step) in journal.steps.iter().enumerate().rev() {
         if let (Input::Message { .. }, Some(origin)) = (step.input, step.origin.and_then(|id| journal.position(id))) {
             scores[origin] = scores[origin].max(scores[index] / 2);

@@ -13,9 +13,9 @@ pub(super) fn reduce(explainer: &Explainer<'_>, steps: &[Step]) -> Option<Vec<St
     let mut reducer =
         Reducer { explainer, best: steps.to_vec(), matching: Matching::Exact, keeps_timers: true, spent: 0 };
     reducer.attempt(|_| false).then_some(())?;
-    // Start with the strictest stage, which removes steps that a looser one could turn into a different failure. For
-    // example, removing a lease's timer would keep the lease from expiring. Exact matching keeps every message
-    // unchanged, but a message that contains a counter then depends on all earlier ones, so the last stage relaxes it.
+    // Run the strictest stage first, because a looser one could turn the failure into a different one. For example,
+    // removing a lease's timer would keep the lease from expiring. The last stage drops exact matching, under which a
+    // message that contains a counter can be delivered only if all earlier messages are kept.
     for (keeps_timers, matching, share) in
         [(true, Matching::Exact, 24), (false, Matching::Exact, 12), (false, Matching::Similar, 6)]
     {

@@ -20,10 +20,10 @@ use crate::shard::activate::Trigger;
 /// The maximum number of pending messages per peer, bounded because each step scans them. A replay drops the excess.
 const PENDING_MAX: usize = 2_000;
 
-/// Which pending message a step may deliver.
+/// How a replayed step chooses the pending message to deliver.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Matching {
-    /// Only an identical message that was sent by the same step.
+    /// Match only an identical message that was sent by the same step.
     Exact,
     /// An exact match if there is one, and otherwise the latest message of the same kind from the same peer.
     Similar,
@@ -46,14 +46,14 @@ struct Pending {
 }
 
 pub(super) struct Script {
-    /// The messages and timers of each peer, oldest first.
+    /// Each peer's pending messages and timers, oldest first.
     pending: BTreeMap<u64, Vec<Pending>>,
     /// The start and stop steps, keyed by `(time, peer, is_start)`. The simulator triggers these, not the script.
     lifecycle: BTreeMap<(u64, u32, bool), Step>,
     /// The duplicated messages, as (receiver, input). Only these stay pending after their delivery.
     duplicated: Vec<(u32, Input)>,
     current: Option<Step>,
-    /// Whether a peer started or stopped where the original run has no such step.
+    /// Whether a peer started or stopped at a point where it did not in the original run.
     pub has_diverged: bool,
 }
 
@@ -175,7 +175,7 @@ pub(super) fn release(run: &mut CheckedEngine, now: u64, whole: &Journal) {
 /// Ends a replay at this time, and checks its properties.
 pub(super) fn finish(run: &mut CheckedEngine, end: u64) {
     let shard = &mut run.shards[0];
-    // Advance one bucket at a time, so that a message storm stops as soon as it violates a property.
+    // Advance one calendar queue bucket at a time, so that a message storm stops as soon as it violates a property.
     shard.run(0, end);
     while let Some(bucket) = shard.calendar.next_bucket().filter(|bucket| bucket << BUCKET_BITS <= end)
         && !shard.monitor.as_ref().is_some_and(|monitor| monitor.has_found())

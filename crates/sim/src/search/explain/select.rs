@@ -9,12 +9,12 @@ use rumormill_core::time::nanos;
 use super::journal::{Input, Journal, Step};
 use super::{Explainer, STEPS_MAX, rank};
 
-/// The maximum number of faults shown without a replay having proved them necessary.
+/// The maximum number of faults to show when no replay has confirmed that they are needed for the failure.
 const FAULTS_MAX: usize = 10;
 
 impl Explainer<'_> {
-    /// Returns the steps that may be shown. Excludes the starts of uninvolved peers, and faults that are evident from
-    /// another step, such as a restart or a message loss.
+    /// Returns the steps that may be shown. Excludes the start steps of uninvolved peers, and faults that another step
+    /// already makes evident, such as a restart or a message loss.
     pub(super) fn candidates(&self, journal: &Journal, named: &BTreeSet<u32>) -> Vec<Step> {
         let origins: BTreeSet<usize> = journal.steps.iter().filter_map(|step| step.origin).collect();
         let active: BTreeSet<u32> = journal.steps.iter().filter(|step| step.activation > 0).map(|it| it.peer).collect();
@@ -36,8 +36,8 @@ impl Explainer<'_> {
         journal.steps.iter().filter(is_candidate).copied().collect()
     }
 
-    /// For each of the last few intercepts, returns the first matching delivery after it: the delayed message, the
-    /// duplicate, or the retransmission of a dropped message.
+    /// For each of the last few intercept faults, returns the first matching delivery after it: the delayed message,
+    /// the duplicate, or the retransmission of a dropped message.
     pub(super) fn targeted(&self, whole: &Journal) -> BTreeSet<usize> {
         let target = |(index, fault): (usize, &Step)| {
             let Some(Fault::Intercept { messages, action }) = self.fault(fault) else { return None };

@@ -47,7 +47,7 @@ pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]
     };
     let mut faults: Vec<(&Step, &Fault)> =
         whole.steps.iter().rev().filter_map(|step| Some((step, explainer.fault(step)?))).collect();
-    // Skip link conditions such as a loss rate: removing one does not identify the message that matters.
+    // Skip link conditions such as a loss rate, because removing them does not show which message caused the failure.
     faults.retain(|(_, it)| {
         !is_input(it) && !is_recovery(it) && !matches!(it, Fault::Link { .. } | Fault::Conditions(_))
     });
@@ -60,9 +60,9 @@ pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]
             (candidate, format!("without the fault at {at} ({fault})"), Some(*step))
         })
     });
-    // A race can occur without any fault. Try the opposite order by delaying a message until after the one that it
-    // overtook, or else after the receiver's next relevant step. Use the original run's steps, because a replay may
-    // have substituted messages.
+    // A race can occur without any fault. To reverse it, delay a message until after the message that it overtook or,
+    // failing that, until after the receiver's next relevant step. Use the original run's steps, because a replay may
+    // have substituted other messages.
     let relevant: &Vec<Step> =
         &relevant.iter().filter_map(|step| Some(whole.steps[whole.position(step.id)?])).collect();
     let [overtakings, races] = [true, false].map(|must_overtake| {
@@ -108,7 +108,7 @@ pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]
     Some(TurningPoint { passing, difference, step, time, parting })
 }
 
-/// Returns the first activation that occurs in only one of the two runs, and that peer's next step in each run.
+/// Returns the first activation that occurs in only one of the two runs, and its peer's next step in each run.
 fn first_difference(journals: [&Journal; 2]) -> Option<(Step, [Option<Step>; 2])> {
     let runs = journals.map(|journal| journal.steps.iter().filter(|step| step.peer > 0));
     let is_same = |(one, other): &(&Step, &Step)| {
@@ -142,7 +142,7 @@ impl TurningPoint {
                 lines.push(format!("  in the {name} run, it has none"));
                 continue;
             };
-            // The same input had different effects, for example because of a clock or a disk.
+            // Both runs handled the same input but with different effects, for example due to clock or disk state.
             if let (Some(step), Some(other), true) = (&steps[index], &steps[1 - index], headlines[0] == headlines[1]) {
                 let changes = step.changes.iter().filter(|it| !other.changes.contains(it)).map(ToString::to_string);
                 let effects = step.effects.iter().filter(|it| !other.effects.contains(it)).cloned();

@@ -1,7 +1,7 @@
-//! Lets a test act as a lock-step child, so that `rumormill` can run a protocol that has no binary.
+//! Runs a test as a lock-step child process, so that `rumormill` can run a protocol that has no binary of its own.
 //!
-//! A saved counterexample names its test. `rumormill` runs that test with an additional filter, which matches nothing
-//! but tells the test's search to serve its protocol instead.
+//! A saved counterexample names its test. `rumormill` runs that test with an extra test filter. The filter matches no
+//! test, but tells the test's search to serve its protocol to the parent process instead of searching.
 
 use std::path::{Path, PathBuf};
 
@@ -43,7 +43,7 @@ impl CargoTest {
         executable.parent().filter(|folder| folder.ends_with("deps")).map(|deps| deps.with_file_name("failures"))
     }
 
-    /// Returns the command that makes this test serve the protocol of `case`.
+    /// Returns the command that runs this test as a child process serving the protocol of `case`.
     ///
     /// # Errors
     /// When the test's name starts with `-`, so that it would be parsed as an option.
@@ -61,7 +61,7 @@ impl CargoTest {
 }
 
 impl Subject {
-    /// If a [`CargoTest::command`] for this subject started the process, serves the protocol and exits.
+    /// If this process was started by a [`CargoTest::command`] for this subject, serves the protocol and exits.
     pub(crate) fn serve_if_requested(&self) {
         let prefix = format!("{SERVE}{}/", self.type_name);
         let is_checked = |property: &str| property.is_empty() || self.names().contains(&property);
