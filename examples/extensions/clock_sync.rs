@@ -21,7 +21,7 @@ enum Algorithm {
     Cristian,
     /// A master polls all clocks and adjusts each to their average (Gusella, Zatti, 1989).
     Berkeley,
-    /// Four timestamps cancel out the processing time, and the best recent sample is used (RFC 5905).
+    /// NTP: four timestamps exclude the server's processing time, and the best recent sample is used (RFC 5905).
     Ntp,
 }
 
@@ -42,7 +42,7 @@ pub struct Config {
 pub struct Hlc(i64, u32);
 
 impl Hlc {
-    /// Advances for a local event, or for the receipt of `received`.
+    /// Advances the clock for a local event, or for receiving a message with the timestamp `received`.
     fn advance(&mut self, physical: i64, received: Option<Self>) {
         let Self(time, counter) = received.map_or(*self, |received| received.max(*self));
         *self = if physical > time { Self(physical, 0) } else { Self(time, counter + 1) };
@@ -102,7 +102,7 @@ pub enum Timer {
 #[derive(Clone, Default, Serialize)]
 pub struct ClockSync {
     is_server: bool,
-    /// The oscillator's offset and drift, which are hidden from the algorithms, and its latest reading.
+    /// The oscillator's true offset. Like `drift_ppm`, it is hidden from the synchronization algorithms.
     offset: i64,
     drift_ppm: i64,
     oscillator: i64,
@@ -112,8 +112,9 @@ pub struct ClockSync {
     /// The Berkeley master's samples for this round, each from the polled peer's point of view.
     round: BTreeMap<PeerId, Sample>,
     hlc: Hlc,
-    /// The physical clock reading at the last event. `causes` holds the HLC timestamps of its causal predecessors.
+    /// The physical clock reading at the last event.
     physical: i64,
+    /// The HLC timestamps of the last event's causal predecessors: the previous local event and the received message.
     causes: [Hlc; 2],
 }
 

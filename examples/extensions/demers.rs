@@ -82,7 +82,7 @@ fn compare(session: &Session<'_>, published: &Published) -> Result<Table, Halt> 
         let results = results.into_iter().collect::<Result<Vec<_>, _>>()?;
         let mean = |of: &dyn Fn(&[f64; 3]) -> f64| results.iter().map(of).sum::<f64>() / runs as f64;
         let [residue, traffic, last] = [0, 1, 2].map(|column| mean(&|result| result[column]));
-        // Floor the variance at the Poisson value, since a tiny residue may never be observed in these runs.
+        // Use the Poisson variance as a lower bound, since these runs may be too few to observe a tiny residue.
         let variance = mean(&|result| (result[0] - residue) * (result[0] - residue)).max(paper / f64::from(SITES));
         let error = (variance / (runs - 1) as f64).sqrt();
         let paper_traffic = published.traffic.get(k as usize - 1).copied();

@@ -9,8 +9,9 @@ use rumormill::prelude::*;
 
 const ACTIVE_MAX: usize = 5;
 const PASSIVE_MAX: usize = 30;
-/// The initial TTL of a random walk, and the TTL at which the joining peer is added to a passive view.
+/// The initial TTL of a random walk.
 const WALK: u8 = 4;
+/// The TTL at which a random walk adds the joining peer to a passive view.
 const PASSIVE_STEP: u8 = 2;
 const FAILURE_TICKS: u32 = 5;
 
@@ -102,7 +103,7 @@ impl HyParView {
                 self.accept(rng, from)
             }
             (Message::Neighbor { .. }, _) => self.add_passive(rng, from),
-            // The view may have filled up since the request.
+            // Check the size again, because the active view may have filled up since the `Neighbor` request.
             (Message::Accept, _) if self.active.len() < ACTIVE_MAX => self.add_active(rng, from),
             (Message::Accept, _) => self.heard(from),
             (Message::Disconnect, _) => {

@@ -15,7 +15,7 @@ use rumormill::prelude::*;
 use hyparview::HyParView;
 
 const TICK: Duration = Duration::from_millis(100);
-/// The number of ticks before the first broadcast, and between consecutive broadcasts.
+/// The number of ticks before the first broadcast.
 const WARM_UP_TICKS: u32 = 12;
 const BROADCAST_TICKS: u32 = 2;
 /// How many ticks a peer waits for an announced payload before grafting. Must exceed the delay through the tree.
@@ -35,7 +35,7 @@ pub struct Config {
 pub enum Message {
     /// A broadcast's sequence number, and the sender's depth in the tree.
     Payload(u32, u32),
-    /// Announces all broadcasts below this sequence number. Doubles as the heartbeat, replacing lost announcements.
+    /// Announces all broadcasts below this sequence number. It is also the heartbeat, so lost announcements are resent.
     Ihave(u32),
     Graft(u32),
     Prune,
@@ -56,8 +56,9 @@ pub struct Plumtree {
     /// Maps each neighbor to `true` for an eager link or `false` for a lazy link.
     links: BTreeMap<u32, bool>,
     delivered: BTreeSet<u32>,
-    /// The sequence number of the first broadcast not yet received. `announced` tracks this for each neighbor.
+    /// The sequence number of the first broadcast not yet received.
     next: u32,
+    /// The value of `next` that each neighbor last announced.
     announced: BTreeMap<u32, u32>,
     ticks: u32,
     waiting_ticks: u32,
@@ -162,8 +163,8 @@ impl Plumtree {
         }
     }
 
-    /// Flushes HyParView's outbox and syncs the links with its active view. Unlike in the paper, a link added after the
-    /// first delivery starts lazy, so that it does not disturb the tree.
+    /// Flushes HyParView's outbox and updates `links` to match its active view. Unlike in the paper, a link that is
+    /// added after the first delivery is initially lazy, so that it does not disturb the tree.
     fn follow_membership(&mut self, cx: &mut Context<'_, Self>) {
         self.membership.outbox.drain(..).for_each(|(to, message)| cx.send_to(to, Message::Membership(message)));
         let neighbors = self.membership.neighbors();

@@ -46,7 +46,7 @@ pub struct Config {
 pub enum Message {
     Update,
     Pull,
-    /// Whether the recipient of an update needed it.
+    /// Whether the update was new to its recipient.
     Feedback(bool),
 }
 
@@ -63,9 +63,9 @@ pub struct Rumor {
     pub informed_in: Option<u64>,
     is_removed: bool,
     is_ticking: bool,
-    /// The number of consecutive cycles in which no recipient needed the update.
+    /// The number of consecutive cycles in which every recipient already had the update.
     counter: u64,
-    /// Whether any recipient needed the update in this cycle; `None` without feedback.
+    /// Whether the update was new to any recipient in this cycle, or `None` if no feedback has arrived.
     was_needed: Option<bool>,
     pub updates_sent: u64,
 }

@@ -84,7 +84,7 @@ impl Graph {
         Some(y * side + x).filter(|other| x < side && *other < self.nodes())
     }
 
-    /// Returns the cumulative sampling weights of long-link distances 1, 2, ..., given 4d grid points at distance d.
+    /// Returns the cumulative weights for sampling a long link's length d. The grid has 4d points at distance d.
     fn cumulative_weights(&self, exponent: u64) -> Vec<f64> {
         let weights = (1..2 * self.side()).map(f64::from).map(|d| (0..exponent).fold(4.0 * d, |weight, _| weight / d));
         let add = |sum: &mut f64, weight| {

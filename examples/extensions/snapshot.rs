@@ -22,7 +22,7 @@ pub struct Config {
     ignores_channels: bool,
 }
 
-/// A snapshot's number, and the epoch in which it was taken. The default is the initial state.
+/// A snapshot's number, and the epoch in which it was taken. The default value denotes the initial state.
 type Id = (u64, u64);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

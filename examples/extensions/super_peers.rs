@@ -23,7 +23,7 @@ pub struct Config {
 }
 
 impl Config {
-    /// Returns the topic on which a client publishes. Each client subscribes to the next topic after its own.
+    /// Returns the topic on which a client publishes. A client subscribes to the next topic number.
     fn topic_of(&self, client: u32) -> u32 {
         client % self.topics
     }
@@ -51,7 +51,7 @@ impl Batch {
         Some(Self { publisher, first, values })
     }
 
-    /// Returns the values from sequence number `count` onward. Empty if the batch starts after `count`.
+    /// Returns the values from sequence number `count` onward, or none if there is a gap between `count` and the batch.
     fn after(&self, count: usize) -> &[u32] {
         count.checked_sub(self.first).and_then(|known| self.values.get(known..)).unwrap_or_default()
     }

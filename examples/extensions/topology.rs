@@ -11,8 +11,9 @@ use rumormill::prelude::*;
 
 const TICK: Duration = Duration::from_millis(100);
 const FANOUT: usize = 3;
-/// Timeouts in ticks: how long without a heartbeat until a peer is declared failed, and until a beacon expires.
+/// A peer is declared failed after this many ticks without a heartbeat.
 const FAILURE_TICKS: u64 = 10;
+/// A beacon expires after this many ticks.
 const BEACON_TICKS: u64 = 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -88,8 +89,9 @@ pub struct Topology {
     seat: Seat,
     tick: u64,
     own: Row,
-    /// Each peer's latest membership record, with its arrival tick. Likewise, `beacons` holds the latest routes.
+    /// Each peer's latest membership record, with its arrival tick.
     rows: BTreeMap<u32, (Row, u64)>,
+    /// The latest route that each neighbor advertised, with its arrival tick.
     beacons: BTreeMap<u32, (Route, u64)>,
     shape: (u64, Shape),
     /// The live peers in ascending order, each with its parent in the spanning tree.

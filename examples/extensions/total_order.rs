@@ -13,7 +13,7 @@ const RETRANSMIT_EVERY: Duration = Duration::from_millis(150);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Algorithm {
-    /// The priority is the sender's logical time. An operation is stable once all peers have sent that time or later.
+    /// The priority is the sender's timestamp. An operation is stable once every peer has sent an equal or later one.
     Lamport,
     /// Peer 1 numbers the operations.
     Sequencer,
@@ -47,11 +47,11 @@ impl std::fmt::Display for Operation {
 pub enum Message {
     /// An operation, and the sender's logical time.
     Data(Operation, u64),
-    /// Lamport: the sender's logical time after it has received an operation.
+    /// In Lamport's algorithm, acknowledges an operation with the sender's logical time.
     Ack(u64),
     /// ISIS: a proposed priority.
     Propose(Operation, u64),
-    /// ISIS and the sequencer: the final priority.
+    /// An operation's final priority, in the ISIS and sequencer algorithms.
     Order(Operation, u64),
 }
 
@@ -81,7 +81,7 @@ pub struct TotalOrder {
     clock: u64,
     submitted: u32,
     queue: Vec<Pending>,
-    /// Lamport: the latest logical time from each peer.
+    /// In Lamport's algorithm, the latest logical time received from each peer.
     latest: BTreeMap<u32, u64>,
     /// ISIS: the priorities proposed for this peer's own operations, by sequence number.
     proposals: BTreeMap<u32, Vec<u64>>,

@@ -130,7 +130,7 @@ impl Protocol for Chord {
 }
 
 impl Chord {
-    /// Adopts a live successor and its list, and queries that node's predecessor if it would be a closer successor.
+    /// Adopts a live successor and its successor list, and queries its predecessor if that would be a closer successor.
     fn stabilize(&mut self, cx: &mut Context<'_, Self>, node: u32, its_predecessor: Option<u32>, list: Vec<u32>) {
         self.successors = std::iter::once(node).chain(list).take(SUCCESSORS).collect();
         match its_predecessor.filter(|&better| is_between(self.seat.peerid, better, node)) {

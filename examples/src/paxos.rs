@@ -14,7 +14,7 @@ pub enum Bug {
     AdoptsLastValue,
     /// An acceptor does not persist its promise.
     ForgetsPromises,
-    /// Accepting a proposal does not raise the promise, which is a possible reading of the paper.
+    /// An acceptor does not raise its promised ballot when it accepts a proposal. The paper can be read this way.
     AcceptKeepsPromise,
     /// A proposer counts promises for its earlier ballots.
     CountsStalePromises,

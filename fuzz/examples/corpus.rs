@@ -136,7 +136,7 @@ const CLUSTERS: [&str; 3] = [
     r#"{"replicas": [{"number": 4294967295}]}"#,
 ];
 
-/// The invalid cluster files, and a valid one with all fields.
+/// Returns sample cluster files: invalid ones, and a valid one that sets every field.
 fn clusters() -> Vec<Vec<u8>> {
     let key = |seed: u8| serde_json::json!(vec![seed; 32]);
     let right = serde_json::json!({

@@ -1,4 +1,4 @@
-//! Fuzzes untrusted statechart structures, such as those in recorded runs, through every export format.
+//! Fuzzes every export format with untrusted statechart structures, such as those in recorded runs.
 
 use rumormill_charts::export;
 use rumormill_core::chart::Chart;

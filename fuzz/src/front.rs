@@ -56,7 +56,6 @@ fn front_end() -> Option<Front> {
     Some(TestPeer::new(state, config, PeerId(4), &[1, 2, 3, 5].map(PeerId)))
 }
 
-/// Submits one request of each kind.
 fn submit_requests(front: &mut Front) -> Effects {
     let texts = ["set x 5", "get x", "forced incr n", "immediate get n"];
     texts.into_iter().filter_map(Store::<KeyValue>::request).flat_map(|request| front.request(request)).collect()

@@ -56,7 +56,7 @@ fn take<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
     Some(taken)
 }
 
-/// Returns the seed corpus: the parts of states that small workloads produce.
+/// Returns the seed corpus: the serialized parts of the store states that small workloads produce.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     (1..=6).map(sample).collect()

@@ -134,7 +134,7 @@ fn boot(replica: &mut Replica) -> Effects {
     replica.start()
 }
 
-/// Returns a replica that started during the bootstrap period.
+/// Returns a replica that booted at time zero, as one of the cluster's initial members.
 fn founder(number: u32, ack: Ack) -> Replica {
     booted_at(number, ack, Instant::ZERO)
 }

@@ -14,7 +14,7 @@ use crate::{Keys, Links, ListenerEvent, Message, Network, Stamp, envelope};
 
 pub(crate) const MESSAGES_MAX: usize = 64;
 
-/// Target batch size in bytes. Larger batches do not reduce the per-message cost.
+/// Target batch size in bytes. Larger batches would not reduce the per-message cost any further.
 const FULL: usize = 32 << 10;
 
 const TYPICAL_BYTES: usize = 384;

@@ -154,7 +154,7 @@ impl FromStr for Broker {
     fn from_str(text: &str) -> Result<Self, BrokerError> {
         let wrong = |why: String| BrokerError::Address(why);
         let authority = text.split_once("://").and_then(|(_, rest)| rest.split(['/', '?', '#']).next());
-        // Reject a password with unescaped delimiters: part of it could be parsed as the port and then printed.
+        // Reject a password with unescaped delimiters: part of it could be parsed as the port and leak into output.
         if authority.is_some_and(|authority| authority.matches('@').count() != text.matches('@').count()) {
             return Err(wrong("write /, ?, # and @ in a password as %2F, %3F, %23 and %40".into()));
         }

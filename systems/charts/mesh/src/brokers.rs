@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::publisher::{self, Outgoing};
 use crate::{Broker, Network, WAITING_MAX, descriptor};
 
-/// How long a connected broker with a full queue may delay publishing to the other brokers.
+/// How long to wait for room in a connected broker's full queue. The wait delays publishing to the other brokers.
 const FULL_QUEUE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The brokers that a node uses.

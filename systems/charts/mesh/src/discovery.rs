@@ -13,15 +13,16 @@ use tokio::time::timeout;
 
 use crate::{Broker, Contact, Links};
 
-/// The mDNS service types: one for programs that use direct links, and one for brokers announced by an operator.
+/// The mDNS service type of programs that use direct links.
 const PROGRAMS: &str = "_rumormill-mesh._udp.local.";
+/// The mDNS service type of brokers, which an operator must announce.
 const BROKERS: &str = "_amqp._tcp.local.";
 
-/// Maximum numbers of hosts probed in total and concurrently. Together they limit a search to four seconds.
+/// Maximum number of hosts probed. With the concurrency limit below, a search takes at most four seconds.
 const PROBED_MAX: usize = 512;
 const CONCURRENT_PROBES_MAX: usize = 128;
 
-/// Probe timeouts. The one for configured hosts is longer, because their names may need a DNS lookup.
+/// The probe timeout for configured hosts. It exceeds the local one, because their names may need a DNS lookup.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 const LOCAL_PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 

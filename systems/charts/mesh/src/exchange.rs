@@ -34,7 +34,7 @@ pub const KEY_MAX: usize = 255;
 /// The flow-control window: the maximum number of unacknowledged messages.
 pub const WINDOW: u64 = 512;
 
-/// One acknowledgement is sent per this many messages, both between peers and to the layer above.
+/// The number of messages per acknowledgement, both on the wire and in indications to the layer above.
 const ACK_EVERY: u64 = 64;
 
 /// Maximum number of routing keys whose subscribers are cached.
@@ -46,13 +46,13 @@ const HELLO_EVERY: Duration = Duration::from_secs(1);
 /// The number of peers that receive membership updates per round; a few rounds reach all peers.
 const GOSSIP_FANOUT: usize = 4;
 
-/// An unresponsive peer is forgotten after this time. It sends a hello when it returns.
+/// An unresponsive peer is forgotten after this time. If it comes back, its hello registers it again.
 const FORGET_AFTER: Duration = Duration::from_secs(600);
 
 /// A subscription: a pattern of routing keys on one network.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Topic {
-    /// The network. Each has its own namespace of routing keys.
+    /// The network number. Each network has its own namespace of routing keys.
     pub network: u8,
     /// The pattern: see [`topic_matches`].
     pub pattern: String,
@@ -121,7 +121,7 @@ pub enum Indication {
         letter: Letter,
     },
     /// All subscribers have acknowledged this peer's messages up to this sequence number. Publishing more than
-    /// [`WINDOW`] beyond it could overflow link buffers.
+    /// [`WINDOW`] messages past it could overflow link buffers.
     #[doc(alias = "Acknowledged")]
     Through(u64),
     /// The updated count of other peers that have confirmed this peer's subscriptions.
@@ -166,7 +166,7 @@ pub struct Exchange {
     discovered: u64,
     /// A cache of the subscribers of each routing key.
     routes: BTreeMap<(u8, String), Vec<PeerId>>,
-    /// The peer count last reported to the layer above.
+    /// The number of peers that have confirmed our subscriptions, as last reported to the layer above.
     #[serde(rename = "told")]
     reported_peers: usize,
     /// Number of messages published. `acked_through` is the last value reported in `Indication::Through`.
@@ -280,7 +280,7 @@ impl Exchange {
         }
     }
 
-    /// Delivers a message, and acknowledges periodically.
+    /// Delivers a message to the layer above, and sends an acknowledgement every `ACK_EVERY` messages.
     fn deliver(&mut self, cx: &mut Context<'_, Self>, from: PeerId, number: u64, letter: Letter) {
         if let Some(known) = self.peers.get_mut(&from) {
             (known.unacked, known.last) = (known.unacked + 1, number);
@@ -489,7 +489,7 @@ impl Protocol for Exchange {
     }
 
     fn on_link(&mut self, cx: &mut Context<'_, Self>, peer: PeerId, link: Link) {
-        // A disconnected peer may restart and lose our subscriptions.
+        // A disconnected peer may restart and forget our subscriptions, so treat them as unconfirmed.
         if let Some(known) = self.peers.get_mut(&peer).filter(|_| link == Link::Down) {
             (known.seen, known.version, known.last_hello) = (0, 0, cx.now);
             // Stop waiting for messages that may be lost, and send no more until the peer subscribes again.

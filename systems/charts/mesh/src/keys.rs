@@ -46,7 +46,7 @@ impl Keys {
     pub fn open(&self, token: &[u8]) -> Option<Vec<u8>> {
         let token = std::str::from_utf8(token).ok()?;
         self.all.iter().find_map(|key| {
-            // Decrypt without a TTL first, to reject a far-future timestamp before the library adds the TTL to it.
+            // Decrypt without a TTL first, to reject a far-future timestamp that could overflow when the TTL is added.
             let opened = key.decrypt(token).ok()?;
             let is_young = |age: Duration| key.decrypt_with_ttl(token, age.as_secs().min(u32::MAX.into())).is_ok();
             self.max_age.is_none_or(is_young).then_some(opened)

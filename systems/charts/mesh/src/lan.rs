@@ -44,7 +44,7 @@ pub struct This {
 /// Other machines with a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Other {
-    /// The machines' addresses, in ascending order.
+    /// The addresses of the other machines that run a broker, in ascending order.
     pub addresses: Vec<Ipv4Addr>,
 }
 

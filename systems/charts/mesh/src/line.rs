@@ -10,7 +10,7 @@ use crate::Network;
 /// Whether lines are colored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Colors {
-    /// Chart names are blue or purple.
+    /// Chart names are colored: blue for the local chart and purple for the others.
     On,
     /// Plain text, for files and other programs.
     Off,
@@ -99,7 +99,7 @@ fn plain(text: &str) -> String {
 /// Formats a state transition as a trace line with the timestamp `at`.
 pub(crate) fn trace(step: &Step, at: DateTime<Local>) -> String {
     let line = format!("[{}] {step}\n", at.format("%Y-%m-%d %H:%M:%S%.6f"));
-    // As in Python, every line but the initial one also starts with a line break.
+    // As in Python, every trace line except that of the initial transition starts with a line break.
     if step.signal.is_some() { format!("\n{line}") } else { line }
 }
 

@@ -76,7 +76,7 @@ impl Links {
         Ok(links)
     }
 
-    /// Returns the contact through which other programs can join.
+    /// Returns the contact information that other programs need to join the mesh through this one.
     #[must_use]
     pub fn contact(&self) -> Contact {
         Contact { key: self.0.net.key(), address: self.0.net.address() }
@@ -88,7 +88,7 @@ impl Links {
         self.0.others.clone()
     }
 
-    /// Publishes a batch, waiting while the window is full. Returns false if the links have stopped.
+    /// Publishes a batch, waiting while the flow-control window is full. Returns false if the transport has stopped.
     pub(crate) async fn publish(&self, network: Network, key: String, body: Vec<u8>) -> bool {
         let number = self.0.published.fetch_add(1, Ordering::Relaxed) + 1;
         if self.0.through.clone().wait_for(|through| number <= through + WINDOW).await.is_err() {
@@ -109,7 +109,7 @@ impl Links {
             subscriptions.all.insert(number, (topic.clone(), sender));
             number
         };
-        // If the links have stopped, the subscription receives nothing.
+        // If the transport has stopped, the request fails and the subscription receives nothing.
         let _ = self.0.net.request(Request::Hear(topic)).await;
         Subscription { links: self.clone(), number, incoming }
     }
@@ -122,7 +122,7 @@ pub(crate) struct Subscription {
 }
 
 impl Subscription {
-    /// Returns the next batch with its routing key, or `None` once the links have stopped.
+    /// Returns the next batch with its routing key, or `None` once the transport has stopped.
     pub(crate) async fn next(&mut self) -> Option<(String, Bytes)> {
         self.incoming.recv().await
     }

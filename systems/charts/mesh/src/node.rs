@@ -41,9 +41,9 @@ pub struct Settings {
     pub trace: Option<Keys>,
     /// The keys of the spy network, if the chart publishes there.
     pub spy: Option<Keys>,
-    /// The snoop networks whose lines the chart prints, and whether in color.
+    /// The snoop networks whose lines the chart prints, each with its color setting.
     pub prints: BTreeMap<Network, Colors>,
-    /// The sender address in outgoing events, by default the broker's. Python nodes require a known broker's address.
+    /// The sender address in outgoing events. Defaults to the broker's, as Python nodes accept only known brokers.
     pub address: Option<IpAddr>,
     live: BTreeMap<Network, LiveCallback>,
 }
@@ -158,7 +158,7 @@ impl NetworkedChart {
         let _ = self.commands.send(Command::Post(Event::new(signal.into(), payload))).await;
     }
 
-    /// Writes a line to the first of these that is enabled: the trace network, the spy network, the live spy.
+    /// Writes a line to the first enabled output, trying the trace network, the spy network and the live spy in order.
     pub async fn snoop_scribble(&self, line: impl Into<String>) {
         let _ = self.commands.send(Command::Scribble(line.into())).await;
     }
@@ -216,7 +216,7 @@ impl<D: Send + 'static> Running<D> {
             None => carrier.address().await,
         });
         self.publish_output(None).await;
-        // The first descriptor is delayed so that the chart's first lines precede it.
+        // Delay the first descriptor so that the chart's initial trace and spy lines are published before it.
         let mut show = tokio::time::interval_at(tokio::time::Instant::now() + descriptor::FIRST, descriptor::EVERY);
         show.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -292,7 +292,7 @@ impl<D: Send + 'static> Running<D> {
         }
     }
 
-    /// Returns `false` for a duplicate. Only brokers can deliver duplicates, so links skip the check.
+    /// Returns `false` for a duplicate message. The check is skipped on direct links, which never deliver duplicates.
     fn is_new(&mut self, stamp: &Stamp) -> bool {
         matches!(self.settings.carrier, Transport::Links(_)) || self.known.is_new(stamp)
     }
@@ -303,7 +303,7 @@ impl<D: Send + 'static> Running<D> {
         Stamp { by: self.settings.name.clone(), time, cause: cause.cloned(), chart }
     }
 
-    /// Publishes the chart's descriptor on each snoop network whose queue is empty, so trace and spy lines go first.
+    /// Publishes the chart's descriptor on each snoop network, unless trace or spy lines are still queued for it.
     fn publish_descriptor(&mut self) {
         if self.trace.is_none() && self.spy.is_none() {
             return;

@@ -1,5 +1,5 @@
-//! Publishes messages on a network. Unconfirmed messages are published again once the broker and its listeners are
-//! back. Messages that the broker had accepted but not yet delivered when it failed are lost.
+//! Publishes messages on a network. Unconfirmed messages are republished once the broker has recovered and listeners
+//! have had time to resubscribe. Messages that a failed broker had accepted but not yet delivered are lost.
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -186,7 +186,7 @@ async fn send(
                 }
                 (progressed, is_blocked) = (Instant::now(), false);
             }
-            // amqprs does not request `connection.blocked`, so missing confirms are the only sign of blocking.
+            // amqprs does not request `connection.blocked`, so only overdue confirms reveal that we are blocked.
             () = sleep_until(progressed + CONFIRM_TIMEOUT), if !is_blocked && !unconfirmed.is_empty() => {
                 is_blocked = true;
                 tracing::warn!(%broker, "no messages are confirmed: the broker hangs, or blocks publishers; check its memory and disk alarms");

@@ -126,7 +126,7 @@ impl ChannelCallback for Callback {
         let _ = self.0.send(Notice::Confirmed(ack.delivery_tag(), ack.mutiple()));
     }
 
-    /// Treats a nack like a confirm, because the broker would reject a retransmission too.
+    /// Treats a nack like a publisher confirm. Retransmitting is pointless, as the broker would reject it again.
     async fn publish_nack(&mut self, _: &Channel, nack: Nack) {
         tracing::warn!("the broker rejected a message");
         let _ = self.0.send(Notice::Confirmed(nack.delivery_tag(), nack.multiple()));

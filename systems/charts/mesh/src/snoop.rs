@@ -35,7 +35,6 @@ pub enum SnoopEvent {
     Portrait(Box<ChartDescriptor>, Stamp),
 }
 
-/// An update from the listener tasks.
 #[allow(clippy::large_enum_variant, reason = "almost every update is the large one")]
 enum Update {
     /// A listener's event, with the routing key of the latest refused message.
@@ -49,7 +48,6 @@ pub struct Snoop {
     updates: Receiver<Update>,
     disconnected: BTreeSet<Network>,
     is_alone: bool,
-    /// Whether the current disconnection has been reported.
     is_reported: bool,
     refused: BTreeSet<&'static str>,
     _listeners: JoinSet<()>,
@@ -124,7 +122,7 @@ impl Snoop {
         (!std::mem::replace(&mut self.is_reported, true)).then_some(event)
     }
 
-    /// Returns the connected event if all networks are now connected.
+    /// Returns `SnoopEvent::Here` if all networks are now connected.
     fn report_connected(&mut self) -> Option<SnoopEvent> {
         (self.disconnected.is_empty() && !self.is_alone).then(|| {
             self.is_reported = false;

@@ -12,14 +12,15 @@ use crate::{ChartDescriptor, Line, Network, SnoopEvent, descriptor};
 /// Maximum number of charts. Further ones are ignored.
 const CHARTS_MAX: usize = 10_000;
 
-/// Maximum lengths in characters: one for chart, state and signal names, and one for trace and spy lines.
+/// Maximum length of a chart, state or signal name, in characters.
 const NAME_CHARS_MAX: usize = 100;
+/// Maximum length of a trace or spy line, in characters.
 const LINE_CHARS_MAX: usize = 1_000;
 
-/// Number of recent causes kept per chart for deduplication, as the trace and spy networks report them independently.
+/// Number of recent deliveries kept per chart for deduplication, because the trace and spy networks both report them.
 const CAUSES_MAX: usize = 16;
 
-/// A chart is considered stopped after this long without a descriptor.
+/// A chart is considered stopped if it has not published a descriptor for this long.
 const GONE_AFTER: Duration = descriptor::EVERY.saturating_mul(3);
 
 /// The name of the note event that sets a peer's label in the web UI.
@@ -46,7 +47,7 @@ struct Chart {
     state: Option<(String, u64)>,
     /// The messages that the chart received most recently, with the IDs of their delivery events.
     deliveries: VecDeque<(Cause, EventId)>,
-    /// When the chart's last descriptor arrived, by the local clock. `None` if the chart sends none or has stopped.
+    /// The local time at which the chart's last descriptor arrived. `None` if the chart sends none or has stopped.
     last_descriptor: Option<u64>,
     is_gone: bool,
 }
@@ -109,7 +110,7 @@ impl TraceAdapter {
         self.transition(name, time, (from, to), (cause, words), out);
     }
 
-    /// Handles a descriptor, which shows that the chart is running and gives its state.
+    /// Handles a chart descriptor, which proves that the chart is running and carries its current state.
     fn show(&mut self, now: SystemTime, descriptor: &ChartDescriptor, stamp: &Stamp, out: &mut impl Sink) {
         let (name, time) = (truncate(&stamp.by, NAME_CHARS_MAX), time_of(now, Some(stamp)));
         if name.is_empty() || !self.touch(name, time, out) {
@@ -248,7 +249,7 @@ impl TraceAdapter {
         chart.events += 1;
         let id = EventId::new(chart.number, chart.events);
         let mut event = Event::new(id, time, PeerId(chart.number.into()), kind);
-        // The sender and receiver may use different statechart definitions, so messages have no community.
+        // Leave a message's community unset, because its sender and receiver may use different statechart definitions.
         if !matches!(kind, Kind::Sent | Kind::Delivered) {
             event.community = chart.community.clone().into();
         }

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 const PEERS: u32 = 5;
 
-/// The payload of every event: the term, the sender and, in a vote, the candidate that receives it.
+/// The payload of every event: the term, the sender and, for a vote, the candidate that was voted for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Ballot {
     term: u64,

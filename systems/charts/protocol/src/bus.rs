@@ -133,7 +133,7 @@ impl<P: Clone + Send + 'static> Bus<P> {
 
     /// Runs one step of the highest-priority machine with a pending event. Returns `false` if all queues are empty.
     pub fn step(&mut self) -> bool {
-        // Events transmitted at startup are delivered here rather than in `join`, so that later machines receive them.
+        // Deliver events sent at startup here rather than in `join`, so that machines that join later receive them.
         (0..self.members.len()).for_each(|nth| self.deliver_sent(nth));
         let Some(nth) = self.members.iter_mut().position(|member| member.machine.step()) else { return false };
         self.deliver_sent(nth);

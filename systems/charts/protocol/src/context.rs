@@ -13,7 +13,7 @@ use crate::timers::{TimerId, Timers};
 /// The capacity of the pending event queue, and also of the deferred event queue.
 pub const QUEUE_MAX: usize = 500;
 
-/// An event or timer was rejected because its queue is full.
+/// The error for an event or timer that was rejected because its queue is full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the event queue is full ({QUEUE_MAX} events)")]
 pub struct Full;

@@ -135,7 +135,6 @@ pub(crate) fn raise_completion<D, P>(node: &Node<D, P>, configurations: &[Config
     }
 }
 
-/// A state's response to an event.
 enum Reaction {
     /// The state does not handle the signal.
     Nothing,

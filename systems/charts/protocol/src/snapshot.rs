@@ -21,7 +21,7 @@ pub struct Snapshot<D, P = ()> {
     machine: String,
     /// The innermost state.
     state: String,
-    /// The innermost state of each region that has been entered. For an inactive region, the state at its exit.
+    /// The innermost state of each region that has been entered. For an inactive region, its last active state.
     regions: BTreeMap<String, String>,
     /// For each target of a history transition, the innermost state that was active when the target was last exited.
     left: BTreeMap<String, String>,
@@ -55,7 +55,7 @@ pub enum SnapshotError {
         /// The name of the chart passed to `restore`.
         chart: &'static str,
     },
-    /// The snapshot names a state that does not exist, or has moved.
+    /// The snapshot names a state that does not exist, or that has moved within the state hierarchy.
     #[error("the snapshot's state \"{0}\" is not at that position in the chart")]
     Missing(String),
     /// The snapshot's active state now has an initial substate, so it can no longer be the innermost active state.
@@ -149,7 +149,7 @@ impl<D, P> Machine<D, P> {
 /// A map from the name of a region or state to the name of a state.
 type Names = BTreeMap<String, String>;
 
-/// Records, by name, the innermost state of each region in `regions` and the history states in `left`.
+/// Collects state names for a snapshot: each region's innermost state into `regions`, and the history into `left`.
 fn collect_names<D, P>(chart: &Chart<D, P>, configuration: &Configuration, regions: &mut Names, left: &mut Names) {
     let name = |id: Id| chart.node(id).name.to_string();
     left.extend(configuration.left.iter().map(|(&id, &inner)| (name(id), name(inner))));

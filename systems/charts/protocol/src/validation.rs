@@ -16,7 +16,7 @@ pub enum ChartError {
     Missing {
         /// The unknown state.
         missing: &'static str,
-        /// The state or chart that refers to it.
+        /// The state or chart that refers to the unknown state.
         by: &'static str,
     },
     /// The state hierarchy has a cycle: this state is its own ancestor.

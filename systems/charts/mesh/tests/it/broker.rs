@@ -90,7 +90,7 @@ async fn messaging_and_snooping_survive_a_broker_restart() {
     assert_eq!(settled(&mut totals).await, before + 10, "a duplicate is counted once");
 
     add("strange", 1).await;
-    // A listener with another key rejects each of the two copies once, and neither is redelivered.
+    // A listener with the wrong key rejects each of the two copies once, and neither is redelivered.
     let is_refused = |incoming| matches!(incoming, ListenerEvent::Refused(_)).then_some(());
     for _ in 0..2 {
         wait_for_event(&mut wrong_key, is_refused).await;

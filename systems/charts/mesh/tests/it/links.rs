@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Opens the links of a separate program, and returns them with their folder.
+/// Opens `Links` as a separate program would, and returns them with their temporary folder.
 async fn program(others: &[Contact]) -> (Links, TempDir) {
     let folder = tempfile::tempdir().unwrap();
     let links = Links::open(folder.path(), ([127, 0, 0, 1], 0).into(), others).await.unwrap();
@@ -43,7 +43,7 @@ async fn messaging_and_snooping_work_over_direct_links() {
     let [mesh, snoop]: [Keys; 2] = [(); 2].map(|()| Keys::generate().parse().unwrap());
     let (first, _one) = program(&[]).await;
     let (second, _two) = program(&[first.contact()]).await;
-    // The third program learns of the second from the first.
+    // The third program discovers the second one through the first.
     let (third, _three) = program(&[first.contact()]).await;
     let mut doubled = Listener::start(second.clone(), Network::Mesh, "doubled", mesh.clone());
     let mut wrong_key = Listener::start(second.clone(), Network::Mesh, "strange", snoop.clone());
@@ -83,7 +83,7 @@ async fn messaging_and_snooping_work_over_direct_links() {
         let cause = Cause { by: "asker".into(), time, signal: "DOUBLE".into() };
         assert!(reply.by == "doubler" && reply.time > time && reply.cause == Some(cause), "{reply:?}");
     }
-    // A listener with another key rejects the message once.
+    // A listener with the wrong key reports the rejected message exactly once.
     publisher.publish("strange", &ask(Value::Null)).await;
     assert!(matches!(wait_for_event(&mut wrong_key).await, ListenerEvent::Refused(_)));
     assert!(timeout(Duration::from_millis(500), wrong_key.next()).await.is_err());

@@ -22,7 +22,6 @@ const ROUNDS: usize = 20;
 /// The keys for the mesh, trace and spy networks.
 type NetworkKeys = [String; 3];
 
-/// A Python chart and its output.
 struct PythonChart {
     child: Child,
     printed: UnboundedReceiver<String>,
@@ -56,7 +55,7 @@ impl PythonChart {
 
     fn spawn(python: &Path, port: u16, [mesh, trace, spy]: &NetworkKeys) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        // Give Python a broker cache, so that it does not scan the network, and one host to probe.
+        // Give Python a broker cache, so that it does not scan the network, and a hosts file with one host to probe.
         let known = json!({"addresses": ["127.0.0.1"], "amqp_urls": [], "time_out_in_minutes": 30});
         let files = [("lan_cache", known), ("hosts", json!({"hosts": ["127.0.0.1"]}))];
         for (name, json) in files {
@@ -157,7 +156,7 @@ fn compare_objects(rabbit: &Rabbit) {
         let right = json!({"name": name, "type": "topic", "durable": false, "auto_delete": false, "arguments": []});
         assert!(exchanges.contains(&right), "{exchanges:?}");
     }
-    // All eight queues are identical: Python declares three, the Rust chart one, and this test four.
+    // All eight queues have the same settings. Python declares three, the Rust chart one, and this test four.
     let queues = list(rabbit, "list_queues", &["durable", "exclusive", "arguments", "messages"]);
     let arguments = &queues[0]["arguments"];
     assert!(arguments.to_string().contains("x-message-ttl") && arguments.to_string().contains("50000"), "{arguments}");
@@ -226,7 +225,7 @@ async fn rust_and_python_charts_interoperate() {
     node.snoop_scribble("a note from Rust").await;
     python_chart.wait_for_output(&["crab_ao\x1b[0m] # a note from Rust"]).await;
 
-    // A listener with another key rejects a message once, and it is not redelivered.
+    // A listener with the wrong key rejects a message once, and the message is not redelivered.
     let mut wrong_key = Listener::start(broker, Network::Mesh, "rust.said", trace);
     wait_for_event(&mut wrong_key, is_connected).await;
     ask(&node, &mut answers, json!("secret")).await;

@@ -69,7 +69,7 @@ impl Rabbit {
             ("RABBITMQ_CONF_ENV_FILE", "/dev/null".into()),
             ("ERL_EPMD_ADDRESS", "127.0.0.1".into()),
             ("ERL_EPMD_PORT", names),
-            // Erlang's schedulers would otherwise spin while they wait.
+            // Disable busy-waiting in Erlang's schedulers.
             ("ERL_FLAGS", "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none".into()),
         ]);
         command
@@ -92,7 +92,7 @@ impl Rabbit {
     pub fn end(&mut self) {
         let _ = Command::new("kill").args(["-9", "--", &format!("-{}", self.child.id())]).status();
         let _ = self.child.wait();
-        // epmd runs separately, and exits on request only once it has noticed that the broker is gone.
+        // epmd is a separate process, and refuses to exit until it has noticed that the broker is gone.
         let ended = |_: &u32| {
             std::thread::sleep(Duration::from_millis(100));
             let end = Command::new("epmd").args(["-port", &self.inner[1].to_string(), "-kill"]).output();

@@ -10,7 +10,7 @@ use super::placement::Group;
 /// The height of a line of text, in pixels.
 pub(super) const LINE: f64 = 20.0;
 
-/// The width of a character in pixels, for a wide font.
+/// The assumed width of a character in pixels, large enough for a wide font.
 const LETTER: f64 = 8.0;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,7 +58,6 @@ pub(super) struct Piece {
     pub(super) edges: Vec<Edge>,
 }
 
-/// A state whose layout is in progress.
 #[derive(Default)]
 struct Open {
     /// The state's regions that are already laid out.

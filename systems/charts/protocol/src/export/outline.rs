@@ -62,8 +62,8 @@ impl<'a> Outline<'a> {
         self.ancestors(number).any(|at| at == outer)
     }
 
-    /// Returns the child of `of` that is or contains state `number`, provided that the child is in `region`. If `of` is
-    /// `None`, returns the top-level ancestor.
+    /// Returns the child of `of` that is state `number` or one of its ancestors, provided that the child is in
+    /// `region`. If `of` is `None`, returns the top-level ancestor.
     pub(super) fn part(&self, number: usize, of: Option<usize>, region: Option<&str>) -> Option<usize> {
         let part = self.ancestors(number).find(|&at| self.parent(at) == of)?;
         (of.is_none() || self.state(part).region.as_deref() == region).then_some(part)
@@ -73,7 +73,7 @@ impl<'a> Outline<'a> {
         !self.inner[number].is_empty()
     }
 
-    /// Returns a state's regions, the unnamed one first.
+    /// Returns a state's regions, starting with the unnamed region that holds its ordinary substates.
     pub(super) fn regions(&self, number: usize) -> Vec<Option<&'a str>> {
         let mut regions = Vec::new();
         for &inner in &self.inner[number] {

@@ -16,7 +16,8 @@ pub(super) struct Group<'a, 'b> {
     pub(super) region: Option<&'b str>,
 }
 
-/// An edge endpoint: the group member that is or contains a state, and that state. `None` is the initial pseudostate.
+/// An edge endpoint as `(sibling, state)`, where `sibling` is the group member that is or contains `state`. `None` is
+/// the initial pseudostate.
 type End = Option<(usize, usize)>;
 
 /// An edge that is routed within a group.
@@ -78,7 +79,6 @@ impl Group<'_, '_> {
     }
 }
 
-/// Returns an endpoint's node name in the layout graph.
 fn name(end: End) -> String {
     end.map_or_else(|| "begin".into(), |(part, _)| format!("s{part}"))
 }
@@ -98,7 +98,7 @@ fn gather(graph: &LayoutGraph, links: &[Link<'_>], states: Vec<(usize, Piece)>) 
         let Some(edge) = graph.edge(&name(link.from), &name(link.to), Some(&nth.to_string())) else { continue };
         let mut points: Vec<_> = edge.points.iter().map(|Point { x, y }| (*x, *y)).collect();
         for end in [link.from, link.to] {
-            // The layout graph contains only the sibling states, so extend edges that end at a state nested in one.
+            // The layout graph has only the siblings, so an edge that ends at a nested state must be extended to it.
             if let Some(area) = end.filter(|(part, state)| part != state).and_then(|(_, state)| all.area(state)) {
                 extend_to(&mut points, area);
             }

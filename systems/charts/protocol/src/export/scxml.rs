@@ -78,7 +78,6 @@ impl Writer<'_, '_> {
         }
     }
 
-    /// Returns a state's XML tag name.
     fn kind(&self, number: usize) -> &'static str {
         let state = self.outline.state(number);
         let leads_on = || self.outline.chart.transitions.iter().any(|transition| transition.from == state.name);
