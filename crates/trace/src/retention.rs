@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn eviction_preserves_state_events_of_old_segments() {
+    fn eviction_retains_the_events_that_define_current_peer_state() {
         let folder = tempfile::tempdir().unwrap();
         let file = RunFile { trace_bytes_max: Some(40_000), ..RunFile::default() };
         fs::write(folder.path().join("run.json"), serde_json::to_vec(&file).unwrap()).unwrap();

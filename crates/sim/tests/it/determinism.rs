@@ -102,7 +102,7 @@ fn advancing_in_small_steps_does_not_affect_a_run() {
 }
 
 #[test]
-fn message_counts_are_consistent() {
+fn deliveries_and_drops_do_not_exceed_sends_and_duplicates() {
     let report = run(chaotic(5, 40));
     let messages = report.messages;
     assert!(messages.dropped > 0 && messages.duplicated > 0, "{messages:?}");

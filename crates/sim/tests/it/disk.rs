@@ -69,7 +69,7 @@ fn losing_the_disk_loses_all_writes() {
 }
 
 #[test]
-fn acknowledgements_wait_for_the_disk() {
+fn acknowledgements_are_delayed_by_disk_latency() {
     let first = |disk| {
         let mut settings = settings(1, disk, DiskFate::Kept);
         settings.plan.network.latency = Latency::Constant(Duration::from_millis(2));
@@ -133,7 +133,7 @@ fn corruption_makes_exactly_one_record_unreadable() {
 }
 
 #[test]
-fn full_disk_crashes_peer_before_acknowledgement() {
+fn a_full_disk_crashes_the_peer_before_it_acknowledges_the_write() {
     let settings = with_faults(&[(50, DiskFault::Fill), (79, DiskFault::Free)]);
     let mut simulation = Simulation::<Ledger>::new(Order::AcknowledgeFirst, settings.clone()).unwrap();
     simulation.run_until(Instant::from_nanos(60_000_000));

@@ -197,7 +197,7 @@ impl Launch for Lease {
 }
 
 #[test]
-fn reduction_keeps_the_timers_that_expire_earlier_leases() {
+fn failure_reduction_keeps_the_timers_that_expire_leases() {
     let exclusive = |world: &World<'_, Lease>| world.peers().filter(|peer| peer.state.0).count() <= 1;
     let subject = Subject::new(vec![Property::always("exclusive", "one peer holds the lease", exclusive)]);
     let plan = Plan::default().with_fault(ms(320), Fault::Request { peers: Peers::Numbers(vec![2]), text: "4".into() });

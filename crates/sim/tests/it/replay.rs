@@ -43,7 +43,7 @@ fn a_replay_reproduces_each_recorded_event() {
 }
 
 #[test]
-fn replay_preserves_indications_that_wait_for_the_disk() {
+fn replay_reproduces_indications_delayed_by_a_slow_disk() {
     let settings = Settings { community: "gossip", ..slow_disk(4, 1) };
     let mut indications = recorded(&settings);
     indications.retain(|event| event.kind == Kind::Indicated && event.time > Instant::ZERO);
@@ -98,7 +98,7 @@ fn heard(settings: &Settings, event: &Event) -> Option<Message> {
 }
 
 #[test]
-fn replay_can_stop_midway_through_a_resumed_peers_queued_input() {
+fn replay_can_stop_while_a_resumed_peer_drains_its_backlog() {
     let settings = chaotic(7, 40);
     let events = recorded(&settings);
     // A paused peer handles its whole backlog at once when it resumes.

@@ -169,7 +169,7 @@ fn nondeterminism_is_reported_with_the_first_differing_event() {
 }
 
 #[test]
-fn a_search_without_seeds_or_properties_fails() {
+fn check_seeds_fails_without_seeds_or_properties() {
     let empty = std::ops::RangeInclusive::new(1, 0);
     assert_eq!(check_seeds::<Rumor>(empty, |seed| settings(seed, "none")), Err(Failure::NoSeeds));
     assert_eq!(check_seeds::<Beacon>(1..=3, |seed| Settings::new(seed, 4)), Err(Failure::NoProperties));

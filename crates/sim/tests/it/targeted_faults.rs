@@ -138,7 +138,7 @@ fn kept_and_acknowledged(simulation: &Simulation<Scripted>) -> (bool, bool) {
 }
 
 #[test]
-fn a_role_targeted_fault_selects_its_peers_when_it_is_applied() {
+fn a_fault_that_targets_a_role_selects_its_peers_when_applied() {
     let crash = Fault::Crash { peers: Peers::Role("leader".into()) };
     assert_eq!(down(&script([(100, crash.clone())])), [2]);
     assert_eq!(down(&script([(50, ask(4, "leader")), (100, crash)])), [2, 4]);

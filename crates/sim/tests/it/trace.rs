@@ -79,7 +79,7 @@ fn event_counts_match_the_report() {
 }
 
 #[test]
-fn events_have_readable_names_and_texts() {
+fn trace_events_have_human_readable_names_and_descriptions() {
     let (events, _) = recorded();
     let first = |kind| events.iter().find(|event| event.kind == kind).unwrap();
     let sent = first(Kind::Sent);

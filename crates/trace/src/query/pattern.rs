@@ -364,7 +364,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn arbitrary_pattern_round_trips_or_reports_valid_error_column(
+        fn any_pattern_either_round_trips_or_fails_at_a_valid_column(
             words in prop::collection::vec(prop_oneof![
                 Just("sent".to_string()), Just("then".into()), Just("not".into()), Just("followed".into()),
                 Just("by".into()), Just("within".into()), Just("2s".into()), Just("on".into()), Just("any".into()),

@@ -220,7 +220,7 @@ fn graphml_has_message_counts_for_each_link() {
 }
 
 #[test]
-fn mermaid_reports_omitted_messages() {
+fn mermaid_export_reports_omitted_messages() {
     let mut scenario = RunBuilder::new();
     for number in 0..250 {
         scenario.message(number, 1 + number as u32 % 2, 2 - number as u32 % 2, Some(0));

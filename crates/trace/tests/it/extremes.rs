@@ -38,7 +38,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
 
     #[test]
-    fn every_reader_accepts_extreme_numbers(events in prop::collection::vec(extreme_event(), 1..100)) {
+    fn trace_readers_tolerate_extreme_numeric_values(events in prop::collection::vec(extreme_event(), 1..100)) {
         let runs = tempfile::tempdir().unwrap();
         let run = Run::at(&record(runs.path(), &events)).unwrap();
         prop_assert_eq!(Summary::of(&run).events, events.len() as u64);

@@ -211,7 +211,7 @@ proptest! {
     }
 
     #[test]
-    fn real_runs_are_compared_peer_by_peer(seeds in seeds(200), index: prop::sample::Index, shift in 1..1000_u64) {
+    fn process_runs_are_compared_peer_by_peer(seeds in seeds(200), index: prop::sample::Index, shift in 1..1000_u64) {
         // Different times, sizes and texts must not count as a difference.
         let left = events(&seeds);
         let mut right = left.clone();

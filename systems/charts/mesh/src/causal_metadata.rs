@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn stamp_decryption_requires_the_matching_key() {
+    fn decrypting_causal_metadata_requires_the_matching_key() {
         let [keys, other]: [Keys; 2] = [(); 2].map(|()| Keys::generate().parse().unwrap());
         let cause = Cause { by: "east".into(), time: 1, signal: "GO".into() };
         let stamp = Stamp { by: "north".into(), time: 2, cause: Some(cause), chart: None };

@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn descriptor_codec_accepts_only_valid_descriptors() {
+    fn only_valid_chart_descriptors_are_encoded_and_decoded() {
         let chart = Chart::new("light", "red").state("red").state_in("red", "deep").transition("red", "deep", "GO");
         let mut descriptor = ChartDescriptor { chart, state: "red".into() };
         assert_eq!(ChartDescriptor::read(&descriptor.write().unwrap()), Some(descriptor.clone()));

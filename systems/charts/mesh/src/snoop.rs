@@ -150,7 +150,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn snoop_deduplicates_outage_and_rejection_reports() {
+    async fn snoop_reports_each_outage_and_rejection_reason_only_once() {
         let keys: Keys = Keys::generate().parse().unwrap();
         let unreachable: crate::Broker = "amqp://guest:guest@127.0.0.1:1".parse().unwrap();
         let mut snoop = Snoop::start(unreachable, &[Network::Trace, Network::Spy], &keys);

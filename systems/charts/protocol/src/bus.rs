@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn bus_dispatches_by_priority_without_self_delivery() {
+    fn bus_dispatches_by_priority_and_does_not_deliver_to_the_sender() {
         let mut bus = bus(&[(1, "#", "low"), (9, "news.*", "high"), (5, "other", "deaf")]);
         bus.post("low", "TELL").unwrap();
         bus.post("high", "TELL").unwrap();
@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn bus_reports_name_errors_and_queue_overflow() {
+    fn bus_reports_duplicate_names_unknown_names_and_queue_overflow() {
         let mut bus = bus(&[(1, "#", "one")]);
         assert_eq!(bus.join(1, "#", publisher("one")).unwrap_err(), BusError::Twice("one".into()));
         assert_eq!(bus.post("two", "TELL").unwrap_err().to_string(), "unknown machine \"two\"");

@@ -116,7 +116,7 @@ proptest! {
 }
 
 #[test]
-fn search_in_related_events_matches_peer_numbers_exactly() {
+fn a_number_in_a_search_matches_whole_peer_numbers_in_related_events() {
     let knows = |peer: u32, count, text: &str| {
         let mut event = Event::new(EventId::new(peer, count), Instant::ZERO, PeerId(peer.into()), Kind::Related);
         (event.name, event.text) = ("finger".into(), text.into());
@@ -128,7 +128,7 @@ fn search_in_related_events_matches_peer_numbers_exactly() {
 }
 
 #[test]
-fn search_for_a_former_label_matches_old_and_new_names() {
+fn searching_for_a_renamed_event_matches_its_old_and_new_names() {
     let sent = |count, name: &'static str| {
         let mut event = Event::new(EventId::new(1, count), Instant::from_nanos(count), PeerId(1), Kind::Sent);
         event.name = name.into();

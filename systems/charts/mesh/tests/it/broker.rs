@@ -123,7 +123,7 @@ async fn messaging_and_snooping_survive_a_broker_restart() {
 
 /// A chart keeps running when its snoop queues are full.
 #[tokio::test]
-async fn unreachable_broker_does_not_block_traced_chart() {
+async fn an_unreachable_broker_does_not_block_a_chart_with_tracing_enabled() {
     let keys: Keys = Keys::generate().parse().unwrap();
     let nowhere: Broker = "amqp://guest:guest@127.0.0.1:1".parse().unwrap();
     let mut settings = Settings::new("lonely", nowhere, "lonely", keys.clone());

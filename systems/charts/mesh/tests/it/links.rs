@@ -100,7 +100,7 @@ async fn messaging_and_snooping_work_over_direct_links() {
 }
 
 #[tokio::test]
-async fn idle_chart_sends_descriptor_to_late_observer() {
+async fn a_late_observer_receives_the_descriptor_of_an_idle_chart() {
     let (first, _one) = program(&[]).await;
     let (second, _two) = program(&[first.contact()]).await;
     let keys: Keys = Keys::generate().parse().unwrap();
