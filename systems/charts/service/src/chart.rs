@@ -110,7 +110,7 @@ fn recorded(run: &Run, workbench: &Workbench) -> Result<Chart, Failure> {
     Ok(with_seen(chart.unwrap_or_else(|| empty_chart(seen)), seen))
 }
 
-/// Returns an empty chart, for peers whose protocol publishes none.
+/// Returns an empty chart, as the starting point for a protocol that does not publish its chart.
 fn empty_chart(seen: &SeenChart) -> Chart {
     Chart::new(seen.name.clone(), seen.initial.clone().unwrap_or_default())
 }

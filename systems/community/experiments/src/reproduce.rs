@@ -47,7 +47,8 @@ impl Application for Idle {
     const TYPES: &'static [MessageType] = &[];
 }
 
-/// Returns two percentages: connectable peers, and first requests to an introduced peer that got a response.
+/// Returns the percentage of peers that are connectable, and the percentage of introduced peers that responded to the
+/// first request sent to them.
 fn measure(seed: u64, peers: u32, mix: [u8; 5], has_puncturing: bool) -> anyhow::Result<[f64; 2]> {
     let mut config = Config::new(Idle::TYPES, Master::Peer(1))?;
     (config.step, config.has_puncturing) = (Duration::from_secs(5), has_puncturing);

@@ -16,7 +16,7 @@ pub struct Config {
     pub master: Master,
     /// Distinguishes communities that share a master, and labels the community's graph in the web UI. Usually empty.
     pub name: &'static str,
-    /// The peers to contact when no other is known. A [`Master::Peer`] is also a bootstrap peer.
+    /// The peers to contact when no other peer is known. A [`Master::Peer`] is used as a bootstrap peer too.
     pub bootstrap: Vec<PeerId>,
     /// The interval between steps of the random walk; all other durations scale with it. Dispersy uses 5 s.
     pub step: Duration,
@@ -27,7 +27,7 @@ pub struct Config {
     /// The injected bug, if any, for a fault search to find.
     #[doc(hidden)]
     pub bug: Option<InjectedBug>,
-    /// The parameters of the run, for the application.
+    /// The run's parameters, from which the application can read its own settings.
     pub parameters: Parameters,
 }
 
@@ -54,20 +54,20 @@ pub enum SyncMethod {
 /// A bug that can be injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InjectedBug {
-    /// A revocation fails to undo already received records with a later global time.
+    /// A revocation does not undo records with a later global time if they arrived before it.
     NoReevaluation,
     /// When a grant and a revocation have the same global time, the last to arrive wins.
     NoTieBreak,
 }
 
 impl InjectedBug {
-    /// All bugs, with their names in experiments.
+    /// All injectable bugs, with the names by which experiments select them.
     pub const ALL: [(Self, &'static str); 2] =
         [(Self::NoReevaluation, "no-reevaluation"), (Self::NoTieBreak, "no-tie-break")];
 }
 
 impl Config {
-    /// The default configuration: a step of one second, range-based synchronization, and puncturing.
+    /// Creates the default configuration: one walk step per second, range-based synchronization and NAT hole punching.
     ///
     /// # Errors
     /// When two types have the same id, or a type has incompatible policies.

@@ -56,7 +56,7 @@ pub(crate) enum Refusal {
     /// The author also signed this other record for the same global time.
     DoubleSigned(Record),
     NotPermitted,
-    /// Earlier sequence numbers are missing, starting at this one.
+    /// The record is ahead of a gap in its author's sequence numbers. Contains the first missing number.
     Gap(u32),
 }
 
@@ -160,8 +160,8 @@ impl Database {
         self.sequence(member, kind, [0, limit]).next_back().and_then(Record::sequence).unwrap_or(0)
     }
 
-    /// Admits an authenticated record, and stores it unless its type is direct. A record that is not permitted is
-    /// admitted only if `fills_gap` reports that a permitted record is waiting for its sequence number.
+    /// Admits an authenticated record, and stores it unless its type uses direct distribution. A record without
+    /// permission is admitted only if `fills_gap` reports that a permitted record is waiting for its sequence number.
     pub(crate) fn admit(&mut self, record: &Record, fills_gap: impl FnOnce() -> bool) -> Result<(), Refusal> {
         let Some(author) = record.author() else { return Ok(()) };
         if self.is_blacklisted(author) {
@@ -187,7 +187,8 @@ impl Database {
         Ok(())
     }
 
-    /// Loads a record from disk. Call this in key order. Only deletions that a crash interrupted count as changes.
+    /// Inserts a record read from disk. Call this in key order. Loading adds nothing to `changes`, except for deletions
+    /// that a crash interrupted.
     pub(crate) fn restore(&mut self, record: &Record) {
         if record.author().is_some_and(|author| self.is_blacklisted(author)) {
             return self.changes.push((Change::Deleted, record.clone()));
@@ -266,7 +267,8 @@ impl Database {
         self.changes.push((Change::Deleted, record));
     }
 
-    /// Returns the last record that a slot keeps (`None` if the slot is not full), and the records that it supersedes.
+    /// Ranks the competing records in `slot`. Returns the key of the lowest-ranked record that is kept (`None` if the
+    /// slot is not full), and the keys of the records that rank below it.
     fn ranking(&self, slot: Slot) -> (Option<Key>, impl Iterator<Item = Key>) {
         let mut keys: Vec<Key> = self.slots.range((slot, Key::MIN)..(slot, Key::MAX)).map(|(_, key)| *key).collect();
         let mut capacity = 1;

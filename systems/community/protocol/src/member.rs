@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// A member: an Ed25519 public key. As text it is 64 hexadecimal digits.
+/// A member's identity: an Ed25519 public key, written as 64 hexadecimal digits.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct MemberKey(pub [u8; 32]);
 

@@ -69,7 +69,7 @@ pub struct Introduction {
     pub lan: PeerId,
     /// Whether the sender has detected that it is behind a symmetric NAT.
     pub is_symmetric: bool,
-    /// In a response: the internal and the external address of another peer.
+    /// The internal and external addresses of the peer being introduced. Set only in a response.
     pub introduced: Option<[PeerId; 2]>,
     /// The state of the sender's database. A plain IPv8 peer has none.
     pub summary: Option<Summary>,

@@ -32,7 +32,8 @@ pub enum Authentication {
     None,
     /// Signed by the author, whose key is in the message.
     Member,
-    /// Signed by the author, identified by a hash. This saves 56 bytes, but a receiver may have to request the key.
+    /// Signed by the author, whom the message identifies only by the hash of its key. This saves 56 bytes, but a
+    /// receiver may have to request the key.
     MemberId,
     /// Messages are signed by two members. Incompatible with sequenced distribution.
     DoubleMember,

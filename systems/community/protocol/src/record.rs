@@ -195,7 +195,7 @@ impl Parser<'_> {
         }
         let body = self.body(kind, time, &rest[..length]).ok_or(ParseError::Drop(Dropped::Invalid))?;
         let payload = bytes.len() - rest.len()..bytes.len() - rest.len() + length;
-        // Among records with equal global times, grants sort first and so apply to the rest; settings sort last.
+        // At equal global times, grants sort first so that they apply to the other records, and settings sort last.
         let rank = match body {
             Body::Grant { .. } => 0,
             Body::Settings { .. } => 2,
@@ -306,7 +306,7 @@ impl Record {
         self.0.author.into_iter().chain(self.0.cosigner)
     }
 
-    /// Whether the signatures of the first `count` members are valid.
+    /// Whether the first `count` signatures of the record are valid.
     pub(crate) fn verify(&self, count: usize, verify: &impl Fn(&[u8; 32], &[u8], &Signature) -> bool) -> bool {
         if let Body::Proof(records) = self.body() {
             return records.iter().all(|record| record.verify(1, verify));

@@ -6,7 +6,7 @@ use crate::policy::{self, MessageType, Permission, Resolution};
 use crate::sync::Key;
 use crate::{Body, MemberKey, Record};
 
-/// The subject of a timeline entry: a message type, plus a member's permission or `None` for the type's public flag.
+/// What a timeline entry sets for a message type: one member's permission, or, with `None`, whether the type is public.
 type Subject = (u8, Option<(MemberKey, Permission)>);
 
 #[derive(Clone, Default)]
@@ -51,7 +51,7 @@ impl Timeline {
         last.map(|(&(_, key), &(value, _))| (key, value))
     }
 
-    /// Whether a member holds a permission just before `at`. Calls `relies_on` with the entry that grants it, if any.
+    /// Whether a member holds a permission just before `at`. Passes the key of the granting record to `relies_on`.
     pub fn allows(
         &self,
         member: MemberKey,
@@ -75,7 +75,7 @@ impl Timeline {
         is_public || holds((kind, Some((member, permission))), false)
     }
 
-    /// Whether a record's signers hold the permission that it needs. Only entries before the record count.
+    /// Whether a record's signers hold the permission that it requires, based only on earlier timeline entries.
     pub fn permits(&self, record: &Record, relies_on: &mut dyn FnMut(Key)) -> bool {
         let key = record.key();
         let (kind, permission, at) = match *record.body() {

@@ -17,7 +17,7 @@ const LIFETIME: u64 = 115;
 const INTRO_LIFETIME: u64 = 55;
 const REVISIT_AFTER: u64 = 55;
 
-/// The maximum number of candidates. On overflow, the stalest unverified candidate is evicted.
+/// The maximum number of candidates (known peers). On overflow, the stalest unverified candidate is evicted.
 pub const CANDIDATES_MAX: usize = 256;
 
 /// A candidate's category: how the member last had contact with it.
@@ -89,7 +89,7 @@ impl Candidate {
 pub struct Reachability {
     /// Whether an introduction request has arrived from a peer that this member had not contacted first.
     pub is_connectable: bool,
-    /// The number of introduction requests that were the first contact with an introduced peer.
+    /// The number of introduction requests sent to a newly introduced peer, as the first contact with it.
     pub first_requests: u64,
     /// The number of `first_requests` that received a response.
     pub first_responses: u64,
@@ -144,7 +144,8 @@ impl Walker {
         (times.len() > 5).then(|| times[(times.len() - 1) / 2])
     }
 
-    /// Returns this member's external address as most candidates see it, and whether they disagree on the port.
+    /// Returns this member's external address by plurality vote of its verified peers, and whether any of them sees a
+    /// different port, which indicates a symmetric NAT.
     #[must_use]
     pub fn external_address(&self) -> Option<(PeerId, bool)> {
         let mut votes: Vec<PeerId> = self.verified().map(|last| last.destination).collect();
@@ -235,7 +236,7 @@ impl Walker {
         true
     }
 
-    /// Handles a puncture. If the sender is behind a symmetric NAT, `from` differs from the introduced address.
+    /// Handles a hole-punching packet. If its sender is behind a symmetric NAT, `from` is not the introduced address.
     pub(crate) fn punctured(&mut self, from: PeerId, id: u16) {
         if self.last_request.is_some_and(|(last, _)| last == id) {
             self.entry(from).introduced = Some(self.now);

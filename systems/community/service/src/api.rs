@@ -20,8 +20,9 @@ use crate::board::{self, Board, Entry, Kind};
 use crate::sync::Key;
 use crate::{Body, Event, Master, Member, MemberKey, Node, Permission, PublishError, Record};
 
-/// Maximum number of entries or events in one response, and the number of recent events that are retained.
+/// Maximum number of entries or events in one response.
 pub(crate) const PAGE: usize = 1000;
+/// The number of recent events that are retained for `/v1/events`.
 const EVENTS_KEPT: usize = 16_384;
 
 /// The long-poll timeout of a request for events.
@@ -191,7 +192,7 @@ impl Api {
     }
 }
 
-/// Parses an entry id, and returns the lowest key with its global time.
+/// Parses a board entry's id, and returns the lowest record key with the same global time.
 fn first_key(field: &'static str, id: &str) -> Result<Key, Problem> {
     let time = id.split_once('-').and_then(|(time, _)| time.parse().ok());
     let time = time.ok_or_else(|| Problem::bad(field, format!("{id:?} is not an id such as 12-3fa9c01b77d2")))?;

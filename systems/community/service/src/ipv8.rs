@@ -33,7 +33,7 @@ const PUBLIC: u8 = 0x80;
 const SYMMETRIC: u8 = 0xc0;
 const ADVICE: u8 = 0x01;
 
-/// The magic bytes that mark a summary in IPv8's extra bytes.
+/// The magic prefix that marks a database summary in the extra bytes of an IPv8 introduction.
 const SUMMARY: &[u8] = b"rmc1";
 
 const NO_ADDRESS: PeerId = PeerId(0);
@@ -95,8 +95,8 @@ impl<A: Application> Codec<CommunityPeer<A>> for Ipv8 {
         decode(peer.community.id(), from, datagram).map_err(|why| peer.community.count(why)).ok()
     }
 
-    /// Returns the key, signed bytes and signature of a datagram that may be batch-verified. Only direct records
-    /// qualify: they are never relayed, so members need not agree on their validity.
+    /// Returns the key, signed bytes and signature of a datagram that may be batch-verified. Only direct (unstored)
+    /// records qualify, because they are never relayed, so members need not agree on their validity.
     fn batchable<'a>(&self, datagram: &'a [u8]) -> Option<(PeerKey, &'a [u8], Signature)> {
         let (signed, &signature) = datagram.split_last_chunk().filter(|_| datagram.len() <= Message::MAX_BYTES)?;
         let (&id, mut rest) = signed.get(22..)?.split_first()?;

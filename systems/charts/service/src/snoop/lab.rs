@@ -14,7 +14,7 @@ use super::{NAME, TITLE};
 /// Interval between checks for stopped charts.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 
-/// Lets the lab join statechart networks.
+/// Connects the lab (the web UI's server) to networks of remote statecharts.
 pub(crate) struct Statecharts;
 
 /// A statechart network that the lab can join.

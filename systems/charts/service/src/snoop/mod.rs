@@ -31,7 +31,7 @@ use rumormill_cli::{CommandResult, Exit, Failure, output, size};
 use lab::Charts;
 pub(super) use lab::Statecharts;
 
-/// The name used as both the experiment name and the title of a run recorded from snoop messages.
+/// The experiment name and the title of a run that is recorded from snoop messages.
 const NAME: &str = "snoop";
 const TITLE: &str = "Snooped statecharts";
 
@@ -260,7 +260,7 @@ async fn listen(args: &SnoopArgs, keys: Keys) -> CommandResult {
         was_connected |= event == SnoopEvent::Here;
         match &event {
             SnoopEvent::Line(line, _) if !is_wanted(args, line) => continue,
-            // Skip descriptors when filtering, because they would add charts that the filter excludes to the output.
+            // When filtering, skip chart descriptors, which would add excluded charts to the output.
             SnoopEvent::Portrait(..) if args.name.is_some() || args.signal.is_some() => continue,
             SnoopEvent::Line(line, _) => show(args, line),
             SnoopEvent::Refused(why) => output::note(&format!("warning: refused a message: {why}")),

@@ -22,7 +22,6 @@ const STEPS: u64 = 10;
 /// The maximum number of requests for missing dependencies per random-walk step.
 const REQUESTS_MAX: usize = 64;
 
-/// The dependency that a delayed record waits for.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Wait {
     Member(MemberId),
@@ -58,7 +57,8 @@ impl Delayed {
         oldest.flatten().and_then(|key| self.records.remove(&key)).is_some()
     }
 
-    /// Buffers a record until its author's key arrives. Returns `true` if it is oversized or evicts another record.
+    /// Buffers a record until its author's key arrives. Returns `true` if a record was dropped: this one for being too
+    /// large, or the oldest one to make room.
     pub fn add_unidentified(&mut self, member: MemberId, bytes: &Bytes, step: u64) -> bool {
         if bytes.len() > BYTES_MAX {
             return true;

@@ -69,7 +69,7 @@ impl Community {
             return self.count(Dropped::Unsolicited);
         }
         let Some(summary) = summary else { return };
-        // Advance the global time toward the peer's, or a member more than `TIME_MARGIN` behind could never catch up.
+        // Advance the global time toward the peer's, so that a member more than `TIME_MARGIN` behind can catch up.
         self.time = summary.time.clamp(self.time, self.time + TIME_MARGIN).min(TIME_MAX);
         self.clock_checks += u64::from(summary.time <= self.time);
         if summary.fingerprint == self.database.index().fingerprint() {

@@ -39,8 +39,9 @@ pub struct Community {
     key: MemberKey,
     database: Database,
     walker: Walker,
-    /// The global time (a Lamport clock). `reserved` is a persisted upper bound on the values used so far.
+    /// The global time (a Lamport clock).
     time: u64,
+    /// A persisted upper bound on the global times used so far.
     reserved: u64,
     steps: u64,
     recovers_until: u64,
@@ -243,7 +244,7 @@ impl Community {
         *self.dropped.entry(why).or_default() += 1;
     }
 
-    /// Parses a record. If it names its author by ID, the key comes from the database or else from `member`.
+    /// Parses a record. If it identifies its author by hash, the key is taken from the database, or else from `member`.
     fn parse(&self, cx: &Cx<'_>, bytes: &[u8], member: Option<MemberKey>) -> Result<Record, ParseError> {
         let members = &|id: &_| self.database.member(id).or(member.filter(|member| member.id() == *id));
         Parser { community: self.id, types: cx.config.types, members }.parse(bytes)
@@ -308,7 +309,7 @@ impl Community {
         for category in Category::ALL {
             let peers = all.iter().filter(|it| it.1 == category).map(|it| it.0);
             cx.show_cell(&format!("Candidates{of}"), category.name(), peers.clone().count());
-            // Only the default community reports its links, because the web UI would draw them in every community.
+            // Report links only for the default community, because the web UI cannot draw links per community.
             if name.is_empty() && category != Category::Discovered {
                 cx.relate(category.name(), peers);
             }

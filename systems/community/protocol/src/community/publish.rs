@@ -33,7 +33,7 @@ pub enum PublishError {
     /// The author signed two records with the same global time.
     #[error("this member is blacklisted for signing two messages with one global time; it needs a new key")]
     Blacklisted,
-    /// The record is superseded by an equal or newer one.
+    /// The record would have no effect, because another record supersedes it.
     #[error("another message has already had this effect")]
     Superseded,
     /// The disk has lost data, so the member must synchronize before it publishes again.

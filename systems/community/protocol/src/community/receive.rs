@@ -31,7 +31,7 @@ impl ReplayWindow {
 }
 
 impl Community {
-    /// Handles encoded records. `member` supplies an author's key that the database does not have yet.
+    /// Handles a batch of encoded records. `member`, if given, is an author's key that is not in the database yet.
     pub(super) fn receive(&mut self, cx: &mut Cx<'_>, from: PeerId, records: &[Bytes], member: Option<MemberKey>) {
         let mut may_release = false;
         for bytes in records {
@@ -127,7 +127,7 @@ impl Community {
         cx.indicate(Event::Accepted(record.clone()));
     }
 
-    /// Requests a missing dependency from `peer` if it is a candidate. Otherwise the record waits for synchronization.
+    /// Requests a missing dependency from `peer` if it is a known candidate. Otherwise a later sync fetches it.
     fn request(&mut self, cx: &mut Cx<'_>, peer: PeerId, wait: Wait, what: Missing) {
         if let Some(summary) = self.walker.summary(peer).filter(|_| self.delayed.may_request(wait)) {
             cx.reach(match wait {

@@ -26,7 +26,7 @@ const ANONYMOUS: MessageType = MessageType::new(9, "anonymous")
     .distribution(Distribution::Direct)
     .destination(Destination::Candidate);
 
-/// An application that logs its events and countersigns every request.
+/// A test application that logs its events and countersigns every signature request.
 #[derive(Default)]
 struct Log(Vec<String>);
 

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Have, Index, Key, Query};
 
-/// With this size and number of hash functions, a full filter has a false-positive rate of 1 %.
+/// The filter's size and number of hash functions, chosen for a false-positive rate of 1 % at full capacity.
 const BYTES: usize = 1264;
 const HASHES: u64 = 7;
 pub(super) const CAPACITY: usize = 1055;

@@ -32,7 +32,7 @@ impl Key {
         Self { time, rank: Self::RANK, ..Self::MIN }
     }
 
-    /// Returns the separator key in `(previous, self]` with the shortest encoding.
+    /// Returns the key in `(previous, self]` that has the shortest encoding, for use as a range boundary.
     pub(super) fn bound_after(mut self, previous: Self) -> Self {
         let common = self.hash.iter().zip(previous.hash).take_while(|(one, other)| *one == other).count();
         let kept = if (self.time, self.rank) == (previous.time, previous.rank) { common + 1 } else { 0 };
@@ -150,7 +150,7 @@ impl Index {
         self.position(lower)..self.position(upper.max(lower))
     }
 
-    /// Returns the chunks that overlap these positions, each with its keys in the overlap.
+    /// Returns each chunk that overlaps `positions`, along with those of its keys that lie in that range.
     fn slices(&self, positions: Range<usize>) -> impl Iterator<Item = (&Chunk, &[Key])> {
         let starts =
             self.chunks.iter().scan(0, |end, chunk| Some((std::mem::replace(end, *end + chunk.keys.len()), chunk)));

@@ -21,12 +21,14 @@ pub use index::{Fingerprint, Index, Key};
 const PARTS: usize = 16;
 const LISTED_MAX: usize = 32;
 
-/// Maximum total size of the records in one reply, for range queries and for Bloom filter queries respectively.
+/// Maximum total size of the records in one reply to a range query.
 pub(crate) const ANSWER_BYTES: usize = 24 << 10;
+/// Maximum total size of the records in one reply to a Bloom filter query.
 const BLOOM_ANSWER_BYTES: usize = 5 << 10;
 
-/// The limits on queries in flight and on queued ranges. Further ranges are left to a later session.
+/// Maximum number of queries in flight.
 const WINDOW: usize = 8;
+/// Maximum number of ranges queued for comparison. Further ranges are left to a later session.
 const QUEUE_MAX: usize = 4096;
 
 /// A request for the records that the sender is missing in a range.
@@ -72,7 +74,7 @@ impl Query {
             Have::Bloom(filter) => !filter.contains(*key),
         };
         let mut records = Vec::new();
-        // Limit the scan, or a Bloom filter with all bits set would make it visit every record.
+        // Limit the scan. Otherwise a Bloom filter with all bits set would cause a scan of every record.
         for key in index.keys(positions.clone()).take(8 * bloom::CAPACITY).filter(is_lacking) {
             let Some(left) = budget.checked_sub(size(key)) else {
                 return (records, vec![(key, index.fingerprint_of(index.position(key)..positions.end))]);
@@ -123,7 +125,7 @@ impl Session {
     pub fn next_query(&mut self, index: &Index) -> Option<(u32, Query)> {
         let range = *self.queue.first().filter(|_| self.in_flight.len() < WINDOW)?;
         let positions = index.positions(range);
-        // Do not pipeline a query for a range with no local records, so that records arrive after their dependencies.
+        // A query for a range with no local records runs alone, so that records arrive after their dependencies.
         if !self.in_flight.is_empty() && (self.is_downloading || positions.is_empty()) {
             return None;
         }

@@ -74,7 +74,7 @@ impl Application for Workload {
         if self.acted < self.actions {
             // Other authors have no permissions until the master's grants arrive.
             if position == 0 || member.community.database().index().count() > 0 {
-                // Many actions are refused, because permissions keep changing.
+                // Ignore errors: many actions are refused, because permissions keep changing.
                 let _ = if (position, self.acted) == (0, 0) { self.grant_all(member) } else { self.act(member) };
                 self.acted += 1;
                 member.cx.persist(ACTED, &self.acted.to_be_bytes());
@@ -143,7 +143,7 @@ impl Workload {
         }
     }
 
-    /// The master's first action: every author gets every permission.
+    /// Grants every permission to every author. This is the master's first action.
     fn grant_all(&self, member: &mut Member<'_, '_>) -> Result<(), PublishError> {
         let mut grants = self.keys.iter().skip(1).flat_map(|&key| [(key, POST.id), (key, STATUS.id)]);
         grants.try_for_each(|(key, kind)| member.authorize(key, kind, &Permission::ALL).map(drop))
@@ -179,7 +179,7 @@ impl Workload {
     }
 }
 
-/// Equivocates: each of up to four candidates gets one of two conflicting records, plus an invalid record.
+/// Equivocates by sending up to four peers one of two conflicting records each, along with an invalid record.
 fn cheat(member: &mut Member<'_, '_>) {
     let (own, id) = (member.community.key(), member.community.id());
     if member.community.database().is_blacklisted(own) {

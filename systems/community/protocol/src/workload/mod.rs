@@ -93,7 +93,7 @@ impl Launch for Communities {
         let names = NAMES.into_iter().zip(1..).take(parameters::count(given, "communities", 1, 1..=3)? as usize);
         let setup = |(name, stride)| {
             let authors: Arc<[u32]> = (1..=peers).step_by(stride).take(authors as usize).collect();
-            // Keep at least two authors honest: the master, and a second witness to any equivocation.
+            // Keep at least two authors honest: the master, and one more to witness any equivocation.
             let honest = authors.len().saturating_sub(cheaters).max(2);
             Ok((
                 Config { name, ..Config::from_parameters(Workload::TYPES, given)? },

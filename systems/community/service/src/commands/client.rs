@@ -55,8 +55,8 @@ impl Client {
         self.show(&self.server.parsed(self.server.tell(path, body)?)?)
     }
 
-    /// Waits until a peer confirms that the node's global time is current. If none does, warns that unseen posts would
-    /// be undone, and asks for confirmation if running in a terminal. `posts` describes them in the warning.
+    /// Waits until a peer confirms that the node's global time is current. If none does, warns that posts the node has
+    /// not seen (described by `posts`) would be undone, and asks for confirmation if running in a terminal.
     pub fn catch_up(&self, posts: &str) -> Result<(), Failure> {
         let (first, started) = (self.server.json::<Status>("/v1/community")?, Instant::now());
         while !first.candidates.is_empty() && started.elapsed() < CATCH_UP_TIMEOUT {

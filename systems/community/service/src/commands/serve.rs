@@ -32,7 +32,7 @@ struct Membership {
 #[derive(Clone, Copy)]
 pub(super) enum Role<'a> {
     Master,
-    /// A member that joins through this `COMMUNITY@HOST:PORT`.
+    /// Joins a community as a member, through the given `COMMUNITY@HOST:PORT`.
     Member(&'a str),
     AsBefore,
 }
