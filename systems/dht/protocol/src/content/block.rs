@@ -58,7 +58,7 @@ pub enum Refused {
     Length {
         /// The length that the block declares.
         is: u64,
-        /// The length that its parent declares.
+        /// The length that the parent block requires.
         should: u64,
     },
     /// A directory was found where a file was expected, or the reverse.
@@ -100,7 +100,7 @@ pub struct Branch<'a> {
     hashes: &'a [u8],
 }
 
-/// A root block's kind and length are unknown until it is fetched.
+/// Expects a root block, whose kind and length are unknown until it is fetched.
 impl From<Id> for Expected {
     fn from(root: Id) -> Self {
         Self { hash: root, kind: None, length: None }
@@ -191,7 +191,8 @@ impl<'a> Branch<'a> {
     }
 }
 
-/// Returns the length of every child but the last in a branch of `length` bytes. `length` must exceed [`DATA_MAX`].
+/// Returns the content length of each child but the last, for a branch that covers `length` bytes of content. `length`
+/// must be greater than [`DATA_MAX`].
 fn child_span(length: u64) -> u64 {
     let mut span = DATA_MAX as u64;
     while length.div_ceil(span) > CHILDREN_MAX as u64 {

@@ -48,7 +48,7 @@ impl Builder {
     pub fn push(&mut self, mut bytes: &[u8]) -> Vec<Built> {
         let mut done = Vec::new();
         while !bytes.is_empty() {
-            // A full block is closed only when more data follows, so that `finish` always has a last block.
+            // Emit a full data block only when more data follows, so that `finish` always has a last block to emit.
             if self.data.len() > DATA_MAX {
                 self.close_data(&mut done);
             }
@@ -85,7 +85,7 @@ impl Builder {
         self.add(hash, length, done);
     }
 
-    /// Adds a full child to the lowest level. A branch that becomes full is emitted and added to the level above.
+    /// Adds a full data block to the lowest branch. A branch that becomes full is emitted and added to its parent.
     fn add(&mut self, mut child: Id, mut length: u64, done: &mut Vec<Built>) {
         for depth in 0.. {
             if depth == self.levels.len() {

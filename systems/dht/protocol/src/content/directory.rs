@@ -16,8 +16,8 @@ const ENTRY_HEADER_LEN: usize = 42;
 /// A directory entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// Up to [`NAME_MAX`] bytes other than `/` and NUL; neither `.` nor `..`. On systems with further path syntax
-    /// (backslashes, drive letters), the caller must reject that too.
+    /// The entry's name: up to [`NAME_MAX`] bytes, without `/` or NUL, and neither `.` nor `..`. On systems with other
+    /// path syntax (backslashes, drive letters), the caller must also reject names that use it.
     pub name: Vec<u8>,
     /// The entry's type.
     pub kind: EntryKind,
@@ -63,7 +63,7 @@ impl Entry {
     }
 }
 
-/// Derives the expected root block of the entry's content.
+/// Derives the expected hash, kind and length of an entry's root block.
 impl From<&Entry> for Expected {
     fn from(entry: &Entry) -> Self {
         let kind = if entry.kind == EntryKind::Directory { Kind::Directory } else { Kind::File };
@@ -91,7 +91,7 @@ pub fn list(mut entries: Vec<Entry>) -> Result<Vec<u8>, Refused> {
     Ok(bytes)
 }
 
-/// Parses a directory's entries incrementally. It buffers less than one entry.
+/// Parses a directory's entries incrementally, buffering at most one incomplete entry.
 ///
 /// To read and verify an entry's content, pass it to [`Reader::new`](super::Reader::new). Cycles are impossible, but a
 /// few blocks can expand to an arbitrarily deep and wide tree, so callers must limit what they unpack.
@@ -121,7 +121,7 @@ impl Listing {
         Ok(entries)
     }
 
-    /// Ends the directory.
+    /// Finishes parsing the directory listing.
     ///
     /// # Errors
     /// If it ends in the middle of an entry.

@@ -50,13 +50,13 @@ impl Reader {
         self.ahead.is_empty()
     }
 
-    /// Returns whether the content is a file or a directory. Known after the first block.
+    /// Returns whether the content is a file or a directory, or `None` until the first block has been read.
     #[must_use]
     pub const fn kind(&self) -> Option<Kind> {
         self.kind
     }
 
-    /// Returns the length of the whole content in bytes. Known after the first block.
+    /// Returns the total length of the content in bytes, or `None` until the first block has been read.
     #[must_use]
     pub const fn length(&self) -> Option<u64> {
         self.length

@@ -15,8 +15,8 @@ use super::{Message, VALUE_MAX, Write};
 /// The burst allowance, in seconds' worth of traffic at the rate limit.
 const BURST_SECONDS: u64 = 10;
 
-/// Maximum number of peers tracked. At the limit, peers whose buckets are empty are evicted. If there are none, writes
-/// from untracked peers are dropped.
+/// Maximum number of peers whose write rate is tracked. At the limit, peers whose leaky buckets have drained are
+/// evicted. If no bucket has drained, writes from untracked peers are dropped.
 const TRACKED_PEERS_MAX: usize = 4096;
 
 /// The write rate limit of each peer.
@@ -39,7 +39,7 @@ impl RateLimit {
 }
 
 impl RateLimits {
-    /// Charges a message to its sender's limit. Returns false if it exceeds the limit and must be dropped.
+    /// Counts a message against its sender's rate limit. Returns false if it exceeds the limit and must be dropped.
     pub(super) fn permit(&mut self, from: PeerId, message: &Message, now: Instant, bytes_per_second: u64) -> bool {
         let bytes = bytes_to_store(message);
         if bytes == 0 {

@@ -37,9 +37,7 @@ struct Session {
     purpose: Purpose,
     /// Stack of ranges still to be compared.
     ranges: Vec<Range>,
-    /// Keys to pull from the peer.
     fetch: VecDeque<Id>,
-    /// Keys to push to the peer.
     #[serde(rename = "give")]
     push: VecDeque<Id>,
     /// The number of keys at the front of `push` that are in flight.
@@ -60,7 +58,7 @@ pub(super) enum Purpose {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum End {
-    /// The session succeeded: the peer has all of this node's versions. `has_new_versions` is set if this node got any.
+    /// The peer now has all of this node's versions. `has_new_versions` is set if this node received new ones too.
     Through { has_new_versions: bool },
     /// The peer did not respond, or its response was invalid.
     Silent,
@@ -137,7 +135,7 @@ impl Dht {
         }
     }
 
-    /// Removes and returns the session that awaits this response from this peer.
+    /// Removes and returns the session that is waiting for a response from `from` to the request `ticket`.
     fn answered(&mut self, from: PeerId, ticket: u64) -> Option<Session> {
         self.sessions.open.get(&ticket).filter(|session| session.with == from)?;
         let mut session = self.sessions.open.remove(&ticket)?;
@@ -181,7 +179,6 @@ impl Dht {
         self.send_next_request(cx, session);
     }
 
-    /// Handles the acknowledgement of a push.
     pub(super) fn handle_taken(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64) {
         let Some(mut session) = self.answered(from, ticket) else { return };
         let in_flight = std::mem::take(&mut session.in_flight).min(session.push.len());
@@ -205,8 +202,8 @@ impl Dht {
         cx.send(from, Message::Taken { ticket });
     }
 
-    /// Batches the versions of as many keys as fit in a message. The returned count includes keys that are no longer
-    /// stored, which the batch omits.
+    /// Batches the versions of as many keys as fit in a message. Returns the number of keys consumed, and the batch.
+    /// Keys that are no longer stored are counted, but omitted from the batch.
     fn build_batch(&self, cx: &mut Context<'_, Self>, keys: impl IntoIterator<Item = Id>) -> (usize, ReplicaBatch) {
         let (mut copies, mut bytes, mut count) = (Vec::new(), 0, 0);
         for key in keys {

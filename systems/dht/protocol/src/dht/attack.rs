@@ -64,7 +64,7 @@ impl Dht {
     }
 }
 
-/// Replaces the versions with a forged value whose causal context covers them all.
+/// Overwrites all of a key's versions with a forged value.
 fn forge(cx: &Context<'_, Dht>, key: Id, versions: &mut super::Versions) {
     let value = Value::from("forged");
     if key.is_an_authors() {

@@ -69,8 +69,8 @@ pub enum InjectedBug {
     /// A write is acknowledged once a single replica has it. The others receive it only through anti-entropy, so it is
     /// lost if that replica loses its disk first.
     AnswersAlone,
-    /// A leaving node still stores keys for others. Nodes that leave together hand their keys to each other, and all
-    /// delete them.
+    /// A leaving node keeps accepting keys from others. Nodes that leave together therefore hand their keys off to each
+    /// other, and then all delete them.
     LeavingNodesStore,
     /// A node reports a key as missing even when all of the key's replicas are down.
     NoCoverage,

@@ -44,13 +44,13 @@ struct Call {
     nodes: Nodes,
     /// Whether `nodes` is up to date, rather than taken from the possibly stale route cache.
     is_fresh: bool,
-    /// The number of `nodes` contacted so far, in list order.
+    /// The number of nodes contacted so far, counted from the front of `nodes`.
     asked: usize,
     answered: SmallVec<[PeerId; 4]>,
     /// The number of responses from replicas that report their data as complete.
     #[serde(rename = "whole")]
     complete_responses: usize,
-    /// The fingerprint of each response, in the order of `answered`.
+    /// The fingerprint of the versions in each response, in the same order as `answered`.
     #[serde(rename = "prints")]
     fingerprints: SmallVec<[u128; 2]>,
     /// The merged versions of all responses.
@@ -79,7 +79,7 @@ pub(super) enum Operation {
     Locate,
     Get,
     GetBlock,
-    /// Stores a block or a signed value, whose versions are sent to every replica as they are.
+    /// Stores a block or a signed value. The given versions are sent unchanged to every replica.
     Keep(Versions),
     /// Signs and stores a value under this node's key; `None` deletes.
     Sign {
@@ -88,7 +88,7 @@ pub(super) enum Operation {
         value: Option<Value>,
         keep_for: Option<Duration>,
     },
-    /// A value with its time to live (`None` deletes), and the writer's causal context if it has one.
+    /// Writes a value with its time to live, or deletes if `None`. The second field is the writer's causal context.
     Write(Option<(Value, Option<Duration>)>, Option<VersionVector>),
 }
 

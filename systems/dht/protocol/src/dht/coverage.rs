@@ -36,7 +36,7 @@ pub(super) struct Coverage {
 struct Record {
     /// The node that wrote the record.
     me: Id,
-    /// The exclusive start of the covered arc, or `None` if nothing is covered. `me` means the whole ring.
+    /// The exclusive start of the covered arc: `None` if nothing is covered, and `me` if the whole ring is.
     after: Option<Id>,
     /// The effective read quorum: the configured one, or fewer in a smaller ring.
     quorum: usize,
@@ -114,7 +114,8 @@ impl Dht {
         1 + self.ring.neighbors().successors().len()
     }
 
-    /// Updates the number of nodes that this node must know after a restart. Only a graceful leave can lower it.
+    /// Updates the number of ring members that this node must know before it serves clients after a restart. The number
+    /// decreases only if a member has left gracefully (`has_left`).
     pub(super) fn note_ring_size(&mut self, cx: &mut Context<'_, Self>, has_left: bool) {
         if !self.is_isolated() {
             self.coverage.awaited = 0;
@@ -137,7 +138,7 @@ impl Dht {
         }
     }
 
-    /// Shrinks the coverage after this node has dropped the keys up to `upto`. `None` means all keys.
+    /// Shrinks the covered arc after this node has dropped the keys up to `upto`, or all keys if `upto` is `None`.
     pub(super) fn uncover(&mut self, cx: &mut Context<'_, Self>, upto: Option<Id>) {
         let record = self.coverage.record;
         match upto.filter(|&upto| upto != record.me) {
@@ -158,9 +159,9 @@ impl Dht {
         }
     }
 
-    /// Whether to stop waiting for the missing keys of an owned range. An established node waits for the tombstone
-    /// retention time, after which a replica is no longer allowed to return with its data. A new node waits only long
-    /// enough for handoffs, because no replica covers its range if several nodes joined at adjacent positions.
+    /// Returns whether to stop waiting for the missing keys of an owned range. An established node waits for the
+    /// tombstone retention time, after which a replica may no longer return with its data. A new node waits only long
+    /// enough for handoffs: if several nodes joined at adjacent positions, no replica may have complete data for it.
     pub(super) fn gives_up_on(&mut self, cx: &mut Context<'_, Self>, own: Range) -> bool {
         if self.covered_part(cx, own) == Some(own) {
             (self.coverage.gap_since, self.coverage.is_new) = (None, false);

@@ -64,7 +64,7 @@ impl Dht {
         }
     }
 
-    /// Returns this node's roots, or `None` if it is not taking part in collection `id`.
+    /// Returns this node's garbage collection roots, or `None` if it is not taking part in collection `id`.
     #[must_use]
     pub fn roots(&self, cx: &Context<'_, Self>, id: u64) -> Option<Roots> {
         let is_complete =

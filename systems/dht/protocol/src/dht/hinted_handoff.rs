@@ -104,7 +104,8 @@ impl Dht {
         }
     }
 
-    /// Handles a lookup result. If `key` awaits handoff, sends the keys from `key` to the end of its range to `owners`.
+    /// Continues the handoff that starts at `key` once its lookup has returned `owners`: sends them the stored keys
+    /// from `key` to the end of the owner's range.
     pub(super) fn hand_off(&mut self, cx: &mut Context<'_, Self>, key: Id, owners: &[Node]) {
         let Some(job) = self.handoff.job.as_mut().filter(|job| job.key == key && job.range.is_none()) else { return };
         let Some(owner) = owners.first() else { return };
@@ -142,7 +143,7 @@ impl Dht {
             return;
         }
         let Some(Job { range: Some((range, sum)), has_failed_session, .. }) = self.handoff.job.take() else { return };
-        // If the range changed during the handoff, some replicas may lack the change.
+        // If keys in the range changed during the handoff, some replicas may lack those changes.
         let is_done = !has_failed_session && self.key_store.digest(range) == sum;
         if let Some(leaving) = &mut self.handoff.leaving {
             if is_done {

@@ -26,7 +26,7 @@ const EPOCH: &[u8] = b"epoch";
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct KeyStore {
     index: BTreeMap<Id, Summary>,
-    /// The cached records: all records, unless the cache is limited. A record is never evicted before it is durable.
+    /// The records in memory, which is all of them unless the cache size is limited. Only durable records are evicted.
     held: BTreeMap<Id, Record>,
     /// The cached keys, oldest first. Used only when the cache size is limited.
     eviction_order: VecDeque<Id>,
@@ -54,16 +54,16 @@ struct Record {
 struct Summary {
     #[serde(rename = "print")]
     fingerprint: u128,
-    /// The earliest expiry time of the key's values, or [`Instant::MAX`].
+    /// The earliest expiry time of the key's values, or [`Instant::MAX`] if none expires.
     expires: Instant,
-    /// When the key became a tombstone, or [`Instant::MAX`].
+    /// When the key became a tombstone, or [`Instant::MAX`] if it is not one.
     deleted: Instant,
     bytes: u32,
     has_block: bool,
 }
 
 impl KeyStore {
-    /// Loads the store from disk. An undecodable record is quarantined, or halts the node if it may be the only copy.
+    /// Loads the store from disk. Quarantines undecodable records, or halts the node if they may be the only copies.
     pub(super) fn load(cx: &mut Context<'_, Dht>) -> Self {
         let (mut store, mut unreadable) = (Self::default(), Vec::new());
         cx.scan(KEY, |name, value| {
@@ -156,8 +156,8 @@ impl KeyStore {
         keys.filter(|(_, summary)| summary.fingerprint != HIDDEN).map(|(key, summary)| (*key, summary.fingerprint))
     }
 
-    /// Whether the quota allows replacing the key's values with `bytes` bytes. A write that needs no extra space is
-    /// always allowed, as is converting a value to a block, which adds one byte.
+    /// Whether replacing the key's values with `bytes` bytes stays within the quota. A write that needs no extra space
+    /// is always allowed, and so is converting a value to a block, which adds one byte.
     pub(super) fn has_room(&self, quota: Option<u64>, key: Id, bytes: u64) -> bool {
         quota.is_none_or(|quota| {
             let before = self.index.get(&key).map_or(0, |summary| summary.bytes.into());
@@ -299,7 +299,7 @@ impl KeyStore {
                 return;
             }
             if record.is_some_and(|record| cx.stored(&name(key)) != postcard::to_stdvec(record).ok()) {
-                // A frequently written key must not block the eviction of others.
+                // Move the key to the back of the queue, so that frequent writes to it do not block other evictions.
                 return self.eviction_order.rotate_left(1);
             }
             self.eviction_order.pop_front();
@@ -309,7 +309,6 @@ impl KeyStore {
 }
 
 impl Record {
-    /// The record's approximate size in memory.
     fn size(&self) -> usize {
         size_of::<Self>() + self.versions.size()
     }

@@ -29,7 +29,7 @@ pub struct Config {
     pub pause: Duration,
     /// Whether each node reads only its own keys, and reports whether the result was correct.
     pub own: bool,
-    /// Whether writes are signed. If so, each node reads only its own keys, because it does not know the others' keys.
+    /// Whether writes are signed. If so, each node reads only its own keys, as it cannot derive other nodes' keys.
     pub signed: bool,
     peers: u32,
     /// Only peers numbered up to this value issue operations.
@@ -100,7 +100,7 @@ impl Load {
         &self.mine
     }
 
-    /// Returns whether `content` is a valid result for one of this node's keys, or `None` if it never wrote the key.
+    /// Returns whether `content` is a valid result of reading `key`, or `None` if this node never wrote that key.
     fn is_correct(&self, key: Id, content: &Content) -> Option<bool> {
         let Mine { acknowledged, tried, unknown } = self.mine.get(&key)?;
         let found = match content {
@@ -135,7 +135,6 @@ fn key(peerid: u32, number: u64) -> Id {
 }
 
 impl Dht {
-    /// The number of operations that this node issues.
     fn operations(&self, cx: &Context<'_, Self>) -> usize {
         if self.seat.peerid as usize <= cx.config.load.writers { cx.config.load.operations } else { 0 }
     }

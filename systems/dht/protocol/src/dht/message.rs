@@ -36,13 +36,13 @@ pub enum Message {
     /// Read response: the replica's versions of the key.
     #[doc(alias = "read_response")]
     Have {
-        /// The call's ticket. The highest bit is set by a node that has just joined for the first time.
+        /// The request ID. Its highest bit is set if the sender has just joined the ring for the first time.
         ticket: u64,
         /// The sender's versions.
         copy: ReplicaState,
         /// Whether the sender has complete data for the key's range. False right after a join or an outage.
         whole: bool,
-        /// A correction of the coordinator's view of the replicas.
+        /// Whether the coordinator's preference list is current, with a correction if it is not.
         route: Route,
     },
     /// Write request: the receiver applies the write and replicates it.
@@ -69,7 +69,7 @@ pub enum Message {
     /// Replica write: store these versions and acknowledge to the coordinator.
     #[doc(alias = "replicate")]
     Keep {
-        /// The coordinator and the call's ticket.
+        /// The coordinator to acknowledge to, and its request ID.
         call: (PeerId, u64),
         /// The key.
         key: Id,
@@ -87,7 +87,7 @@ pub enum Message {
     /// Write refusal: the key has too many values that the writer has not seen, or the sender has reached its quota.
     #[doc(alias = "too_many_siblings")]
     Crowded {
-        /// The call's ticket. Its otherwise unused highest bit is set if the quota caused the refusal.
+        /// The request ID. Its otherwise unused highest bit is set if the write was refused because of the quota.
         ticket: u64,
     },
     /// Owned range announcement: the sender owns this range and the receiver is one of its replicas. A replica sends

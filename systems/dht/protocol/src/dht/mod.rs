@@ -94,7 +94,7 @@ pub enum Timer {
     Late {
         /// The call's ticket.
         ticket: u64,
-        /// The attempt that set the timer.
+        /// The number of the attempt that set this timer.
         round: u32,
     },
     /// The timeout of the anti-entropy request with this ticket.
@@ -181,8 +181,8 @@ impl Dht {
         }
     }
 
-    /// Whether a lookup result predates this node's join: `owners` is short enough to be the whole ring, yet omits this
-    /// node. A write that used it would reach too few replicas.
+    /// Whether a lookup result predates this node's join, because `owners` is short enough to be the whole ring but
+    /// omits this node. A write that used such a result would reach too few replicas.
     fn is_unknown_to(&self, cx: &Context<'_, Self>, owners: &[ring::Node]) -> bool {
         let are_all = owners.len() < cx.config.ring.successors.min(cx.config.copies);
         are_all && self.is_member() && owners.iter().all(|node| node.peer() != cx.me)

@@ -15,8 +15,8 @@ use super::range::Range;
 use super::{Dht, Indication, Message, PreferenceList, Timer};
 use crate::ring::Id;
 
-/// Maximum number of ranges that a node replicates: the maximum replication factor for each of its virtual nodes, plus
-/// ranges that have changed owners.
+/// Maximum number of ranges that a node replicates. It allows for the maximum replication factor at each virtual node,
+/// plus ranges that have changed owners.
 const OWNERS_MAX: usize = 1024;
 
 /// A node stops replicating a range after this many anti-entropy rounds without a message from the range's owner.
@@ -37,9 +37,9 @@ pub struct OwnedRanges {
 #[derive(Clone, Debug, Serialize)]
 struct Round {
     ranges: Vec<Range>,
-    /// The peer and range of each session.
+    /// The replica and key range of each anti-entropy session in this round.
     with: Vec<(PeerId, Range)>,
-    /// The number of sessions still running.
+    /// The number of anti-entropy sessions still running in this round.
     open: usize,
     #[serde(rename = "news")]
     has_new_versions: bool,
@@ -115,7 +115,7 @@ impl Dht {
         self.start_load(cx);
     }
 
-    /// Starts an anti-entropy round, unless one is running. Called when the owned ranges or their replicas may change.
+    /// Starts an anti-entropy round if none is running. Called when the owned ranges or replicas may have changed.
     pub(super) fn moved(&mut self, cx: &mut Context<'_, Self>) {
         if self.is_member() && !self.sessions.has(Purpose::Own) {
             self.begin_round(cx, false);
@@ -152,7 +152,7 @@ impl Dht {
         }
     }
 
-    /// Handles the end of a session over an owned range, and completes the round after the last one.
+    /// Handles the end of an anti-entropy session for an owned range. The last session to end completes the round.
     pub(super) fn handle_owned_session_end(&mut self, cx: &mut Context<'_, Self>, end: End) {
         let Some(round) = &mut self.owned_ranges.round else { return };
         round.open = round.open.saturating_sub(1);
@@ -188,7 +188,8 @@ impl Dht {
         self.update_coverage(cx, covered);
     }
 
-    /// Adds `ranges` and all complete replicated ranges to the coverage, and trims it to what this node replicates.
+    /// Adds `ranges` and the fully replicated ranges to this node's coverage (the arc for which it has every key), then
+    /// trims the coverage to the arc that this node replicates.
     fn update_coverage(&mut self, cx: &mut Context<'_, Self>, mut ranges: Vec<Range>) {
         let owners = &self.owned_ranges.owners;
         ranges.extend(owners.values().filter_map(|replicated| replicated.complete));
@@ -232,7 +233,7 @@ impl Dht {
             return self.update_coverage(cx, Vec::new());
         }
         replicated.range = range;
-        // Keep reporting this replica's coverage until the owner declares the whole range complete.
+        // Keep telling the owner which part of the range this replica has, until the owner declares it all complete.
         if replicated.complete != Some(range)
             && let Some(range) = self.covered_part(cx, range)
         {
@@ -240,7 +241,7 @@ impl Dht {
         }
     }
 
-    /// Resets the ranges, so that none of this node's data counts as complete.
+    /// Forgets all owned and replicated ranges, so that none of this node's data counts as complete.
     pub(super) fn forget_owned_ranges(&mut self) {
         self.owned_ranges = OwnedRanges::default();
         self.sessions.stop(Purpose::Own);

@@ -29,7 +29,7 @@ pub struct PreferenceList {
     pub nodes: Vec<Node>,
 }
 
-/// The route cache: the known preference lists, by the end of their range.
+/// The route cache: the known preference lists, keyed by the end of their range.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Routes(BTreeMap<Id, PreferenceList>);
 
@@ -39,7 +39,7 @@ impl Routes {
         next.map(|(_, list)| list).filter(|list| list.range.has(key))
     }
 
-    /// Caches an owner's preference list, and evicts the routes that end within its range.
+    /// Caches a preference list, and evicts the cached lists whose ranges end within its range.
     pub(super) fn learn(&mut self, list: PreferenceList) {
         debug_assert!(list.is_sound(), "a cached list begins with the owner of its range");
         let upto = list.range.upto;
@@ -83,7 +83,7 @@ impl PreferenceList {
         })
     }
 
-    /// Returns whether a correct peer could have sent this list.
+    /// Returns whether the list is well-formed: it starts with the range's owner and is within the length limit.
     pub(super) fn is_sound(&self) -> bool {
         let is_owner = self.nodes.first().is_some_and(|owner| owner.id() == self.range.upto);
         is_owner && self.nodes.len() <= chord::SUCCESSORS_MAX + 1

@@ -32,7 +32,6 @@ fn members<'a>(world: &World<'a, Dht>) -> BTreeMap<Node, Peer<'a, Dht>> {
         .collect()
 }
 
-/// The nodes that should store a key.
 fn replicas<'a>(
     members: &'a BTreeMap<Node, Peer<'a, Dht>>,
     key: Id,

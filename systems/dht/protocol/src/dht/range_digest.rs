@@ -23,8 +23,8 @@ pub const LISTED_KEYS_MAX: usize = 256;
 /// A digest of the versions that a node stores in a range.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RangeDigest {
-    /// The sum of all fingerprints, modulo 2^128. An attacker can construct collisions, but gains nothing, because any
-    /// writer can also delete.
+    /// The sum of all key fingerprints, modulo 2^128. An attacker could construct a collision, but would gain nothing,
+    /// because any node that can write a key can also delete it.
     total: u128,
     keys: u32,
 }
@@ -36,9 +36,9 @@ pub enum Compared {
     Same,
     /// The end and digest of each subrange. Each subrange begins where the previous one ends.
     Parts(Vec<(Id, RangeDigest)>),
-    /// An explicit list of the responder's keys in a prefix of the range.
+    /// The responder's keys from the start of the range up to `upto`, listed individually.
     Keys {
-        /// The inclusive end of the prefix.
+        /// The inclusive end of the listed part of the range.
         upto: Id,
         /// Each key with its fingerprint.
         keys: Vec<(Id, u128)>,
@@ -56,7 +56,7 @@ pub(super) struct Difference {
     pub mine: Vec<Id>,
 }
 
-/// The fingerprint of a key's versions. It excludes timestamps, and also values, since a dot identifies its value.
+/// Hashes a key's versions. Timestamps are excluded, and so are values, because a dot uniquely identifies its value.
 pub(super) fn fingerprint(key: Id, versions: &Versions) -> u128 {
     let mut hasher = blake3::Hasher::new();
     hasher.update(&key.to_bytes());
@@ -130,7 +130,7 @@ impl KeyStore {
                 }
             }
             Compared::Keys { upto, keys } => {
-                // Ring order, starting at the beginning of the range.
+                // The keys must be sorted clockwise from the start of the range.
                 let order = |place: Id| range.after.distance(before(place));
                 let is_sorted = keys.is_sorted_by(|(one, _), (next, _)| order(*one) < order(*next));
                 if keys.len() > LISTED_KEYS_MAX || !range.has(upto) || !is_sorted {

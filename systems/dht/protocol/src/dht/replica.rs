@@ -57,7 +57,7 @@ impl Dht {
         }
         self.replicate(cx, (from, ticket), key, others);
         let versions = self.key_store.read(cx, key);
-        // Return no causal context if there are siblings, or the client's next write would overwrite unread values.
+        // Withhold the causal context if there are siblings, so that the client cannot overwrite values it never read.
         let alone = versions.filter(|versions| versions.siblings().count() == usize::from(!is_delete));
         let seen = alone.map(|versions| versions.seen().clone());
         self.send_or_handle(cx, from, Message::Kept { ticket, seen });

@@ -71,7 +71,7 @@ pub enum Request {
         call: u64,
         /// The block's hash.
         hash: Id,
-        /// The options of the call. The quorum is ignored, because one replica with the block suffices.
+        /// The request options. The quorum is ignored, because a response from any replica with the block suffices.
         options: Options,
     },
     /// Finds a key's replicas. The response is [`Indication::Located`].
@@ -106,7 +106,7 @@ pub struct Options {
     /// Causal context, from [`Content`] or [`Indication::Done`]. A write supersedes the values that the context covers,
     /// and becomes a sibling of concurrent writes. With `None`, the write supersedes all current values.
     pub seen: Option<VersionVector>,
-    /// Time to live of the value. `None` never expires.
+    /// The value's time to live. With `None`, the value never expires.
     #[doc(alias = "ttl")]
     pub keep_for: Option<Duration>,
     /// Timeout of the operation. `None` uses the configured one.
@@ -157,7 +157,7 @@ pub enum Indication {
     Held {
         /// The request's id.
         call: u64,
-        /// The next keys in ascending order. A page with fewer than [`HELD_MAX`] is the last.
+        /// The next keys in ascending order. A batch with fewer than [`HELD_MAX`] keys is the last one.
         held: Vec<Held>,
     },
     /// The node's status.
@@ -188,7 +188,7 @@ pub const HELD_MAX: usize = 256;
 pub struct Held {
     /// The key.
     pub key: Id,
-    /// The key's values; empty for a tombstone, or if there is only a block.
+    /// The key's values. Empty if the key is a tombstone or holds only a block.
     pub values: Vec<Value>,
     /// The length of the block whose hash is this key, if it is stored.
     pub block: Option<usize>,
@@ -262,7 +262,7 @@ pub enum Failure {
 pub struct Status {
     /// The node.
     pub node: Node,
-    /// Whether it is a member of a ring.
+    /// Whether the node is a member of a ring.
     pub is_member: bool,
     /// The node's predecessor, if known.
     pub predecessor: Option<Node>,

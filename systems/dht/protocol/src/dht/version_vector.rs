@@ -26,8 +26,8 @@ const MERGED_MAX: usize = 33;
 /// the limit, the actor with the fewest writes is pruned.
 const ACTORS_MAX: usize = 64;
 
-/// The version vector ID under which a replica numbers its writes to one key. A replica that loses its record of the
-/// key picks a new ID, so that no dot is assigned twice.
+/// The ID of a version vector entry, under which a replica numbers its writes to one key. A replica that loses its
+/// record of the key picks a new ID, so that no dot is assigned twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Actor(pub u64);
 
@@ -57,7 +57,7 @@ impl std::fmt::Debug for VersionVector {
     }
 }
 
-/// Deserializes an untrusted list without allocating for its claimed length.
+/// Deserializes an untrusted list without preallocating memory for the length that it claims.
 fn list<'de, D, T>(deserializer: D) -> Result<SmallVec<[T; 1]>, D::Error>
 where
     D: Deserializer<'de>,
@@ -177,7 +177,7 @@ pub enum Value {
 }
 
 impl Value {
-    /// Returns the number of inline bytes.
+    /// Returns the length of an inline value in bytes, or 0 for a content reference.
     #[must_use]
     pub fn len(&self) -> usize {
         match self {
@@ -186,7 +186,7 @@ impl Value {
         }
     }
 
-    /// Returns whether the value has no inline bytes.
+    /// Returns `true` for an empty inline value and for a content reference.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
@@ -351,7 +351,7 @@ impl Versions {
     /// Merges another replica's versions. Returns whether the siblings or the causal context changed.
     pub fn merge(&mut self, other: &Self, now: Instant) -> bool {
         let (dots, seen) = (self.dots().collect::<SmallVec<[Dot; 8]>>(), self.seen.clone());
-        // If a replica remembers a retried write but no longer stores its value, every copy of that write is obsolete.
+        // A retried write is obsolete if the other replica remembers its ID but no longer stores its value.
         let is_old = |sibling: &Sibling, there: &Self| {
             there.again.contains(&sibling.call) && there.siblings.iter().all(|other| other.call != sibling.call)
         };
@@ -438,7 +438,8 @@ impl Versions {
         self.siblings.iter().map(|sibling| sibling.dot)
     }
 
-    /// Converts timestamps to the receiver's clock, given simultaneous readings `here` (sender) and `there` (receiver).
+    /// Converts timestamps from the sender's clock to the receiver's. `here` is a reading of the sender's clock, and
+    /// `there` is the receiver's reading at the same moment.
     #[must_use]
     pub fn moved(mut self, here: Instant, there: Instant) -> Self {
         let shift = |time: Instant| match time.since(here) {
@@ -475,7 +476,7 @@ impl Versions {
             && self.siblings().all(|sibling| self.seen.has(sibling.dot))
     }
 
-    /// Whether the causal context dominates `earlier`'s, or is so large that actors may have been pruned.
+    /// Whether this causal context dominates that of `earlier`. Also true at the size limit, where actors get pruned.
     pub(super) fn descends_from(&self, earlier: &Self) -> bool {
         self.seen.0.len() >= ACTORS_MAX || self.seen.covers(&earlier.seen)
     }

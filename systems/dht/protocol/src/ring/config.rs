@@ -34,10 +34,10 @@ pub struct Config {
     pub paths: usize,
     /// Kademlia's parameters.
     pub kademlia: kademlia::Settings,
-    /// The number of bootstrap peers, which start as an ideal ring. The other peers join it.
+    /// The number of bootstrap peers, which start out as a fully converged ring. The other peers join that ring.
     #[doc(alias = "bootstrap")]
     pub founders: u32,
-    /// End of the bootstrap phase: a peer that first boots later joins the ring instead of creating it.
+    /// The end of the bootstrap phase. A peer that first boots after this time joins the ring instead of creating it.
     #[doc(alias = "bootstrap")]
     pub founding: Instant,
     /// The interval between the joins of successive nodes.
@@ -186,7 +186,7 @@ impl Config {
         peerid >= self.eclipsers
     }
 
-    /// Up to `count` malicious nodes near a key, in clockwise order.
+    /// Returns up to `count` malicious nodes that surround `key` on the ring, in clockwise order.
     pub(super) fn colluders(&self, key: Id, count: usize) -> impl Iterator<Item = Node> + '_ {
         let (all, first) = (&self.accomplices, self.accomplices.partition_point(|node| node.id() < key));
         let first = first + all.len() - (count / 2).min(all.len());
@@ -234,8 +234,8 @@ fn choice<T: Copy>(parameters: &Parameters, name: &str, choices: [(&str, T); 2])
     })
 }
 
-/// Parses a fraction (0 to 0.9) that selects the highest-numbered peers. Returns the first selected peer's number, or
-/// one past the last peer if none is selected.
+/// Parses the parameter `name` as a fraction (0 to 0.9) of the peers, taken from the highest-numbered ones. Returns the
+/// lowest peer number in that group, or the peer count plus one if the group is empty.
 pub(crate) fn share_from(parameters: &Parameters, name: &str) -> Result<u32, ParameterError> {
     let peers = parameters.peers()?;
     Ok(peers - (f64::from(peers) * share(parameters, name)?) as u32 + 1)

@@ -47,7 +47,7 @@ impl Id {
         std::array::from_fn(|index| self.0[index / 8].to_be_bytes()[index % 8])
     }
 
-    /// Replaces the last 64 bits with the suffix that marks a signed key. An accidental match is negligibly likely.
+    /// Replaces the last 64 bits with the suffix that marks a signed key. Other keys are very unlikely to end in it.
     #[must_use]
     pub(crate) const fn into_signed_key(self) -> Self {
         let Self([first, second, third, _]) = self;
@@ -129,7 +129,7 @@ impl fmt::Display for Id {
     }
 }
 
-/// Prints only the first eight digits.
+/// Prints only the first eight hex digits.
 impl fmt::Debug for Id {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:08x}…", self.0[0] >> 32)

@@ -10,7 +10,6 @@ use super::pending_lookups::{Cost, Purpose};
 use super::rpc::RpcPurpose;
 use super::{Id, Indication, Node, Phase, Ring, TARGET};
 
-/// The state of a node's synthetic load.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Load {
     #[serde(rename = "begun")]
@@ -19,7 +18,7 @@ pub(super) struct Load {
     finished: u32,
     next: u64,
     checks: BTreeMap<u64, Check>,
-    /// The owner that each lookup found. Its size is bounded by the configured load.
+    /// The owner found by each lookup, by key. The configured number of lookups bounds the size of this map.
     found: BTreeMap<Id, Node>,
 }
 
@@ -65,7 +64,7 @@ impl Ring {
         }
     }
 
-    /// Starts checking which of a lookup's owners is live.
+    /// Starts pinging the owners that a synthetic lookup returned, to find the first live one.
     pub(super) fn check_load(&mut self, cx: &mut Context<'_, Self>, key: Id, owners: Vec<Node>, cost: Cost) {
         self.load.next += 1;
         let number = self.load.next;

@@ -52,7 +52,7 @@ pub enum Message {
         /// The next step of the lookup.
         step: Step,
     },
-    /// Leave announcement for one of the sender's virtual nodes, with its neighbors.
+    /// Announces that one of the sender's virtual nodes is leaving, and lists that node's neighbors.
     Leaving {
         /// The virtual node that leaves.
         place: u16,
@@ -74,7 +74,7 @@ pub enum Message {
     /// Recursive lookup: the receiver continues the lookup and responds to its initiator.
     #[doc(alias = "recursive_lookup")]
     Relay {
-        /// The RPC's ticket, which the receiver acknowledges.
+        /// The request ID, which the receiver echoes in its acknowledgement.
         ticket: u64,
         /// The recursive lookup.
         errand: RecursiveLookup,
@@ -82,7 +82,7 @@ pub enum Message {
     /// Recursive lookup result, sent to the initiator.
     #[doc(alias = "recursive_lookup")]
     Arrived {
-        /// The recursive lookup, with its cost.
+        /// The completed lookup, including its hop and timeout counts.
         errand: RecursiveLookup,
         /// The owner and its successors.
         owners: Vec<Node>,

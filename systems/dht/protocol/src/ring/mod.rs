@@ -98,7 +98,7 @@ pub enum Phase {
 pub enum Timer {
     /// Starts a round of stabilization and refresh.
     Stabilize,
-    /// The timeout of the RPC with this ticket.
+    /// The timeout of the RPC with this request ID.
     Late(u64),
     /// Starts or retries the join.
     Join,

@@ -6,8 +6,8 @@ use super::chord::SUCCESSORS_MAX;
 use super::config::Overlay;
 use super::{Config, Id, Message, Node, Phase, Ring, Step};
 
-/// Maximum number of closer nodes in a lookup response, unless the configured successor list length is greater. All
-/// nodes but the first serve as fallbacks.
+/// Maximum number of closer nodes in a lookup response, or the configured successor list length if that is greater. The
+/// initiator queries the first node and keeps the others as fallbacks.
 const NEARER_NODES: usize = 4;
 
 impl Ring {
@@ -21,7 +21,7 @@ impl Ring {
         if config.lies(self.seat.peerid) { self.lie(config, key) } else { self.step(config, key) }
     }
 
-    /// Returns the correct response to a lookup query for `key`, and the responding virtual node.
+    /// Returns the responding virtual node and its honest response to a lookup query for `key`.
     pub(super) fn step(&self, config: &Config, key: Id) -> (Node, Step) {
         match config.overlay {
             Overlay::Chord => self.step_clockwise(config, key),
@@ -58,7 +58,7 @@ impl Ring {
         (me, Step::Nearer(nearer))
     }
 
-    /// Returns a key's owners if this node owns the key or its successor list spans the ring, so no query is needed.
+    /// Returns a key's owners if they are known locally: this node owns the key, or its successor list spans the ring.
     pub(super) fn known_owners(&self, key: Id) -> Option<Vec<Node>> {
         if self.phase != Phase::Member {
             return None;
@@ -67,7 +67,7 @@ impl Ring {
             return Some(std::iter::once(place.me()).chain(place.successors().iter().copied()).collect());
         }
         self.virtual_nodes.iter().find_map(|place| {
-            // The list spans the ring if it includes the predecessor.
+            // The successor list spans the whole ring if it includes the node's predecessor.
             let end = place.successors().iter().position(|node| Some(*node) == place.predecessor())?;
             let mut circle: Vec<Node> = place.successors()[..=end].to_vec();
             circle.push(place.me());

@@ -8,7 +8,7 @@ use super::Id;
 /// A virtual node: one of a peer's positions on the ring.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Node {
-    /// Derived from the other fields. A peer's id is a hash of its public key, so a peer cannot choose its position.
+    /// The ring position, derived from the other fields. A peer cannot choose it, as peer ids are public key hashes.
     id: Id,
     peer: PeerId,
     place: u16,
@@ -54,7 +54,7 @@ impl std::fmt::Debug for Node {
     }
 }
 
-/// Omits the identifier, which the receiver derives.
+/// Serializes a node without its ring identifier, which the receiver derives from the other fields.
 impl Serialize for Node {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         (self.peer, self.place).serialize(serializer)

@@ -18,7 +18,7 @@ pub(super) const LOOKUPS_MAX: usize = 4096;
 /// A node's in-flight lookups.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct PendingLookups {
-    /// Boxed to save memory: a map allocates room for several entries, but most nodes have at most one open lookup.
+    /// The in-flight lookups. They are boxed because a map allocates several slots, but most nodes need at most one.
     open: BTreeMap<u64, Box<Open>>,
     next: u64,
 }
@@ -64,7 +64,7 @@ impl PendingLookups {
         self.open.clear();
     }
 
-    /// Returns whether an in-flight lookup has a matching purpose.
+    /// Returns whether the purpose of any in-flight lookup satisfies `filter`.
     pub(super) fn has(&self, filter: impl Fn(Purpose) -> bool) -> bool {
         self.open.values().any(|open| filter(open.purpose))
     }
@@ -98,7 +98,7 @@ impl Ring {
         cx.config.overlay == Overlay::Chord && cx.config.routing == Routing::Recursive
     }
 
-    /// Starts a lookup from the nodes `from`. `me` is the local virtual node that chose them, if any.
+    /// Starts a lookup whose first candidates are `from`. `me` is the local virtual node that supplied them, if any.
     pub(super) fn start_lookup_from(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -135,7 +135,6 @@ impl Ring {
         }
     }
 
-    /// Handles the timeout of a lookup query.
     pub(super) fn handle_step_timeout(&mut self, cx: &mut Context<'_, Self>, number: u64, silent: Node) {
         if let Some(open) = self.lookups.open.get_mut(&number) {
             let next = open.lookup.give_up(silent);

@@ -20,7 +20,7 @@ const HOPS_MAX: u32 = 256;
 /// The retransmission timeout of a recursive lookup, as a multiple of the time needed to detect a dead node.
 const RETRY_AFTER_TIMEOUTS: u32 = 8;
 
-/// This node's in-flight recursive lookups, keyed by unguessable numbers.
+/// The in-flight recursive lookups that this node initiated, keyed by a lookup number that others cannot guess.
 pub(super) type RecursiveLookups = BTreeMap<u64, PendingRecursive>;
 
 /// An in-flight recursive lookup, as its initiator tracks it.
@@ -107,7 +107,7 @@ impl Ring {
             return cx
                 .indicate(Indication::Misbehaved { peer: from, why: "a lookup result with no owners, or too many" });
         }
-        // A retransmitted lookup may return two results.
+        // Ignore the duplicate result that a retransmitted lookup can produce.
         let Some(sent) = self.recursive_lookups.remove(&lookup.number) else { return };
         let cost = Cost { hops: lookup.hops, timeouts: lookup.timeouts, took: cx.now.since(sent.since) };
         self.lookup_succeeded(cx, (sent.key, sent.purpose), None, owners, cost);

@@ -35,8 +35,8 @@ impl Ring {
         self.start_lookup_from(cx, me.id(), Purpose::Around(place), (None, [Node::new(peer, 0)]));
     }
 
-    /// Handles the result of a partition recovery lookup. An owner from another ring is either a better successor, or
-    /// is notified of this node as a possible predecessor. Both cases start a merge.
+    /// Handles the result of a partition recovery lookup. If the owner found is in another ring, this starts a merge:
+    /// the node adopts it as a better successor, or else notifies it as a possible predecessor.
     pub(super) fn handle_recovery_lookup(&mut self, cx: &mut Context<'_, Self>, place: u16, owners: &[Node]) {
         let (Some(neighbors), Some(&owner)) = (self.virtual_nodes.get(place), owners.first()) else { return };
         if neighbors.is_better(owner) {

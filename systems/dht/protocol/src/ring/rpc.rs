@@ -9,13 +9,12 @@ use serde::Serialize;
 use super::chord::SUCCESSORS_MAX;
 use super::{Id, Indication, Message, Node, RecursiveLookup, Ring, Step, Timer};
 
-/// A node with this many pending RPCs accepts no recursive lookups from others.
+/// Once a node has this many pending RPCs, it stops accepting recursive lookups from other nodes.
 pub(super) const RPCS_MAX: usize = 8192;
 
-/// The RPCs that await a response.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct PendingRpcs {
-    /// Boxed to save memory, because most nodes of a large ring have few pending RPCs.
+    /// The pending RPCs by request ID. They are boxed to save memory, as most nodes of a large ring have only a few.
     open: BTreeMap<u64, Box<Rpc>>,
     next: u64,
 }
@@ -55,7 +54,7 @@ pub(super) enum RpcPurpose {
 pub(super) enum Response {
     /// A node's predecessor and successor list.
     Neighbors(Option<Node>, Vec<Node>),
-    /// The virtual node that responds, and the next step of a lookup.
+    /// The index of the responding virtual node, and its response to a lookup query.
     Step(u16, Step),
     /// An acknowledgement without data.
     Present,
@@ -66,7 +65,7 @@ impl PendingRpcs {
         self.open.len()
     }
 
-    /// Returns whether a pending RPC has a matching purpose.
+    /// Returns whether the purpose of any pending RPC satisfies `filter`.
     pub(super) fn has(&self, filter: impl Fn(RpcPurpose) -> bool) -> bool {
         self.open.values().any(|rpc| filter(rpc.purpose))
     }
@@ -118,7 +117,7 @@ impl Ring {
                 why: "a response to a request that was sent to another node",
             });
         }
-        // After a retry, it is unknown which attempt was answered (Karn's algorithm).
+        // As in Karn's algorithm, take no RTT sample after a retry, since the response may belong to either attempt.
         let round_trip = if tries == 1 { cx.now.since(at) } else { Duration::MAX };
         self.rpcs.open.remove(&ticket);
         match (purpose, answer) {
@@ -162,7 +161,8 @@ impl Ring {
         }
     }
 
-    /// Handles a failed RPC. A stabilization RPC evicts only the target virtual node, whose peer may still be up.
+    /// Handles a failed RPC by removing its target from the routing state. After a stabilization RPC, only the target
+    /// virtual node is removed from the neighbors, because its peer may still be up.
     fn fail_rpc(&mut self, cx: &mut Context<'_, Self>, dead: Node, purpose: RpcPurpose) {
         if matches!(
             purpose,

@@ -16,7 +16,7 @@ const MEMBER: &[u8] = b"member";
 const REJOIN_TIMEOUTS: u32 = 4;
 
 impl Ring {
-    /// Whether the disk records that this node was a member.
+    /// Whether this node was a ring member before it restarted, according to its disk.
     pub(crate) fn was_member(cx: &Context<'_, Self>) -> bool {
         cx.stored(MEMBER).is_some()
     }
@@ -70,14 +70,14 @@ impl Ring {
         self.report(cx);
     }
 
-    /// Schedules the next stabilization round, with jitter.
     fn schedule_round(&self, cx: &mut Context<'_, Self>) {
         let every = cx.config.stabilize_every;
         let pause = cx.rng.between(every / 2, every + every / 2);
         cx.set_timer(pause, Timer::Stabilize);
     }
 
-    /// Joins the next virtual node. The first finds its position via a random peer, later ones via the routing table.
+    /// Joins this peer's next virtual node to the ring. The first virtual node looks up its position through a random
+    /// peer, and later ones use the local routing table.
     pub(super) fn join(&mut self, cx: &mut Context<'_, Self>) {
         if self.lookups.has(|purpose| purpose == Purpose::Join) {
             return;
@@ -100,7 +100,7 @@ impl Ring {
         self.start_lookup_from(cx, key, Purpose::Join, (None, contact));
     }
 
-    /// Completes a virtual node's join, between `before` and the first of `owners`.
+    /// Completes a virtual node's join by inserting it between `before` and the first node in `owners`.
     pub(super) fn complete_join(&mut self, cx: &mut Context<'_, Self>, before: Option<Node>, owners: &[Node]) {
         let is_first = self.phase == Phase::Joining;
         if is_first && cx.config.overlay == Overlay::Kademlia {
@@ -157,7 +157,7 @@ impl Ring {
         self.virtual_nodes.get(place)?.first()
     }
 
-    /// Handles the successor's stabilize response: queries its predecessor if that is closer, or else notifies it.
+    /// Handles a stabilize response. Queries the successor's predecessor if it is closer; else notifies the successor.
     pub(super) fn handle_successor(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -296,7 +296,7 @@ impl Ring {
         self.stabilize_all(cx);
     }
 
-    /// Reports a change of neighbors, along with the shortest successor list's length and the owned share of the ring.
+    /// If the neighbors changed, reports that, the shortest successor list's length and the fraction of the ring owned.
     fn report(&mut self, cx: &mut Context<'_, Self>) {
         self.show(cx);
         if cx.config.overlay == Overlay::Kademlia {

@@ -33,7 +33,6 @@ impl VirtualNodes {
         self.others.push(place);
     }
 
-    /// Returns the virtual nodes in index order.
     pub(super) fn iter(&self) -> impl Iterator<Item = &Neighbors> {
         std::iter::once(&self.first).chain(&self.others)
     }

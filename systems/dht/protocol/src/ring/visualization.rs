@@ -45,8 +45,8 @@ impl Ring {
 }
 
 impl Ring {
-    /// Whether a lookup is traced as a separate operation. A ring without synthetic load is embedded in another
-    /// protocol, so its lookups are steps of that protocol's operations.
+    /// Whether a lookup is traced as an operation of its own. Without synthetic load, the ring is embedded in another
+    /// protocol, and its lookups are traced as part of that protocol's operations.
     fn is_operation(&self, cx: &Context<'_, Self>, purpose: Purpose) -> bool {
         purpose.is_for_client() && cx.config.lookups(self.seat.peerid) > 0
     }
@@ -57,7 +57,7 @@ impl Ring {
         }
     }
 
-    /// Ends a lookup's traced operation with the owner and hop count, or as failed if `found` is `None`.
+    /// Records in the trace that a lookup ended: with the owner and hop count in `found`, or as a failure if `None`.
     pub(super) fn show_owner(&self, cx: &mut Context<'_, Self>, key: Id, purpose: Purpose, found: Option<(Node, u32)>) {
         match found {
             _ if !self.is_operation(cx, purpose) => {}

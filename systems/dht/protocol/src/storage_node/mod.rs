@@ -24,7 +24,7 @@ use crate::ring::{Id, Node};
 /// Maximum number of items that a node shares. A directory counts as one, regardless of its contents.
 pub const SHARED_MAX: usize = 10_000;
 
-/// The mean interval between tracker announcements for a shared item. It is well below their expiry time.
+/// The mean interval between tracker announcements for a shared item. It is much shorter than an announcement's TTL.
 const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Shorter intervals for the first announcements, as lookups may find the wrong owners during startup or ring repair.
@@ -54,7 +54,7 @@ pub struct Config {
 pub struct StorageNode {
     table: Dht,
     swarm: Swarm,
-    /// The generation number of each shared item, by root hash. It lets timers from before an unshare be ignored.
+    /// The generation number of each shared item, by root hash. Timers left over from an earlier share are ignored.
     shared: BTreeMap<Id, u64>,
     shares: u64,
     /// The number of tracker announcements made for each shared item.
@@ -123,7 +123,7 @@ impl StorageNode {
         self.ask_swarm(cx, swarm::Request::Drop { root, keep });
     }
 
-    /// Looks up the trackers of `root`. Does nothing if the generation `share` is stale.
+    /// Looks up the trackers of `root`, unless `share` is no longer the item's current generation number.
     fn locate_trackers(&mut self, cx: &mut Context<'_, Self>, root: Id, share: u64) {
         if self.shared.get(&root) == Some(&share) {
             let call = OWN_CALLS + self.calls;
@@ -177,7 +177,7 @@ fn name(root: Id) -> Vec<u8> {
 }
 
 impl Stacks<Dht> for StorageNode {
-    /// No prefix, so that a disk written by a node that ran only the hash table stays readable.
+    /// The hash table uses no disk key prefix, so that disks written by a standalone hash table node stay readable.
     const DISK_PREFIX: &'static str = "";
 
     fn config(config: &Config) -> &dht::Config {

@@ -20,7 +20,7 @@ impl Round<'_> {
         self.state.pending = writes.map(|(path, change)| (path.clone(), change.entry.clone())).collect();
         self.announce_origins(changes);
         if !self.state.pending.is_empty() && self.commit().is_err() {
-            // The disk may be full, so delete files first. An interrupted deletion is safe: the next scan repeats it.
+            // The disk may be full, so apply deletions first. If one is interrupted, the next scan simply repeats it.
             for (path, change) in changes {
                 if change.entry.item == Item::Deleted && self.scanned(path).content().is_some() {
                     self.apply_one(path, change)?;
@@ -28,7 +28,8 @@ impl Round<'_> {
             }
             self.commit()?;
         }
-        // Delete last, so that a moved file can be copied from its old path. Deletions that block a change go first.
+        // Order deletions last, so that a moved file can be copied from its old path. The exception is a deletion that
+        // must make way for another change.
         let mut order: Vec<_> = changes.iter().collect();
         order.sort_by_cached_key(|(path, change)| {
             let depth = ancestors(path).count() as i64;
@@ -125,7 +126,7 @@ impl Round<'_> {
         Ok(files.iter().zip(results).filter_map(|((path, _), result)| Some((&path[..], result.err()?))).collect())
     }
 
-    /// Returns whether the change is now in the folder and in the index.
+    /// Applies one change to the folder and the index. Returns whether it succeeded.
     fn apply_one(&mut self, path: &Path, change: &Change) -> Result<bool, String> {
         let (old, new) = (self.scanned(path), change.entry.item);
         if !old.is_like(new) {

@@ -142,7 +142,6 @@ pub fn conflict_original(path: &[u8]) -> Option<Path> {
     (length >= 8 && !rest.contains(&b'/')).then(|| [&path[..start], &rest[length..]].concat())
 }
 
-/// The last component of a path.
 pub(super) fn name_of(path: &[u8]) -> &[u8] {
     path.rsplit(|byte| *byte == b'/').next().unwrap_or(path)
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::index::{ancestors, conflict_names};
 use super::{Entry, Index, Item, MassDeletion, Path, Round, Version, is_valid};
 
-/// The new entry of a path.
+/// A pending update to the index entry of one path.
 pub(super) struct Change {
     pub entry: Entry,
     /// Whether the entry is a conflict copy.
@@ -82,7 +82,8 @@ impl Round<'_> {
         }
         let version = latest.clone().fold(Version::default(), |joined, entry| joined.join(&entry.version));
         let losers = latest.filter(|entry| entry.content().is_some_and(|content| Some(content) != item.content()));
-        // If a loser already has the merged version, bump the winner's, or every round would make a conflict copy.
+        // If a losing entry already has the merged version, increment the winner's version. Otherwise every round would
+        // create another conflict copy.
         let is_tied = losers.clone().any(|loser| loser.version == version);
         let entry = if is_tied { self.new_entry(version, item) } else { Entry { version, item } };
         if own.as_ref() != Some(&entry) {
@@ -91,7 +92,7 @@ impl Round<'_> {
         losers.map(|loser| loser.item).collect()
     }
 
-    /// Keeps the losing file of a conflict under another name.
+    /// Adds a change that saves the losing file of a conflict as a conflict copy.
     fn add_copy(&mut self, path: &Path, file: Item, changes: &mut Changes) {
         for name in conflict_names(path, file.content()) {
             let Entry { version, item } = self

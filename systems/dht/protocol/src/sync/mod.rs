@@ -147,8 +147,8 @@ pub struct State {
     pending: Index,
     /// The paths of a mass deletion that awaits confirmation.
     held: BTreeSet<Path>,
-    /// Indexed paths that have not been scanned since they were ignored or skipped, or since the folder was copied. If
-    /// such a file differs from the index, it counts as an edit if modified after the stored time, else as a conflict.
+    /// Indexed paths not scanned since they were ignored or skipped, or since the folder was copied, each with a cutoff
+    /// time. A file that differs from the index is an edit if modified after the cutoff, and otherwise a conflict.
     #[serde(default)]
     unwatched: BTreeMap<Path, i64>,
 }
@@ -188,7 +188,7 @@ impl State {
         })
     }
 
-    /// Returns the index to publish in place of `published`. A path for which `is_ready` is false keeps its old entry.
+    /// Returns the `published` index updated with this device's entries, except those for which `is_ready` is false.
     #[must_use]
     pub fn publication(&self, published: Option<&Index>, mut is_ready: impl FnMut(&Path, &Entry) -> bool) -> Index {
         let mut index = published.cloned().unwrap_or_default();
@@ -200,7 +200,7 @@ impl State {
         index
     }
 
-    /// Detects a rollback: returns whether any of `indexes` has a version from this device beyond the local counter.
+    /// Detects a rollback: returns whether `indexes` contain a version from this device that is ahead of its counter.
     #[must_use]
     pub fn is_rolled_back(&self, indexes: &[&Index]) -> bool {
         indexes.iter().flat_map(|index| index.values()).any(|entry| entry.version.get(self.device) > self.counter)
@@ -212,7 +212,7 @@ impl State {
         &self.index
     }
 
-    /// Synchronizes the folder with these published indexes, which may be stale and should include the device's own.
+    /// Runs one sync round against the published `indexes`, which may be stale and should include this device's own.
     ///
     /// # Errors
     /// If the whole folder or ring fails. The caller must then discard `self` and reload the saved state.
@@ -242,7 +242,7 @@ struct Round<'a> {
     state: &'a mut State,
     folder: &'a mut dyn Folder,
     report: Report,
-    /// The paths whose subtrees this round skips.
+    /// The paths that this sync round skips, along with everything below them.
     skipped: BTreeSet<Path>,
     /// The paths that are in the index but not in the folder.
     absent: BTreeSet<Path>,

@@ -6,12 +6,12 @@ use super::apply::RESCUE_ATTEMPTS;
 use super::index::conflict_names;
 use super::{Content, Entry, Found, Index, Item, MassDeletion, Path, Place, Round, Stamp, Version};
 
-/// Deleting up to this number of files at once needs no confirmation, unless no file remains.
+/// Deleting at most this many files at once needs no confirmation, unless it leaves the folder without files.
 const DELETIONS_MAX: usize = 10;
 
 /// The inputs to a scan other than the device's own index.
 struct Known<'a> {
-    /// The changes that the last round may not have finished.
+    /// The changes that the previous sync round may have applied only in part.
     pending: Index,
     published: &'a [&'a Index],
 }
@@ -50,7 +50,7 @@ impl Round<'_> {
                 Found::File(stamp) => match self.folder.read(Place::Folder(path)) {
                     Ok(item @ Item::File { .. }) => {
                         new_contents.extend(item.content());
-                        // Cache the attributes only if the ctime is in the past, or a same-tick edit could be missed.
+                        // Cache the attributes only if the ctime has passed; an edit in the same clock tick keeps it.
                         if self.observe_file(path, item, stamp, &known) && stamp.changed < now {
                             self.state.stamps.insert(path.clone(), stamp);
                             self.is_dirty = true;
@@ -114,7 +114,7 @@ impl Round<'_> {
         missing.into_iter().map(|(path, entry)| (path.clone(), entry.content())).collect()
     }
 
-    /// Drops the entries of missing files that were never published, so that the published versions take their place.
+    /// Drops the index entries of missing files whose content was never published, so published versions replace them.
     fn forget_unrecoverable(&mut self, published: &[&Index]) {
         let restored = self.absent.iter().filter(|path| self.state.unwatched.contains_key(*path));
         let restored: Vec<_> =
@@ -132,7 +132,7 @@ impl Round<'_> {
         }
     }
 
-    /// Records a file that was read. Returns whether it is still at its path.
+    /// Records a scanned file in the index. Returns false if it conflicts and does not keep its path.
     fn observe_file(&mut self, path: &Path, mut item: Item, stamp: Stamp, known: &Known<'_>) -> bool {
         let Item::File { modified, content, is_executable } = &mut item else { return false };
         if !self.folder.has_permissions() {
@@ -149,8 +149,8 @@ impl Round<'_> {
         stays
     }
 
-    /// Treats `found` as concurrent with the indexed item, because the user who wrote it may never have seen that item.
-    /// One of the two becomes a conflict copy. Returns whether `found` keeps the path.
+    /// Treats the scanned file `found` as concurrent with the indexed item, which the user may never have seen. One of
+    /// the two becomes a conflict copy. Returns whether `found` keeps the path.
     fn keep_unwatched(&mut self, path: &Path, found: Item, known: &Known<'_>) -> bool {
         let Some(indexed) = self.state.index.get(path).cloned() else { return true };
         let mut others = known.published.iter().filter_map(|index| index.get(path));
@@ -193,7 +193,7 @@ impl Round<'_> {
         true
     }
 
-    /// Records the item found at a path, distinguishing user edits from the results of interrupted changes.
+    /// Updates the index with the item found at `path`. It counts as a user edit unless it matches a `pending` change.
     fn observe(&mut self, path: &Path, item: Item, pending: &Index) {
         self.is_dirty |= self.state.stamps.remove(path).is_some() | self.state.unwatched.remove(path).is_some();
         let known = self.state.index.get(path);

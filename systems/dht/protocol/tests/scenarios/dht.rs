@@ -94,7 +94,7 @@ fn the_loss_of_an_unreplicated_write_is_detected() {
         world.at(10_000, Fault::Restart { peers, disk: DiskFate::Lost }).judge::<Dht>(60)
     };
     (1..=8).for_each(|seed| assert_eq!(violations_with(seed, "none"), Vec::<String>::new()));
-    // With some seeds, the node has no unreplicated write at the time of the crash.
+    // Only some random seeds leave the node with an unreplicated write at the time of the crash.
     assert!(
         (1..=8).any(|seed| violations_with(seed, "answers-alone").iter().any(|why| why.contains("nothing_is_lost")))
     );

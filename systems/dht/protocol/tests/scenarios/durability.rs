@@ -17,7 +17,7 @@ fn holds_unless_injected(bug: &str, problems: impl Fn(u64, &str) -> Vec<String>)
     assert!((1..=100).any(|seed| !problems(seed, bug).is_empty()), "no seed shows {bug}");
 }
 
-/// A random set of at least two of the peers from `first` to `last`.
+/// Returns a random subset of the peers `first..=last`, with at least two elements.
 fn some(rng: &mut Rng, first: u32, last: u32) -> Vec<u32> {
     let all: Vec<u32> = (first..=last).collect();
     let count = 2 + rng.below(all.len() as u64 - 1) as usize;
@@ -44,7 +44,8 @@ fn concurrent_departures_lose_no_keys() {
     });
 }
 
-/// Nodes stop together and restart at different times. Meanwhile the first node reads and, for odd seeds, also writes.
+/// Several nodes stop together and restart at different times. Meanwhile peer 1 reads keys and, if the random seed is
+/// odd, also writes them.
 #[test]
 fn a_restarting_ring_never_reports_a_stored_key_as_missing() {
     holds_unless_injected("no-coverage", |seed, bug| {
@@ -85,7 +86,7 @@ fn a_restarting_ring_never_reports_a_stored_key_as_missing() {
     });
 }
 
-/// Re-replicating a crashed node's keys takes much longer than the request timeout.
+/// In this scenario, re-replicating the crashed node's keys takes much longer than the request timeout.
 #[test]
 fn new_keys_stay_available_during_slow_re_replication() {
     let mut world = World::new(1, 4).with("writers", 1).with("operations", 100).with("keys", 100_000);
@@ -101,7 +102,7 @@ fn new_keys_stay_available_during_slow_re_replication() {
     assert_eq!(simulation.state(1).unwrap().load().failed(), 0);
 }
 
-/// If more than N adjacent nodes join at once, some never synchronize with the previous owner of their range.
+/// If more adjacent nodes join at once than there are replicas, some never synchronize with their range's old owner.
 #[test]
 fn reads_of_absent_keys_succeed_after_many_concurrent_joins() {
     for seed in 1..=scaled(2, 20) {

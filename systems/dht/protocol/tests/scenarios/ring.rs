@@ -13,7 +13,7 @@ fn kademlia(world: World) -> World {
     world.text("overlay", "kademlia")
 }
 
-/// Runs until all lookups have finished. A property checks their results.
+/// Runs until all lookups have finished. Their results are verified by the protocol's property checks.
 fn lookups(world: World, count: usize) {
     let (seed, peers) = (world.seed, world.peers);
     let mut simulation = world.with("lookups", count as u64).simulation::<Ring>(120, StopRule::TargetsMet);

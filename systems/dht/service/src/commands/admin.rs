@@ -56,7 +56,6 @@ pub(super) fn backup(args: &BackupArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// Creates a node's data folder from a backup.
 pub(super) fn restore(args: &RestoreArgs) -> CommandResult {
     let restored = backup::restore_into(&args.dir, |folder| {
         let (disk, mut batch) = (OfflineDisk::open(folder, FORMAT)?.with_large_values(), Vec::new());

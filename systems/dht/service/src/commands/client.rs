@@ -19,13 +19,13 @@ use rumormill_cli::client::escaped;
 /// The default ports. A node listens on the first free one.
 pub(super) const PORTS: std::ops::Range<u16> = 7300..7332;
 
-/// The response timeout. It exceeds the node's own, so that the node can report why it failed.
+/// The response timeout. It exceeds the node's operation timeout, so that the node can report why a request failed.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(70);
 
-/// Maximum number of upload attempts when garbage collection removes uploaded blocks.
+/// Maximum number of attempts at an upload whose blocks keep being removed by garbage collection.
 pub(super) const UPLOAD_ATTEMPTS: usize = 3;
 
-/// If a write finishes this soon after its blocks were verified, no GC can have run in between, so skip rechecking.
+/// Blocks are verified again only if the key write takes longer than this, since no GC can run in a shorter time.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// A client of one node.
@@ -79,7 +79,7 @@ pub(super) struct Incoming {
     pub(super) hash: Id,
     /// The length of the body, which excludes the bytes before the requested offset.
     pub(super) length: u64,
-    /// The number of concurrent values of its key.
+    /// The number of concurrent values (siblings) that the key has.
     pub(super) values: usize,
     body: Body,
 }
@@ -112,7 +112,6 @@ impl Client {
         self.0.json("/v1/ring")
     }
 
-    /// Returns all members of the ring.
     pub(super) fn peers(&self) -> Result<Vec<Member>, ClientError> {
         self.0.json::<Peers>("/v1/peers").map(|answer| answer.peers)
     }
@@ -169,7 +168,7 @@ impl Client {
         self.post("/v1/blocks", &body).map(drop)
     }
 
-    /// Reads blocks without verifying them. A missing one is empty.
+    /// Reads blocks without verifying them, and passes each to `visit`. A missing block is passed as an empty slice.
     pub(super) fn read_blocks(&self, hashes: &[Id], mut visit: impl FnMut(Id, &[u8])) -> Result<(), ClientError> {
         let mut body =
             self.post("/v1/blocks/read", &hashes.iter().flat_map(|hash| hash.to_bytes()).collect::<Vec<_>>())?;
@@ -196,7 +195,7 @@ impl Client {
         self.0.parsed(self.0.answered(self.0.agent.post(format!("{}/v1/leave", self.0.url)).send_empty())?)
     }
 
-    /// Blocks garbage collection until the returned body is dropped, the connection breaks, or the node leaves.
+    /// Prevents garbage collection until the returned body is dropped, the connection breaks, or the node leaves.
     pub(super) fn begin_upload(&self) -> Result<Body, ClientError> {
         Ok(self.0.answered(self.0.agent.post(format!("{}/v1/uploads", self.0.url)).send_empty())?.into_body())
     }
@@ -206,7 +205,7 @@ impl Client {
         Ok(self.0.json::<Room>("/v1/room")?.bytes)
     }
 
-    /// Returns the `hashes` whose blocks the ring lacks. Blocks that exist are protected from a running GC.
+    /// Returns those of `hashes` that are missing from the ring. The others become protected from any running GC.
     pub(super) fn missing(&self, hashes: &[Id]) -> Result<Vec<Id>, ClientError> {
         let mut missing = Vec::new();
         for hashes in hashes.chunks(BATCH_BLOCKS) {
@@ -284,7 +283,6 @@ impl Client {
         self.0.parsed(self.0.tell("/v1/invitations", wanted)?)
     }
 
-    /// Revokes a node or an invitation.
     pub(super) fn revoke(&self, revocation: &Revocation) -> Result<(), ClientError> {
         self.0.tell("/v1/revocations", revocation).map(drop)
     }

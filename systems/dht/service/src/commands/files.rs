@@ -22,7 +22,6 @@ use rumormill_cli::output;
 /// Maximum number of attempts at an interrupted download.
 const ATTEMPTS_MAX: usize = 5;
 
-/// The size of the read buffer.
 const CHUNK: usize = 1 << 16;
 
 /// The summary of an upload or download.
@@ -42,7 +41,7 @@ pub(super) struct Moved {
     /// Entries of folders that were not stored, such as symbolic links.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) skipped: Vec<String>,
-    /// The number of the key's concurrent values, if it has several.
+    /// The number of concurrent values (siblings), if the key has more than one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) values: Option<usize>,
     pub(super) seconds: f64,
@@ -59,10 +58,10 @@ pub(super) struct Transfer<'a> {
     bar: Bar,
     total: u64,
     began: Instant,
-    /// Which of a key's concurrent values to get.
+    /// The index of the sibling to download, if the key has concurrent values.
     pub(super) nth: usize,
     moved: Moved,
-    /// The files of a folder that have been uploaded.
+    /// The files uploaded so far during a folder upload.
     uploaded: BTreeMap<PathBuf, Uploaded>,
 }
 
@@ -115,7 +114,6 @@ impl<'a> Transfer<'a> {
         Ok(self.end(written.hash))
     }
 
-    /// Uploads bytes from memory under a key.
     pub(super) fn put_bytes(mut self, bytes: &[u8], key: &str) -> Result<Moved, ClientError> {
         let Uploaded { written, .. } = self.send(Under::Key(key), Kind::File, bytes)?;
         self.moved.key = key.into();
@@ -336,7 +334,7 @@ impl<'a> Transfer<'a> {
         Ok(())
     }
 
-    /// Copies and hashes the body until it ends or the connection breaks.
+    /// Copies the response body to `out` and hashes it, until the body ends or the connection breaks.
     fn copy_body(&mut self, incoming: Incoming, out: &mut dyn Write, builder: &mut Builder) -> Result<(), ClientError> {
         let (mut reader, mut buffer) = (incoming.reader(), vec![0; CHUNK]);
         while let Ok(read @ 1..) = reader.read(&mut buffer) {
@@ -382,7 +380,7 @@ fn upload(
     Ok(Uploaded { written, blocks })
 }
 
-/// Opens a file for an upload. A read error, or a change to the file, takes precedence over the upload's result.
+/// Opens a file and passes it to `send`. If a read fails or the file changes, returns that error instead.
 fn with_file(
     path: &Path,
     send: impl FnOnce(&mut Unchanged) -> Result<Uploaded, ClientError>,

@@ -20,7 +20,7 @@ const LINKS_MAX: usize = 40;
 pub(super) struct Unchanged {
     file: File,
     opened: Metadata,
-    /// The read error, kept here because the HTTP client reports it as a transport error.
+    /// The read error, if any. It is saved here because the HTTP client would report it only as a transport error.
     pub(super) failure: Option<io::Error>,
 }
 

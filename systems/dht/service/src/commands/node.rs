@@ -34,7 +34,7 @@ const LAST_START: &str = "node.json";
 /// The pause between two attempts to reach a seed node.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 
-/// The time allowed for sending the response to a leave request after the node has stopped.
+/// How long the process stays alive after the node has stopped, so that it can respond to a leave request.
 const RESPONSE_GRACE: Duration = Duration::from_millis(300);
 
 /// The settings that persist across restarts, so that peers find the node at the same address.
@@ -68,7 +68,7 @@ pub(super) fn node(args: &NodeArgs) -> CommandResult {
     runtime()?.block_on(run(args, Seeds::of(targets), settings))
 }
 
-/// Sets up the HTTP API's token. If there is none, generates one for a restricted ring whose API is not on loopback.
+/// Sets up the HTTP API's token. Generates one if none exists, the ring is restricted and the API is not on loopback.
 fn protect(args: &NodeArgs, settings: &Settings) -> Result<(), Failure> {
     // An invitation is a client credential. If it were used as the API token, its holders would get full access.
     if token::current().is_some_and(Invitation::is_meant) {
@@ -149,7 +149,7 @@ async fn join(args: &NodeArgs, seeds: &Seeds, mut settings: Settings) -> Result<
 }
 
 /// Starts the node at the first free address, with the same port number for peers (UDP) and clients (TCP). The inner
-/// error means that the join failed.
+/// `Result` is an error if the node failed to join the ring.
 async fn start(
     args: &NodeArgs,
     addresses: &[SocketAddr],

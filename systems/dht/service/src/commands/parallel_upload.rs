@@ -12,7 +12,7 @@ use super::local;
 /// The number of concurrent uploads, each on its own connection.
 const CONNECTIONS: usize = 48;
 
-/// Maximum size of a file that is uploaded alongside others. The node already parallelizes the blocks of larger files.
+/// Maximum size of a file that is uploaded concurrently with others. Larger files get block-level parallelism instead.
 const SMALL_BYTES: u64 = 256 << 10;
 
 fn collect(folder: &Path, files: &mut Vec<PathBuf>) -> anyhow::Result<()> {

@@ -128,7 +128,6 @@ pub(super) fn revoke(args: &RevokeArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// Formats a member's address and identifier.
 pub(super) fn format_member(member: &Member) -> String {
     let address = member.contact.map_or_else(|| "(address unknown)".into(), |contact| contact.address.to_string());
     format!("{address:<21} {}", member.id)

@@ -55,7 +55,6 @@ pub(super) fn unshare(args: &UnshareArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// Returns whether the node is still downloading this content.
 pub(super) fn is_downloading(shared: &[Sharing], hash: Id) -> bool {
     shared.iter().any(|one| one.hash == hash && !one.is_complete && one.trouble.is_none())
 }

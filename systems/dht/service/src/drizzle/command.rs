@@ -3,7 +3,7 @@
 use super::id::Key;
 use super::message::{Parsed, text};
 
-/// A command to a local port.
+/// A command that a client sends to a node's local (client) port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Command {
     Ping,
@@ -46,7 +46,7 @@ const VERBS: [&str; 11] = [
 ];
 
 impl Command {
-    /// Parses the bytes received so far on a local port.
+    /// Parses a command from the bytes received so far.
     pub fn parse(bytes: &[u8]) -> Parsed<Self> {
         let text = match text(bytes) {
             Ok(text) => text,

@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use super::id::Id;
 
-/// Maximum length of a host name in bytes.
 pub(super) const HOST_BYTES_MAX: usize = 253;
 
 /// A node, identified by the address of its peer port.
@@ -31,7 +30,7 @@ impl Contact {
     pub(super) fn read(host: &str, port: &str) -> Option<Self> {
         let is_host = (1..=HOST_BYTES_MAX).contains(&host.len())
             && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_:%".contains(&byte));
-        // The port's text is hashed, so only its canonical form is accepted.
+        // The node's identifier is a hash of the port as text, so accept only the canonical spelling.
         let port = port.parse().ok().filter(|number: &u16| number.to_string() == port)?;
         (is_host && port != 0).then(|| Self::new(host, port))
     }

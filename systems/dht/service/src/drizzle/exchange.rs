@@ -10,7 +10,6 @@ use tokio::time::{Instant, timeout, timeout_at};
 use super::listener::SILENCE;
 use super::message::MESSAGE_BYTES_MAX;
 
-/// Why a request got no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ExchangeError {
     /// The connection could not be established.

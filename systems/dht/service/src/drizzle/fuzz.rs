@@ -17,7 +17,7 @@ pub fn fuzz(bytes: &[u8]) {
     let me = Contact::new("127.0.0.1", 40_000);
     if let Some(message) = Message::parse(bytes).at_end() {
         let text = message.text(&me);
-        // With the sender's address, the encoded message may exceed the size limit.
+        // Re-encoding adds the sender's address and may exceed the size limit, so skip messages that grew.
         if text.len() <= bytes.len() {
             assert_eq!(Message::parse(text.as_bytes()).at_end().as_ref(), Some(&message));
         }
@@ -38,7 +38,7 @@ fn in_pieces<T: Debug>(bytes: &[u8], parse: fn(&[u8]) -> Parsed<T>) {
     }
 }
 
-/// Applies the message to a node's state, which must not panic.
+/// Applies the message to a fresh node state, to check that this does not panic.
 fn act(me: Contact, message: Message) {
     let mut state = State::new(me, 1 << 10);
     match message {

@@ -29,7 +29,7 @@ const EXPERIMENT: &str = include_str!("../../../reproduce/attacks.star");
 /// The fractions of nodes that attack.
 const SHARES: [f64; 4] = [0.1, 0.2, 0.3, 0.5];
 
-/// `(name, attack, signed, replication factor)` for each run. Each run of an attack adds a defence to the previous one.
+/// The runs, as `(name, attack, signed, replication factor)`. Successive runs of an attack each add one defence.
 const DEFENCES: [(&str, &str, bool, u64); 5] = [
     ("forged: unsigned", "forge", false, 3),
     ("forged: signed", "forge", true, 3),

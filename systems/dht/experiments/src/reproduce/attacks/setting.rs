@@ -8,7 +8,6 @@ use super::tally::Tally;
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Setting {
     pub(super) peers: u32,
-    /// The kind of attack. `share` is the fraction of nodes that are attackers.
     pub(super) attack: &'static str,
     pub(super) share: f64,
     pub(super) eclipse: bool,

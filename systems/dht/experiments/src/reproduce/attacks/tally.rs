@@ -11,7 +11,7 @@ pub(super) struct Tally {
     /// The highest honest peer number. Higher-numbered peers are attackers.
     honest: u32,
     peers: u32,
-    /// The number of successful reads; `right` counts the correct ones.
+    /// The number of reads that returned a result, whether correct or not.
     answered: u64,
     right: u64,
     failed: u64,
@@ -41,7 +41,6 @@ impl Tally {
         right as f64 / known.max(1) as f64
     }
 
-    /// Returns the fraction of reads that were correct.
     pub(super) fn right(&self) -> f64 {
         self.right as f64 / (self.answered + self.failed).max(1) as f64
     }

@@ -3,8 +3,8 @@
 use super::{Run, Setting, percentile};
 use rumormill_cli::reproduce::{Cell, Table, Unit};
 
-/// The numbers of virtual nodes per peer to test. Each is paired with the published p99-to-mean ratio of keys per peer
-/// (Stoica et al., SIGCOMM 2001) and that value's source, where known.
+/// The virtual node counts to test. Where known, each comes with the published ratio of the 99th percentile to the mean
+/// of keys per peer (Stoica et al., SIGCOMM 2001), and the source of that figure.
 const PAPER: [(u64, Option<(f64, &str)>); 5] =
     [(1, Some((4.6, "Figure 8"))), (2, None), (5, None), (10, None), (20, Some((1.6, "remembered")))];
 

@@ -9,14 +9,14 @@ const RATES: [f64; 4] = [0.01, 0.03, 0.05, 0.1];
 /// The paper's percentage of failed lookups at the highest churn rate, quoted from memory.
 const PAPER: f64 = 6.0;
 
-/// The node count and each node's mean lookup interval, which give five lookups per second (one in the paper).
+/// The number of nodes and each node's mean lookup interval. Together they give 5 lookups/s; the paper uses 1.
 const PEERS: u32 = 500;
 const THINK: &str = "100s";
 
 /// The mean stabilization interval in seconds.
 const ROUND: f64 = 30.0;
 
-/// The path length that the paper's estimate assumes.
+/// The mean lookup path length, in hops, that the paper's estimate assumes.
 const PATH: f64 = 5.0;
 
 /// Returns one run per churn rate and seed. Lookups begin after a warm-up of several stabilization rounds.

@@ -39,7 +39,7 @@ fn measure<const TABLES: usize>(
     Ok(tables.map(|runs| runs.into_iter().zip(tallies.by_ref()).collect()))
 }
 
-/// One section of a reproduction: a function that lists its runs, given `quick`, and one that tabulates the results.
+/// One section of a reproduction: a function that lists its runs (given the `quick` flag), and one that tabulates them.
 type Part = (fn(bool) -> Vec<Setting>, fn(&[Run]) -> Table);
 
 /// Runs the parts that the user selected, and returns their tables.

@@ -3,7 +3,8 @@
 use super::{Run, Setting, lookups, mean, percentile, standard_error};
 use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};
 
-/// Tolerated deviation from ½·log2 N hops, in percent. Doubled below `SMALL` nodes, where a 0.2-hop bias dominates.
+/// The tolerated deviation from ½·log2 N hops, in percent. It is doubled for rings with fewer than `SMALL` nodes, where
+/// a bias of 0.2 hops dominates the error.
 const TOLERANCE: f64 = 5.0;
 const SMALL: u32 = 256;
 

@@ -9,7 +9,7 @@ use rumormill_dht_protocol::ring::{BITS, Id, Node};
 #[derive(Clone, Debug)]
 pub(super) struct Tally {
     is_kademlia: bool,
-    /// Whether the correct owner may be at any position in the result, since a malicious node may be listed first.
+    /// Whether a result counts as correct if it lists the owner anywhere, since a malicious node may be listed first.
     is_any: bool,
     /// The highest honest peer number. Only the lookups of honest peers are counted.
     honest: u32,
@@ -29,10 +29,10 @@ pub(super) struct Tally {
 pub(super) struct Lookup {
     pub(super) hops: u64,
     pub(super) timeouts: u64,
-    /// Milliseconds until the owner was known.
+    /// The time taken to find the owner, in milliseconds.
     pub(super) took: f64,
-    /// Whether the lookup found the key's successor. With Kademlia or malicious nodes, the result need only include the
-    /// nearest honest node.
+    /// Whether the lookup found the key's true owner. With Kademlia or malicious nodes, it suffices that the result
+    /// includes the nearest honest node.
     pub(super) is_right: bool,
 }
 
@@ -89,7 +89,7 @@ impl Sink for Tally {
             (Kind::Indicated, "Joined") if is_honest => _ = self.members.insert(Self::member(peer), peer),
             (Kind::Measured, "share_ppb") => _ = self.shares.insert(peer, event.value),
             (Kind::Indicated, "NotFound") if is_honest => self.missed += 1,
-            // `hops` is the first of a lookup's consecutive events, so it starts a new record.
+            // Each lookup reports `hops` before its other events, so this event starts a new record.
             (Kind::Measured, "hops") if is_honest => {
                 self.lookups.push(Lookup { hops: event.value, ..Lookup::default() });
             }

@@ -16,7 +16,7 @@ pub(super) struct Setting {
 }
 
 pub(super) fn all(quick: bool) -> Vec<Setting> {
-    // With a smaller file, the startup phase would dominate.
+    // Use a 64 MiB file, because startup would dominate the download time of a smaller one.
     let of = |(downloaders, source, upload)| Setting { downloaders, mib: 64, source, upload };
     let sizes = [2, 4, 8, 16, 32].map(|downloaders| (downloaders, 20, 20));
     let rates = [(8, 5, 20), (8, 100, 20), (8, 20, 5)];

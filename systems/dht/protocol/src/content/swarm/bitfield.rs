@@ -4,12 +4,11 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// A set of block numbers, packed eight per byte, least significant bit first. Both peers know the number of blocks.
+/// A set of block numbers, packed eight per byte, least significant bit first. The block count is not encoded.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bitfield(#[serde(with = "serde_bytes")] Vec<u8>);
 
 impl Bitfield {
-    /// Returns an empty bitfield for `count` blocks.
     pub(super) fn none(count: usize) -> Self {
         Self(vec![0; count.div_ceil(8)])
     }
@@ -37,7 +36,7 @@ impl Bitfield {
         self.0.iter().map(|byte| byte.count_ones() as usize).sum()
     }
 
-    /// Returns the numbers in ascending order.
+    /// Returns the block numbers in the set, in ascending order.
     pub(super) fn iter(&self) -> impl Iterator<Item = u32> + '_ {
         let bits = |(place, &byte): (usize, &u8)| {
             (0..8).filter(move |bit| byte >> bit & 1 == 1).map(move |bit| place as u32 * 8 + bit)

@@ -8,7 +8,7 @@ use super::Swarm;
 use crate::content::{Block, DATA_MAX, Expected, Kind};
 use crate::ring::Id;
 
-/// The persisted download state of one root.
+/// The persisted download state of one file or directory listing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Record {
     /// The content's kind and length, once it is complete.
@@ -36,7 +36,7 @@ pub(super) fn is_complete(cx: &Context<'_, Swarm>, root: Id) -> bool {
 
 /// Marks `root` as complete. Its blocks must already have been written.
 pub(super) fn mark_complete(cx: &mut Context<'_, Swarm>, root: Id, kind: Kind, length: u64) {
-    // Postcard fails only for types of unknown length.
+    // `ok()` hides no error here: Postcard serialization fails only for types of unknown length.
     cx.write(key(b'c', root), postcard::to_stdvec(&(kind, length)).ok());
 }
 
@@ -62,7 +62,7 @@ pub(super) fn records(cx: &Context<'_, Swarm>) -> BTreeMap<Id, Record> {
     records
 }
 
-/// Returns the hashes of all blocks in the Merkle tree of `root`, as far as its interior blocks are stored.
+/// Returns the hashes of all blocks in the Merkle tree of `root` that are reachable through stored interior blocks.
 fn blocks(cx: &Context<'_, Swarm>, root: Id) -> BTreeSet<Id> {
     let (mut known, mut ahead) = (BTreeSet::new(), vec![Expected::from(root)]);
     while let Some(next) = ahead.pop() {

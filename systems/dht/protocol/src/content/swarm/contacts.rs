@@ -24,7 +24,7 @@ struct Contact {
 }
 
 impl Contacts {
-    /// Adds a peer that may have the content. A known contact keeps its backoff.
+    /// Adds a peer that may have the content. If the peer is already a contact, its backoff is not reset.
     pub(super) fn add(&mut self, peer: PeerId, now: Instant) {
         if self.0.len() < CONTACTS_MAX {
             self.0.entry(peer).or_insert(Contact { next: now, pause: RETRY_MIN });

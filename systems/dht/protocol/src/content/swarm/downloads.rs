@@ -40,14 +40,15 @@ struct Bundle {
     now: BTreeSet<Id>,
     #[serde(skip)]
     queued: Vec<Id>,
-    /// The total size of the completed files and directories. `length` also includes the known incomplete ones.
+    /// The total size in bytes of the completed files and directories.
     #[serde(rename = "here")]
     completed_bytes: u64,
+    /// The total size in bytes of all known files and directories, complete or not.
     length: u64,
 }
 
 impl Downloads {
-    /// Adds `peer` as a provider for every download now fetching `content`, since it may have the other files too.
+    /// Adds `peer` as a provider to each download that is fetching `content`, as it may have their other files too.
     pub(super) fn add_holder_of(&mut self, content: Id, peer: PeerId) {
         for bundle in self.roots.values_mut().filter(|bundle| bundle.now.contains(&content)) {
             if bundle.providers.len() < super::PROVIDERS_MAX && !bundle.providers.contains(&peer) {
@@ -112,7 +113,7 @@ impl Swarm {
             return;
         };
         if !block_store::is_complete(cx, content) {
-            // The last writes are not readable until they are durable.
+            // Poll again later, because the most recent blocks cannot be read back until they are durable.
             return cx.set_timer(DURABILITY_POLL, Timer::Settled { root: content });
         }
         self.end_example(cx, content);

@@ -40,9 +40,10 @@ pub(super) struct Exchange {
     pub(super) neighbors: BTreeMap<PeerId, Neighbor>,
     /// Peers that may have the content and have not responded yet.
     contacts: Contacts,
-    /// Blocks received but not yet announced to neighbors. `announced` counts those already announced.
+    /// The blocks that have been received but not yet announced to neighbors.
     #[serde(skip)]
     pub(super) new_blocks: Vec<u32>,
+    /// The number of blocks already announced to neighbors.
     announced: u32,
     pub(super) slots: Choker,
     /// Distinguishes this torrent's timers from those of an earlier torrent for the same content.
@@ -121,7 +122,7 @@ impl Exchange {
         Ok(())
     }
 
-    /// Moves the download to its next stage if the block that was just added completed the block index.
+    /// Handles the result of adding a block to the index. Once the index is complete, moves to the next download stage.
     pub(super) fn find(&mut self, cx: &mut Context<'_, Swarm>, found: Found) {
         match found {
             Found::More => {}
@@ -200,7 +201,7 @@ impl Exchange {
         }
     }
 
-    /// Adds peers that may have the content as contacts, and sends the handshakes that are due.
+    /// Adds potential providers to the contacts, and sends any handshakes that are due.
     pub(super) fn add_contacts(&mut self, cx: &mut Context<'_, Swarm>, holders: impl IntoIterator<Item = PeerId>) {
         for peer in holders {
             if peer != cx.me && !self.neighbors.contains_key(&peer) && !self.is_complete() {
@@ -350,7 +351,8 @@ impl Exchange {
         self.fill_slots(cx);
     }
 
-    /// Drops a peer that is unreachable or lacks the content. A neighbor is retried later; a contact keeps its backoff.
+    /// Drops a peer that is unreachable or lacks the content. If it was a neighbor, schedules a new handshake with it.
+    /// If it is only a contact, its retry schedule is unchanged.
     pub(super) fn retry_later(&mut self, cx: &mut Context<'_, Swarm>, peer: PeerId) {
         if !self.is_complete() && self.neighbors.contains_key(&peer) {
             self.contacts.back_off(peer, cx.now);

@@ -94,7 +94,6 @@ impl Exchange {
         asked.into_iter().flatten().for_each(|asked| self.cancel_request(cx, asked.hash));
     }
 
-    /// Cancels the requests to a neighbor that have timed out.
     pub(super) fn expire_requests(&mut self, cx: &mut Context<'_, Swarm>, from: PeerId) {
         let late = self.neighbors.get_mut(&from).map(|neighbor| neighbor.expire_requests(cx.now));
         late.into_iter().flatten().for_each(|hash| self.cancel_request(cx, hash));

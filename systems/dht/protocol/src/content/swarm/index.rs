@@ -142,7 +142,6 @@ impl Catalog {
         self.hashes.len()
     }
 
-    /// Returns the length of the content in bytes.
     pub(super) const fn length(&self) -> u64 {
         self.length
     }

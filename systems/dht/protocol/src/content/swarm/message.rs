@@ -70,7 +70,7 @@ pub enum Message {
 /// Which of a torrent's blocks a peer has.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Held {
-    /// No usable blocks: the peer is still building its index.
+    /// The peer has no blocks to offer, because it is still fetching the interior blocks of the Merkle tree.
     #[default]
     Nothing,
     /// All interior blocks of the Merkle tree, plus the data blocks set in the bitfield.
@@ -112,7 +112,7 @@ impl Message {
 }
 
 impl Wire for Message {
-    /// The size of a handshake with a full bitfield, or of a block if that is larger.
+    /// Large enough for a handshake with a full bitfield, and for a block.
     const MAX_BYTES: usize = {
         let hello = BLOCKS_MAX / 8 + 10 * OTHERS_MAX + 64;
         if hello > BLOCK_MAX + 128 { hello } else { BLOCK_MAX + 128 }

@@ -37,7 +37,7 @@ impl Missing {
         Self { catalog, scanned: 0, stored: Bitfield::none(count), left: count, picker, in_flight: BTreeMap::new() }
     }
 
-    /// Returns the next block to look up on disk. Each is returned once, before any block is requested.
+    /// Returns the next block to look for on disk. This scan visits each block once, before any block is requested.
     pub(super) fn next_to_scan(&mut self) -> Option<Id> {
         let next = (!self.is_scan_complete()).then(|| self.catalog.hash(self.scanned))?;
         self.scanned += 1;
@@ -48,7 +48,7 @@ impl Missing {
         self.scanned as usize == self.catalog.count()
     }
 
-    /// Returns whether `held` is valid for this content's number of blocks.
+    /// Returns whether the bitfield in `held`, if any, matches this torrent's block count.
     pub(super) fn is_valid(&self, held: &Held) -> bool {
         !matches!(held, Held::Some(bits) if !bits.fits(self.catalog.count()))
     }
@@ -101,7 +101,8 @@ impl Missing {
             return None;
         }
         let number = self.picker.pick(|number| held.has(number)).or_else(|| {
-            // Endgame mode (Cohen 2003, section 2.4.4): the last blocks should not wait for the slowest peer.
+            // Endgame mode (Cohen 2003, section 2.4.4): also request outstanding blocks from this neighbor, in case
+            // their current provider is slow.
             let is_end = self.picker.left() == 0;
             let may_help = |number: u32, requests: u8| {
                 requests < ENDGAME_REQUESTS && held.has(number) && !is_asked(self.catalog.hash(number))
@@ -114,7 +115,6 @@ impl Missing {
         Some(self.catalog.hash(number))
     }
 
-    /// Cancels one outstanding request for a block.
     pub(super) fn cancel_request(&mut self, hash: Id, rng: &mut Rng) {
         let Some(number) = self.catalog.number(hash) else { return };
         let Some(requests) = self.in_flight.get_mut(&number) else { return };

@@ -57,7 +57,7 @@ use exchange::{Exchange, ExchangeError, Stage};
 /// Maximum number of distinct blocks in a torrent.
 pub const BLOCKS_MAX: usize = 1 << 21;
 
-/// Maximum number of other peers named in a handshake.
+/// Maximum number of other peers listed in a handshake.
 const OTHERS_MAX: usize = 16;
 
 /// Maximum number of providers remembered per root.
@@ -89,14 +89,14 @@ pub enum Timer {
     Tick {
         /// The content's root.
         root: Id,
-        /// The epoch of the torrent that set the timer.
+        /// Identifies the torrent instance that set the timer, so that stale timers can be ignored.
         epoch: u64,
     },
     /// Continues the scan for blocks that are already on disk.
     Look {
         /// The content's root.
         root: Id,
-        /// The epoch of the torrent that set the timer.
+        /// Identifies the torrent instance that set the timer, so that stale timers can be ignored.
         epoch: u64,
     },
     /// Checks whether a completed torrent has become durable.

@@ -7,7 +7,6 @@ use super::message::Held;
 use super::request_window::Window;
 use crate::ring::Id;
 
-/// This peer's state for another peer in the swarm.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Neighbor {
     #[serde(skip)]
@@ -21,12 +20,12 @@ pub(super) struct Neighbor {
     pub(super) asked: Vec<Asked>,
     pub(super) window: Window,
     pub(super) received: Flow,
-    /// Whether the neighbor is interested in this peer.
+    /// Whether the neighbor is interested, that is, wants a block that this peer has.
     pub(super) wants: bool,
     /// Whether this peer has unchoked the neighbor.
     pub(super) served: bool,
     pub(super) sent: Flow,
-    /// When the neighbor's last message arrived; `last_status_sent` is when this peer last sent it a status.
+    /// When the last message from the neighbor arrived.
     #[serde(rename = "heard")]
     pub(super) last_received: Instant,
     #[serde(rename = "told")]
@@ -87,7 +86,6 @@ impl Neighbor {
         self.held != Held::Nothing
     }
 
-    /// Records a request for a block.
     pub(super) fn ask(&mut self, hash: Id, now: Instant) {
         self.asked.push(Asked { hash, at: now });
     }

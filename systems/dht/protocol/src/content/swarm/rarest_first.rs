@@ -24,7 +24,7 @@ pub(super) struct Picker {
     ends: [u32; COMMON + 2],
 }
 
-/// The class of blocks that are stored or already requested.
+/// The index of the last availability class, which holds the blocks that are stored or already requested.
 const TAKEN: usize = COMMON + 1;
 
 impl Picker {
@@ -42,7 +42,7 @@ impl Picker {
         self.ends[COMMON] as usize
     }
 
-    /// Returns the rarest block that needs a request and satisfies `wanted`.
+    /// Returns the rarest block that is neither stored nor requested, and that satisfies `wanted`.
     pub(super) fn pick(&self, mut wanted: impl FnMut(u32) -> bool) -> Option<u32> {
         self.order[..self.left()].iter().copied().find(|&block| wanted(block))
     }
@@ -101,7 +101,7 @@ impl Picker {
         }
     }
 
-    /// Moves a block to a random position in its availability class, or all peers would request the same block next.
+    /// Moves a block to a random position in its availability class, so that peers do not all request it next.
     fn shuffle_within_class(&mut self, block: u32, class: usize, rng: &mut Rng) {
         let start = class.checked_sub(1).map_or(0, |before| self.ends[before]);
         self.swap(block, start + rng.below(u64::from(self.ends[class] - start)) as u32);

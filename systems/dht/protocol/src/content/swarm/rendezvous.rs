@@ -14,7 +14,7 @@ const ANNOUNCEMENT_TTL: Duration = Duration::from_secs(90);
 
 const CONTENTS_MAX: usize = 4_096;
 
-/// The time of each peer's latest announcement, by root.
+/// For each torrent's root hash, the time of each peer's latest announcement.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Rendezvous(BTreeMap<Id, BTreeMap<PeerId, Instant>>);
 

@@ -19,7 +19,7 @@ pub enum Request {
     Fetch {
         /// The content's root.
         root: Id,
-        /// Peers that may have all or part of it; only the first 64 are used.
+        /// Peers that may have all or part of the content. Only the first 64 are used.
         holders: Vec<PeerId>,
     },
     /// Reads a block from the disk, for a [`Reader`](crate::content::Reader). The response is [`Indication::Read`].
@@ -39,7 +39,7 @@ pub enum Request {
     Drop {
         /// The content's root.
         root: Id,
-        /// Roots to keep, with everything below them.
+        /// The root hashes of content to keep. Blocks reachable from them are not deleted.
         keep: Vec<Id>,
     },
 }
@@ -66,7 +66,7 @@ pub enum Indication {
         root: Id,
         /// The number of completed files and directories.
         contents: u32,
-        /// The number of known files and directories.
+        /// The total number of files and directories discovered so far.
         of: u32,
         /// The approximate number of bytes stored.
         here: u64,

@@ -55,7 +55,7 @@ impl Window {
         self.blocks as usize
     }
 
-    /// Updates the window with the latency sample `after` from a received block.
+    /// Updates the window for a block that arrived `after` it was requested.
     pub(super) fn arrived(&mut self, after: Duration) {
         if self.best == Duration::MAX {
             (self.smoothed_latency, self.deviation) = (after, after / 2);
@@ -69,7 +69,7 @@ impl Window {
 
     /// Halves the window after the loss of a request sent at `asked`.
     pub(super) fn lost(&mut self, asked: Instant, now: Instant) {
-        // Requests that were in flight together count as one loss.
+        // Shrink only once for lost requests that were in flight at the same time.
         if asked >= self.shrunk_until {
             self.blocks = (self.blocks / 2.0).max(LOWER_BOUND);
             self.shrunk_until = now;
@@ -100,7 +100,7 @@ mod tests {
     fn window_tracks_the_bandwidth_delay_product() {
         let ms = Duration::from_millis;
         assert_eq!(steady_window(ms(20), ms(300)), LOWER_BOUND as usize);
-        // Ten blocks fill the 100 ms round trip, and twenty more may queue.
+        // The 100 ms round trip holds ten blocks, and the target queuing delay allows twenty more.
         assert!((25..=32).contains(&steady_window(ms(100), ms(10))), "{}", steady_window(ms(100), ms(10)));
         assert!(steady_window(ms(1), Duration::from_micros(30)) >= WINDOW_MAX - 1);
     }

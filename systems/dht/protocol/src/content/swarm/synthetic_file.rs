@@ -21,7 +21,7 @@ pub(super) struct Example {
     digest: [u8; 32],
     /// Number of seeders, which are the lowest-numbered peers.
     holders: u32,
-    /// Number of free riders. Their peer numbers lie just below those of the malicious peers, which come last.
+    /// Number of free riders. They are numbered just below the malicious peers, which have the highest peer numbers.
     selfish: u32,
     liars: u32,
 }
@@ -30,7 +30,7 @@ pub(super) struct Example {
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(super) struct Outcome {
     pub(super) complete_at: Option<Instant>,
-    /// Whether the stored bytes were correct at completion.
+    /// Whether the file on disk had the expected bytes when the download completed.
     pub(super) is_right: Option<bool>,
 }
 

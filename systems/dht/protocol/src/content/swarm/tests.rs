@@ -76,7 +76,6 @@ impl Net {
         self.now = until;
     }
 
-    /// Restarts a peer from its disk.
     fn restart(&mut self, peer: u64) {
         let peer = peer as usize - 1;
         self.ahead.retain(|_, (to, _)| *to != peer);
@@ -188,7 +187,7 @@ fn a_download_resumes_after_a_restart() {
     net.blocks = 0;
     net.run(LONG);
     assert!(net.is_complete(2, root) && net.read(2, root) == bytes(3_000_000, 2));
-    // The blocks that were in flight are sent again.
+    // Allow for resending the blocks that were in flight during the restart.
     assert!(net.blocks <= total - before + 16, "{} blocks for {} missing", net.blocks, total - before);
 }
 

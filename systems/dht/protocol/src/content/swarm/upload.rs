@@ -27,7 +27,6 @@ pub(super) struct Upload {
     is_waiting: bool,
 }
 
-/// A neighbor's request for one block.
 #[derive(Clone, Copy, Debug)]
 struct BlockRequest {
     to: PeerId,

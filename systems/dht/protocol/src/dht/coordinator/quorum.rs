@@ -297,7 +297,8 @@ impl Call {
             && self.found.is_empty()
     }
 
-    /// Whether no nodes are left to contact. Never true for a block read, as an unresponsive node may have the block.
+    /// Whether all known nodes have been contacted. Always false for a block read, which must not give up on an
+    /// unresponsive node, because that node may have the block.
     fn has_asked_all(&self) -> bool {
         self.asked >= self.nodes.len() && !matches!(self.operation, Operation::GetBlock)
     }
@@ -323,7 +324,6 @@ impl Call {
     }
 }
 
-/// Converts merged versions into the result of a read.
 fn content(versions: &Versions, now: Instant) -> Content {
     let seen = versions.seen().clone();
     let mut values = versions.values(now);

@@ -41,7 +41,7 @@ fn a_write_supersedes_only_observed_values() {
 
 #[test]
 fn alternating_writers_cause_no_sibling_explosion() {
-    // Two clients write in turn: the case that plain version vectors with one entry per server get wrong.
+    // Two clients write in turn. Plain version vectors with one entry per server would accumulate siblings here.
     let mut copy = Versions::default();
     let mut read = [VersionVector::default(), VersionVector::default()];
     for turn in 0..1_000 {
@@ -182,7 +182,7 @@ fn a_write_retried_at_another_replica_is_deduplicated() {
     assert_eq!(values(&slow), ["b"]);
     quick.merge(&other, NOW);
     assert_eq!(values(&quick), ["b"]);
-    // Two live copies of the write merge into one sibling.
+    // Two copies of the same write, neither of them overwritten, merge into one sibling.
     let mut twice = Versions::default();
     twice.write(Actor(2), Write { again: true, ..first }, NOW).unwrap();
     other.merge(&twice, NOW);

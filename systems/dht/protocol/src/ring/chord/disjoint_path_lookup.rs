@@ -39,7 +39,7 @@ impl DisjointPathLookup {
         self.key
     }
 
-    /// Returns the number of responses on the longest path.
+    /// Returns the hop count of the longest path.
     #[must_use]
     pub fn hops(&self) -> u32 {
         self.lookups.iter().map(IterativeLookup::hops).max().unwrap_or_default()

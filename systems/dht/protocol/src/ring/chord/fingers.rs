@@ -20,14 +20,14 @@ pub struct Fingers(Vec<Finger>);
 pub struct Finger {
     /// The finger's index: its interval starts at a clockwise distance of 2^`power`.
     pub power: u16,
-    /// The last measured round-trip time in microseconds, or the maximum if it is unmeasured.
+    /// The last measured round-trip time in microseconds, or `u32::MAX` if it has not been measured.
     pub round_trip_us: u32,
     /// The node that the finger points to.
     pub node: Node,
 }
 
 impl Fingers {
-    /// Fills the finger table of `me` with the fingers that it would have in a converged ring of the sorted `circle`.
+    /// Fills in the fingers that `me` would have in a converged ring. `circle` lists all nodes in ring order.
     pub(in crate::ring) fn begin(&mut self, me: Node, circle: &[Node]) {
         let next = circle.get(circle.partition_point(|node| *node <= me)).or(circle.first());
         let Some(first) = next.filter(|node| **node != me) else { return };

@@ -33,7 +33,7 @@ pub struct IterativeLookup {
 }
 
 impl IterativeLookup {
-    /// Creates a lookup of `key` that starts from the nodes `from`. If `me` is given, they count as a response from it.
+    /// Creates a lookup of `key` from the initial candidates `from`, treated as a response from `me` if given.
     pub fn of(key: Id, me: Option<Node>, from: impl IntoIterator<Item = Node>) -> Self {
         let (candidates, asked) = (BTreeMap::new(), BTreeSet::new());
         let mut lookup = Self { key, candidates, asked, fallback_owners: None, hops: 0, timeouts: 0 };
@@ -99,7 +99,7 @@ impl IterativeLookup {
         self.ask_next()
     }
 
-    /// Adds the nodes that `from` returned. To prevent loops, only those nearer to the key than `from` are queried.
+    /// Adds the nodes that `from` returned. To prevent loops, only nodes closer to the key than `from` are queried.
     fn follow(&mut self, from: Node, nodes: impl IntoIterator<Item = Node>) {
         let (key, reach) = (self.key, from.id().distance(self.key));
         let others = nodes.into_iter().filter(|node| *node != from);

@@ -33,7 +33,7 @@ pub struct Neighbors {
 pub enum Rectified {
     /// The notifying node was accepted as the predecessor.
     Accepted,
-    /// The notifying node becomes the predecessor only if the current predecessor, held here, fails to respond.
+    /// The notifying node is accepted only if the current predecessor (the contained node) fails to respond.
     Ask(Node),
 }
 
@@ -65,7 +65,7 @@ impl Neighbors {
     /// Returns the first successor, unless the node is alone.
     #[must_use]
     pub fn first(&self) -> Option<Node> {
-        // The interval from a node to itself is the whole ring, so any node would seem to be a nearer successor.
+        // If a node were its own successor, the interval would span the whole ring and any node would seem closer.
         debug_assert_ne!(self.successors.first(), Some(&self.me), "a node is not its own successor");
         self.successors.first().copied()
     }
@@ -152,7 +152,7 @@ impl Neighbors {
             }
             _ => self.predecessor = Some(candidate),
         }
-        // A lone node also gains its first successor.
+        // If this node was alone, the new predecessor is also its successor.
         if self.successors.is_empty() {
             self.set([candidate]);
         }

@@ -9,10 +9,10 @@ use crate::ring::Node;
 
 const WANTED: usize = 3;
 
-/// The number of operations in a schedule.
+/// The number of operations in one random schedule.
 const STEPS: usize = 80;
 
-/// A bug of the early Chord papers.
+/// A known bug in the original Chord papers.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum InjectedBug {
     None,
@@ -263,7 +263,7 @@ fn chord_invariant_holds_under_random_schedules() {
     }
 }
 
-/// Zave's proof requires more permanent members than a successor list has entries, so this case is only tested.
+/// Zave's proof needs more permanent members than a successor list has entries, so it does not cover this case.
 #[test]
 fn a_ring_bootstrapped_from_one_node_converges() {
     for seed in rumormill_test_kit::seeds(1..=5_000) {

@@ -68,7 +68,7 @@ impl Buckets {
         }
     }
 
-    /// Removes a failed peer, and promotes its bucket's replacement.
+    /// Removes a failed peer, and fills its slot with the bucket's cached replacement node, if any.
     pub fn forget(&mut self, dead: PeerId) {
         for bucket in &mut self.0 {
             let before = bucket.nodes.len();
@@ -85,7 +85,7 @@ impl Buckets {
     #[must_use]
     pub fn nearest(&self, me: Node, key: Id, count: usize) -> Vec<Node> {
         debug_assert!(self.0.is_sorted_by(|one, next| one.power < next.power), "the buckets are in order of distance");
-        // Buckets by distance from the key: its own bucket, then all lower buckets as one group, then each higher one.
+        // In order of distance from the key: the key's bucket, all lower buckets together, then each higher bucket.
         let power = me.id().xor(key).power().map_or(0, |power| power as u16);
         let (below, rest) = self.0.split_at(self.0.partition_point(|bucket| bucket.power < power));
         let (same, above) = rest.split_at(usize::from(rest.first().is_some_and(|bucket| bucket.power == power)));

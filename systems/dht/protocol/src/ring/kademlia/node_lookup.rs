@@ -32,7 +32,7 @@ pub struct NodeLookup {
 #[derive(Clone, Copy, Debug, Serialize)]
 struct Candidate {
     node: Node,
-    /// The number of referrals that led to this node.
+    /// The length of the chain of responses through which the lookup learned of this node.
     hops: u32,
     state: State,
 }
@@ -45,7 +45,7 @@ enum State {
 }
 
 impl NodeLookup {
-    /// Creates a lookup of `key` from the initial nodes `from`. `me` is the initiator, if it may be part of the result.
+    /// Creates a lookup of `key` whose first candidates are `from`. `me` is the initiator, if the result may list it.
     pub fn of(key: Id, from: impl IntoIterator<Item = Node>, me: Option<Node>, settings: Settings) -> Self {
         let mut paths = vec![BTreeMap::new(); settings.paths.max(1)];
         for (place, node) in from.into_iter().enumerate() {
@@ -62,7 +62,7 @@ impl NodeLookup {
         self.key
     }
 
-    /// Returns the number of referrals that led to the nearest responder.
+    /// Returns the hop count: the length of the chain of responses that led to the nearest node that responded.
     #[must_use]
     pub fn hops(&self) -> u32 {
         self.answered.first_key_value().map_or(0, |(_, (_, hops))| *hops)
@@ -74,7 +74,7 @@ impl NodeLookup {
         self.timeouts
     }
 
-    /// Handles a response that names `nodes`.
+    /// Handles a response from `from` that lists `nodes`.
     pub fn hear(&mut self, from: Node, nodes: impl IntoIterator<Item = Node>) -> Next {
         let (distance, size) = (from.id().xor(self.key), self.settings.bucket);
         let Some(&path) = self.asked.get(&from) else { return self.go_on() };

@@ -10,7 +10,8 @@ use crate::sync::{Item, State};
 /// The directory that the `Ignore` and `Mount` scenarios hide.
 pub(super) const HIDDEN: &[u8] = b"d";
 
-/// A file-hiding scenario, which occurs once in each edited folder or, for `LostContent`, once on the ring.
+/// A scenario in which files disappear without being deleted. It occurs once in each edited folder, except for
+/// `LostContent`, which occurs once on the ring.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Event {
     /// A directory is ignored, removed to free space, and then unignored.
@@ -35,7 +36,7 @@ pub(super) const EVENTS: [(Event, &str); 4] = [
 pub(super) enum Stage {
     /// The scenario has not begun. Holds a backup of the files and of the sync state.
     Before(Box<(Files, State)>),
-    /// The path is hidden. `is_seen` is set once a round has run in this stage.
+    /// The directory is hidden. `is_seen` is set once a sync round has run in this stage.
     Hidden {
         is_seen: bool,
     },
@@ -53,12 +54,12 @@ pub(super) fn is_below_hidden(path: &[u8]) -> bool {
 }
 
 impl Model<'_> {
-    /// Whether `event` is currently hiding `HIDDEN`.
+    /// Whether the scenario `event` is in progress and hides the `HIDDEN` directory.
     pub fn hides(&self, event: Event) -> bool {
         self.config.event == Some(event) && matches!(self.disk.stage, Stage::Hidden { .. })
     }
 
-    /// Whether the scenario is due. It starts only once the user's edits are published, or it would lose them.
+    /// Whether the scenario is due to start. It waits until the user's edits are published, so that none are lost.
     pub fn is_waiting(&self) -> bool {
         let has_event = self.config.event.is_some_and(|event| event != Event::LostContent) && self.edits_max > 0;
         has_event && matches!(self.disk.stage, Stage::Before(_)) && 3 * self.disk.edits >= 2 * self.edits_max

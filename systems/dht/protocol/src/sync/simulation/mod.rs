@@ -1,4 +1,4 @@
-//! Devices that synchronize a folder while their users edit it, for the simulator.
+//! A simulation of devices that synchronize a folder while their users edit it.
 //!
 //! They run the real [rounds](super::State::round) on a model of a folder. Peer 1 also hosts a model of the ring, so
 //! lost and late messages model failed and stale requests, and a crash of peer 1 models a ring outage.
@@ -24,10 +24,10 @@ use ring::{Publication, Ring};
 const ROUND_EVERY: Duration = Duration::from_millis(100);
 /// The resolution of a file's timestamps, in nanoseconds.
 const TIMESTAMP_NANOS: u64 = 250_000_000;
-/// Crashes are injected for this many rounds after the user's last edit.
+/// Crash injection continues for this many sync rounds after the user's last edit.
 const ROUNDS_WITH_STOPS: u64 = 10;
 const RING_HOST: u32 = 1;
-/// The time, on the clock of the peer that hosts the ring, when content loss stops so that folders can converge.
+/// The time (on the ring host's clock) after which the ring loses no more content, so that folders can converge.
 const LOSSES_UNTIL_NANOS: u64 = 3_000_000_000;
 
 const COLLECTED: &str = "an upload is collected before it is published";
@@ -42,7 +42,7 @@ enum Bug {
     SkipsFlush,
     /// A file's cached attributes are trusted even if the file was written in the current clock tick.
     TrustsTimestamps,
-    /// A missing file counts as deleted although the previous scan could not see it.
+    /// A missing file is treated as deleted even if it was hidden from the previous scan.
     TrustsAbsence,
     /// A restored folder's index is assumed to match its files.
     TrustsCopies,
@@ -75,7 +75,7 @@ pub struct Config {
     bug: Option<Bug>,
 }
 
-/// A request to the ring, or its response.
+/// A message between a device and the simulated ring: a request or its response.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Published(Step);
 
@@ -103,7 +103,7 @@ impl Wire for Published {
     }
 }
 
-/// A device with its folder and its user.
+/// A simulated device, including its folder and the user who edits it.
 #[derive(Clone, Default, Serialize)]
 pub struct FolderSync {
     number: u32,
@@ -241,7 +241,7 @@ impl FolderSync {
         cx.show_cell("Folders", "edits", self.disk.edits);
     }
 
-    /// Starts a publication if anything changed. It uploads new content, and content that a device reported as missing.
+    /// Publishes the index if anything changed, uploading new content and any that a device reported as missing.
     fn publish(&self, cx: &mut Context<'_, Self>, ring: &Ring, state: &State, missing: BTreeSet<Id>) {
         let (device, local) = (state.device(), self.contents());
         let (own, stored) = (ring.published.get(&device), ring::contents(ring.visible(device).map(|it| &it.index)));

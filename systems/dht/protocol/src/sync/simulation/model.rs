@@ -38,8 +38,9 @@ pub(super) struct Disk {
     pub latest: i64,
     pub edits: u64,
     pub stage: Stage,
-    /// The hashes of all content that the user has written; `superseded` lists those overwritten or deleted.
+    /// The hashes of all content that the user has written.
     pub written: BTreeSet<Id>,
+    /// The hashes of the content that the user has overwritten or deleted.
     pub superseded: BTreeSet<Id>,
 }
 
@@ -48,14 +49,15 @@ pub(super) struct Model<'a> {
     pub disk: &'a mut Disk,
     pub config: &'a Config,
     pub rng: &'a mut Rng,
-    /// The device's clock, which is coarse.
+    /// The current reading of the device's low-resolution clock.
     pub now: i64,
-    /// The content stored on the ring; `missing` collects the hashes that downloads did not find there.
+    /// The hashes of the content stored on the ring.
     pub ring: &'a BTreeSet<Id>,
+    /// The hashes of the content that downloads did not find on the ring.
     pub missing: BTreeSet<Id>,
     /// The total number of edits that the user makes.
     pub edits_max: u64,
-    /// The number of operations until the process stops. All later ones fail.
+    /// The number of folder operations left before the simulated crash. All later operations fail.
     pub operations_left: u64,
 }
 

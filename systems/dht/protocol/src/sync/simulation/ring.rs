@@ -13,7 +13,7 @@ use crate::sync::{Entry, Index};
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Publication {
     pub device: u64,
-    /// The device's round number. The ring ignores an older publication.
+    /// The publisher's sync round number. The ring ignores a publication that is older than the one it has.
     pub round: u64,
     /// The device list as the publisher last read it, plus the publisher itself.
     pub devices: BTreeSet<u64>,

@@ -13,7 +13,6 @@ use crate::commands::client::{Client, Under};
 use crate::commands::files;
 use rumormill_cli::output;
 
-/// Maximum number of pieces in a file.
 const PIECES_MAX: usize = 4_096;
 
 /// The number of pieces transferred concurrently.
@@ -30,7 +29,7 @@ pub(super) trait BlockStore: Sync {
     /// Stores a value, and returns its hash.
     fn store(&self, kind: Kind, bytes: &[u8]) -> anyhow::Result<Id>;
 
-    /// Returns a value with its kind.
+    /// Reads the value stored under `key`, and whether it is a file or a directory.
     fn fetch(&self, key: &str) -> anyhow::Result<(Kind, Vec<u8>)>;
 }
 
@@ -59,7 +58,7 @@ impl BlockStore for Client {
     }
 }
 
-/// Values in the prompt's memory, which are lost when it exits.
+/// A local, in-memory value store. Its contents are lost when the prompt exits.
 #[derive(Default)]
 pub(super) struct Here(Mutex<BTreeMap<String, (Kind, Vec<u8>)>>);
 

@@ -40,7 +40,6 @@ pub(super) const WORDS: [&str; 32] = [
 /// The default file to write, as in BitDrizzle.
 const DEFAULT_FILE: &str = "test_file.txt";
 
-/// Maximum number of nodes that one prompt starts.
 const NODES_MAX: usize = 1_000;
 
 /// Maximum duration of `watch`, in seconds.

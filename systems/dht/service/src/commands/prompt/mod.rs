@@ -37,7 +37,7 @@ pub(super) fn prompt() -> CommandResult {
     }
     let failed = run_loop(&mut session).map_err(Failure::Run)?;
     session.nodes.close().map_err(Failure::from)?;
-    // Only a script needs a failing exit code: an interactive user has seen the errors.
+    // Exit with a failure code only for scripts, because an interactive user has already seen the errors.
     Ok(if failed && !is_interactive { Exit::Failed } else { Exit::Success })
 }
 
@@ -81,14 +81,13 @@ fn run_loop(session: &mut Session) -> anyhow::Result<bool> {
     }
 }
 
-/// Extracts the underlying error from a `Failure`.
 fn why(failure: Failure) -> anyhow::Error {
     match failure {
         Failure::Input(error) | Failure::Run(error) => error,
     }
 }
 
-/// Completes command words, and file names after them.
+/// Tab completion for command names and their file name arguments.
 struct Completion(FilenameCompleter);
 
 impl Completer for Completion {

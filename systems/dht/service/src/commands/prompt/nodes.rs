@@ -1,4 +1,4 @@
-//! The prompt's nodes: child processes that exit with it.
+//! The nodes that the interactive prompt starts. They are child processes that exit when the prompt does.
 
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::PathBuf;
@@ -20,7 +20,6 @@ use rumormill_cli::temp_dir;
 /// The number of nodes that join concurrently.
 const CONCURRENCY: usize = 4;
 
-/// The timeout for one node to join the ring.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// The timeout for all nodes to appear in the ring's member list.

@@ -25,7 +25,7 @@ const EXIT_GRACE: Duration = Duration::from_millis(200);
 /// Maximum length of a value that is printed.
 const PRINTED_MAX: usize = 64 << 10;
 
-/// An optional summary, which is printed with the command's duration.
+/// The result of a command: on success, an optional summary that is printed along with the command's duration.
 type CommandResult = anyhow::Result<Option<String>>;
 
 pub(super) struct Session {

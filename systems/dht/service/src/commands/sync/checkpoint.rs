@@ -11,7 +11,7 @@ use crate::ring::Id;
 /// The minimum number of bytes uploaded between checkpoints. The interval grows with the checkpoint's size.
 const CHECKPOINT_BYTES: u64 = 16 << 20;
 
-/// The files and interior tree blocks uploaded so far. A DHT key keeps them from being collected, so retries skip them.
+/// The files and interior tree blocks uploaded so far, which a retry can skip. A DHT key protects them from GC.
 pub(super) struct Checkpoint {
     key: String,
     done: Vec<Node>,

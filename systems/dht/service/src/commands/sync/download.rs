@@ -25,7 +25,7 @@ pub(super) fn all(folder: &mut RealFolder, downloads: &[Download<'_>]) -> Result
     let is_on_ring = |download: &&Download<'_>| download.similar.is_none_or(|similar| similar == download.path);
     let roots = downloads.iter().filter(is_on_ring).filter_map(|download| download.file.content()).map(Node::from);
     let small = folder.blocks.get(roots.filter(|root| !root.is_listing))?;
-    // Allow one extra disk page per file. Ignore a failure, because some of the files may still fit.
+    // Free disk space, with one page of overhead per file. Ignore a failure, because some files may still fit.
     _ = folder.metadata.trash.make_room(small.values().map(|data| data.len() as u64 + 4096).sum());
     let each = downloads.iter().map(|download| match one(folder, download, &small) {
         Err(ClientError::Here(error)) => {

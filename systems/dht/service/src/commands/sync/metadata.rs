@@ -37,11 +37,10 @@ pub(super) struct Metadata {
     /// The folder's name on the ring.
     pub name: String,
     pub trash: Trash,
-    /// Whether the file system keeps permissions, unlike FAT.
+    /// Whether the file system supports permissions. FAT, for example, does not.
     pub has_permissions: bool,
 }
 
-/// Converts a timestamp to nanoseconds since the Unix epoch.
 pub(super) fn nanos(seconds: i64, nanos: i64) -> i64 {
     seconds.saturating_mul(1_000_000_000).saturating_add(nanos)
 }
@@ -182,7 +181,6 @@ impl Metadata {
         self.directory.join(format!("slots/{}", Id::of(path)))
     }
 
-    /// The path of a partial download.
     pub fn part(&self, hash: Id) -> PathBuf {
         self.directory.join(format!("parts/{hash}"))
     }

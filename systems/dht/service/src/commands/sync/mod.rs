@@ -37,11 +37,11 @@ use watcher::Watcher;
 
 /// The interval for polling the ring for other devices' changes.
 const POLL_EVERY: Duration = Duration::from_millis(500);
-/// The pause before a path that failed is tried again.
+/// The delay before retrying a path that failed to synchronize.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
-/// How often the trash is pruned while nothing is added to it.
+/// The interval for pruning the trash when no files have been added to it.
 const PRUNE_EVERY: Duration = Duration::from_secs(3600);
-/// Once this many bytes are free on the disk, the trash is no longer pruned to make space.
+/// The upper bound on the free disk space, in bytes, that pruning the trash tries to maintain.
 const FREE_BYTES: u64 = 1 << 30;
 
 /// `rumormill ring sync`.
@@ -158,7 +158,7 @@ impl Device {
 
     fn round(&mut self) -> anyhow::Result<Report> {
         let mut state = self.state.take().map_or_else(|| self.folder.metadata.load(), Ok)?;
-        // Block garbage collection, so that content in the current indexes survives until this device publishes.
+        // Hold off garbage collection, so that content in the current indexes survives until this device publishes.
         let mut _upload = self.folder.blocks.client.begin_upload()?;
         self.remote.refresh(&mut self.folder.blocks, state.device())?;
         let (indexes, own) = (self.remote.indexes(), self.remote.index_of(state.device()));
@@ -202,7 +202,8 @@ impl Device {
         Ok(report)
     }
 
-    /// Prunes the trash to its age and size limits, and further until 1 % of the disk (at most [`FREE_BYTES`]) is free.
+    /// Prunes the trash to its age and size limits. Prunes further if the free disk space is below both 1 % of the disk
+    /// and [`FREE_BYTES`].
     fn prune_trash(&mut self) -> std::io::Result<()> {
         let (trash, (age, size)) = (&self.folder.metadata.trash, self.trash_limits);
         let (free, disk) = trash.space()?;

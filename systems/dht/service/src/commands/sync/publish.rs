@@ -12,8 +12,8 @@ use super::remote::Remote;
 use crate::commands::client::ClientError;
 use crate::ring::Id;
 
-/// The size above which a file counts as large, if it also exceeds all smaller files together. The index is published
-/// before such a file is uploaded, so that it neither delays small files nor uses up their quota.
+/// A file counts as large if it exceeds both this size and the total size of all smaller files. The index is published
+/// before a large file is uploaded, so that the file neither delays small files nor uses up their quota.
 const STAGE_BYTES: u64 = 256 << 10;
 /// Bytes of quota that large uploads leave free for indexes and small edits: `(fixed amount, amount per path)`.
 const RESERVE_BYTES: (u64, u64) = (128 << 10, 400);
@@ -55,11 +55,11 @@ pub(super) fn publish(remote: &mut Remote, folder: &mut RealFolder, state: &Stat
     let reserve = RESERVE_BYTES.0 + RESERVE_BYTES.1 * wanted.len() as u64;
     let is_small = files.iter().map(|(_, content)| content.size).sum::<u64>() <= UNCHECKED_BYTES;
     let room = if is_small { None } else { folder.blocks.client.room()? };
-    // Subtract the reserve from the remaining quota, but leave at least half, so that small edits still fit.
+    // Reserve some quota so that small edits still fit, but never more than half of what remains.
     let room = room.map(|room| room.saturating_sub(reserve).max(room / 2));
     let mut publisher = Publisher { remote, folder, state, stored, checkpoint, room, problems: Vec::new() };
     match (publisher.upload_all(&files), files.last()) {
-        // The free space was overestimated. Uploads are pipelined, so attribute the refusal to the largest file.
+        // The quota ran out. Pipelining hides which file was refused, so report the error for the largest one.
         (Err(ClientError::Refused(why)), Some((path, _))) => publisher.problems.push(((*path).clone(), why)),
         (result, _) => result?,
     }

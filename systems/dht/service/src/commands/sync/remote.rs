@@ -16,7 +16,7 @@ use super::tree::{self, Node, Tree};
 use crate::commands::client::{self, ClientError, Under};
 use crate::ring::Id;
 
-/// The header of an encoded index. The number is the version of all formats on the ring.
+/// The header of an encoded index. Its version number covers all formats that sync stores on the ring.
 const HEADER: &[u8] = b"rumormill-sync index 1\n";
 pub(super) const INDEX_BYTES_MAX: u64 = 1 << 30;
 /// The maximum number of re-uploads that a device requests at a time.
@@ -136,7 +136,7 @@ impl Remote {
         Ok(Published { device, roots, index, encoded: Source::of_bytes(bytes).map_err(anyhow::Error::from)? })
     }
 
-    /// Adds this device to the device list, along with any devices that an earlier release dropped from it.
+    /// Adds this device to the ring's device list, and restores any devices that an older release dropped from it.
     pub fn register(&mut self, blocks: &Blocks, own: u64) -> Result<(), ClientError> {
         let devices = self.devices(own);
         if devices != self.listed {
@@ -180,7 +180,7 @@ impl Remote {
         })
     }
 
-    /// Asks the other devices to re-upload `wanted`, and returns the requests of all devices.
+    /// Asks the other devices to re-upload `wanted`, and returns the hashes whose re-upload any device has requested.
     pub fn exchange_requests(
         &self,
         blocks: &Blocks,

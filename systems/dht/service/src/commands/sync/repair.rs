@@ -10,7 +10,8 @@ use super::tree::Node;
 use crate::commands::client::ClientError;
 use crate::ring::Id;
 
-/// Re-uploads content reported as missing. If `is_audit` is set, also checks this device's whole index and its content.
+/// Re-uploads content that devices have reported as missing. If `is_audit` is set, also checks that this device's index
+/// and all content that it refers to are on the ring.
 pub(super) fn repair(
     remote: &mut Remote,
     folder: &mut RealFolder,

@@ -44,12 +44,12 @@ impl Source {
         Ok(Self { tree: Tree::read(&bytes[..])?, data: Data::Memory(bytes) })
     }
 
-    /// Creates a source that holds only a tree's listings (inner nodes), because its leaves are already on the ring.
+    /// Creates a source with only a tree's interior nodes, for a tree whose leaves are already on the ring.
     pub const fn of_listings(tree: Tree) -> Self {
         Self { tree, data: Data::Memory(Vec::new()) }
     }
 
-    /// Returns a chunk's data and block, unless the source lacks it or has changed.
+    /// Returns a chunk's data and its encoded block, or `None` if the source lacks the chunk or its data has changed.
     fn chunk(&self, chunk: Node) -> Option<(Vec<u8>, Built)> {
         let (offset, mut data) = (*self.tree.offsets.get(&chunk.hash)?, vec![0; chunk.length as usize]);
         match &self.data {
@@ -68,13 +68,13 @@ pub(super) struct Traffic {
     pub received: u64,
 }
 
-/// Reads and writes the ring's blocks. [`ClientError::Here`] concerns one file; other errors concern the whole ring.
+/// Reads and writes blocks on the ring. [`ClientError::Here`] affects only one file; other errors affect all files.
 pub(super) struct Blocks {
     pub client: Client,
     pub traffic: Traffic,
     batch: Vec<Vec<u8>>,
     batch_bytes: usize,
-    /// The blocks queued since a key was last written. They are verified when the next key is written.
+    /// The blocks queued since the last key write. The next key write verifies that they are on the ring.
     unverified: Vec<Id>,
     writes: VecDeque<JoinHandle<Result<(), ClientError>>>,
 }
@@ -180,7 +180,8 @@ impl Blocks {
         Ok(())
     }
 
-    /// Queues the subtree of `node` in post-order, skipping `stored` blocks. Calls `on_listing` for interior nodes.
+    /// Queues the blocks under `node` for upload, children first, skipping those in `stored`. Calls `on_listing` for
+    /// each interior node.
     pub fn put(
         &mut self,
         source: &Source,
@@ -287,7 +288,6 @@ pub(super) fn write_chunk(chunk: Node, data: &[u8], output: &mut dyn Write) -> a
     Ok(output.write_all(data)?)
 }
 
-/// The error for a block that no node has.
 #[derive(Debug, thiserror::Error)]
 #[error("the ring lacks the block {0}; a device that has the file uploads it again in its next round")]
 pub(super) struct Unavailable(Id);

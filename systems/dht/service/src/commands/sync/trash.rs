@@ -21,10 +21,10 @@ pub(super) struct Trash {
 }
 
 pub(super) struct Trashed {
-    /// The name of the directory that holds the file in the trash: the time of the sync pass that trashed it.
+    /// The name of the trash subdirectory that holds the file, which is the time of the sync round that trashed it.
     pub batch: String,
     pub time: SystemTime,
-    /// Its former path, relative to the folder.
+    /// The file's original path, relative to the synchronized folder.
     pub path: PathBuf,
     pub size: u64,
 }
@@ -43,7 +43,8 @@ fn is_full(error: &io::Error) -> bool {
     matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded)
 }
 
-/// Creates the parent directories of `path` under `to`, as restrictive as those under `from`. Follows no symbolic link.
+/// Creates the parent directories of `path` under `to`, with the group and other permissions of their counterparts
+/// under `from`. Symbolic links under `to` are not followed.
 fn create_parents(from: &Path, to: &Path, path: &Path) -> io::Result<()> {
     let parents: Vec<&Path> = path.ancestors().skip(1).collect();
     parents.into_iter().rev().try_for_each(|parent| {
@@ -60,7 +61,7 @@ impl Trash {
         Self { root: root.into(), directory: root.join(METADATA).join("trash") }
     }
 
-    /// Moves `file`, formerly at `path`, into the trash batch for `time`. Deletes it instead if the disk is full.
+    /// Moves `file`, originally at `path`, into the trash subdirectory for `time`. Deletes it if the disk is full.
     pub fn put(&self, file: &Path, path: &Path, time: SystemTime) -> io::Result<()> {
         let put = |path: &Path, time| {
             let batch = self.directory.join(batch_name(time));
@@ -68,7 +69,7 @@ impl Trash {
             create_parents(&self.root, &batch, path)?;
             rename_new(file, &batch.join(path))
         };
-        // Fall back to a new batch if the path is taken, then to the bare file name if the path is too long.
+        // If the path is taken, use a new trash subdirectory. If the path is too long, use only the file name.
         let name = Path::new(path.file_name().unwrap_or_default());
         let anywhere =
             || put(path, time).or_else(|_| put(path, SystemTime::now())).or_else(|_| put(name, SystemTime::now()));

@@ -1,7 +1,7 @@
-//! Content-defined trees: a file as chunks, and listings of chunks, whose boundaries depend only on nearby bytes.
+//! Content-defined Merkle trees, in which the boundaries of chunks and interior nodes depend only on nearby bytes.
 //!
-//! An insertion therefore changes a few chunks and one listing on each level. The chunks are FastCDC's (Xia et al.,
-//! 2020). A listing is a directory on the ring, so garbage collection follows it.
+//! An insertion therefore changes only a few chunks and one interior node per level. Chunking uses FastCDC (Xia et al.,
+//! 2020). An interior node (a listing) is stored as a directory, so garbage collection follows its entries.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read};
@@ -16,11 +16,11 @@ use crate::ring::Id;
 /// The minimum and mean chunk length. The maximum is one block, and a file that fits in one block is not split.
 pub(super) const CHUNK_MIN: usize = 8 << 10;
 pub(super) const CHUNK_MEAN: usize = 16 << 10;
-/// The mean and maximum number of entries in a listing, which must fit in one block.
+/// The mean and maximum number of children of an interior node (listing), which must fit in one block.
 const FANOUT_MEAN: u8 = 64;
 const FANOUT_MAX: usize = 512;
 
-/// A reference to a chunk or a listing.
+/// A reference to a tree node: a data chunk, or an interior node (listing).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Node {
     pub hash: Id,
@@ -46,7 +46,7 @@ impl Node {
     }
 }
 
-/// Encodes a listing. Each entry is named by its position.
+/// Encodes an interior node as a directory listing, in which each child is named after its position.
 pub(super) fn encode(children: &[Node]) -> Vec<u8> {
     let entry = |(position, child): (usize, &Node)| Entry {
         name: format!("{position:03x}").into(),
@@ -65,7 +65,7 @@ pub(super) fn decode(bytes: &[u8]) -> Option<Vec<Node>> {
     Listing::default().push(bytes).ok()?.into_iter().map(node).collect()
 }
 
-/// A file's tree of chunks and listings, without the data.
+/// A file's Merkle tree, without the chunks' data.
 pub(super) struct Tree {
     pub root: Node,
     pub size: u64,

@@ -10,8 +10,9 @@ use rumormill_dht_protocol::sync::METADATA;
 
 /// The debounce interval: a scan starts once the folder has had no file system events for this long.
 const QUIET: Duration = Duration::from_millis(200);
-/// The maximum debounce delay before a scan. Ongoing deletions extend it, so that one scan sees a whole mass deletion.
+/// The maximum debounce delay before a scan.
 const SETTLE_MAX: Duration = Duration::from_secs(3);
+/// The longer maximum that applies while files keep being deleted, so that one scan sees a whole mass deletion.
 const DELETING_MAX: Duration = Duration::from_secs(600);
 
 pub(super) struct Watcher {
