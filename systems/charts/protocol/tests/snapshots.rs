@@ -139,7 +139,7 @@ fn gather<'a>(value: &'a mut Value, leaves: &mut Vec<&'a mut Value>) {
 }
 
 #[test]
-fn rebased_snapshot_preserves_remaining_timer_delay() {
+fn restoring_at_a_different_time_preserves_the_remaining_timer_delay() {
     let chart = chart();
     let mut machine = Machine::start(&chart, Notes::default());
     machine.handle(Event::new("SET", 0));

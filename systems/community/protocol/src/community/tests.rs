@@ -133,7 +133,7 @@ fn resolution_policy_change_applies_only_to_later_records() {
 }
 
 #[test]
-fn authorized_undo_applies_in_any_arrival_order() {
+fn an_undo_takes_effect_only_if_permitted_whatever_the_arrival_order() {
     let mut peer = peer(9);
     assert_eq!(receive(&mut peer, [undo(2, 3, 2, OPEN, 1), signed(2, 1, OPEN), undo(2, 4, 2, OPEN, 1)]), "+3");
     assert_eq!(receive(&mut peer, [signed(2, 2, OPEN), undo(3, 6, 2, OPEN, 2)]), "+2");
@@ -184,7 +184,7 @@ fn permission_evaluation_is_independent_of_arrival_order() {
 }
 
 #[test]
-fn sequenced_distribution_resolves_gaps_and_conflicts() {
+fn sequenced_records_wait_for_gaps_and_the_oldest_duplicate_wins() {
     let (mut peer, post) = (peer(9), |time, number| numbered(1, time, ORDERED, number, b""));
     assert_eq!(receive(&mut peer, [post(9, 3), post(6, 2)]), "");
     assert_eq!(receive(&mut peer, [post(2, 1)]), "+2 +6 +9");
@@ -235,7 +235,7 @@ fn double_signing_gets_the_author_blacklisted_by_all_members() {
 }
 
 #[test]
-fn restart_completes_an_interrupted_blacklisting() {
+fn a_restart_finishes_deleting_the_records_of_a_blacklisted_member() {
     let mut peer = peer(9);
     receive(&mut peer, [signed(3, 4, OPEN), signed(3, 5, OPEN)]);
     let before = peer.host.disk.borrow().clone();
@@ -317,7 +317,7 @@ fn delayed_records_are_bounded_and_expire() {
 }
 
 #[test]
-fn initial_sync_crosses_global_time_gaps() {
+fn a_new_member_catches_up_across_a_large_jump_in_global_time() {
     let mut peers = [peer(1), peer(2)];
     for _ in 0..600 {
         act(&mut peers[0], |member| member.publish(ORDERED.id, &[7; 100]).unwrap());

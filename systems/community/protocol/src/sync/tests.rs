@@ -61,7 +61,7 @@ fn both_sync_methods_fetch_exactly_the_missing_records() {
 }
 
 #[test]
-fn range_sync_finds_single_difference_in_logarithmic_rounds() {
+fn range_sync_finds_one_missing_record_in_logarithmically_many_rounds() {
     let cost = reconcile(
         &mut index((0..20_000).filter(|&it| it != 77)),
         &index(0..20_000),
@@ -74,7 +74,7 @@ fn range_sync_finds_single_difference_in_logarithmic_rounds() {
 }
 
 #[test]
-fn bloom_query_meets_size_and_false_positive_targets() {
+fn a_full_bloom_filter_fits_in_a_datagram_and_has_few_false_positives() {
     let query = Query::bloom(&index(0..bloom::CAPACITY as u64), 400, &mut Rng::new(1));
     let Have::Bloom(filter) = &query.have else { panic!() };
     let wrong = (10_000..20_000).filter(|&it| filter.contains(key(it))).count();

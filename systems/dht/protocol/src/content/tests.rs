@@ -172,7 +172,7 @@ proptest! {
     }
 
     #[test]
-    fn entries_round_trip_with_any_chunking(entries in entries(), part in 1..200_usize) {
+    fn directory_entries_round_trip_when_parsed_in_chunks_of_any_size(entries in entries(), part in 1..200_usize) {
         let mut shuffled = entries.clone();
         shuffled.reverse();
         let bytes = list(shuffled).unwrap();

@@ -160,7 +160,7 @@ fn a_joining_node_defers_writes_until_replicas_are_known() {
 }
 
 #[test]
-fn a_node_lists_its_keys_in_pages() {
+fn listing_the_keys_of_a_node_is_paginated() {
     let mut table = Table::new(1);
     for number in 0..HELD_MAX + 7 {
         table.put(1, &format!("key {number}"), "value", None).unwrap();

@@ -288,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn liar_fraction_selects_the_highest_numbered_peers() {
+    fn the_highest_numbered_peers_are_the_malicious_ones() {
         let config = config("liars", Value::Number(0.4)).unwrap();
         assert_eq!((1..=5).map(|peer| config.lies(peer)).collect::<Vec<_>>(), [false, false, false, true, true]);
         let mut known: Vec<u64> = config.colluders(Id::of(b"key"), 20).map(|node| node.peer().0).collect();

@@ -103,7 +103,7 @@ fn a_peer_leaves_with_all_its_virtual_nodes() {
 }
 
 #[test]
-fn lookups_resolve_locally_in_a_fully_known_ring() {
+fn a_node_that_knows_the_whole_ring_resolves_lookups_locally() {
     let mut founder = peer(1, 3);
     let mut all = [1, 2, 3].map(|peer| Node::new(PeerId(peer), 0));
     all.sort();

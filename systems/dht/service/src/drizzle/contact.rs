@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn contact_parsing_ignores_the_claimed_hash() {
+    fn a_parsed_contact_derives_its_id_from_its_address() {
         let node = Contact::answered("0000:127.0.0.1:40000").unwrap();
         assert_eq!(node.to_string(), "127.0.0.1,40000,453CD01E55EC344B11101BF96400F33A");
         assert_eq!(Contact::answered(&node.answer()), Some(node));

@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn download_time_bound_reflects_the_upload_bottleneck() {
+    fn minimum_download_time_is_limited_by_seeder_or_total_upload_rate() {
         let bound = |downloaders, source, upload| Setting { downloaders, mib: 125, source, upload }.bound();
         let file = f64::from(125 << 23) / 1e6;
         assert_eq!(bound(8, 10, 1_000), file / 10.0);

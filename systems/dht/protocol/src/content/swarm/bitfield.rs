@@ -72,7 +72,7 @@ mod tests {
         }
 
         #[test]
-        fn validation_rejects_out_of_range_bits(count in 0..70_usize) {
+        fn a_bitfield_with_a_bit_beyond_the_block_count_is_invalid(count in 0..70_usize) {
             let mut bits = Bitfield::none(count + 1);
             bits.add(count as u32);
             prop_assert!(bits.fits(count + 1) && !bits.fits(count));

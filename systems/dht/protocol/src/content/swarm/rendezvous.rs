@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn tracked_torrents_and_peers_are_bounded() {
+    fn tracker_limits_the_number_of_torrents_and_peers_it_stores() {
         let (mut tracker, mut rng) = (Rendezvous::default(), Rng::new(1));
         for nth in 0..CONTENTS_MAX as u64 + 10 {
             tracker.announce(Id::of(&nth.to_be_bytes()), PeerId(nth), at(0), &mut rng);

@@ -76,7 +76,7 @@ fn anti_entropy_does_not_restore_swept_blocks_during_gc() {
 }
 
 #[test]
-fn gc_roots_are_complete_only_when_every_node_contributes() {
+fn the_gc_root_set_is_complete_only_after_every_node_has_reported() {
     let mut table = Table::new(3).synchronized();
     let (key, root) = (Id::of(b"key"), Id::of(b"root"));
     table.ask(1, Request::Put { call: 0, key, value: Value::Content { root, length: 9 }, options: Options::default() });

@@ -190,7 +190,7 @@ fn a_write_retried_at_another_replica_is_deduplicated() {
 }
 
 #[test]
-fn merge_keeps_a_write_retried_at_three_coordinators() {
+fn a_write_applied_at_three_replicas_survives_merging() {
     let write =
         |again| Write { call: CallId(7), again, seen: VersionVector::default(), value: Some(("a".into(), None)) };
     let (mut first, mut late) = (Versions::default(), Versions::default());

@@ -297,7 +297,7 @@ fn stabilization_keeps_omitted_successors_until_declared_dead() {
 }
 
 #[test]
-fn a_join_at_the_wrong_position_fails() {
+fn joining_after_the_wrong_predecessor_fails() {
     let mut nodes = [1, 2, 3].map(|number| Node::new(PeerId(number), 0));
     nodes.sort();
     let mut one = Neighbors::alone(nodes[2], WANTED);

@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn single_node_lookup_returns_the_local_node() {
+    fn a_lookup_without_known_peers_returns_the_local_node() {
         let me = Node::new(PeerId(1), 0);
         let mut lookup = NodeLookup::of(Id::of(b"key"), [], Some(me), Settings::default());
         assert_eq!(lookup.go_on(), Next::Done { before: None, owners: vec![me] });

@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn the_root_reference_and_listings_round_trip_for_any_file_size() {
+    fn tree_nodes_round_trip_for_files_of_various_sizes() {
         for size in [0, 8, DATA_MAX, DATA_MAX + 8, 10 * DATA_MAX] {
             for data in [bytes(size), vec![0; size]] {
                 let tree = Tree::read(&data[..]).unwrap();
