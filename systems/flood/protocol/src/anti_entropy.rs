@@ -10,11 +10,11 @@ use super::{Flood, Held, Indication, ItemId, Message};
 
 /// The maximum number of authors in one anti-entropy summary, which limits the summary to about 60 kB.
 const BUCKETS_MAX: usize = 4_096;
-/// Maximum number of out-of-order sequence numbers in one summary, over all authors.
+/// Maximum number of out-of-order sequence numbers in one anti-entropy summary, across all authors.
 const AHEAD_MAX: usize = 16_384;
 /// Maximum number of messages in one batch.
 const BATCH_MAX: usize = 500;
-/// The approximate maximum size of a batch, which is below [`Message`]'s limit.
+/// The approximate maximum size of a batch in bytes. It is below the size limit of a [`Message`].
 const BATCH_BYTES_MAX: usize = 128 * 1024;
 /// Maximum number of batches in response to one summary. The rest waits for the next exchange.
 const BATCHES_MAX: usize = 8;
@@ -52,7 +52,7 @@ impl Summary {
             return Self::of_range(held, PeerId(0), PeerId(u64::MAX), answer);
         }
         let start = rng.below((authors.len() - BUCKETS_MAX) as u64 + 1) as usize;
-        // Widen the range up to the neighboring authors, so that unknown authors are also covered by some summary.
+        // Extend the range to the adjacent known authors, so that the unknown authors in between are covered too.
         let low = if start == 0 { PeerId(0) } else { PeerId(authors[start - 1].author.0 + 1) };
         let last = authors[start..].get(BUCKETS_MAX);
         let high = last.map_or(PeerId(u64::MAX), |next| PeerId(next.author.0 - 1));
@@ -153,7 +153,7 @@ impl Flood {
     }
 }
 
-/// Returns the received sequence numbers of each author from `low` to `high`.
+/// Returns the received sequence numbers of each author in `low..=high`.
 fn within(held: &Held, low: PeerId, high: PeerId) -> &[Author] {
     let authors = held.authors();
     let first = authors.partition_point(|held| held.author < low);

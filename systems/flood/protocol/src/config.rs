@@ -1,11 +1,11 @@
-//! Configuration shared by all members of a flood.
+//! Configuration shared by all peers of the flooding protocol.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use rumormill_core::{ParameterError, Parameters, Value};
 
-/// In a flood of at most this many peers, messages are signed and durable by default.
+/// The largest group size for which messages are signed and stored on disk by default.
 const SMALL: u32 = 1_000;
 
 /// Configuration shared by all members.
@@ -19,7 +19,7 @@ pub struct Config {
     pub share_max: u32,
     /// Maximum number of neighbors to which a message is pushed on first receipt.
     pub fanout: usize,
-    /// Whether authors sign their messages. An unsigned message is only its id, so that a million peers fit in memory.
+    /// Whether authors sign their messages. Unsigned messages carry only an id, so that a million peers fit in memory.
     pub signed: bool,
     /// Whether messages are stored on disk.
     pub durable: bool,

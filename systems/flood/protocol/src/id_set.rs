@@ -26,7 +26,7 @@ struct Many {
     len: u64,
 }
 
-/// The sequence numbers that a peer has from one author.
+/// The sequence numbers of the messages that a peer has received from one author.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Author {
     pub(super) author: PeerId,
@@ -62,7 +62,7 @@ impl Held {
         self.of(author).map_or(0, |held| held.prefix)
     }
 
-    /// Adds a message, whose number must be above 0. Returns whether it was absent.
+    /// Adds a message id, whose sequence number must be positive. Returns whether it was newly inserted.
     pub fn insert(&mut self, id: ItemId) -> bool {
         debug_assert!(id.number > 0, "messages are numbered from 1");
         if self.many.is_none() && (self.only.len() == 0 || self.only.author == id.author) {
@@ -125,7 +125,7 @@ impl Author {
         true
     }
 
-    /// Extends the prefix over the numbers that directly follow it.
+    /// Advances `prefix` past the out-of-order sequence numbers that are now contiguous with it.
     fn close_gap(&mut self) {
         let Some(ahead) = &mut self.ahead else { return };
         while ahead.first() == Some(&(self.prefix + 1)) {
@@ -137,7 +137,6 @@ impl Author {
         }
     }
 
-    /// Returns the sequence numbers in ascending order.
     pub(super) fn numbers(&self) -> impl Iterator<Item = u32> + '_ {
         (1..=self.prefix).chain(self.ahead.iter().flat_map(|ahead| ahead.iter().copied()))
     }

@@ -33,7 +33,7 @@ pub const TARGET: &str = "messages";
 /// A member of a flood.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Flood {
-    /// This peer's number in the experiment, included in the body of its messages.
+    /// This peer's number in the experiment, which it writes into the body of each message that it creates.
     peerid: u32,
     /// The number of messages that this peer creates.
     share: u32,
@@ -244,7 +244,7 @@ impl Flood {
         }
     }
 
-    /// Pushes the new messages to other neighbors, and reports the progress.
+    /// Pushes newly received messages to neighbors other than the sender, and reports this peer's progress.
     fn spread(&mut self, cx: &mut Context<'_, Self>, from: PeerId, fresh: SmallVec<[ItemId; 1]>) {
         if !fresh.is_empty() {
             self.push(cx, Some(from), fresh);

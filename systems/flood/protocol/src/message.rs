@@ -1,4 +1,4 @@
-//! Messages between the members of a flood.
+//! The messages that the peers of the flooding protocol exchange.
 
 use std::fmt;
 use std::sync::Arc;
@@ -31,7 +31,7 @@ pub struct Item {
 /// A message between members. It takes at most 16 bytes in memory, so that the simulator stores it inline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
-    /// Pushes a new message by id only. The id's fields are inlined, because an [`ItemId`] would take 8 more bytes.
+    /// Pushes a new unsigned message. The id's fields are inlined, because an [`ItemId`] would take 8 more bytes.
     Push {
         /// The peer that created it.
         author: PeerId,

@@ -16,7 +16,7 @@ pub(super) struct DisseminationQueue {
     /// The queue order: fewest transmissions first, then newest first. The `PeerId` is the subject of the update.
     #[serde(rename = "turns")]
     order: BTreeSet<(u32, Reverse<u64>, PeerId)>,
-    /// The sequence number of the latest update.
+    /// The sequence number of the most recently queued update.
     latest: u64,
 }
 

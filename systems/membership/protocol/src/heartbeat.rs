@@ -25,7 +25,6 @@ pub(super) struct Heartbeats {
 }
 
 impl Heartbeats {
-    /// Forgets a peer that is no longer a member.
     pub(super) fn forget(&mut self, peer: PeerId) {
         self.monitors.remove(&peer);
         self.arrivals.remove(&peer);
@@ -49,7 +48,7 @@ impl Membership {
         }
     }
 
-    /// Records a heartbeat, if its sender is monitored. A final heartbeat starts a grace period.
+    /// Records a heartbeat from a monitored peer. If `again` is false, resets its history and starts a grace period.
     pub(super) fn heartbeat(&mut self, cx: Cx<'_, '_>, from: PeerId, again: bool) {
         let Detector::Heartbeats { phi, .. } = cx.config.detector else { return };
         let grace = self.grace(cx.config);

@@ -14,7 +14,8 @@ use super::{DisseminationQueue, ProbeOrder, Table, Timer};
 const LEAVE_FANOUT: usize = 4;
 
 impl Membership {
-    /// Joins through any of `contacts`, or starts a new group if there are none. An active member only records them.
+    /// Joins through any of `contacts`, or starts a new group if there are none. A member that is already active only
+    /// saves the contacts.
     pub(super) fn join(&mut self, cx: Cx<'_, '_>, contacts: Vec<PeerId>) {
         for contact in contacts {
             if contact != cx.me && !self.contacts.contains(&contact) && self.contacts.len() < CONTACTS_MAX {
@@ -87,7 +88,8 @@ impl Membership {
         }
     }
 
-    /// Exchanges full state with a random member. A new member picks a contact, which knows about concurrent joins.
+    /// Exchanges full state with a random member. A member that has just joined picks one of its contacts instead,
+    /// because they know about concurrent joins.
     pub(super) fn sync(&mut self, cx: Cx<'_, '_>) {
         let is_fresh = cx.now < self.fresh_until && !self.contacts.is_empty();
         let peers = if is_fresh { &self.contacts } else { self.order.all() };

@@ -104,7 +104,7 @@ pub enum Stage {
     Left,
 }
 
-/// The timers of a member. Periodic ones carry an epoch, so that those from before a leave are ignored.
+/// The timers of a member. Periodic timers carry an epoch number, so that any set before a leave are ignored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Timer {
     /// Start of a protocol period.

@@ -28,7 +28,7 @@ pub(super) enum HealthEvent {
 }
 
 impl Health {
-    /// Starts healthy. A `limit` of 0 disables the multiplier.
+    /// Creates a score of 0 (healthy). A `limit` of 0 disables the multiplier.
     pub(super) const fn new(limit: u32) -> Self {
         Self { score: 0, limit }
     }

@@ -96,7 +96,8 @@ mod tests {
         }
     }
 
-    /// The precedence of SWIM's section 4.2, except that a failure applies to one incarnation to allow rejoining.
+    /// Checks the override rules of SWIM (section 4.2). Unlike in the paper, a failure applies to only one incarnation,
+    /// so that the member can rejoin.
     #[test]
     fn member_states_follow_swim_precedence() {
         let of = |incarnation, status| MemberState { incarnation, status };

@@ -107,7 +107,7 @@ impl Message {
 }
 
 impl Wire for Message {
-    /// Fits a full page of updates, whose four fields take at most 10, 5, 1 and 11 bytes.
+    /// Large enough for a full page of membership updates. An update's four fields take at most 10, 5, 1 and 11 bytes.
     const MAX_BYTES: usize = 16 * 1024;
 
     fn kind(&self) -> &'static str {
@@ -135,7 +135,7 @@ impl Wire for Message {
     }
 
     fn may_be_lost(&self) -> bool {
-        // A lost page would not be repaired until the next synchronization.
+        // Joins and state pages are sent reliably, because a lost page would be repaired only by the next full sync.
         !matches!(self.body, Body::Join | Body::State { .. })
     }
 }

@@ -25,7 +25,7 @@ pub fn phi(silence: f64, mean: f64, deviation: f64) -> f64 {
         return -ln / std::f64::consts::LN_10;
     }
     let later = 0.5 * libm::erfc(z / std::f64::consts::SQRT_2);
-    // `max` avoids -0, which would be printed with its sign.
+    // `max` turns -0.0, which would be printed as "-0", into 0.0.
     (-libm::log10(later)).max(0.0)
 }
 
@@ -57,15 +57,15 @@ impl Default for PhiConfig {
 }
 
 impl Arrivals {
-    /// Starts a history as if a heartbeat arrived at `now`, which may be in the future. The initial estimate has the
-    /// mean `interval` and a standard deviation of a quarter of that.
+    /// Starts a history as if a heartbeat arrived at `now`, which may be in the future. The initial estimate has a mean
+    /// of `interval` and a standard deviation of `interval / 4`.
     #[must_use]
     pub fn new(now: Instant, interval: Duration) -> Self {
         let (mean, spread) = (interval.as_secs_f64(), interval.as_secs_f64() / 4.0);
         Self { intervals: VecDeque::from([mean - spread, mean + spread]), last: now }
     }
 
-    /// Records a heartbeat. No interval is sampled if the heartbeat precedes the start of the history.
+    /// Records a heartbeat. One that arrives before the start time given to `new` adds no interval to the window.
     pub fn beat(&mut self, now: Instant, config: &PhiConfig) {
         if now >= self.last {
             self.intervals.push_back(now.since(self.last).as_secs_f64());

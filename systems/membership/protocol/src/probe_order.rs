@@ -5,7 +5,7 @@ use serde::Serialize;
 
 /// The members in random order, and the position that the current round-robin pass has reached.
 ///
-/// At most 2N - 2 probes separate two probes of a member. In the worst case it is first in one pass, last in the next.
+/// At most 2N - 2 probes separate two probes of a member: at worst, it is first in one pass and last in the next.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct ProbeOrder {
     order: Vec<PeerId>,

@@ -15,7 +15,7 @@ pub(super) struct Table {
     peers: BTreeMap<PeerId, MemberState>,
     /// The peers that failed or left, ordered by when this member found out.
     gone: BTreeSet<(Instant, PeerId)>,
-    /// The departure time of each peer in `gone`.
+    /// When this member learned that each peer in `gone` had failed or left.
     gone_at: BTreeMap<PeerId, Instant>,
 }
 

@@ -6,8 +6,8 @@ use super::local_health::HealthEvent;
 use super::suspicion::Suspicion;
 use super::{Body, Cx, Indication, MemberState, Membership, MembershipUpdate, Stage, Status, Timer};
 
-/// The maximum number of live members that are notified, per page of a state transfer, that the page lists them as
-/// failed. Members that have already refuted the claim are not counted, so later exchanges notify the remaining ones.
+/// Maximum number of live members that one page of a state transfer causes to be notified that it lists them as failed.
+/// Members that have already refuted the claim are not counted, so later exchanges notify the remaining ones.
 const NOTIFIED_MAX: usize = 64;
 
 impl Membership {
@@ -25,7 +25,7 @@ impl Membership {
         urgent.into_iter().chain(rest).collect()
     }
 
-    /// Builds an update from a peer's known state.
+    /// Returns a membership update that carries the locally known state of `peer`.
     pub(super) fn update_for(&self, peer: PeerId) -> Option<MembershipUpdate> {
         let state = self.table.get(peer)?;
         let by = self.suspicions.get(&peer).and_then(Suspicion::first);

@@ -71,7 +71,7 @@ struct OverlayView {
     gone: Vec<(String, f64)>,
     /// The events, newest first.
     log: Vec<LogEntry>,
-    /// The seconds of silence after which a node is suspected.
+    /// How many seconds a node may be silent before it is suspected.
     silence_s: f64,
 }
 
@@ -135,7 +135,7 @@ impl Overlay {
         }
     }
 
-    /// Merges all nodes' events, newest first. Omits link updates, because `silent_s` shows when the last one arrived.
+    /// Merges all nodes' events, newest first. Omits link updates, since `silent_s` gives the age of the latest one.
     fn log(&mut self) -> Vec<LogEntry> {
         let living = self.nodes.iter_mut().map(|member| (&member.node, &mut member.events));
         let all = living.chain(self.gone.iter_mut().map(|(node, _, events)| (&*node, events)));

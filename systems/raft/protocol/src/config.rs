@@ -21,7 +21,7 @@ pub struct Config {
     pub batch_bytes: usize,
     /// Maximum number of uncommitted entries. At this limit the leader refuses further commands.
     pub uncommitted_max: u64,
-    /// Injected bug, so that tests and lessons can show the checkers finding it.
+    /// The bug to inject, if any. Tests and lessons use it to show that the checkers find it.
     #[doc(hidden)]
     pub flaw: Option<InjectedBug>,
 }
@@ -34,7 +34,7 @@ pub enum InjectedBug {
     ForgetsVotes,
     /// Entries of earlier terms are committed by counting replicas (figure 8 of the Raft paper).
     CountsOldTerms,
-    /// A peer that lost its disk returns as the same member, without its votes and acknowledged entries.
+    /// A peer that lost its disk rejoins as the same member, although it has forgotten its votes and log entries.
     ReusesIncarnations,
     /// A voter compares the lengths of logs and ignores their last terms (section 3.6.1).
     ComparesLogLengths,
@@ -51,7 +51,7 @@ pub enum InjectedBug {
 }
 
 impl InjectedBug {
-    /// All bugs, with the names that experiments use.
+    /// All injectable bugs, with the names by which experiments select them.
     pub const ALL: [(Self, &str); 9] = [
         (Self::ForgetsVotes, "forgets-votes"),
         (Self::CountsOldTerms, "counts-old-terms"),

@@ -14,7 +14,6 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Starts a leadership transfer to peer `to`.
     pub(super) fn transfer_leadership(&mut self, cx: &mut Context<'_, Self>, to: PeerId) {
         let member = self.log.members().iter().copied().find(|member| member.peer == to);
         let State::Leader(lead) = &mut self.state else { return };

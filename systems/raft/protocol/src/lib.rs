@@ -77,7 +77,7 @@ pub struct Raft<C> {
     commit: u64,
     state: State,
     leader: Option<Member>,
-    /// When this peer started or last heard from a leader. It grants no votes for one minimum election timeout.
+    /// When this peer started or last heard from a leader. It then refuses to vote for one minimum election timeout.
     heard_at: Instant,
     /// The current randomized election timeout.
     election_timeout: Duration,
@@ -92,7 +92,7 @@ pub struct Raft<C> {
 /// A peer's role, with the state specific to it.
 #[derive(Clone, Debug, Serialize)]
 enum State {
-    /// A non-member, which stores the leader's entries but counts in no quorum.
+    /// A non-member, which stores the leader's entries but does not count towards any quorum.
     Learner,
     Follower,
     Candidate(Ballot),
@@ -114,7 +114,7 @@ struct Ballot {
 /// A peer's role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub enum Role {
-    /// A non-member. It learns committed entries if a leader replicates to it, but counts in no quorum.
+    /// A non-member. It learns committed entries if a leader replicates to it, but does not count towards any quorum.
     Learner,
     /// Responds to the leader and to candidates until its election timeout expires.
     Follower,
@@ -135,7 +135,7 @@ pub enum Timer {
     Beat(u64),
 }
 
-/// Uses the standard timer names, because this output appears in traces.
+/// Prints conventional timer names instead of the variant names, because this output appears in traces.
 impl std::fmt::Debug for Timer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {

@@ -43,7 +43,7 @@ pub struct SnapshotMetadata {
     pub index: u64,
     /// The term of that entry.
     pub term: u64,
-    /// The members as of that entry, in ascending order.
+    /// The members as of the snapshot's last entry, in ascending order.
     pub members: Vec<Member>,
 }
 
@@ -66,7 +66,7 @@ pub(super) fn is_valid_configuration(members: &[Member]) -> bool {
 /// A log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry<C> {
-    /// The term of the leader that created it, or 0 for the bootstrap entry.
+    /// The term of the leader that created the entry, or 0 for the bootstrap entry.
     pub term: u64,
     /// The entry's content.
     pub payload: Payload<C>,

@@ -23,7 +23,7 @@ pub(super) struct Id {
 pub(super) struct Vote {
     /// The highest term seen.
     pub term: u64,
-    /// The candidate that this member voted for in that term.
+    /// The candidate that this member voted for in the current term.
     pub candidate: Option<Member>,
 }
 

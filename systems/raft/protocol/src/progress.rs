@@ -102,7 +102,7 @@ impl Progress {
         while self.in_flight.front().is_some_and(|&last| last <= index) {
             self.in_flight.pop_front();
         }
-        // Start pipelining only if this responds to the current probe, not to an earlier message.
+        // Start pipelining only if this is the response to the current probe, not to an earlier message.
         if index + 1 >= self.next {
             self.next = index + 1;
             self.mode = Mode::Stream;
@@ -117,7 +117,8 @@ impl Progress {
         }
     }
 
-    /// Handles a rejection: resumes after `common`, the highest index that may match. Returns `false` if it is stale.
+    /// Handles a rejected AppendEntries: resumes sending after `common`, the highest index that may match. Returns
+    /// `false` if the rejection is stale.
     pub fn record_rejection(&mut self, prev_index: u64, common: u64) -> bool {
         let is_old = match self.mode {
             Mode::Probe { .. } => prev_index != self.next - 1,

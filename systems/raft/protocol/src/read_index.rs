@@ -20,7 +20,7 @@ impl<C: Command> Raft<C> {
         if lead.pending_reads.len() == READ_INDEX_MAX {
             return cx.indicate(Indication::Unconfirmed { id, leader });
         }
-        // Requests that arrive while a round is in flight share the next round.
+        // Requests that arrive while a heartbeat round is in flight are batched into the next round.
         let is_quiet = lead.pending_reads.is_empty();
         lead.pending_reads.push_back((id, lead.round() + 1));
         if is_quiet {

@@ -82,7 +82,7 @@ pub enum Indication<C> {
         /// The command.
         command: C,
     },
-    /// A configuration was committed. It is reported in log order with [`Indication::Committed`].
+    /// A configuration was committed. This and [`Indication::Committed`] are reported in log order.
     Members {
         /// Its log index.
         index: u64,
@@ -117,8 +117,8 @@ pub enum Indication<C> {
         /// The change.
         change: Change,
     },
-    /// ReadIndex succeeded: this member was the leader at some moment after [`Request::Confirm`] and has reported
-    /// everything committed before that moment, so a read now is no older than the request.
+    /// ReadIndex succeeded: this member was still the leader at some moment after [`Request::Confirm`], and has
+    /// reported every entry committed by then. A local read is now linearizable.
     #[doc(alias = "ReadIndex")]
     Confirmed {
         /// The request's ID.
@@ -134,7 +134,7 @@ pub enum Indication<C> {
         /// The leader, if known.
         leader: Option<PeerId>,
     },
-    /// A peer asks to join. The leader reports this for every request. Admit the peer with [`Change::Add`].
+    /// Join request: a peer asks to join. The leader reports each such request. Admit the peer with [`Change::Add`].
     #[doc(alias = "JoinRequest")]
     Knocks {
         /// The peer and the incarnation in which it would join.

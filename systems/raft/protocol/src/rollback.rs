@@ -20,16 +20,16 @@ use super::{Indication, Raft, State};
 /// How long a restarted member waits for responses from all other members, in election timeouts.
 const WAIT_TIMEOUTS: u32 = 3;
 
-/// The disk key of a marker that exists from a reported rollback until the log has caught up.
+/// The disk key of a marker that is written when a rollback is reported, and deleted once the log has caught up.
 const ROLLED_BACK: &[u8] = b"rolled back";
 
-/// The state of the recovery protocol since this member started.
+/// The state of the rollback recovery protocol, which runs after each start.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Guard {
     /// The deadline for responses to the probes.
     until: Instant,
     is_rolled_back: bool,
-    /// The peers that have responded, or `None` once all have.
+    /// The peers that have responded to a probe, or `None` once probing has ended.
     answered: Option<BTreeSet<PeerId>>,
     /// The highest term in any response.
     term: u64,

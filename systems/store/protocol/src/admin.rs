@@ -39,13 +39,13 @@ pub enum Role {
 pub struct Status {
     /// The peer's role.
     pub role: Role,
-    /// The updates that the replica holds.
+    /// The vector timestamp of the updates that the replica has received.
     pub replica_timestamp: Timestamp,
-    /// The updates that the replica has executed.
+    /// The vector timestamp of the updates that the replica has executed.
     pub value_timestamp: Timestamp,
-    /// Number of updates in its log.
+    /// Number of updates in the replica's log.
     pub log: u64,
-    /// Number of sessions in a replica's call table, or open at a front end.
+    /// Number of client sessions: those in the call table at a replica, or the open ones at a front end.
     pub calls: u64,
     /// Number of calls waiting for updates or replies.
     pub waiting: u64,
@@ -61,13 +61,13 @@ pub struct Status {
     pub service: Service,
     /// The members of the store, as known to this peer.
     pub members: Vec<PeerId>,
-    /// Version of that membership: the number of changes so far.
+    /// The version of `members`: the number of membership changes so far.
     pub version: u64,
     /// Whether the replica refuses calls because it is not a member, or has not caught up after losing its disk.
     pub fenced: bool,
     /// Whether the replica's lease has expired: it refuses calls because it may have been evicted.
     pub out_of_touch: bool,
-    /// Whether the replica has briefly paused its calls for the global barrier that an immediate call requires.
+    /// Whether the replica has briefly stopped serving calls, for the global barrier of an immediate operation.
     pub stopped: bool,
     /// The primary, which orders forced updates, as known to this peer.
     pub primary: Option<PeerId>,

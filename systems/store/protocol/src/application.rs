@@ -48,7 +48,8 @@ pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'stat
         self.query(query)
     }
 
-    /// Returns the weakest ordering under which this update converges. Front ends upgrade calls with a weaker one.
+    /// Returns the weakest ordering under which replicas converge for this update. A front end upgrades any call that
+    /// requests a weaker ordering.
     fn least_order(update: &Self::Update) -> Order {
         let _ = update;
         Order::Causal
@@ -123,7 +124,7 @@ pub struct PartError {
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Changed {
     keys: BTreeSet<Vec<u8>>,
-    /// The prefix that is added to each recorded key: see [`Changed::under`].
+    /// The prefix that [`Changed::under`] adds to each recorded key.
     prefix: Vec<u8>,
     #[serde(rename = "noted")]
     tracked: Tracked,

@@ -4,7 +4,6 @@ use std::fmt;
 
 use md5::{Digest as _, Md5};
 
-/// The number of hexadecimal digits in a hash.
 const DIGITS: usize = 32;
 
 /// Maximum length of a key in bytes.

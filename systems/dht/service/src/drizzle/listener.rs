@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use super::message::Parsed;
 use rumormill_service::tcp;
 
-/// Maximum number of connections still waiting for a request. Beyond this, the oldest is evicted.
+/// Maximum number of connections that have not yet sent a request. Beyond this, the oldest is closed.
 const PENDING_CONNECTIONS_MAX: usize = 512;
 
 /// Maximum number of messages handled concurrently. Excess messages get no response.

@@ -12,7 +12,7 @@ use super::values::Found;
 /// Maximum size of a value sent to BitDrizzle's local port, which does a single 2,048-byte read and discards the rest.
 pub const PIECE_BYTES_MAX: usize = 2_004;
 
-/// The response timeout. Rumormill nodes always respond sooner, but BitDrizzle's may never respond.
+/// The response timeout. A Rumormill node always responds sooner, but a BitDrizzle node may never respond.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Splits `text` at character boundaries into pieces of at most [`PIECE_BYTES_MAX`] bytes. Empty text yields one piece.

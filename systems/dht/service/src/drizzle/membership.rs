@@ -17,7 +17,7 @@ use super::ring::Phase;
 /// The time limit for handing keys to a joining node before inserting it. Any remaining keys follow later.
 const HANDOFF_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The number of attempts while a neighbor is down or busy.
+/// Maximum number of attempts when a neighbor is down or busy.
 const ATTEMPTS_MAX: usize = 3;
 
 impl Peer {
@@ -62,7 +62,7 @@ impl Peer {
         }
     }
 
-    /// Finds the neighbors of an earlier node at this address that stopped without leaving.
+    /// Finds the neighbors of the node that previously ran at this address and stopped without leaving the ring.
     async fn find_former_neighbors(&self, entry: &Contact) -> Option<(Contact, Contact)> {
         let me = self.me();
         let (mut pred, mut succ) = (None, None);
@@ -81,7 +81,7 @@ impl Peer {
     pub async fn insert(self: &Rc<Self>, new: Contact) -> Option<Contact> {
         let me = self.me();
         if new == me {
-            // A request to insert a node before itself is how stabilization queries that node's predecessor.
+            // Stabilization queries a node's predecessor by asking the node to insert itself.
             return Some(self.ring().pred().clone());
         }
         if !self.trusts(&new) {
@@ -116,8 +116,8 @@ impl Peer {
         None
     }
 
-    /// Forwards an insertion if another node has joined between `new` and this node since the lookup. `new` still
-    /// assumes that this node is its successor, so it is then told its real successor.
+    /// Forwards an insertion to the actual successor of `new`, if another node has joined between `new` and this node
+    /// since the lookup. Then sends that successor to `new`, which still assumes that it is this node.
     async fn forward_insert(self: &Rc<Self>, new: Contact) -> Option<Contact> {
         let succ = self.owner(&new.id.into()).await.ok()?;
         let pred = self.ask_node(&succ, &Message::Insert(new.clone())).await.ok()?;
@@ -155,7 +155,7 @@ impl Peer {
             };
             let _ = timeout(OPERATION_TIMEOUT / 2, replication).await;
             let (pred, succ) = (self.ring().pred().clone(), self.ring().succ().clone());
-            // A neighbor that does not respond has failed, and stabilization removes both it and this node.
+            // Errors are ignored: if a neighbor has failed, stabilization removes both it and this node.
             let _ = self.ask(&succ, &Message::UpdatePred(pred.clone())).await;
             let _ = self.ask(&pred, &Message::UpdateSucc(succ.clone())).await;
             *self.entry.borrow_mut() = Some(succ);

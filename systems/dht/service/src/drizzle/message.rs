@@ -6,7 +6,7 @@
 use super::contact::Contact;
 use super::id::Key;
 
-/// Maximum size of a message in bytes, which is the size of BitDrizzle's single read.
+/// Maximum size of a message in bytes. BitDrizzle receives each message with a single read of this size.
 pub(super) const MESSAGE_BYTES_MAX: usize = 8_192;
 
 /// Maximum size of a value in bytes. The rest of a message still fits, even with the longest host name.
@@ -28,9 +28,9 @@ pub(super) const DELETED: &str = "0";
 /// The result of parsing the bytes received so far.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Parsed<T> {
-    /// A complete message, regardless of further input.
+    /// A message that is certainly complete, whatever bytes follow.
     Whole(T),
-    /// A complete message, unless more bytes follow.
+    /// A message that is complete if no more bytes follow.
     Perhaps(T),
     /// An incomplete message.
     Part,
@@ -39,7 +39,7 @@ pub(super) enum Parsed<T> {
 }
 
 impl<T> Parsed<T> {
-    /// Returns the message, if it is complete at end of input.
+    /// Returns the parsed message, assuming that no more bytes follow. Returns `None` if it is incomplete or invalid.
     pub fn at_end(self) -> Option<T> {
         match self {
             Self::Whole(message) | Self::Perhaps(message) => Some(message),
@@ -53,7 +53,7 @@ impl<T> Parsed<T> {
     }
 }
 
-/// A message to a peer port.
+/// A message between nodes, which is sent to the receiver's peer port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Message {
     /// Requests the receiver's address.
@@ -98,7 +98,7 @@ impl Message {
         }
     }
 
-    /// Whether `answer` is certainly a complete response. Other text counts as complete once no more bytes arrive.
+    /// Whether `answer` is certainly a complete response to this message. If not, the caller waits for more bytes.
     pub fn is_answered(&self, answer: &str) -> bool {
         match self {
             Self::FindPeer => false,

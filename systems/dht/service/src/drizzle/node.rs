@@ -93,7 +93,7 @@ impl Node {
         self.peer.me()
     }
 
-    /// Returns the address for other nodes.
+    /// Returns the address at which other nodes reach this one.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address

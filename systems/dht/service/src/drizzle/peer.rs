@@ -41,7 +41,7 @@ pub(super) struct Peer {
     joined_signal: Notify,
     /// The bootstrap node that discovery found, if any.
     pub entry: RefCell<Option<Contact>>,
-    /// Nodes that ignored a write containing `|`, and so are presumed to be BitDrizzle nodes, which cannot store it.
+    /// Nodes that ignored a write containing `|`, presumably BitDrizzle nodes, which cannot store that character.
     pipe_intolerant: RefCell<BTreeSet<Id>>,
     /// The ports scanned to discover a network.
     pub scan: RangeInclusive<u16>,

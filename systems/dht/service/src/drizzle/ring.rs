@@ -9,10 +9,10 @@ pub(super) const MEMBERS_MAX: usize = 1_024;
 /// A node's membership state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Phase {
-    /// A member of a ring, possibly the only one.
+    /// The node is a member of a ring, possibly the only member.
     In,
     Joining,
-    /// Still a member, while it hands off its values.
+    /// The node is handing off its values, and is still a member.
     Leaving,
     Out,
 }
@@ -61,8 +61,8 @@ impl Ring {
         before.next().unwrap_or(&self.succ)
     }
 
-    /// Returns the next hop for another node's lookup. BitDrizzle measures the ring's size by counting the hops to a
-    /// node's identifier, so such a lookup must visit every successor.
+    /// Returns the next hop for another node's lookup. If the key is a node's identifier, the lookup advances one
+    /// successor at a time, because BitDrizzle measures the ring's size by counting those hops.
     pub fn answer(&self, key: &Key) -> &Contact {
         let place = key.place();
         let is_node = place == self.me.id || self.members.iter().any(|node| node.id == place);
@@ -147,7 +147,6 @@ impl Ring {
 mod tests {
     use super::*;
 
-    /// Returns each node's view of a ring of `count` nodes.
     fn rings(count: u16) -> Vec<Ring> {
         let mut nodes: Vec<Contact> = (0..count).map(|nth| Contact::new("127.0.0.1", 40_000 + nth)).collect();
         nodes.sort_by_key(|node| node.id);
@@ -164,7 +163,7 @@ mod tests {
         rings.collect()
     }
 
-    /// Returns the hops of a lookup, as BitDrizzle follows them.
+    /// Returns the nodes that a lookup visits when it follows next hops as BitDrizzle does.
     fn path(rings: &[Ring], from: &Contact, key: &Key) -> Vec<Contact> {
         let mut path = vec![from.clone()];
         while path.len() <= rings.len() {

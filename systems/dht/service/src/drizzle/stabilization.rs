@@ -18,10 +18,10 @@ use super::ring::{MEMBERS_MAX, Phase, Ring};
 /// The pause between stabilization rounds. It is scaled by the ring's size to keep each node's request rate constant.
 const ROUND_PAUSE: Duration = Duration::from_secs(1);
 
-/// The pause between stabilization rounds grows by one [`ROUND_PAUSE`] for every this many ring members.
+/// The number of ring members per additional [`ROUND_PAUSE`] between stabilization rounds.
 const NODES_PER_PAUSE: usize = 8;
 
-/// The time limit for replication after a round, which a hanging node could otherwise hold up.
+/// The time limit for replication after a stabilization round, so that a hung node cannot block the next round.
 const REPLICATION_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The number of unanswered probes after which a node is presumed dead.
@@ -38,7 +38,7 @@ impl Peer {
                 let known = self.ring().known().to_vec();
                 self.round().await;
                 let _ = timeout(REPLICATION_TIMEOUT, self.replicate_all()).await;
-                // If now alone, keep probing the former members: on a busy machine they may just be slow, not dead.
+                // If this node is now alone, keep probing the former members: on a busy machine they may just be slow.
                 lost = if self.ring().is_alone() { known.into() } else { VecDeque::new() };
             } else if self.ring().phase == Phase::In {
                 self.try_rejoin(&mut lost).await;
@@ -69,7 +69,7 @@ impl Peer {
     /// order, or `None` if a repair failed.
     pub async fn round(&self) -> Option<Vec<Contact>> {
         let (me, mut last, mut others) = (self.me(), self.me(), Vec::new());
-        // `reported` is the successor according to `last`, and `at` is the expected successor.
+        // `reported` is the successor that `last` reported. `at` is the node to visit next, which should be the same.
         let mut reported = self.ring().succ().clone();
         let mut at = reported.clone();
         while at != me && at.id.is_within(last.id, me.id) {
@@ -81,11 +81,11 @@ impl Peer {
                 at = self.after_gone(&at).await;
                 continue;
             };
-            // The successor must own every key after its predecessor, or some keys have no owner.
+            // Check that the successor owns all keys directly after `last`. Otherwise some keys have no owner.
             if at != reported || !self.has(&at, last.id.next()).await {
                 let now = self.succ_of(&last).await?;
                 if now != reported {
-                    // A node joined or left meanwhile, and the ring is intact.
+                    // The successor has changed through a concurrent join or leave, so there is no gap to repair.
                     (reported, at) = (now.clone(), now);
                     continue;
                 }
@@ -116,7 +116,8 @@ impl Peer {
         (is_between && self.next_of(&node).await.is_some()).then_some(node)
     }
 
-    /// Finds the first node after `gone`. A node that joined since the last round is known only to its successor.
+    /// Finds the live successor of the failed node `gone`. Follows predecessors, because a node that joined since the
+    /// last round is known only to its own successor.
     async fn after_gone(&self, gone: &Contact) -> Contact {
         let (me, mut node) = (self.me(), self.ring().after(gone.id).clone());
         for _ in 0..MEMBERS_MAX {
@@ -147,7 +148,8 @@ impl Peer {
         None
     }
 
-    /// Ends a round by linking the last node to this one. `reported` is the successor that the last node reported.
+    /// Ends a stabilization round by linking `last`, the last node visited, to this node. `reported` is the successor
+    /// that `last` reported.
     async fn close(&self, last: Contact, reported: Contact) -> bool {
         let (me, pred) = (self.me(), self.ring().pred().clone());
         if pred == last && reported == me {
@@ -169,7 +171,7 @@ impl Peer {
         if *node == self.me() { Some(self.ring().succ().clone()) } else { self.next_of(node).await }
     }
 
-    /// Asks another node for its successor. Returns `None` if it has failed or has lost its neighbors.
+    /// Asks a node for its successor. Returns `None` if it does not respond, or believes that it is alone.
     async fn next_of(&self, node: &Contact) -> Option<Contact> {
         for nth in 0..ATTEMPTS_MAX {
             if nth > 0 {

@@ -7,10 +7,9 @@ use super::contact::Contact;
 use super::id::{Id, Key};
 use super::ring::{Phase, Ring};
 
-/// The approximate overhead of an entry in bytes.
+/// The approximate memory overhead per stored value, in bytes.
 const ENTRY_BYTES: usize = 128;
 
-/// The storage limit has been reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Full;
 
@@ -114,8 +113,8 @@ impl State {
         self.values.keys().filter(|key| key.place().is_within(pred, new)).cloned().collect()
     }
 
-    /// Drops the replicated values that neither this node nor its predecessor owns. Each is kept for one more round,
-    /// because the last round may have counted a leaving node whose keys are being copied here.
+    /// Drops the replicated values that neither this node nor its predecessor owns. Each is first kept for one more
+    /// stabilization round, because the last round may have included a leaving node whose keys are being copied here.
     pub fn drop_surplus(&mut self) {
         let before = std::mem::take(&mut self.surplus);
         let Some(second) = self.ring.second_pred().map(|node| node.id) else { return };
@@ -134,7 +133,7 @@ impl State {
         });
     }
 
-    /// Resets to a lone node without values, outside any network.
+    /// Resets the state to that of a node that stores no values and belongs to no ring.
     pub fn leave(&mut self) {
         let me = self.ring.me.clone();
         *self = Self::new(me, self.bytes_max);
@@ -146,7 +145,6 @@ impl State {
 mod tests {
     use super::*;
 
-    /// Returns a lone node with a hundred values.
     fn state() -> State {
         let mut state = State::new(Contact::new("127.0.0.1", 1), 1 << 20);
         for nth in 0..100 {

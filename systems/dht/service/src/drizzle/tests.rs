@@ -24,7 +24,6 @@ async fn node() -> Node {
     Node::start(Settings::new(([127, 0, 0, 1], 0).into())).await.unwrap()
 }
 
-/// Starts a ring of `count` nodes, which all join through the first.
 async fn ring(count: usize) -> Vec<Node> {
     let mut nodes = vec![node().await];
     for _ in 1..count {
@@ -179,12 +178,12 @@ fn ring_heals_after_a_false_failure_detection() {
     run(async {
         let nodes = ring(2).await;
         let alone = |ring: &mut Ring| *ring = Ring::new(ring.me.clone());
-        // The first node presumes the second dead, while the second still lists it.
+        // The first node presumes the second dead, while the second still has the first as its neighbor.
         let mut lost = VecDeque::from([nodes[1].me()]);
         nodes[0].peer.change(alone);
         nodes[0].peer.try_rejoin(&mut lost).await;
         becomes_whole(&nodes).await;
-        // Both believe that they are alone.
+        // Now each node believes that it is alone in the ring.
         nodes.iter().for_each(|node| node.peer.change(alone));
         let [mut one, mut other] = [1, 0].map(|nth: usize| VecDeque::from([nodes[nth].me()]));
         tokio::join!(nodes[0].peer.try_rejoin(&mut one), nodes[1].peer.try_rejoin(&mut other));

@@ -17,7 +17,8 @@ use super::state::Full;
 /// How long a write waits for replication to the successor. On timeout it is acknowledged, and replicated later.
 const COPY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Maximum number of concurrent transfers. BitDrizzle's listen backlog is 2; a third would wait 1 s for a SYN retry.
+/// Maximum number of concurrent transfers. BitDrizzle's listen backlog is 2, so a third connection would wait 1 s for a
+/// SYN retransmission.
 const TRANSFERS_MAX: usize = 2;
 
 /// The result of a read.
@@ -124,7 +125,7 @@ impl Peer {
         }
         let found = self.read_at(&succ, key).await.unwrap_or(Found::Missing);
         if let Found::Value(value) = &found {
-            // If there is no room, the value stays on the successor.
+            // If this node's storage is full, the value stays only on the successor.
             let _ = self.with(|state| state.put(key.clone(), value));
         }
         found

@@ -37,7 +37,7 @@ impl Calls {
         self.statuses.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Registers a waiter for the node's next status.
+    /// Returns a receiver for the node's next status report.
     pub fn ask_status(&self) -> oneshot::Receiver<Box<Status>> {
         let (answer, answered) = oneshot::channel();
         self.statuses().push_back(answer);

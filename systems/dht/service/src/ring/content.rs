@@ -37,7 +37,7 @@ pub struct Writing {
     resumes: Option<Arc<Resumes>>,
 }
 
-/// Counts the leading blocks of an upload that are already stored, which shows how much an earlier attempt wrote.
+/// Counts how many of an upload's first blocks were already stored, typically by an interrupted earlier attempt.
 struct Resumes {
     yes: AtomicBool,
     found: AtomicU64,

@@ -28,7 +28,7 @@ use rumormill_service::{known, node};
 /// The protocol name by which nodes recognize each other. The number is the wire version.
 const PROTOCOL: &str = "ring 2";
 
-/// The version of the message format. Version 1 lacks coverage, the key ranges for which a node has all data.
+/// The version of the message format. Version 2 adds coverage: the key ranges for which a node has all data.
 const VERSION: u8 = 2;
 
 /// The on-disk format version.
@@ -43,7 +43,7 @@ pub(crate) const KNOWN: &str = "ring";
 /// Maximum number of nodes in a listing of the ring.
 pub const PEERS_MAX: usize = 10_000;
 
-/// Maximum number of contacts in an invitation, besides its issuer.
+/// Maximum number of contacts in an invitation, in addition to the node that issues it.
 const CONTACTS_MAX: usize = 3;
 
 const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
@@ -109,9 +109,9 @@ impl Node {
             contacts.extend(&invitation.contacts);
         }
         let known = if settings.found { Vec::new() } else { known::load(&settings.folder, KNOWN) };
-        // A former member starts even if no configured contact responds, since those nodes may have been replaced.
+        // A former member starts even if no configured contact responds, since the contacts may have been replaced.
         let required = if known.is_empty() { contacts.clone() } else { Vec::new() };
-        // A configured contact takes precedence, because its address may be newer.
+        // Prefer a configured contact to a saved one with the same key, because its address may be newer.
         let remembered = known.iter().filter(|known| contacts.iter().all(|given| given.key != known.key));
         contacts.extend(remembered.copied().collect::<Vec<_>>());
         let identity = Identity::load_or_create(&settings.folder).map_err(NodeError::from)?;
@@ -157,7 +157,7 @@ impl Node {
             (node.0.calls.clone(), node.0.shares.clone()),
             indications,
         ));
-        // This waits for the node to load its disk, so that loading does not count against the join timeout.
+        // This call blocks until the node has loaded its disk, so that loading does not count against the join timeout.
         if let Ok(calls) = node.0.net.calls().await {
             tokio::spawn(rpc::serve(WeakNode(Arc::downgrade(&node.0)), calls, settings.allows_jobs));
         }
@@ -183,7 +183,7 @@ impl Node {
         Ok(node)
     }
 
-    /// Adds a contact through which the node can find the other side of a partition.
+    /// Adds a contact, through which the node can rediscover the other side of a network partition.
     pub(crate) async fn add_contact(&self, nth: u32, contact: Contact) -> Result<(), RingError> {
         if contact.key != self.0.net.key() {
             self.0.net.admit(node::member(ADDED + nth, contact)).await?;
@@ -211,7 +211,7 @@ impl Node {
         self.0.known.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Forgets the former neighbors that are not among `peers`.
+    /// Removes the saved neighbors that are not in `peers`, in memory and on disk.
     pub(super) fn forget_all_but(&self, peers: &[PeerId]) -> std::io::Result<()> {
         let mut known = self.0.known.lock().unwrap_or_else(PoisonError::into_inner);
         known.retain(|contact| peers.contains(&contact.key.id()));
@@ -273,7 +273,7 @@ impl Node {
         Ok(Invitation { right: rumormill_net::Invitation::new(admission.own(), &identity, given, now)?, contacts })
     }
 
-    /// Returns the contact through which others can join.
+    /// Returns this node's public key and address, which other nodes use to join the ring.
     #[must_use]
     pub fn contact(&self) -> Contact {
         Contact { key: self.0.net.key(), address: self.address() }
@@ -332,7 +332,6 @@ impl Node {
         Ok(signed_key(&self.contact().key.0, name))
     }
 
-    /// Stores a block under its hash.
     pub(super) async fn put_block(&self, block: Vec<u8>) -> Result<(), RingError> {
         let request = |call| Request::PutBlock { call, block: block.into(), options: Options::default() };
         self.ask(request, done).await
@@ -346,7 +345,6 @@ impl Node {
         self.ring_block(hash).await
     }
 
-    /// Returns a block from the ring.
     pub(super) async fn ring_block(&self, hash: Id) -> Result<Option<Bytes>, RingError> {
         let request = |call| Request::GetBlock { call, hash, options: Options::default() };
         self.ask(request, |answer| if let Indication::Block { result, .. } = answer { Some(result) } else { None })
@@ -457,7 +455,6 @@ impl Node {
         self.0.net.ended().await.map_err(RingError::Ended)
     }
 
-    /// Records the neighbors on disk, for the next start.
     async fn save_neighbors(&self) {
         let Ok(status) = self.status().await else { return };
         let neighbors: Vec<ring::Node> = status.successors.iter().copied().chain(status.predecessor).collect();

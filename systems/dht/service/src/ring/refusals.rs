@@ -1,4 +1,4 @@
-//! Handles refused connections: the node gives up joining, or stops serving requests.
+//! Detects when peers refuse this node's connections. The node then gives up joining, or stops serving requests.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use super::{Contact, Node, RingError};
 
-/// How often a joining node looks for refusals.
+/// How often a joining node checks whether its contacts have refused the connection.
 const POLL_EVERY: Duration = Duration::from_millis(100);
 
 impl Node {
@@ -28,7 +28,7 @@ impl Node {
         Some((RingError::JoinRefused { by, why }, contacts.iter().all(|contact| refusal(contact).is_some())))
     }
 
-    /// Waits until all `contacts` have refused this node. Never returns if `contacts` is empty.
+    /// Waits until all `contacts` have refused this node's connection. Never returns if `contacts` is empty.
     pub(super) async fn refused_by_all(&self, contacts: &[Contact]) -> RingError {
         loop {
             match self.join_refusal(contacts).await {

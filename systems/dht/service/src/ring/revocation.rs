@@ -13,12 +13,12 @@ use tokio::time::sleep;
 
 use super::{Node, RingError};
 
-/// The name under which each inviter signs its list.
+/// The name of the signed value in which each inviter stores its revocation list.
 const NAME: &[u8] = b"revoked";
 
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Maximum number of keys on one list.
+/// Maximum number of keys on one revocation list.
 const KEYS_MAX: usize = VALUE_MAX / 32;
 
 impl Node {
@@ -55,7 +55,6 @@ impl Node {
         Ok(bytes.as_chunks().0.iter().map(|key| PeerKey(*key)).collect())
     }
 
-    /// Closes the connections to the nodes with these keys.
     async fn disconnect(&self, keys: Vec<PeerKey>) -> Result<(), RingError> {
         for key in keys {
             tracing::info!(%key, "revoked");

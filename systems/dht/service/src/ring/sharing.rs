@@ -23,15 +23,15 @@ pub struct Shared {
     pub contents: u32,
     /// The number of files and directories discovered so far.
     pub of: u32,
-    /// The approximate number of bytes stored.
+    /// The approximate number of bytes of the content that this node has stored.
     pub here: u64,
     /// The total number of bytes; 0 while it is unknown.
     pub length: u64,
-    /// The number of peers serving the download.
+    /// The number of peers that the content is being downloaded from.
     pub from: u32,
     /// Whether the node has the complete content.
     pub is_complete: bool,
-    /// Error: why the content cannot be downloaded.
+    /// The reason why the content cannot be downloaded, if any.
     #[doc(alias = "error")]
     pub trouble: Option<&'static str>,
 }
@@ -49,7 +49,7 @@ pub(super) struct Shares(Mutex<State>);
 #[derive(Default)]
 struct State {
     shared: BTreeMap<Id, Shared>,
-    /// The roots of removed shares, whose late indications are ignored.
+    /// The root hashes of content that is no longer shared. Late indications about them are ignored.
     unshared: BTreeSet<Id>,
     /// Whether any block may be stored locally. If not, reads skip the local lookup.
     has_blocks: bool,
@@ -144,7 +144,7 @@ impl Node {
         stored.map_err(|_| RingError::Stopped)
     }
 
-    /// Reads a block of this node's local or shared content.
+    /// Reads a block from the content that this node stores locally, whether or not it is shared.
     pub(super) async fn local_block(&self, hash: Id) -> Result<Option<Bytes>, RingError> {
         let (sender, read) = oneshot::channel();
         {

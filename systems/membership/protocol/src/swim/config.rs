@@ -15,7 +15,7 @@ pub struct SwimConfig {
     pub contacts: usize,
     /// The expected number of members at the end of the run.
     pub remaining: u64,
-    /// How long a peer's member count must stay at `remaining` before the peer reports that it is done.
+    /// How long a peer must know exactly `remaining` members before it reports that it is done.
     pub settle: Duration,
 }
 

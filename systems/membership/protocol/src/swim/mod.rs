@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::{Indication, Membership, Message, Stage, Status};
 pub use config::SwimConfig;
 
-/// The name of the progress target. Its value is `expected - |actual - expected|`, for a peer's member count.
+/// The name of the progress target that tracks a peer's member count. Its value is `expected - |actual - expected|`.
 pub const TARGET: &str = "members";
 
 /// A peer that runs only the membership layer.
@@ -41,7 +41,7 @@ struct Reported {
 pub enum Timer {
     /// A timer of the membership layer.
     Member(super::Timer),
-    /// Stability timer, tagged with the member count's version. The peer is done if the count has not changed since.
+    /// Marks the peer as done, unless the member count has changed. Carries the count's version when the timer was set.
     Calm(u32),
 }
 

@@ -31,7 +31,7 @@ impl Crashes {
         Self { group, crashes }
     }
 
-    /// Returns the delays from each crash to the first and last `what` indication, which all survivors must report.
+    /// Returns each crash's delays until the first and last indication named `what`. Every survivor must report one.
     fn delays(&self, what: &str, result: &RunResult) -> Vec<(f64, f64)> {
         let delays = self.crashes.iter().map(|&(peer, at)| {
             let reports = result.reports(what, peer, at);

@@ -37,9 +37,9 @@ fn all_members_detect_crashes_within_the_time_bound() {
                 let up = (1..=peers).filter(|peer| !who.contains(peer));
                 assert!(up.clone().all(|peer| failed.contains_key(&peer)), "seed {seed}: {gone} by {failed:?}");
                 let last = failed.values().copied().fold(0.0, f64::max) - at;
-                // The bound: 2N periods to probe the peer, the longest suspicion timeout, and the dissemination time.
-                // Local health can slow probing ninefold. Only a few members monitor a peer's heartbeats; if they
-                // crashed too, others take over only after detecting that.
+                // The bound is the sum of 2N periods to probe the peer, the longest suspicion timeout and the
+                // dissemination time. Lifeguard can slow probing ninefold. With heartbeats, only a few members monitor
+                // a peer; if they crashed too, others take over only after detecting those crashes.
                 let longest = Config::default().suspicion_time(peers as usize).max;
                 let bound = f64::from(2 * peers * slowest) + rounds * (longest.as_secs_f64() + 8.0);
                 assert!(last < bound, "seed {seed}: {gone} after {last} s of {bound}");
@@ -91,7 +91,7 @@ fn a_partitioned_group_merges_after_healing() {
             );
             let split =
                 result.reported.iter().filter(|reported| reported.at > 220.0 && reported.what == "Failed").count();
-            // With heartbeats, the merge reassigns monitors, which may briefly expect heartbeats that never come.
+            // With heartbeats, the merge changes who monitors whom, so a monitor may briefly wait in vain.
             let most = if kind == 2 { 20 } else { 0 };
             assert!(split <= most, "kind {kind} seed {seed}: {split} failures after the merge");
         }

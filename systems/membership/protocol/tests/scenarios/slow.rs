@@ -5,7 +5,7 @@ use rumormill_test_kit::seeds;
 
 use super::harness::Scenario;
 
-/// Simulates intermittently slow members. Returns the numbers of false positives about healthy members and in total.
+/// Simulates intermittently slow members. Returns the false positive counts (about healthy members, about any member).
 fn failures(lifeguard: bool, seed: u64) -> (usize, usize) {
     let slow: Vec<u32> = (1..=4).collect();
     let mut group = Scenario::new(32, 300).lifeguard(lifeguard);

@@ -5,23 +5,23 @@ use super::setting::Setting;
 use super::tally::Tally;
 use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};
 
-/// Returns the expected number of periods until a crashed member is first pinged, if each other member pings a random
-/// one in each period. It tends to e/(e-1) = 1.58 for large groups.
+/// Returns the expected number of periods until a crashed member is first pinged, if every other member pings one
+/// random member per period. It tends to e/(e-1) = 1.58 for large groups.
 fn expected(peers: u32) -> f64 {
     let others = f64::from(peers - 1);
     1.0 / (1.0 - (1.0 - 1.0 / others).powf(others))
 }
 
-/// Tolerance of the detection time, in standard errors.
+/// Tolerated deviation of the mean detection time from the expected value, in standard errors.
 const STANDARD_ERRORS: f64 = 3.0;
 
 /// Periods added to the detection bound: one in which the crash occurs, and one to declare the failure.
 const EXTRA_PERIODS: f64 = 2.0;
 
-/// Expected messages per member and period: one ping and one ack.
+/// Expected number of messages per member per protocol period: one ping and one ack.
 const MESSAGES: f64 = 2.0;
 
-/// Tolerance of the message load, in percent.
+/// Tolerated deviation of the measured message load from the expected load, in percent.
 const LOAD_TOLERANCE: f64 = 15.0;
 
 /// Crashes per run.
@@ -64,7 +64,7 @@ pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
         let bound = f64::from(2 * peers - 1) + EXTRA_PERIODS;
         near &= (mean - expected).abs() <= STANDARD_ERRORS * error;
         bounded &= longest <= bound && firsts.len() == crashes.len();
-        // Require only 90 % of the crashes to be detected by all peers: a restarting peer may learn of one too late.
+        // Require only 90 % of crashes to be detected by every peer: a restarting peer may learn of a crash too late.
         known &= spreads.len() * 10 >= crashes.len() * 9;
         means.push((mean, error));
         table.row([
@@ -94,7 +94,7 @@ pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
     table
 }
 
-/// Whether all `(mean, standard error)` pairs agree within the tolerance.
+/// Whether the means, given as `(mean, standard error)`, agree with each other within the tolerance.
 fn means_agree(means: &[(f64, f64)]) -> bool {
     let differ = |one: &(f64, f64), other: &(f64, f64)| {
         (one.0 - other.0).abs() > STANDARD_ERRORS * (one.1 * one.1 + other.1 * other.1).sqrt()

@@ -14,7 +14,7 @@ pub(super) struct Setting {
     pub(super) peers: u32,
     /// Number of peers that crash, one at a time.
     pub(super) crashes: u32,
-    /// Number of intervals in which some peers are slow.
+    /// Number of time intervals during which some peers are slowed down.
     pub(super) cycles: u32,
     pub(super) suspicion: bool,
     pub(super) lha_probe: bool,
@@ -25,7 +25,7 @@ pub(super) struct Setting {
 }
 
 impl Setting {
-    /// Returns the setting for SWIM as published, without suspicion and without faults.
+    /// Returns the setting for basic SWIM, with no suspicion mechanism and no injected faults.
     pub(super) fn new(peers: u32, run: u64) -> Self {
         let (suspicion, lha_probe, lha_suspicion, buddy) = (false, false, false, false);
         Self { peers, crashes: 0, cycles: 0, suspicion, lha_probe, lha_suspicion, buddy, run }

@@ -6,7 +6,6 @@ use std::time::Duration;
 use rumormill_core::trace::{Event, Kind, Sink};
 use rumormill_core::{Instant, PeerId};
 
-/// The protocol period of the runs.
 pub(super) const PERIOD: Duration = Duration::from_secs(1);
 
 /// Messages are counted from this time on, when all peers have joined.
@@ -42,7 +41,8 @@ impl Crash {
         self.first.map(|first| periods(first.since(self.at)))
     }
 
-    /// Returns the protocol periods between the first and last detection, or `None` unless all `others` detected it.
+    /// Returns the number of protocol periods from the first to the last detection of the crash, or `None` unless all
+    /// `others` peers detected it.
     pub(super) fn spread(&self, others: u32) -> Option<f64> {
         let is_known = self.detected_by.len() as u64 == u64::from(others);
         Some(periods(self.last.filter(|_| is_known)?.since(self.first?)))

@@ -9,13 +9,13 @@ use super::{Halt, Session, Table, compared, mean, row};
 
 const CHEATERS: [usize; 5] = [1, 2, 4, 8, 16];
 
-/// The paper's cost ratios (honest run / cheating run), for cheaters and for the other nodes.
+/// The published ratios of the cost without cheating to the cost with it, for the cheaters and for the other nodes.
 const PAPER: [[f64; 5]; 2] = [[0.98, 0.99, 1.01, 1.03, 1.01], [0.98, 1.01, 0.99, 1.00, 1.00]];
 
 /// The factor by which cheaters inflate their link costs.
 const INFLATION: f64 = 2.0;
 
-/// The largest relative change in cost that counts as negligible.
+/// The largest relative change in a node's cost that counts as negligible.
 const TOLERANCE: f64 = 0.15;
 
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {

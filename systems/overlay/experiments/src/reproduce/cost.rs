@@ -59,7 +59,7 @@ const FIGURES: [Figure; 4] = [
     },
 ];
 
-/// Returns the true and the measured link costs for a plot.
+/// Returns the true and the measured link costs for the plot with index `figure`.
 fn network(figure: usize, seed: u64) -> (Costs, Costs) {
     let delays = networks::planetlab();
     match figure {

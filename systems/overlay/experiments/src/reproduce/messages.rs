@@ -21,7 +21,7 @@ const BEGIN: u64 = 600;
 /// Bits per second sent by each node, by overlay size, as read from the paper's Figure 3.
 const PAPER: [(u32, f64); 3] = [(20, 250.0), (40, 550.0), (50, 690.0)];
 
-/// The final costs and the traffic of a run.
+/// The final path costs and the traffic volume of a simulation run.
 #[derive(Clone, Debug, Default)]
 struct Tally {
     /// Each node's last reported mean path cost, in microseconds.
@@ -54,7 +54,7 @@ fn order(peers: u32, policy: &str) -> (Order, Tally) {
     set("epsilon", 0.into());
     set("seconds", SECONDS.into());
     set("crashes", 0.into());
-    // The intervals that the papers use.
+    // Use the same intervals as the EGOIST papers.
     set("epoch", "60s".into());
     set("heartbeat_every", "20s".into());
     set("response_timeout", "3s".into());

@@ -94,7 +94,7 @@ fn compared(title: &str, setting: &str) -> Table {
     Table::new(title, &columns)
 }
 
-/// If the table has published values, adds the claim that the measured values are close to them.
+/// If the table has published values, adds a check that the measured values are close to them.
 fn claim_agreement(table: &mut Table) {
     let ratios = table
         .rows
@@ -115,8 +115,8 @@ fn row(table: &mut Table, setting: impl Into<Cell>, policy: &str, ours: f64, pap
     table.row([setting.into(), policy.into(), ours.into(), paper, ratio]);
 }
 
-/// Returns which columns of the papers' tables to reproduce. Quick mode selects the first and third. It skips the
-/// second, which is the slowest because its degree is the highest that is still searched exhaustively.
+/// Returns the indices of the table columns to reproduce. Quick mode selects the first and third. The second is the
+/// slowest, because it has the highest degree for which the search is exhaustive.
 fn selected_columns(session: &Session<'_>, columns: usize) -> Vec<usize> {
     if session.quick { vec![0, 2] } else { (0..columns).collect() }
 }

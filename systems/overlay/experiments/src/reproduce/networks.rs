@@ -76,7 +76,7 @@ fn preferential_attachment(nodes: usize, rng: &mut Rng, cost: impl Fn(usize, usi
     graph
 }
 
-/// Returns the shortest-path costs between a random sample of `nodes` nodes.
+/// Samples `nodes` random nodes of `graph`, and returns the shortest-path costs between them.
 fn between(graph: &Graph, rng: &mut Rng, nodes: usize) -> Costs {
     let all: Vec<usize> = (0..graph.count()).collect();
     let chosen = rng.sample(&all, nodes);

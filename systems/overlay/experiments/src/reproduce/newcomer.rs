@@ -1,4 +1,5 @@
-//! A newcomer's cost for each pairing of newcomer and incumbent policy: Figure 3 of Smaragdakis et al., ToN 2011.
+//! The cost of a joining node for each combination of its own policy and that of the existing nodes: Figure 3 of
+//! Smaragdakis et al., ToN 2011.
 
 use rumormill_overlay_protocol::overlay::wiring::Metric;
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rumormill_overlay_protocol::overlay::game::Game;
 use rumormill_overlay_protocol::overlay::wiring::{BestResponse, Closest, FullMesh, Metric, Policy, Random, Regular};
 
-/// Maximum number of rounds, because some games never converge.
+/// Maximum number of rounds of the wiring game, which does not always converge.
 const ROUNDS: usize = 20;
 
 /// A policy from the papers.
@@ -18,7 +18,7 @@ pub(super) enum PolicyKind {
     Mesh,
 }
 
-/// The baselines, in the order of the papers' tables.
+/// The baseline policies, in the order in which the papers' tables list them.
 pub(super) const BASELINES: [PolicyKind; 3] = [PolicyKind::Random, PolicyKind::Regular, PolicyKind::Closest];
 
 impl PolicyKind {

@@ -12,25 +12,26 @@ use super::{Halt, Session, Table, compared, mean, row, selected_columns};
 
 const DEGREES: [usize; 7] = [2, 3, 4, 5, 6, 7, 8];
 
-/// Best response, and lazy best response, which rewires only to save more than 10 %.
+/// The rewiring thresholds to compare: plain best response, and a lazy variant that rewires only to save over 10 %.
 const EPSILONS: [(f64, &str); 2] = [(0.0, "best response"), (0.1, "BR(0.1)")];
 
-/// For each of [`EPSILONS`], the published cost relative to a full mesh and the total links rewired per epoch.
+/// For each of [`EPSILONS`], two published series by degree: cost relative to a full mesh, and links rewired per epoch.
 const PAPER: [[[f64; 7]; 2]; 2] = [
     [[1.32, 1.08, 1.03, 1.02, 1.02, 1.02, 1.01], [1.6, 4.6, 8.2, 20.0, 27.0, 35.0, 46.0]],
     [[1.42, 1.17, 1.11, 1.10, 1.10, 1.09, 1.08], [0.13, 0.36, 0.81, 2.0, 3.6, 5.2, 6.8]],
 ];
 
-/// The median relative variation of a pair's delay. As in the measured data, a few pairs vary much more.
+/// The median relative variation in the delay between two nodes. As in the measured data, a few pairs vary much more.
 const SPREAD: f64 = 0.016;
 
-/// The autocorrelation of a delay between epochs. It is high because the data's time slices are hours apart.
+/// The autocorrelation of a delay between epochs. It is high because an epoch is much shorter than the hours between
+/// the samples of the measured data.
 const AUTOCORRELATION: f64 = 0.99;
 
 /// Delays that vary slowly around their means.
 struct DelayDrift {
     spreads: Costs,
-    /// Each delay's current deviation from its mean, as a multiple of that delay's typical variation.
+    /// Each delay's current deviation from its mean, in units of that delay's entry in `spreads`.
     off: Costs,
 }
 
@@ -84,7 +85,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     }
     let (eager, lazy) = measured.split_at(columns.len());
     let pairs = || eager.iter().zip(lazy);
-    // Skip degree 2, where a node's cost depends too much on which links the others happened to keep.
+    // Skip degree 2, where a node's cost depends too much on which links the other nodes happened to keep.
     let some = || pairs().zip(&columns).filter(|(_, column)| DEGREES[**column] > 2);
     cost.claim(
         "with three or more links, lazy rewiring costs at most 20 % more",

@@ -10,13 +10,13 @@ use super::{Halt, Session, Table, compared, mean, networks, row};
 
 const NODES: usize = 200;
 
-/// The hop limit of a search.
+/// The hop limit of a flooding search.
 const HOPS: usize = 4;
 
 /// For each degree, the maximum published gain in search coverage relative to random links.
 const PAPER: [(usize, f64); 2] = [(2, 1.9), (3, 1.5)];
 
-/// The policies of the existing nodes.
+/// The neighbor selection policies of the nodes that are already in the overlay.
 const EXISTING_POLICIES: [PolicyKind; 2] = [PolicyKind::Random, PolicyKind::Closest];
 
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
@@ -47,7 +47,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         let paper = PAPER.iter().find(|of| of.0 == degree).map(|of| of.1);
         row(&mut table, degree as u64, &format!("among {}", kind.name()), ratio, paper);
     }
-    // Check only k-Closest overlays: random links already spread widely, which leaves little to gain.
+    // Check only k-Closest overlays: in a random overlay, a search already reaches many nodes, so little can be gained.
     let mut among_closest = jobs.iter().zip(&ratios).filter(|((_, kind), _)| *kind == PolicyKind::Closest);
     let holds = among_closest.all(|(_, ratio)| *ratio > 1.0);
     table.claim("among k-Closest nodes, links chosen for coverage reach more nodes", holds);

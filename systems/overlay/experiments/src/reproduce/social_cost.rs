@@ -6,7 +6,7 @@ use super::networks;
 use super::policies::{BASELINES, PolicyKind, settled};
 use super::{Halt, Session, Table, compared, mean, row, selected_columns};
 
-/// Node degrees: 50 to the power of 0.1, 0.2, 0.4, 0.6 and 0.8.
+/// The node degrees to test: n^0.1, n^0.2, n^0.4, n^0.6 and n^0.8 for n = 50 nodes, rounded up.
 pub(super) const DEGREES: [usize; 5] = [2, 3, 5, 11, 23];
 
 /// Each network's name, and the published costs of the baseline policies on it.

@@ -10,17 +10,17 @@ use serde::Serialize;
 /// Extra bytes in the large probe. They fit in a new connection's initial congestion window.
 pub(super) const PADDING: usize = 8 << 10;
 
-/// The number of recent samples whose median is the bandwidth estimate.
+/// The bandwidth estimate is the median of this many recent samples.
 const SAMPLES: usize = 3;
 
-/// Maximum number of pairs in flight. The oldest is dropped first.
+/// Maximum number of packet pairs in flight. The oldest is dropped first.
 const IN_FLIGHT_MAX: usize = 64;
 
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct BandwidthEstimates {
     /// Each peer's recent bandwidth samples in kbit/s, newest first.
     of: BTreeMap<PeerId, Vec<u32>>,
-    /// The nodes that remain to be probed in this epoch.
+    /// The nodes whose bandwidth remains to be probed in this epoch.
     #[serde(rename = "ahead")]
     pub(super) to_probe: Vec<PeerId>,
     /// The packet pairs in flight, as (receiver, time at which the small probe was acknowledged).
@@ -67,7 +67,7 @@ impl BandwidthEstimates {
         samples.get(samples.len() / 2).copied()
     }
 
-    /// Returns the total number of samples, which serves as a version of the estimates.
+    /// Returns the total number of samples taken. Callers use it to detect that the estimates may have changed.
     pub(super) const fn taken(&self) -> u64 {
         self.taken
     }

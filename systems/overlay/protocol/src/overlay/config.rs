@@ -22,14 +22,14 @@ pub struct Config {
     pub degree: usize,
     /// The link cost metric: delay, node load or bandwidth.
     pub metric: Metric,
-    /// Each node's load in hundredths, starting with peer 1. Used by the load metric.
+    /// Each node's load in hundredths (100 means 1.0), starting with peer 1. Used by the load metric.
     pub loads: Arc<[u64]>,
     /// Interval between rewirings.
     pub epoch: Duration,
     /// Heartbeat interval: how often a node pings its neighbors.
     #[doc(alias = "heartbeat")]
     pub beat: Duration,
-    /// Timeout after which a node counts as unresponsive.
+    /// How long a node waits for the response to a ping before it counts the ping as missed.
     #[doc(alias = "timeout")]
     pub answer_within: Duration,
     /// Whether a link to a failed node is replaced immediately instead of in the next epoch.
@@ -44,7 +44,7 @@ pub struct Config {
     pub cheaters: u32,
     /// The factor by which cheaters inflate their link costs.
     pub exaggeration: f64,
-    /// Number of epochs without rewiring after which a node is done.
+    /// Number of consecutive epochs without rewiring that a node needs before it reports that it is done.
     pub steady: u64,
     /// The number of packets that each node sends to random destinations as synthetic load.
     #[doc(alias = "packets")]
@@ -108,7 +108,7 @@ impl Config {
         })
     }
 
-    /// Returns the factor by which the given node inflates its announced link costs.
+    /// Returns the factor by which a node inflates its announced link costs, which is 1 unless it is a cheater.
     pub(super) fn exaggeration(&self, seat: Seat) -> f64 {
         if seat.peerid > seat.peers.saturating_sub(self.cheaters) { self.exaggeration } else { 1.0 }
     }

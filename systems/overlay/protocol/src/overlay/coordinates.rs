@@ -6,7 +6,7 @@
 use rumormill_core::Rng;
 use serde::{Deserialize, Serialize};
 
-/// The weight of a sample in updating the position and the error estimate (section 3.3).
+/// The weight of one sample when updating the position and the error estimate (Vivaldi paper, section 3.3).
 const GAIN: f32 = 0.25;
 
 /// Minimum height, the delay to the network core, in milliseconds.

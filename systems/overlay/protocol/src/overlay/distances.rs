@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::peer_map::ByPeer;
 
-/// The number of recent samples whose minimum is used as the delay. The minimum filters out queuing delays.
+/// The delay estimate is the minimum of this many recent samples, which filters out queuing delays.
 const SAMPLES: usize = 3;
 
 /// Consecutive missed pings after which a node counts as down.

@@ -52,7 +52,7 @@ impl Game {
         Self { metric, truth, measured, announced, players: (0..nodes).map(player).collect(), rng: Rng::new(seed) }
     }
 
-    /// Replaces the true and the measured link costs.
+    /// Replaces the matrices of true and measured link costs.
     pub fn change(&mut self, truth: Vec<Vec<f64>>, measured: Vec<Vec<f64>>) {
         (self.truth, self.measured) = (truth, measured);
         (0..self.players.len()).for_each(|node| self.announce(node));

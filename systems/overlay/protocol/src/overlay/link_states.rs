@@ -15,7 +15,7 @@ const NODES_MAX: usize = 100_000;
 /// The link-state database: the newest known link state of each node.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct States {
-    /// Shared pointers, so that all nodes in one process store each link state once.
+    /// The link states, reference-counted so that all nodes in one process share a single copy of each.
     of: ByPeer<Arc<LinkState>>,
     /// A digest of the origins and sequence numbers, which is equal for equal databases.
     sum: u64,

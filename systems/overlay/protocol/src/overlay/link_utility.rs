@@ -9,7 +9,7 @@ use super::Overlay;
 use super::map::Map;
 use super::wiring::{Explanation, Metric, Objective, Reason, UNREACHABLE, explain};
 
-/// An explanation that is computed only when it is formatted, since most runs are not recorded.
+/// The description of one link's utility. It is computed only when formatted, since most runs record no trace.
 struct LazyExplanation<'a> {
     map: &'a Map,
     explained: &'a OnceCell<Explanation>,
@@ -44,7 +44,7 @@ impl fmt::Display for LazyExplanation<'_> {
         let Explanation { cost, links } = self.explained.get_or_init(self.explain);
         // The explanation omits links to nodes that have gone down.
         let Some(Reason { to, direct, carries, without, instead }) = links.get(self.nth) else { return Ok(()) };
-        // Choose the wording for the metric. A higher bandwidth cost is described as less bandwidth.
+        // Choose the wording for the metric. For bandwidth, a higher cost is worded as "carries less".
         let (costs, unit, cost_more, more) = match self.metric {
             Metric::Delay => ("costs", " ms", "cost", "more"),
             Metric::Load => ("costs", "", "cost", "more"),

@@ -12,7 +12,7 @@ use super::{LinkState, Overlay, coordinates::Coordinates};
 pub(super) struct Map {
     /// All known nodes, including this one, in ring order.
     pub(super) nodes: Vec<PeerId>,
-    /// Each node's position in `nodes`, sorted by ID. Empty if `nodes` is already sorted by ID.
+    /// An index of (ID, position in `nodes`), sorted by ID. Empty if `nodes` is already sorted by ID.
     by_id: Vec<(PeerId, usize)>,
     pub(super) me: usize,
     /// The links of all nodes, including this one.

@@ -42,7 +42,7 @@ impl Overlay {
         self.ping(cx, peers, cx.config.open && self.links.is_empty());
     }
 
-    /// Sends a packet pair to the next node. Pairs are spread over the epoch so that they do not interfere.
+    /// Sends a packet pair to the next unprobed node. Pairs are spread over the epoch so that they do not interfere.
     pub(super) fn probe(&mut self, cx: &mut Context<'_, Self>) {
         let Some(to) = self.bandwidths.to_probe.pop() else { return };
         let pair = self.bandwidths.begin(to);

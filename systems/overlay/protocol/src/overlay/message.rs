@@ -29,7 +29,7 @@ pub enum Message {
     Ping {
         /// The sender's ping round.
         round: u32,
-        /// The digest of the sender's link-state database, for anti-entropy. It is sent to the sender's neighbors.
+        /// The digest of the sender's link-state database, for anti-entropy. Normally set only in pings to neighbors.
         sum: Option<u64>,
     },
     /// The response to a ping.
@@ -60,7 +60,7 @@ pub enum Message {
     Have {
         /// The origin and sequence number of each link state.
         states: Vec<(PeerId, u64)>,
-        /// Whether this responds to another summary. The receiver then sends none in return.
+        /// Whether this is the reply to another summary. If so, the receiver does not reply with a summary of its own.
         is_answer: bool,
     },
     /// Packet: source-routed data.

@@ -47,10 +47,11 @@ use map::Map;
 use peer_map::ByPeer;
 use wiring::{Explanation, Metric, Objective, explain};
 
-/// The name of the progress target: consecutive epochs without rewiring, plus synthetic packets acknowledged or lost.
+/// The name of the progress target that measures convergence. It counts the consecutive epochs without rewiring, plus
+/// the synthetic packets that were acknowledged or lost.
 pub const TARGET: &str = "steady";
 
-/// The relative cost change that triggers a link-state announcement, during and after warm-up respectively.
+/// The relative change in a link's cost that triggers a link-state announcement, during and after warm-up.
 const ANNOUNCE_THRESHOLDS: [f64; 2] = [0.02, 0.1];
 
 /// Number of initial epochs in which a node rewires for any gain. Early choices are unreliable because connection setup
@@ -91,7 +92,7 @@ pub struct Overlay {
     /// A digest of the inputs of the last rewiring. Rewiring is skipped while it stays the same.
     #[serde(rename = "weighed")]
     rewiring_digest: u64,
-    /// The link-state digest at the last report of this node's cost.
+    /// The digest of the link-state database when this node last reported its routing cost.
     #[serde(rename = "judged")]
     reported_digest: u64,
     /// Number of epochs since this node started.
@@ -130,7 +131,7 @@ pub enum Timer {
     Think,
 }
 
-/// Uses the standard timer names, because this output appears in traces.
+/// Prints conventional timer names instead of the variant names, because this output appears in traces.
 impl std::fmt::Debug for Timer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
@@ -158,7 +159,7 @@ pub enum Request {
     Carry {
         /// The destination.
         to: PeerId,
-        /// The payload, which the destination deduplicates.
+        /// The payload. It is delivered only once, even if several copies arrive.
         bytes: Vec<u8>,
     },
     /// `explain`: reports the utility of each link.
@@ -257,14 +258,14 @@ impl Overlay {
         }
     }
 
-    /// Rewires and announces the links. Returns the view that it used, or `None` if no input has changed.
+    /// Rewires, then announces the new links. Returns the topology view used, or `None` if no input has changed.
     fn choose(&mut self, cx: &mut Context<'_, Self>) -> Option<Map> {
         let known = [self.states.sum(), self.distances.sum(), self.bandwidths.taken()];
         let rewiring_digest = known.into_iter().fold(1, |sum, part| mix(sum ^ part));
         let has_changed = std::mem::replace(&mut self.rewiring_digest, rewiring_digest) != rewiring_digest;
         let map = has_changed.then(|| {
             let mut map = Map::of(self, cx);
-            // The nearest nodes respond first, which biases early choices. Start over once more nodes are known.
+            // The nearest nodes respond first and bias early choices, so discard the links once more nodes are known.
             let known = map.known();
             if std::mem::replace(&mut self.known, known) < known && self.is_warming_up(cx) {
                 map.links.clear();
@@ -291,7 +292,7 @@ impl Overlay {
     /// Announces this node's link state, if it has changed significantly.
     fn announce(&mut self, cx: &mut Context<'_, Self>) {
         let (metric, times) = (cx.config.metric, cx.config.exaggeration(self.seat));
-        // Bandwidth is better when higher, so a cheater understates it.
+        // Higher bandwidth is better, so a cheater inflates a link's cost by understating its bandwidth.
         let times = if metric == Metric::Bandwidth { 1.0 / times } else { times };
         let cost = |&to: &PeerId| Some((to, metric.said(self.cost(cx, to)? * times)));
         let links: smallvec::SmallVec<[(PeerId, u32); 4]> = self.links.iter().filter_map(cost).collect();
@@ -337,7 +338,7 @@ impl Overlay {
             self.quiet = 0;
         }
         self.ping(cx, new, false);
-        // If the clock went back across a restart, supersede the old link state, which has a higher sequence number.
+        // If the clock went back across a restart, the old link state has a higher sequence number. Supersede it.
         if self.highest_echoed > 0 && self.states.get(cx.me).is_some_and(|own| own.number < self.highest_echoed) {
             self.announce(cx);
         }

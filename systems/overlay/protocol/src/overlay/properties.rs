@@ -35,7 +35,7 @@ fn links_differ(peer: &Peer<'_, Overlay>) -> bool {
     differ && !links.contains(&me)
 }
 
-/// Checks that no sequence number, which is a timestamp, is more than a second in the future.
+/// Checks that no link state's sequence number, which is a timestamp, is more than a second in the future.
 fn known(peer: &Peer<'_, Overlay>) -> Result<(), String> {
     let (newest, latest) = (peer.state.states.newest(), peer.time.as_nanos() / 1_000_000 + 1_000);
     if newest <= latest { Ok(()) } else { Err(format!("it knows a link state of {newest} ms")) }

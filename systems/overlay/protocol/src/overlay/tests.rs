@@ -200,7 +200,7 @@ fn old_link_state_is_superseded_after_a_clock_rollback() {
     let old = LinkState { node: PeerId(1), number: 9_000, links: [(PeerId(2), 7)].into_iter().collect() };
     node.message(PeerId(2), Message::Links(vec![old.into()]));
     assert_eq!((own(&node), node.state.links()), (9_001, &[][..]));
-    // A node that lacks link states replies to a summary with its own summary, unless the first was itself a reply.
+    // A node that lacks link states replies to a summary with its own, unless that summary was itself a reply.
     let have = |is_answer| Message::Have { states: vec![(PeerId(3), 5)], is_answer };
     let n_sent = |effects: Vec<_>| {
         effects.iter().filter(|it| matches!(it, Effect::Send { message: Message::Have { .. }, .. })).count()

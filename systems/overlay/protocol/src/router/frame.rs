@@ -13,7 +13,7 @@ pub const NAME_MAX: usize = 256;
 pub struct StreamId {
     /// The node that opened the stream.
     pub by: PeerId,
-    /// The stream number, unique at that node.
+    /// The stream number, unique among the streams that `by` has opened.
     pub number: u64,
 }
 
@@ -35,7 +35,7 @@ pub(super) enum Frame {
     Reset(StreamId),
     /// Requests a report of the receiver's links and their utility. Contains the request ID.
     Why(u64),
-    /// The response to `Why`: the request ID and the wiring report.
+    /// The response to a `Why` frame. Contains the request ID and the wiring report.
     Because(u64, WiringReport),
 }
 
@@ -44,7 +44,7 @@ pub(super) enum Frame {
 pub struct WiringReport {
     /// The node.
     pub node: PeerId,
-    /// Its cost of reaching all other nodes in milliseconds, or `None` if some are unreachable.
+    /// The node's total path cost to all other nodes in milliseconds, or `None` if some are unreachable.
     pub cost: Option<f64>,
     /// Its links.
     pub links: Vec<LinkUtility>,
@@ -61,7 +61,7 @@ pub struct LinkUtility {
     pub carries: u32,
     /// The node's cost without this link, or `None` if some nodes would be unreachable.
     pub without: Option<f64>,
-    /// The best replacement, and the node's cost with it.
+    /// The best alternative neighbor, and the node's cost if it linked to that neighbor instead.
     pub instead: Option<(PeerId, f64)>,
 }
 

@@ -38,9 +38,9 @@ pub const WRITE_MAX: usize = 64 << 10;
 pub struct Neighbor {
     /// Its ID.
     pub node: PeerId,
-    /// The one-way delay to it, or `None` if it is unmeasured or down.
+    /// The one-way delay to the node, or `None` if it is unmeasured or down.
     pub delay: Option<Duration>,
-    /// Its links, with their announced costs in microseconds.
+    /// The node's links, with their announced costs in microseconds.
     pub links: Vec<(PeerId, u32)>,
 }
 
@@ -138,7 +138,7 @@ impl Router {
     }
 
     fn handle_open(&mut self, cx: &mut Context<'_, Self>, from: PeerId, id: StreamId, service: String) {
-        // Refuse loopback streams: both endpoints would have the same ID.
+        // Refuse a stream from this node to itself, because both endpoints would have the same ID.
         if id.by != from || from == cx.me || self.streams.contains_key(&id) {
             return self.send_frame(cx, from, &Frame::Refuse(id, "the stream already exists".into()));
         }

@@ -15,7 +15,7 @@ const WINDOW_UPDATE_THRESHOLD: u64 = WINDOW / 4;
 pub(super) struct Stream {
     /// The remote node.
     pub(super) with: PeerId,
-    /// Whether the stream has been accepted by the node that it was opened to.
+    /// Whether the destination node has accepted the stream.
     pub(super) is_open: bool,
     /// Number of bytes sent. It never exceeds `allowed`, the flow-control limit that the other endpoint has granted.
     sent: u64,
@@ -28,7 +28,7 @@ pub(super) struct Stream {
     granted: u64,
     /// Out-of-order data, by offset.
     early: BTreeMap<u64, Vec<u8>>,
-    /// The final offset, once the other endpoint has finished.
+    /// The stream's final offset, known once the other endpoint has closed its sending direction.
     end: Option<u64>,
 }
 

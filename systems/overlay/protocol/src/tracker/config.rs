@@ -4,30 +4,30 @@ use std::time::Duration;
 
 use rumormill_core::membership::Rules;
 
-/// The tracker's default port: `BOOTSTRAP_PORT`.
+/// The tracker's default port (egoTracker's `BOOTSTRAP_PORT`).
 pub const PORT: u16 = 61_223;
 
-/// A reply of this many bytes or more is split into segments: `PKT_LIMIT`.
+/// A reply of this many bytes or more is split into segments (egoTracker's `PKT_LIMIT`).
 pub const PACKET_BYTES: usize = 8_190;
 
-/// Maximum length of a received line, without its terminator: `MAX_LENGTH`.
+/// Maximum length of a received line, without its terminator (egoTracker's `MAX_LENGTH`).
 pub const LINE_BYTES: usize = 16_384;
 
-/// The modulus of update sequence numbers: `PKT_IDS_LIMIT`.
+/// The modulus of update sequence numbers (egoTracker's `PKT_IDS_LIMIT`).
 pub const NUMBERS: u16 = 5_000;
 
 /// The configuration of a tracker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// Interval between a node's announcements: `REWIRING_PERIOD`.
+    /// Interval between a node's announcements (egoTracker's `REWIRING_PERIOD`).
     pub epoch: Duration,
-    /// Interval between sweeps for failed nodes: `REMOVE_PERIOD`.
+    /// Interval between sweeps for failed nodes (egoTracker's `REMOVE_PERIOD`).
     pub sweep_every: Duration,
-    /// Timeout of a probe: `PING_TIMEOUT`.
+    /// Timeout of a probe (egoTracker's `PING_TIMEOUT`).
     pub probe_timeout: Duration,
     /// Number of failed probes after which a node counts as unresponsive.
     pub probes: u32,
-    /// How long removed nodes and the hashes of seen updates are remembered: `ERASE_HASH`.
+    /// How long removed nodes and the hashes of received updates are remembered (egoTracker's `ERASE_HASH`).
     pub remember: Duration,
     /// Maximum number of nodes in the overlay.
     pub nodes_max: usize,

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use super::config::{NUMBERS, PACKET_BYTES};
 
-/// The suffix of a line that continues in the next one.
+/// The suffix that marks a line as continued on the next line.
 const SEGMENT: &str = "SEG";
 
 /// Maximum length of a node's address.
@@ -140,7 +140,7 @@ pub struct Link {
     pub cost: Cost,
 }
 
-/// Update ID: a hash to detect duplicates, and a sequence number to detect stale updates.
+/// The ID of a link update: a hash to detect duplicates, and a sequence number to detect stale updates.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stamp {
     /// The SHA-1 hash of the update's source, time and sequence number, as 40 hexadecimal digits.

@@ -12,7 +12,7 @@ use super::packet::{Cost, Link, Node, Packet, Reason, Stamp, overlay_lines};
 /// Maximum number of update hashes remembered for deduplication.
 const SEEN_MAX: usize = 100_000;
 
-/// The state that a node has announced.
+/// The information that a node has announced to the tracker.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Announced {
     /// Its links.
@@ -50,7 +50,7 @@ pub struct Tracker {
     config: Config,
     #[serde(rename = "roll")]
     table: MembershipTable<Node, Announced>,
-    /// The hashes of seen updates, with their expiry times.
+    /// The hashes of updates already received, with their expiry times. Used for deduplication.
     #[serde(skip)]
     seen: BTreeMap<String, Instant>,
 }
@@ -114,7 +114,7 @@ impl Tracker {
         Reply { lines: self.overlay(&node), close: false }
     }
 
-    /// Returns the registration reply: up to `told_max` nodes, starting at `newcomer`, and the links among them.
+    /// Builds the reply to a registration: up to `told_max` nodes, starting at `newcomer`, and the links among them.
     fn overlay(&self, newcomer: &Node) -> Vec<Packet> {
         let most = self.config.told_max.unwrap_or(usize::MAX);
         let after = self.members().range(newcomer.clone()..).chain(self.members().range(..newcomer.clone()));
@@ -184,7 +184,7 @@ impl Tracker {
         self.table.suspects()
     }
 
-    /// Records whether a node responded to any of its probes.
+    /// Records the outcome of probing a node. `answered` is whether it responded to at least one probe.
     pub fn probed(&mut self, node: &Node, answered: bool, now: Instant) {
         if self.table.probed(node, answered, now).is_some() {
             self.remove_links_to(node);

@@ -68,7 +68,7 @@ fn only_crashed_nodes_are_removed_despite_false_failure_reports() {
                     reported.remove(&number);
                 }
                 if rng.chance(0.1) {
-                    // The victim is never the reporter, because reporting itself would remove a node at once.
+                    // Pick a victim other than the reporter, because a node that reports itself is removed immediately.
                     let victim = (number + rng.below(9)) % 10 + 1;
                     let line = format!("RMV@{}@{}", node(victim), node(number));
                     tracker.hear(&line, &format!("10.0.0.{}", if rng.chance(0.5) { number } else { 99 }), at(now));

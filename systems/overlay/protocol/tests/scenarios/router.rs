@@ -16,7 +16,7 @@ use rumormill_test_kit::world::{World, one};
 /// Number of bytes transferred.
 const LENGTH: usize = 3 << 20;
 
-/// When the transfer starts, by which time the overlay is wired.
+/// The time at which the transfer starts. The nodes have chosen their links by then.
 const BEGIN: Duration = Duration::from_secs(200);
 
 /// The test application. Peer 1 sends data to the last peer, which replies with the data's hash.

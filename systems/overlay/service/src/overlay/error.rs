@@ -29,7 +29,7 @@ pub enum OverlayError {
     /// This address is not a forwarded port.
     #[error("nothing is forwarded from {0}")]
     NotForwarded(SocketAddr),
-    /// The name matches no node, or several.
+    /// The given name matches no node, or more than one.
     #[error("{0}")]
     Name(String),
     /// Timeout: the other node did not respond in time.

@@ -27,7 +27,7 @@ pub struct Forwarded {
     pub listen: SocketAddr,
     /// The destination node.
     pub to: PeerId,
-    /// The exposed port at that node.
+    /// The exposed port at the destination node.
     pub port: u16,
 }
 

@@ -31,7 +31,7 @@ pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 pub struct Known {
     /// The node's links and the measured delay to it.
     pub neighbor: Neighbor,
-    /// Its key and address, if known.
+    /// The node's public key and address, if known.
     pub contact: Option<Contact>,
 }
 
@@ -44,7 +44,7 @@ struct Inner {
     settings: Settings,
     endpoints: Arc<Endpoints>,
     forwards: Forwards,
-    /// Pending requests. IDs double as stream numbers, and start at the wall-clock time to be unique across restarts.
+    /// Pending requests. Their IDs are also stream numbers, and start at the current time to stay unique on restart.
     calls: PendingRequests<Indication>,
     discovery: Mutex<Option<JoinHandle<()>>>,
 }
@@ -97,7 +97,7 @@ impl Node {
         self.0.net.me()
     }
 
-    /// Returns the contact through which other nodes can join.
+    /// Returns this node's public key and address, which other nodes use to join the overlay.
     #[must_use]
     pub fn contact(&self) -> Contact {
         let address = self.0.settings.advertise.unwrap_or_else(|| self.0.net.address());
@@ -220,7 +220,7 @@ impl Node {
             }
             Err(why) => Request::Refuse(stream, why),
         };
-        // If this node has stopped, the requester times out instead.
+        // If this node has stopped, the response is dropped and the requester times out.
         let _ = self.0.net.request(answer).await;
     }
 }

@@ -31,9 +31,9 @@ pub struct Settings {
     pub advertise: Option<SocketAddr>,
     /// Bootstrap nodes. At least one must respond. If the list is empty, the node waits to be contacted.
     pub join: Vec<Contact>,
-    /// A tracker's `HOST:PORT`. The node trusts the key of any peer that responds at an address from the tracker.
+    /// A tracker's `HOST:PORT`. The node trusts whichever key is served at each address that the tracker lists.
     pub tracker: Option<String>,
-    /// The local addresses that programs on other nodes can connect to, identified by port.
+    /// The addresses of local services that programs on other nodes may connect to. They select a service by its port.
     pub expose: Vec<SocketAddr>,
     /// Number of links, from 1 to 64.
     pub degree: usize,

@@ -86,7 +86,8 @@ impl Endpoints {
 impl Drop for Endpoint<'_> {
     fn drop(&mut self) {
         self.endpoints.all().remove(&self.id);
-        // A no-op for a finished stream. If the router's queue is full, the remote endpoint closes the stream later.
+        // Resetting a finished stream is a no-op. If the router's queue is full, the remote end closes the stream
+        // later.
         let _ = self.net.try_request(Request::Reset(self.id));
     }
 }

@@ -62,7 +62,6 @@ struct Restart {
     restarted: Option<Instant>,
 }
 
-/// The file that is locked while a tracker uses the folder.
 const LOCK_FILE: &str = "lock";
 
 /// An error that occurred while opening or reading a journal.

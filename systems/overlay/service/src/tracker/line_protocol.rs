@@ -30,7 +30,7 @@ pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
         let (shared, others) = (Arc::clone(&shared), Arc::clone(&open));
         let (begin, begun) = tokio::sync::oneshot::channel();
         let task = tokio::spawn(async move {
-            // Wait until this task has been added to `open`. If it finished earlier, it would never be removed.
+            // Wait until this task is in `open`. If it finished before that, its entry would never be removed.
             let _ = begun.await;
             if let Err(error) = serve_connection(stream, &shared).await {
                 tracing::debug!(%error, "a node disconnected");

@@ -35,7 +35,7 @@ struct Overlay {
     links: Vec<Cost>,
     /// Recently removed nodes, each with the seconds since its removal and its events.
     gone: Vec<(Node, f64, Vec<RecentEvent>)>,
-    /// The seconds of silence after which a node is suspected.
+    /// How many seconds a node may be silent before it is suspected.
     silence_s: f64,
 }
 

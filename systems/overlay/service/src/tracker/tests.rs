@@ -73,7 +73,7 @@ async fn idle_and_malformed_clients_do_not_block_others() {
 async fn a_node_that_answers_probes_stays_registered_without_announcements() {
     let epoch = Duration::from_millis(400);
     let server = Server::start(settings(None, epoch)).await.unwrap();
-    // One node runs an echo server on its port plus one. The other node does not respond to probes.
+    // One node runs an echo server at `port + 1`. The other node does not respond to probes.
     let echo = loop {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         if listener.local_addr().unwrap().port() > 1_024 {

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 pub use config::Config;
 pub use message::Message;
 
-/// The name of the progress target that is 1 while a peer knows the leader of its term.
+/// The name of the progress target whose value is 1 while a peer knows the leader of its term, and otherwise 0.
 pub const TARGET: &str = "leader";
 
 /// The disk key of the term and the vote.
@@ -57,7 +57,7 @@ pub enum Role {
 pub struct Vote {
     /// The highest term that this peer has seen.
     pub term: u64,
-    /// The candidate that it voted for in that term.
+    /// The candidate that this peer voted for in `term`.
     pub candidate: Option<PeerId>,
 }
 
@@ -70,11 +70,11 @@ pub enum Timer {
     /// Heartbeat timer, tagged with the leader's term.
     #[doc(alias = "Heartbeat")]
     Beat(u64),
-    /// Stability timer, tagged with the count of leader changes. The peer is done if the leader has not changed since.
+    /// Marks the peer as done, unless the leader has changed. Carries the number of leader changes when it was set.
     Calm(u32),
 }
 
-/// Uses the standard timer names, because this output appears in traces.
+/// Prints conventional timer names instead of the variant names, because this output appears in traces.
 impl std::fmt::Debug for Timer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {

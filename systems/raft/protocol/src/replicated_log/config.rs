@@ -8,7 +8,7 @@ use rumormill_core::{ParameterError, Parameters};
 
 use crate::{self as raft, InjectedBug, MEMBERS_MAX};
 
-/// The bounds of `batch_bytes`. A batch must fit at least one entry, and leave room for the rest of the message.
+/// The lower limit of `batch_bytes` fits one entry. The upper limit leaves room for the rest of the message.
 const BATCH_MIN: usize = 6;
 const BATCH_MAX: usize = 60_000;
 

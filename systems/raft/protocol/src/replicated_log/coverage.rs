@@ -25,8 +25,8 @@ fn any(name: &'static str, holds: fn(&Member) -> bool) -> Coverage<ReplicatedLog
         .after_changes()
 }
 
-/// Returns whether the member is the leader and, if it is a candidate past PreVote, whether a leadership transfer
-/// started its election.
+/// Returns whether the member is the leader, and whether a leadership transfer started its election. The latter is
+/// `None` unless the member is a candidate that has passed PreVote.
 fn role(raft: &Member) -> (bool, Option<bool>) {
     let election = match &raft.state {
         State::Candidate(ballot) if !ballot.is_pre_vote => Some(ballot.is_transfer),
@@ -35,7 +35,7 @@ fn role(raft: &Member) -> (bool, Option<bool>) {
     (raft.role() == Role::Leader, election)
 }
 
-/// Summarizes two members' election state for coverage: their roles, whose term is higher and, if equal, their votes.
+/// Abstracts two members' election state for coverage: roles, whose term is higher, and votes if the terms are equal.
 fn elections(me: &Member, other: &Member) -> impl Hash + use<> {
     let votes = me.voted_for().map(|mine| other.voted_for().map(|theirs| mine == theirs));
     let order = other.term().cmp(&me.term());

@@ -11,9 +11,9 @@ use crate::{self as raft, SnapshotMetadata};
 /// An entry that a peer submits to the replicated log.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ClientEntry {
-    /// The number of the peer that created it.
+    /// The number of the peer that created the entry.
     pub author: u32,
-    /// Its 1-based sequence number at that peer.
+    /// The entry's 1-based sequence number among those of its author.
     pub number: u32,
 }
 
@@ -37,7 +37,7 @@ pub enum Message {
         /// The snapshot's last index, term and membership.
         #[doc(alias = "snapshot_metadata")]
         mark: SnapshotMetadata,
-        /// The state machine as of that index.
+        /// The state machine as of the snapshot's last index.
         #[doc(alias = "state_machine")]
         kept: StateMachine,
     },

@@ -34,7 +34,7 @@ pub const TARGET: &str = "committed";
 /// The disk key of the state machine's snapshot.
 const KEY: &[u8] = b"journal";
 
-/// The maximum number of entries in one message to the leader, and in one retransmission.
+/// The maximum number of entries that a peer submits to the leader in one message, or resends at a time.
 const ENTRIES_MAX: usize = 64;
 
 /// How often a peer resends entries that it has not seen committed.
@@ -115,7 +115,7 @@ pub enum Indication {
         id: u64,
         /// The read index: the last log index that the result reflects.
         index: u64,
-        /// Entry count: at least this many entries are committed.
+        /// A lower bound on the number of committed entries.
         lines: u64,
     },
     /// Failed read: this peer is not the leader, or too many reads are pending.

@@ -116,7 +116,8 @@ struct Commits {
 fn leader_completeness(commits: &mut Commits, peer: &Of<'_>, world: &All<'_>) -> Result<(), String> {
     let raft = &peer.state.raft;
     let Some((led, _)) = commits.seen.update(peer, (led_term(peer), raft.commit())) else { return Ok(()) };
-    // Skip single-member groups: they commit before the write is durable, so a crash can undo an unobserved commit.
+    // Skip single-member groups: they commit before the write is durable, so a crash can undo a commit that no other
+    // peer has observed.
     let is_higher = commits.highest.last().is_none_or(|(index, ..)| raft.commit() > *index) && raft.members().len() > 1;
     if let Some(term) = raft.term_at(raft.commit()).filter(|_| is_higher) {
         commits.highest.pop_if(|(.., known_in)| *known_in == raft.term());

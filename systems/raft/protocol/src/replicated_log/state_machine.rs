@@ -12,7 +12,7 @@ use super::ClientEntry;
 pub struct StateMachine {
     /// The log index of the last applied command.
     pub index: u64,
-    /// Entry count: how many entries have been applied.
+    /// The number of entries that have been applied.
     #[doc(alias = "entries")]
     pub lines: u64,
     /// A hash of all applied entries and their order.
@@ -61,7 +61,7 @@ impl StateMachine {
         (first..=last).filter(move |number| applied.is_none_or(|applied| !applied.beyond.contains(number)))
     }
 
-    /// Returns whether the state is consistent, given that each author creates `share(author)` entries.
+    /// Returns whether the state is well formed, given that each author creates at most `share(author)` entries.
     #[must_use]
     pub fn is_sound(&self, share: impl Fn(u32) -> u32) -> bool {
         let fits = |(&author, applied): (&u32, &AppliedEntries)| {

@@ -57,7 +57,7 @@ proptest! {
     fn arbitrary_messages_do_not_panic_a_member(messages in prop::collection::vec((any::<u32>(), any::<u64>(), body()), 1..8)) {
         let mut group = Group::with_leader(3);
         for (incarnation, term, body) in messages {
-            // Reduce terms and incarnations so that they often match and the message reaches its handler.
+            // Map terms and incarnations to a small range, so that they often match and the message is handled.
             group.receive(2, 1, Message { incarnation: incarnation % 2, term: term % 3, body: body.clone() });
             group.receive(2, 3, Message { incarnation: 0, term: term % 3, body });
         }

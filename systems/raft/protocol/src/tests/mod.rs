@@ -100,7 +100,6 @@ impl Group {
         }
     }
 
-    /// Delivers messages until none are in flight.
     fn deliver(&mut self) {
         while let Some((from, to, message)) = self.in_flight.pop_front() {
             let exists = to as usize <= self.peers.len();

@@ -46,8 +46,8 @@ fn bootstrap() -> Plan {
         .with_fault(FAULTS_END, Fault::Conditions(Conditions::default()))
 }
 
-/// Returns a plan with 40 reads and 18 s of faults. The faults come from `nemeses` consecutive nemeses, so a higher
-/// count gives more of them. Only a fixed minority of the `founders` may lose their disks, which preserves a quorum.
+/// Returns a plan with 40 reads and 18 s of faults. That time is split among `nemeses` consecutive nemeses, so a higher
+/// count yields more faults. Only a fixed minority of the initial members may lose their disks, preserving a quorum.
 fn reads_and_faults(rng: &mut Rng, founders: u32, nemeses: u32) -> Plan {
     let (mut plan, start, duration) = (bootstrap(), Duration::from_millis(300), Duration::from_secs(18) / nemeses);
     for read in 0..40 {
@@ -62,7 +62,7 @@ fn reads_and_faults(rng: &mut Rng, founders: u32, nemeses: u32) -> Plan {
     (0..nemeses).fold(plan, |plan, turn| plan.with_fault(start + duration * turn, Fault::Nemesis(nemesis.clone())))
 }
 
-/// Generates long faults on a lossy network.
+/// Generates a scenario with long-lasting faults on a lossy network.
 fn mixed(rng: &mut Rng) -> Scenario {
     let peers = 3 + rng.below(5) as u32;
     let founders = (peers - rng.below(2) as u32).max(3);
@@ -150,7 +150,7 @@ fn random_settings(seed: u64, bug: &str) -> Settings {
 
 /// An adversary that watches the peers. It isolates each leader at or soon after its election and reconnects the
 /// previous one, restarts voters right after they vote, and forces elections and concurrent leadership transfers.
-/// By inspecting Raft's state, it finds within 100 runs bugs that take a random nemesis millions of events.
+/// Because it inspects Raft's state, it needs at most 100 runs for bugs that take a random nemesis millions of events.
 struct Adversary {
     simulation: Simulation<ReplicatedLog, Vec<Event>>,
     rng: Rng,
@@ -284,7 +284,7 @@ struct Work {
 #[derive(Default)]
 struct FreshReads {
     committed: u64,
-    /// The commit index at the time of each read request.
+    /// The commit index at the time of each read request, by request ID.
     requested: BTreeMap<u64, u64>,
     work: Arc<Mutex<Work>>,
 }

@@ -1,4 +1,4 @@
-//! The capacity of several replicas relative to a single one.
+//! The throughput capacity of several replicas, relative to that of a single replica.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ const SHARES: [(f64, &str); 4] = [(0.0, "0 % updates"), (0.05, "5 %"), (0.2, "20
 /// Number of updates after which a replica gossips.
 const BATCH: u32 = 10;
 
-/// Tolerated deviation from the prediction, in percent.
+/// Tolerated deviation of the measured capacity from the predicted one, in percent.
 const TOLERANCE_PERCENT: f64 = 10.0;
 
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
@@ -55,13 +55,13 @@ pub(super) fn table(measured: &[(Setting, Tally)], weight: f64, title: &str) -> 
     table
 }
 
-/// Returns the calls served per unit of work at the busiest replica, under even load.
+/// Returns the number of calls served per unit of work at the busiest replica, assuming evenly spread load.
 fn capacity((setting, tally): &(Setting, Tally), weight: f64) -> f64 {
     f64::from(setting.replicas) / tally.busiest(weight)
 }
 
-/// Returns the predicted capacity gain. A call and its reply load one replica. Each update also costs its share of a
-/// gossip batch at both sender and receiver, plus its execution at every other replica.
+/// Returns the predicted capacity relative to one replica. A call and its reply are handled by one replica. Each update
+/// also costs its share of a gossip batch at both sender and receiver, and is executed at every other replica.
 fn expected(setting: &Setting, weight: f64) -> f64 {
     let (replicas, others) = (f64::from(setting.replicas), f64::from(setting.replicas - 1));
     let gossip_cost = setting.updates * others * (2.0 / f64::from(BATCH) + weight);

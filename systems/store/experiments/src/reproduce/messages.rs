@@ -6,27 +6,27 @@ use super::setting::Setting;
 use super::tally::Tally;
 use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};
 
-/// Tolerated deviation from the formula, in percent.
+/// Tolerated deviation of the measured message count from the paper's formula, in percent.
 const TOLERANCE_PERCENT: f64 = 5.0;
 
 /// A type of operation and its predicted cost.
 struct Operation {
     name: &'static str,
-    /// The fractions of updates, of forced updates and of immediate calls.
+    /// The fractions of (updates, forced updates, immediate calls) in the workload.
     shares: [f64; 3],
     /// The paper's formula.
     formula: Formula,
     expectation: Expected,
 }
 
-/// Messages per operation, given the numbers of replicas and of updates per gossip message.
+/// Computes the messages per operation from the number of replicas and the number of updates per gossip message.
 type Formula = fn(f64, f64) -> f64;
 
 /// The expected relation between an operation's measured message count and the paper's formula.
 enum Expected {
     /// The count matches the formula.
     Formula,
-    /// The count is below the formula, because concurrent operations share messages.
+    /// The count is lower than the formula predicts, because concurrent operations are batched into the same messages.
     Fewer,
 }
 
@@ -64,14 +64,14 @@ impl Operation {
         let setting = Setting { updates, forced, immediate, ..Setting::new(replicas) };
         let (clients, front_ends, seconds) = match self.expectation {
             Expected::Fewer => (CONCURRENT_CLIENTS / replicas, replicas, if quick { 1 } else { 10 }),
-            // Use a single client, because concurrent calls would share messages.
+            // Use a single client, because concurrent calls would be batched into the same messages.
             _ if setting.is_ordered() => (1, 1, if quick { 20 } else { 120 }),
             _ => (1, replicas, if quick { 20 } else { 120 }),
         };
         Setting { clients, front_ends, span: Duration::from_secs(seconds), ..setting }
     }
 
-    /// Returns whether the measured count supports the claim.
+    /// Returns whether the measured message count, `ours`, relates to the `formula` value as expected.
     fn holds(&self, ours: f64, formula: f64) -> bool {
         match self.expectation {
             Expected::Formula => deviation(ours, formula).abs() <= TOLERANCE_PERCENT,
@@ -181,7 +181,7 @@ fn needed(tally: &Tally) -> f64 {
 mod tests {
     use super::*;
 
-    /// Fakes a measurement that matches the formulas, except that gossip is multiplied by `gossip`.
+    /// Returns a fake measurement that matches the formulas, but with `gossip` times as many gossip messages.
     fn measured(setting: Setting, gossip: u64) -> (Setting, Tally) {
         let (_, mut tally) = setting.ordered();
         let [replicas, seconds] = [u64::from(setting.replicas), tally.span.as_secs()];

@@ -50,7 +50,7 @@ const NOTES: [&str; 7] = [
      w)), which the formulas give for a share u of updates of weight w.",
 ];
 
-/// A group of runs, and the function that builds tables from them.
+/// A group of runs, and the function that builds result tables from their measurements.
 struct Part {
     runs: Vec<Setting>,
     tables: fn(&[(Setting, Tally)]) -> Vec<Table>,

@@ -23,7 +23,7 @@ pub(super) struct Setting {
     pub(super) immediate: f64,
     /// Mean interval between gossip rounds.
     pub(super) gossip_every: Duration,
-    /// Number of updates that triggers gossip before the next round.
+    /// Number of updates after which a replica gossips without waiting for the next round.
     pub(super) gossip_after: Option<u32>,
     /// Length of the measurement window, which follows the warm-up.
     pub(super) span: Duration,
@@ -35,7 +35,6 @@ const CALLS_MAX: u32 = 1 << 20;
 /// The minimum warm-up time before messages are counted.
 const MIN_WARM_UP: Duration = Duration::from_secs(5);
 
-/// Maximum number of calls per client.
 const CALLS_OF_CLIENT_MAX: u32 = 100_000;
 
 impl Setting {
@@ -55,7 +54,7 @@ impl Setting {
         }
     }
 
-    /// Returns the run request and an empty tally whose window starts after startup and the first election.
+    /// Returns the run request and an empty tally, which starts counting after startup and the first election.
     pub(super) fn ordered(&self) -> (Order, Tally) {
         let begin = MIN_WARM_UP.max(self.gossip_every * 2);
         let millis = |span: Duration| format!("{}ms", span.as_millis());

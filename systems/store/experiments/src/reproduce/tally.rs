@@ -14,30 +14,30 @@ pub(super) struct Tally {
     from: Instant,
     /// Length of the measurement window.
     pub(super) span: Duration,
-    /// Updates and queries that front ends sent.
+    /// Number of updates that the front ends sent.
     pub(super) updates: u64,
     pub(super) queries: u64,
-    /// Replies to the front ends' calls.
+    /// Number of replies to the front ends' calls.
     pub(super) replies: u64,
     /// Number of consensus and barrier messages, including the messages that they triggered.
     pub(super) orders: u64,
-    /// Gossip messages that carry their sender's own updates. `carried` counts those updates.
+    /// Number of gossip messages that carry their sender's own updates. `carried` counts those updates.
     pub(super) gossip_messages: u64,
     pub(super) carried: u64,
     /// All other messages, which are periodic: timestamps, low watermarks, relayed updates and heartbeats.
     pub(super) periodic: u64,
     pub(super) work: BTreeMap<PeerId, Work>,
-    /// Latencies of queries and updates, measured at the front ends.
+    /// Latency of queries, measured at the front ends.
     pub(super) query_latency: Latency,
     pub(super) update_latency: Latency,
     /// Number of updates that each replica has accepted since the run began.
     accepted: BTreeMap<PeerId, u64>,
-    /// For each (sender, receiver) pair, how many of the sender's accepted updates it has already gossiped.
+    /// For each (sender, receiver) pair, how many updates accepted by the sender were gossiped to the receiver.
     gossiped: BTreeMap<(PeerId, PeerId), u64>,
     in_flight: BTreeMap<EventId, Message>,
-    /// Delivery events of consensus and barrier messages.
+    /// The trace events that delivered a consensus or barrier message.
     consensus_events: BTreeSet<EventId>,
-    /// Each front end's pending calls: whether each is an update, and when it was sent.
+    /// Each front end's pending calls, as (whether the call is an update, send time).
     pending: BTreeMap<PeerId, VecDeque<(bool, Instant)>>,
 }
 
@@ -57,11 +57,11 @@ enum Message {
 /// The work of one replica.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Work {
-    /// Messages sent or received, excluding periodic ones.
+    /// Number of messages sent or received, excluding periodic ones.
     pub(super) messages: u64,
     /// The number of replies among `messages`.
     pub(super) answered: u64,
-    /// Updates received by gossip, which the replica must also execute.
+    /// Number of updates received by gossip, which the replica must also execute.
     pub(super) gossiped: u64,
 }
 
@@ -108,7 +108,7 @@ impl Tally {
         }
     }
 
-    /// Returns the number of queries and updates.
+    /// Returns the total number of calls (queries plus updates).
     pub(super) fn calls(&self) -> f64 {
         (self.updates + self.queries) as f64
     }

@@ -170,7 +170,7 @@ impl Application for Bundle {
 /// The fraction of synthetic operations that go to the ratings application.
 const SHARE: f64 = 0.2;
 
-/// A client's first call imports movies. Most later calls go to the key-value store.
+/// A client's first call imports movies into the ratings application. Most later calls go to the key-value store.
 impl Workload for Bundle {
     fn draw(rng: &mut Rng, session: SessionId, nth: u64, updates: f64, keys: Range<u32>) -> OpOf<Self> {
         if nth == 1 || rng.chance(SHARE) {

@@ -17,7 +17,7 @@ use super::ApiState;
 use super::errors::Unavailable;
 use crate::ring::RingError;
 
-/// The kind of a node's backup files.
+/// The tag that identifies a backup file as that of a ring node.
 pub(crate) const BACKUP_KIND: &str = "ring";
 
 /// The result of leaving.

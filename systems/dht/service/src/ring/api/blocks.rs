@@ -1,4 +1,4 @@
-//! HTTP handlers for batches of blocks, used by clients that build their own trees.
+//! HTTP handlers for batches of blocks, used by clients that build their own Merkle trees.
 //!
 //! A body is a sequence of frames, each prefixed with its length as a big-endian `u32`.
 

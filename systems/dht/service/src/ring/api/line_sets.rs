@@ -14,9 +14,9 @@ use super::errors::{BadBatch, Immutable, Unavailable};
 use super::keys::{KEY_PARAMETER, read_body};
 use crate::ring::{Id, Node, RingError, key_of};
 
-/// Maximum size of a set in bytes.
+/// Maximum size of a line set in bytes.
 const BYTES_MAX: usize = 64 << 10;
-/// The maximum number of attempts at a write while the key has too many concurrent values.
+/// Maximum number of write attempts. A write is retried if the key has too many concurrent values.
 const ATTEMPTS: usize = 20;
 
 /// Add lines to a value of up to 64 KiB, which is kept sorted and without duplicates.

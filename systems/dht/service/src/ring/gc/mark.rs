@@ -43,7 +43,7 @@ pub(super) async fn unreachable(
     }
 }
 
-/// Returns the blocks that a block refers to, each with whether it is the root of a file or directory.
+/// Returns the blocks that a block references, each with a flag that is set for the root of a file or directory.
 async fn references(node: &Node, hash: Id, is_root: bool) -> Result<Vec<(Expected, bool)>, RingError> {
     let bytes = node.block(hash).await?.ok_or(RingError::Lost(hash))?;
     // Treat a malformed block as having no references, since no reader could follow them.

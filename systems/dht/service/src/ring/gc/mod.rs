@@ -19,15 +19,15 @@ use utoipa::ToSchema;
 
 use super::{Id, Node, RingError, rpc};
 
-/// How long a collection waits for the uploads that began before it.
+/// How long garbage collection waits for the uploads that were in progress when it started.
 const UPLOADS_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How long a call tries to reach a node.
+/// How long a garbage collection RPC keeps trying to reach a node.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 
-/// Maximum size of one node's list of GC roots, enough for four million keys with large values.
+/// Maximum size in bytes of one node's list of GC roots, enough for four million keys that refer to blocks.
 const MAX_RESPONSE_BYTES: u64 = 256 << 20;
 
 /// The maximum number of blocks removed at a time, so that the node can handle other events in between.
@@ -64,7 +64,7 @@ struct Response {
     collected: Collected,
 }
 
-/// The id of a garbage collection, and the local blocks that its mark phase found unreachable.
+/// The ID of a garbage collection run, and the local blocks that its mark phase found unreachable.
 pub(super) type Garbage = Mutex<Option<(u64, Vec<Id>)>>;
 
 impl Node {
@@ -124,7 +124,7 @@ async fn peers(node: &Node) -> Result<Vec<PeerId>, RingError> {
     Ok(node.peers().await?.iter().map(|place| place.peer).collect())
 }
 
-/// Makes all peers perform a step, and combines their responses.
+/// Asks all peers to perform one step of a garbage collection, and merges their responses.
 async fn call_all(node: &Node, peers: &[PeerId], id: u64, step: Step) -> Result<Response, RingError> {
     let request = postcard::to_stdvec(&(id, step)).unwrap_or_default();
     let mut all = Response::default();

@@ -106,7 +106,7 @@ impl Job {
         })
     }
 
-    /// Maps complete records in a fresh instance, and reduces the emitted pairs.
+    /// Runs the job's `map` function on complete records in a fresh instance, and reduces the emitted pairs.
     fn map(&self, records: &[u8], fuel: u64) -> Result<Pairs, Error> {
         let mut pairs = Pairs::new();
         if records.is_empty() {

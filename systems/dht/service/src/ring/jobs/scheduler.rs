@@ -19,7 +19,7 @@ const WINDOW: usize = 12;
 /// The time without a result after which a backup task starts on another replica.
 const BACKUP_AFTER: Duration = Duration::from_secs(1);
 const RETRY_AFTER: Duration = Duration::from_millis(100);
-/// The maximum number of attempts at a call while the link is being opened.
+/// Maximum number of attempts to send an RPC while the link to the peer is still being opened.
 const CONNECT_ATTEMPTS: usize = 10;
 const TASK_TIMEOUT: Duration = Duration::from_secs(25);
 const RESPONSE_BYTES_MAX: u64 = 32 << 20;

@@ -5,7 +5,7 @@ use serde::Serialize;
 use super::k_median::{Objective, Offers};
 use super::view::View;
 
-/// An explanation of a node's wiring.
+/// A node's total path cost, and the utility of each of its links.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Explanation {
     /// The total cost of the node's paths to all other nodes.

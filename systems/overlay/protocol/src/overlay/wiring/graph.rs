@@ -131,7 +131,7 @@ impl Graph {
         Some(path)
     }
 
-    /// Runs Dijkstra's algorithm from these sources and initial costs, visiting only the nodes whose `costs` improve.
+    /// Runs Dijkstra's algorithm from the (node, initial cost) pairs in `from`. Visits only nodes whose cost improves.
     fn visit(
         &self,
         metric: Metric,

@@ -15,7 +15,7 @@ const COMBINATIONS_MAX: u64 = 50_000;
 /// Maximum number of swaps in a local search. Each improves the cost, and searches normally end much earlier.
 const SWAPS_MAX: usize = 1_000;
 
-/// A relative gain below this may be a rounding error.
+/// The smallest relative cost improvement that counts. Anything smaller may be a rounding error.
 pub(super) const GAIN_MIN: f64 = 1e-9;
 
 /// The weight of the total cost as a tie-breaker for the min-max objective. Without it, a node would never link to
@@ -74,7 +74,7 @@ struct Best {
 }
 
 impl Offers {
-    /// Computes the matrix for these candidates.
+    /// Computes the cost matrix for these candidate neighbors.
     #[must_use]
     pub fn of(view: &View<'_>, candidates: Vec<usize>, objective: Objective) -> Self {
         let rows: Vec<Vec<f64>> = candidates

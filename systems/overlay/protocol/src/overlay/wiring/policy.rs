@@ -22,8 +22,8 @@ pub struct BestResponse {
     pub objective: Objective,
     /// The node rewires only if that saves more than this fraction of its cost: BR(ε). EGOIST uses 0.1.
     pub epsilon: f64,
-    /// The number of links, which is even, reserved for backbone cycles that keep the overlay connected under churn.
-    /// HybridBR donates 2.
+    /// The number of links donated to backbone cycles, which keep the overlay connected under churn. It must be even,
+    /// and is 2 in the HybridBR policy.
     pub donated: usize,
     /// In-degree limit: candidates with at least this many incoming links from other nodes are skipped.
     pub in_degree_max: Option<usize>,
@@ -84,10 +84,10 @@ fn donated(view: &View<'_>, links: usize) -> Vec<usize> {
     donated
 }
 
-/// Uses the fewest links that keep every node within a target cost.
+/// A policy that uses the fewest links needed to reach every node within a target path cost.
 #[derive(Clone, Debug, PartialEq)]
 pub struct VariableDegree {
-    /// The maximum cost to the farthest node.
+    /// The highest acceptable path cost to any node.
     pub target: f64,
 }
 
@@ -220,9 +220,9 @@ mod tests {
 
     #[test]
     fn best_response_minimizes_cost_within_its_constraints() {
-        // All nodes lie to the right of 0 and each links to the next, so one link is enough.
+        // Node 0 is at the left end of the line and each node links to the next, so one link is enough.
         assert_eq!(choose(&BestResponse::default(), 0, &[], 1), [1]);
-        // From 4, the path around the ring to 0 is long.
+        // From node 4, the path around the ring to node 0 is long, so a direct link to node 0 pays off.
         assert_eq!(choose(&BestResponse::default(), 4, &[], 2), [0, 5]);
         let lazy = BestResponse { epsilon: 0.9, ..BestResponse::default() };
         assert_eq!(choose(&lazy, 4, &[1, 5], 2), [1, 5]);

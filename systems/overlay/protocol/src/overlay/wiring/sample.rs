@@ -15,7 +15,8 @@ pub enum Sample {
     All,
     /// A random sample of this size.
     Random(usize),
-    /// Topology-biased sampling (BRtp): draws a random sample and keeps the nodes with the closest neighborhoods.
+    /// Topology-biased sampling (BRtp in the papers): draws a random sample, and keeps the nodes whose neighborhoods
+    /// are closest to this node.
     Biased {
         /// The size of the random sample.
         drawn: usize,

@@ -62,8 +62,8 @@ impl View<'_> {
         self.after(up + 1 - offset.min(up))
     }
 
-    /// Whether the live nodes would be strongly connected with these links. Other nodes' links to their ring successors
-    /// are ignored, so that all nodes get the same result even if some have already closed the ring.
+    /// Whether the live nodes would be strongly connected if `me` had these links. Other nodes' links to their ring
+    /// successors are ignored, so that all nodes get the same result even if some have already added that link.
     pub(super) fn connects(&self, links: &[usize]) -> bool {
         let mut nodes = self.up();
         nodes.insert(nodes.partition_point(|&node| node < self.me), self.me);

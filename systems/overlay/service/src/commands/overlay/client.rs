@@ -9,7 +9,7 @@ use rumormill_cli::Failure;
 use rumormill_cli::client::escaped;
 use rumormill_cli::client::{ClientError, Server};
 
-/// The default port range. A node takes the first free even port, and also uses the next higher one.
+/// The default port range. A node takes the first free even port, and also uses `port + 1`.
 pub(super) const PORTS: std::ops::Range<u16> = 7400..7464;
 
 /// The response timeout. It exceeds the node's own timeouts, so that the node's error message arrives first.

@@ -87,7 +87,6 @@ async fn start(args: &NodeArgs, mut settings: Settings) -> Result<(Node, Api), F
     Err(Failure::Input(anyhow!("cannot listen: {}", last.unwrap_or_else(|| "no port is free".into()))))
 }
 
-/// Prints how to reach the node.
 fn print_ready(args: &NodeArgs, node: &Node, api: &Api) {
     let (contact, http) = (node.contact(), format!("http://{}", api.address()));
     let listen = args.listen.unwrap_or(contact.address);

@@ -16,7 +16,7 @@ pub(super) struct Route {
 }
 
 impl Route {
-    /// Returns the route from the node that `about` describes to the node named `to`.
+    /// Returns the route to the node named `to`, starting at the node that reported the status `about`.
     pub fn of(about: &About, to: &str) -> Self {
         let index_of = |name: &str| about.nodes.iter().position(|node| node.name == name);
         let is_own = |key| key == about.contact.key;

@@ -28,10 +28,10 @@ pub(super) struct Cell {
 /// A cell's uncompacted writes, in HLC timestamp order.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tail {
-    /// The cell's value before its uncompacted writes. Once `newest` is set, only its presence matters.
+    /// The cell's value before its uncompacted writes. Once `newest` is set, it only matters whether this is `Some`.
     pub(super) base: Option<Bytes>,
-    /// The writes, without values. An overwritten value never becomes visible again, but its write is kept because it
-    /// determines the key's kind at that time.
+    /// The writes, without their values. An overwritten value never becomes visible again, but its write is kept
+    /// because it determines the key's data type at that time.
     pub(super) ops: Ops,
     /// The timestamp of the newest put or removal, and the value if it was a put.
     newest: Option<(HlcTimestamp, Option<Bytes>)>,
@@ -135,8 +135,8 @@ impl Cell {
         old
     }
 
-    /// Compacts and returns up to `most` writes before `low_watermark`. The key's kind must have matched this cell for
-    /// all of them.
+    /// Compacts and returns up to `most` writes before `low_watermark`. At the time of each of these writes, the key's
+    /// data type must have matched this cell's.
     pub(super) fn compact(&mut self, low_watermark: u64, most: usize) -> Vec<(HlcTimestamp, Action)> {
         let old = self.take_before(low_watermark, most);
         let Some(tail) = &mut self.tail else { return old };
@@ -185,12 +185,12 @@ impl Tail {
         }
     }
 
-    /// Recomputes `newest` and the sums after writes were removed.
+    /// Recomputes `newest` and the increment totals if the newest put or removal has been dropped.
     fn recount(&mut self) {
         if let Some((newest, _)) = &self.newest
             && !self.ops.contains(*newest)
         {
-            // Either all writes up to `newest` were removed, or the next recorded write replaces `newest`.
+            // Either all writes up to `newest` were removed, or the caller is about to record a write that replaces it.
             let rest = self.ops.iter().rev().find(|(_, action)| !matches!(action, Action::Add(_)));
             self.newest = rest.map(|(hlc, action)| (hlc, (action == Action::Put).then(Bytes::new)));
         }

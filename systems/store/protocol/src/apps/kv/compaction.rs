@@ -6,8 +6,8 @@ use super::entry::{Entry, Register};
 use super::part::bucket;
 use crate::HlcTimestamp;
 
-/// Compacts up to about `limit` writes below the low watermark, or more if the key's kind changes among them. Records
-/// the changed parts and returns the number of writes compacted.
+/// Compacts about `limit` writes below the low watermark, or more if the key changes its data type during those writes.
+/// Records the changed parts and returns the number of writes compacted.
 pub(super) fn compact(
     entry: &mut Entry,
     low_watermark: u64,
@@ -30,7 +30,7 @@ pub(super) fn compact(
     }
 }
 
-/// Compacts independent cells, starting with the one that has the oldest write.
+/// Compacts cell by cell, oldest write first. Does nothing unless `sole_kind` shows that the cells are independent.
 fn compact_cells(
     entry: &mut Entry,
     low_watermark: u64,

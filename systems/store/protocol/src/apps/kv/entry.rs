@@ -50,7 +50,7 @@ impl Key for Register {
 pub(super) struct Entry {
     /// The key's visible kind.
     pub(super) kind: Kind,
-    /// Number of visible fields or members.
+    /// Number of hash fields or set members that currently have a value.
     pub(super) count: usize,
     pub(super) text: Cell,
     /// The cells of the key's hash fields and set members.
@@ -64,7 +64,7 @@ pub(super) struct Entry {
 /// A summary of the writes since a key was last set or deleted.
 #[derive(Clone, Debug, Default)]
 pub(super) struct WriteSummary {
-    /// The timestamp of the newest write.
+    /// The timestamp of the newest summarized write.
     last: Option<HlcTimestamp>,
     /// The timestamp and cell kind of the earliest write, which may have been compacted since.
     first: Option<(HlcTimestamp, Kind)>,
@@ -74,7 +74,7 @@ pub(super) struct WriteSummary {
     base: Kind,
     /// Whether any write is a removal.
     removals: bool,
-    /// The compaction queue: one item per written cell, with the time of its oldest write when it was queued.
+    /// The compaction queue: one item per written cell, with the time of that cell's oldest write as of queuing.
     pub(super) cells: VecDeque<(u64, Register)>,
 }
 
@@ -118,7 +118,7 @@ impl Entry {
     }
 
     pub(super) fn later_mut(&mut self) -> &mut WriteSummary {
-        // Reserve room for a single cell, which is all that a counter needs.
+        // Preallocate the queue for a single cell, since a counter never needs more.
         let later = || WriteSummary {
             base: self.kind,
             last: self.last_reset,
@@ -239,8 +239,8 @@ impl Entry {
         self.kind = if is_present { register.kind() } else { Kind::None };
     }
 
-    /// Returns the key's kind if the summary alone proves that no uncompacted write changes it. In that case, writes of
-    /// other kinds have no effect and the cells are independent.
+    /// Returns the key's data type if the write summary alone proves that no uncompacted write changes it. Writes of
+    /// other types then have no effect, and the cells can be processed independently.
     pub(super) fn sole_kind(&self) -> Option<Kind> {
         let Some(later) = &self.later else {
             return Some(self.kind);
@@ -270,7 +270,7 @@ impl Entry {
         }
     }
 
-    /// Clears the visible values of the written cells, and returns all registers.
+    /// Clears the visible value of every cell that has uncompacted writes, and returns the registers of all cells.
     fn clear(&mut self) -> Vec<Register> {
         let registers: Vec<Register> = std::iter::once(Register::Text).chain(self.registers().cloned()).collect();
         for register in &registers {
@@ -372,7 +372,7 @@ impl WriteSummary {
         self.removals |= action == Action::Remove;
     }
 
-    /// Records that a cell of this kind has a base value.
+    /// Records that the key had this data type before the summarized writes, as shown by a cell with a base value.
     pub(super) fn raise_base(&mut self, kind: Kind) {
         self.base = kind;
     }
