@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_of_zero_disables_the_multiplier() {
+    fn a_limit_of_zero_disables_the_local_health_multiplier() {
         let mut health = Health::new(0);
         health.note(HealthEvent::Unanswered);
         assert_eq!(health.stretch(Duration::from_secs(1)), Duration::from_secs(1));

@@ -163,7 +163,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn phi_is_finite_and_the_window_is_bounded(
+        fn phi_stays_finite_and_the_heartbeat_history_stays_bounded(
             beats in prop::collection::vec(0_u64..10_000_000_000, 0..300),
             silence in 0_u64..1_000_000_000_000,
             window in 4_usize..64,

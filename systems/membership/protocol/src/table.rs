@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn former_members_expire() {
+    fn former_members_are_forgotten_unless_they_rejoin() {
         let mut table = Table::default();
         for peer in 1..=4 {
             table.set(at(0), PeerId(peer), of(Status::Alive), 10);
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_table_evicts_only_former_members() {
+    fn a_full_membership_table_evicts_only_former_members() {
         let mut table = Table::default();
         assert!(table.set(at(0), PeerId(1), of(Status::Alive), 2));
         assert!(table.set(at(0), PeerId(2), of(Status::Failed), 2));

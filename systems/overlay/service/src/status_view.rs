@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_truncated_view_reports_the_full_totals() {
+    fn a_truncated_overlay_view_still_counts_all_nodes_and_links() {
         let nodes = (1..=5_000).map(|number| {
             let standing = if number == 4_000 { MemberState::Suspect } else { MemberState::Alive };
             member(number, standing, vec![(number as f64, Event::Register, None); 16])

@@ -223,7 +223,7 @@ mod tests {
 
         /// No prefix of a message is rejected, or taken for a different complete message.
         #[test]
-        fn a_prefix_is_never_mistaken_for_another_message(message in message(), from in node()) {
+        fn a_truncated_message_is_never_mistaken_for_a_different_one(message in message(), from in node()) {
             let text = message.text(&from);
             for end in 0..text.len() {
                 match Message::parse(&text.as_bytes()[..end]) {

@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn setting_a_neighbor_forgets_the_members_in_between() {
+    fn setting_a_ring_neighbor_removes_the_members_that_it_skips() {
         let mut ring = rings(5).remove(2);
         let [first, second, third, fourth] = &ring.members.clone()[..] else { panic!("four others") };
         assert_eq!(ring.second_pred(), Some(third));

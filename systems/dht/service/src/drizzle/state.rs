@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_overwritten_during_replication_stays_unreplicated() {
+    fn a_key_overwritten_during_replication_must_be_replicated_again() {
         let mut state = state();
         state.change(|ring| ring.set_succ(Contact::new("127.0.0.1", 2)));
         let key = Key::typed("one").unwrap();

@@ -13,7 +13,7 @@ fn watch(peer: &mut TestMember) -> Vec<Indication> {
 }
 
 #[test]
-fn heartbeat_targets_follow_successor_changes() {
+fn heartbeats_are_redirected_when_the_successors_change() {
     let mut peer = watching(&[3, 5, 7]);
     let epoch = peer.state.epoch;
     let beat = |again| Body::Heartbeat { again };

@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn mean_comparison_detects_significant_differences() {
+    fn means_that_differ_significantly_do_not_agree() {
         assert!(means_agree(&[(1.5, 0.05), (1.6, 0.05), (1.65, 0.1)]));
         assert!(!means_agree(&[(1.5, 0.05), (1.6, 0.05), (2.0, 0.1)]));
     }

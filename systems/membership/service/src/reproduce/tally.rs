@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn tally_separates_crash_detections_from_false_positives() {
+    fn crash_detections_and_false_positives_are_counted_separately() {
         let mut tally = Tally::new(2, Duration::from_secs(130));
         record(&mut tally, 40, 7, Kind::Crashed, 0);
         record(&mut tally, 42, 5, Kind::Indicated, 7);

@@ -291,7 +291,7 @@ fn the_topology_view_orders_nodes_by_peer_number() {
 }
 
 #[test]
-fn a_restarted_node_is_relinked_despite_rewiring_backoff() {
+fn nodes_link_to_a_restarted_node_despite_rewiring_backoff() {
     let rewirings = |quiet: std::ops::Range<u64>| quiet.filter(|&quiet| rewires_after(quiet)).count();
     assert_eq!([rewirings(0..8), rewirings(64..128), rewirings(600..1_200)], [8, 4, 9]);
     let hour = 3_600;

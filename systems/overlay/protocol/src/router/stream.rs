@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn the_window_limits_unread_data() {
+    fn the_flow_control_window_limits_unread_data() {
         let (mut sender, mut receiver) = (open(), open());
         let half = WINDOW as usize / 2;
         assert_eq!((sender.send(half), sender.send(half), sender.send(1)), (Some(0), Some(half as u64), None));

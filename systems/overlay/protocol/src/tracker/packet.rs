@@ -465,7 +465,7 @@ mod tests {
     }
 
     #[test]
-    fn a_large_overlay_is_split_into_segments() {
+    fn the_registration_reply_for_a_large_overlay_is_split_into_segments() {
         for (nodes, degree) in [(2, 1), (67, 2), (100, 5), (300, 8)] {
             let known: Vec<Node> = (0..nodes).map(node).collect();
             let links =
@@ -502,7 +502,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn costs_round_trip(cost in 0_u64..2_147_482_647_000_000) {
+        fn link_costs_round_trip_through_text(cost in 0_u64..2_147_482_647_000_000) {
             prop_assert_eq!(Cost::parse(&Cost(cost).to_string()), Some(Cost(cost)));
         }
 

@@ -180,7 +180,7 @@ fn updates_are_accepted_after_wraparound_and_restart() {
 }
 
 #[test]
-fn node_history_records_reporters_and_failed_probes() {
+fn node_history_records_failure_reports_and_failed_probes() {
     let mut tracker = registered(5);
     tracker.hear("RMV@10.0.0.2:7000@10.0.0.3:7000", "10.0.0.3", at(10));
     sweep(&mut tracker, 50, |_| false);
@@ -201,7 +201,7 @@ fn malformed_and_overlong_input_gets_a_nack() {
 }
 
 #[test]
-fn tracker_enforces_node_limit_and_verifies_self_removal() {
+fn the_tracker_limits_nodes_and_checks_the_source_of_a_deregistration() {
     let mut tracker = Tracker::new(Config { nodes_max: 2, told_max: Some(1), ..Config::default() });
     for number in [1, 2] {
         let reply = tracker.add_overlay_node(node(number), at(0));

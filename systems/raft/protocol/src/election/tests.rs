@@ -69,7 +69,7 @@ fn a_stale_leader_receives_the_current_term() {
 }
 
 #[test]
-fn a_voter_handles_two_leaders_in_one_term_and_term_overflow() {
+fn a_second_leader_in_a_term_is_reported_and_the_term_does_not_overflow() {
     let mut voter = voter(1, 1);
     voter.start();
     voter.timer(Timer::Patience(1));

@@ -360,7 +360,7 @@ fn injected_bugs_do_not_cause_panics() {
 }
 
 #[test]
-fn an_unpersisted_vote_is_detected() {
+fn the_bug_of_not_persisting_votes_is_detected() {
     let (seed, violation) = find_violation("forgets-votes");
     assert!(violation.property.contains("leader"), "seed {seed}: {violation:?}");
 }
@@ -377,7 +377,7 @@ fn reusing_an_incarnation_after_disk_loss_is_detected() {
 }
 
 #[test]
-fn message_intercepts_match_pre_votes_by_their_current_or_legacy_name() {
+fn intercepts_match_pre_vote_messages_by_their_current_or_legacy_name() {
     let count_sent = |dropped: &str, kind: &str| {
         let messages = Messages { from: Peers::All, to: Peers::All, kind: Some(dropped.into()) };
         let drop = Fault::Intercept { messages, action: Intercept::DropFor(Duration::from_secs(2)) };

@@ -90,13 +90,13 @@ mod tests {
     }
 
     #[test]
-    fn scaling_claims_fail_when_more_replicas_add_no_capacity() {
+    fn scaling_checks_fail_when_more_replicas_add_no_capacity() {
         assert_eq!(holds(|replicas| replicas, 1.0), [true, true, true]);
         assert_eq!(holds(|_| 1, 1.0), [false, true, false]);
     }
 
     #[test]
-    fn capacity_claims_fail_when_update_costs_are_mispredicted() {
+    fn capacity_checks_fail_when_update_costs_are_mispredicted() {
         assert_eq!(holds(|replicas| replicas, 0.0), [true, false, false]);
         assert_eq!(holds(|replicas| replicas, 4.0), [true, true, false]);
     }

@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn message_count_claim_fails_on_excess_gossip() {
+    fn the_message_count_check_fails_if_gossip_exceeds_the_formula() {
         let all = || operations(true).into_iter();
         let table = |gossip| operations_table(&all().map(|setting| measured(setting, gossip)).collect::<Vec<_>>());
         assert_eq!(holds(&table(1))[..2], [true, true], "{:#?}", table(1).rows);
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn batching_claim_fails_without_message_savings() {
+    fn the_batching_check_fails_if_batching_saves_no_messages() {
         let all = || batches(true).into_iter();
         let good = batches_table(&all().map(|setting| measured(setting, 1)).collect::<Vec<_>>());
         assert_eq!(holds(&good), [true, true], "{:#?}", good.rows);

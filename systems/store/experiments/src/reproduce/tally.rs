@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn busiest_returns_the_work_per_call_of_the_most_loaded_replica() {
+    fn work_per_call_is_measured_at_the_most_loaded_replica() {
         let tally = play(&[
             (11, 3, 1, "query", None),
             (12, 1, 3, "reply", Some(0)),

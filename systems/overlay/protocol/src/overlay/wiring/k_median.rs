@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn fixed_links_are_never_swapped() {
+    fn local_search_never_replaces_fixed_links() {
         for seed in 0..50 {
             let offers = random_matrix(seed, 14, Objective::Sum);
             assert_eq!(offers.choose(vec![13, 2], 1, 4)[0], 13);

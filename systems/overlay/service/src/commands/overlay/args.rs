@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ports_and_targets_are_parsed() {
+    fn socket_addresses_and_forwarding_targets_are_parsed() {
         assert_eq!(socket_address("80"), Ok("127.0.0.1:80".parse().unwrap()));
         assert_eq!(socket_address("[::1]:80"), Ok("[::1]:80".parse().unwrap()));
         assert!(socket_address("http").is_err() && socket_address("70000").is_err());
