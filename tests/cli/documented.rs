@@ -40,7 +40,7 @@ fn resolved(word: &str) -> String {
     if word.ends_with(".star") { root().join(word).display().to_string() } else { word.into() }
 }
 
-/// Makes a command faster: fewer peers, smaller files and, except in a full run, two seeds.
+/// Scales a command down so that it runs faster: fewer peers, smaller files and, without `--full`, only two seeds.
 fn shortened(words: &[String]) -> Vec<String> {
     let mut words: Vec<String> = words.iter().filter(|word| *word != "--watch").map(|word| resolved(word)).collect();
     for place in 1..words.len() {

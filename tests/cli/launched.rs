@@ -42,7 +42,7 @@ fn the_udp_flood_completes() {
 #[test]
 fn launcher_passes_arguments_and_captures_peer_output() {
     let folder = folder();
-    // Peer 1 mentions peer 2 before peer 2 has reported any event, and exits only after peer 2 has ended.
+    // Peer 1 reports a message to peer 2 before peer 2 has reported any event, and exits only after peer 2 has ended.
     let code = "\
 print(sys.argv[1:-1])
 if me == 1: report('CON101,A;COM101,102,A;nonsense;'); open('sent', 'w')
@@ -59,7 +59,7 @@ assert os.path.exists('late')";
 #[test]
 fn crashes_restarts_and_pauses_reach_the_processes() {
     let folder = folder();
-    // Peer 1 ends only after its restart. Peer 2 starts paused, and asserts on resuming that the restart happened.
+    // Peer 1 ends only after a restart. Peer 2 starts paused and, once resumed, asserts that peer 1 has restarted.
     let code = "\
 if me == 1 and not os.path.exists('first'): open('first', 'w'); time.sleep(600)
 if me == 1: open('second', 'w')

@@ -93,7 +93,7 @@ fn kill_nemesis_affects_nodes_but_not_services() {
     assert_eq!(anomalies(&finish(forgetful).expect(1).json()), ["lost"]);
 }
 
-/// The common prefix of the Python nodes: `init` is the node's first message, and `me` its name.
+/// The code that all Python test nodes start with. It defines `init`, the node's first message, and `me`, its name.
 const PRELUDE: &str = "\
 import json, sys, time
 def send(dest, **body): print(json.dumps(dict(src=me, dest=dest, body=body)))
@@ -259,7 +259,7 @@ fn each_requested_fault_is_injected_and_listed() {
 
 #[test]
 fn inter_node_messages_are_held_until_init_completes() {
-    // n0 messages n1 at once. Before it acknowledges `init`, n1 calls a service, and must receive that reply first.
+    // n0 sends n1 a message at once. n1 calls a service before it acknowledges `init`, and must get that reply first.
     let node = format!(
         "{PRELUDE}\
 if me == 'n0': reply(init); send('n1', type='hello')

@@ -12,7 +12,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 #[repr(Rust, packed(8))]
 pub struct SessionId(pub u128);
 
-/// Uses a number in human-readable formats and raw bytes otherwise: a random varint is slower and no shorter.
+/// Serializes as a number in human-readable formats, and otherwise as raw bytes, because a varint of a random id would
+/// be slower and no shorter.
 impl Serialize for SessionId {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if serializer.is_human_readable() {

@@ -9,7 +9,7 @@ use rumormill_core::property::World;
 use super::retired_incarnations::RetiredIncarnations;
 use super::{CallId, Entry, Executed, HlcTimestamp, Op, Order, Replica, Slot, Store, Timestamp, Workload};
 
-/// The session ID bit that marks the extra sessions that read each replica's final state. No client's ID has it.
+/// Set in the ids of the extra sessions that read each replica's final state. No client's session id has this bit.
 const SURVEY: u64 = 1 << 60;
 
 /// Returns the history of the clients' calls, the replicas' executions and their final states, together with each
@@ -110,7 +110,7 @@ impl<'a, A: Workload> Writer<'a, A> {
         }
     }
 
-    /// Builds one history operation. If a call yields several, the later ones start at the call's return time.
+    /// Builds one history operation. If a call maps to several operations, all but the first start when it returns.
     fn operation(&mut self, entry: &Entry<A>, id: OperationId, kind: Kind) -> Operation {
         let mut operation = Operation::new(id.session, id.number, kind, entry.invoked);
         if operation.is_update() {

@@ -27,7 +27,7 @@ pub struct Config {
     pub gossip_every: Duration,
     /// Number of new updates that triggers gossip before the next round.
     pub gossip_after: usize,
-    /// The bytes of logged updates that trigger a checkpoint. If the state is larger, its size is the threshold.
+    /// Size of the log, in bytes, that triggers a checkpoint. If the state is larger, its size is used instead.
     pub checkpoint_after: u64,
     /// Deduplication window δ: older calls are refused, so that replicas can forget executed calls.
     pub delta: Duration,
@@ -63,7 +63,7 @@ pub struct Load {
     pub forced: f64,
     /// Fraction of all calls that are immediate.
     pub immediate: f64,
-    /// Number of keys. Immediate calls use a separate set, a quarter as large, so that their history can be checked.
+    /// Number of keys. Immediate calls use a quarter as many separate keys, so that their history can be checked.
     pub keys: u32,
     /// Mean pause between two calls of a client.
     pub think: Duration,
@@ -92,11 +92,11 @@ pub enum InjectedBug {
     AnswersReplicaTimestamp,
     /// The timestamp of a duplicate record is not merged into the value timestamp.
     DuplicateNotMerged,
-    /// Executed calls leave the call table while duplicates may still arrive, and late calls are accepted.
+    /// Executed calls are dropped from the call table while duplicates may still arrive, and late calls are accepted.
     DeltaTooShort,
     /// A replica that restarts, even with a lost or older disk, continues its old incarnation.
     ReusedIncarnation,
-    /// Forced updates keep their callers' timestamps, so an earlier one may overwrite a later one.
+    /// Forced updates keep their callers' timestamps, so an update may overwrite one that is later in the total order.
     CallersTime,
 }
 

@@ -63,7 +63,7 @@ impl<A: Application> PartialEq for Packed<A> {
     }
 }
 
-/// Human-readable formats get the record instead of its bytes.
+/// Serializes the decoded record in human-readable formats, and the cached encoding otherwise.
 impl<A: Application> Serialize for Packed<A> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if serializer.is_human_readable() {

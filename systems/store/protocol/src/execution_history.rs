@@ -24,7 +24,8 @@ impl Executed {
     }
 }
 
-/// The executions and snapshot installations that produced a replica's state. The synthetic load bounds their number.
+/// The executions and snapshot installations that produced a replica's state. It is recorded only under a synthetic
+/// load, which is finite, so it needs no size limit.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct ExecutionHistory {
     is_kept: bool,

@@ -12,7 +12,7 @@ use super::{Application, CallId, Slot, Timestamp};
 pub struct BarrierId {
     /// The primary's term.
     pub term: u64,
-    /// 1-based number of the barrier in that term; 0 precedes the first.
+    /// 1-based number of the barrier within its term. 0 denotes the start of the term, before any barrier.
     pub number: u64,
 }
 
@@ -62,7 +62,7 @@ pub struct BarrierResult<A: Application> {
     /// The incarnations that this barrier retires. Their streams end here, and any updates beyond `held` are lost.
     #[doc(alias = "retired")]
     pub ended: Vec<Slot>,
-    /// Removed member, if the barrier removes one.
+    /// The member that this barrier removes, if any.
     pub dismissed: Option<PeerId>,
 }
 

@@ -62,7 +62,7 @@ pub enum Message<A: Application> {
         /// The greatest HLC time that the replica has seen.
         time: u64,
     },
-    /// Lease request, replica to primary, or the primary's grant.
+    /// A replica's lease request to the primary, or the primary's grant in response.
     #[doc(alias = "Lease")]
     Alive {
         /// Time of the request, on the requesting replica's clock.
@@ -91,7 +91,7 @@ pub enum Message<A: Application> {
     WantPiece {
         /// The sender's incarnation.
         from: Slot,
-        /// Snapshot id, chosen by the sender.
+        /// Snapshot id, chosen by the requester.
         snapshot: u64,
         /// Position of the requested chunk.
         place: Place,
@@ -121,7 +121,7 @@ pub struct Calls<A: Application> {
     /// included their timestamps, and if one is refused, so are the following ones. A front end has one chain per
     /// session in flight, which lets clients pipeline commands.
     pub calls: Vec<Call<A>>,
-    /// Acknowledgements: the front end will not resend these sessions' updates up to these call numbers.
+    /// Cumulative acknowledgements: the front end will not resend these updates, or earlier ones of their sessions.
     pub finished: Vec<CallId>,
     /// The front end's membership version ([`Replicas::version`]). A replica sends its own list if that is newer.
     pub knows: u64,
@@ -200,7 +200,7 @@ pub struct Reply<A: Application> {
     pub result: Result<Option<A::Answer>, Refusal>,
 }
 
-/// The reason why a replica refuses a call. Only with [`Refusal::Late`] may an earlier attempt have been accepted.
+/// Why a replica refuses a call. `Late` is the only refusal that means an earlier attempt may have been accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Refusal {
     /// The call was first sent more than δ ago, so the replica may have forgotten whether it was executed.
@@ -224,7 +224,7 @@ pub enum Refusal {
     /// The replica has no state yet, or has been out of contact for so long that it may have been evicted.
     #[error("the replica has lost contact with the others; try again later")]
     Fenced,
-    /// Only the primary orders such a call. Holds the current primary, if the replica knows it.
+    /// The call must be ordered by the primary, which this replica is not. Holds the primary, if it is known.
     #[error("only the primary orders this call, and this replica is not the primary; send it to the primary")]
     NotPrimary(Option<PeerId>),
     /// The call depends on permanently lost updates. Holds their update stream and its final length.

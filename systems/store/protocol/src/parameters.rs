@@ -8,7 +8,7 @@ use rumormill_core::{Instant, ParameterError, Parameters};
 use super::{Ack, Change, Config, InjectedBug, Load};
 use rumormill_raft_protocol as raft;
 
-/// Maximum number of replicas, and of spare replicas. Each takes one vector-clock entry, plus one per restart.
+/// Maximum number of replicas, and separately of spares. Each uses one vector-clock entry, plus one per restart.
 const MAX_REPLICAS: u64 = 64;
 
 /// The default election timeout of the consensus group.
@@ -60,7 +60,7 @@ impl Config {
 /// Returns the Raft configuration for this minimum election timeout.
 #[must_use]
 pub fn consensus_config(timeout: Duration) -> raft::Config {
-    // The limit is large because a single Raft entry may hold all updates of a barrier.
+    // `batch_bytes` is large because a single Raft entry may hold all updates of a barrier.
     raft::Config { batch_bytes: 3 << 19, ..raft::Config::new(timeout) }
 }
 

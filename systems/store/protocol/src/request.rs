@@ -123,7 +123,7 @@ pub enum Failure {
     /// The call timed out. If it is an update, it may have been executed already, or may be executed later.
     #[error("timed out: the outcome is unknown")]
     Unknown,
-    /// The call timed out because this required replica does not respond. An update may still be executed.
+    /// The call timed out because it needs this replica, which does not respond. An update may still be executed.
     #[error("timed out because replica {0} does not respond: the outcome is unknown")]
     Silent(PeerId),
     /// The call was refused for a reason that a retry cannot fix.

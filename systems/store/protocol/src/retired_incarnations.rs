@@ -93,7 +93,7 @@ impl RetiredIncarnations {
         have.covers(need) || !self.is_empty() && need.parts().all(|(slot, count)| self.covers_entry(have, slot, count))
     }
 
-    /// Undoes pruning for `slots`: adds an explicit entry for each one that the `Slot::RETIRED` count covers.
+    /// Reverses pruning: restores the vector-clock entries for those `slots` that the `Slot::RETIRED` count implies.
     pub(super) fn expand(&self, timestamp: &mut Timestamp, slots: impl IntoIterator<Item = Slot>) {
         let passed = timestamp.get(Slot::RETIRED);
         for ended in slots.into_iter().filter_map(|slot| self.get(slot)).filter(|ended| ended.nth <= passed) {
@@ -130,7 +130,8 @@ impl RetiredIncarnations {
         }
     }
 
-    /// Removes the entries of retired streams that satisfy `which`, and returns the greatest `nth` among them.
+    /// Removes from `timestamp` the entries of the retired incarnations that satisfy `which`. Returns the position
+    /// (`nth`) of the last of them to retire.
     fn remove(&self, timestamp: &mut Timestamp, which: impl Fn(RetiredIncarnation, u64) -> bool) -> u64 {
         if self.is_empty() {
             return 0;

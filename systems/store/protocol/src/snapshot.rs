@@ -15,7 +15,7 @@ pub enum Place {
     Head,
     /// The key-value pairs of the application's state that follow this key. `None` starts at the first key.
     Parts(Option<Vec<u8>>),
-    /// The call table's rows after this session. `None` starts at the first row.
+    /// The rows of the call table that follow this session's row. `None` starts at the first row.
     Calls(Option<SessionId>),
     /// The log's records from this offset on.
     Records(u64),

@@ -230,7 +230,7 @@ mod tests {
             prop_assert_eq!(&both, &merged(&b, &a));
             prop_assert_eq!(merged(&both, &c), merged(&a, &merged(&b, &c)));
             prop_assert_eq!(&merged(&both, &both), &both);
-            // Every upper bound of both covers the merge.
+            // A timestamp covers the merge of `a` and `b` exactly if it covers both.
             prop_assert_eq!(c.covers(&both), c.covers(&a) && c.covers(&b));
             let meet = a.meet(&b);
             prop_assert_eq!(meet.covers(&c), a.covers(&c) && b.covers(&c));

@@ -23,7 +23,7 @@ fn rounds() -> u64 {
 /// Interval between rounds.
 const ROUND: Duration = Duration::from_millis(20);
 
-/// Causal updates per replica per round, one per session. With one forced update, a round has 100 updates.
+/// Causal updates per replica and round, one per session. Together with one forced update, that makes 100 per round.
 const UPDATES: u64 = 33;
 
 /// Number of rounds after which new sessions replace the old ones.
@@ -185,9 +185,9 @@ impl Cluster {
 /// Three groups of sessions that move between replicas, and one session that makes forced updates.
 struct Callers {
     round: u64,
-    /// The label of each of the three session groups, then that of the session that makes forced updates.
+    /// The labels of the three session groups, followed by the label of the session that makes forced updates.
     seen: [Timestamp; 4],
-    /// Numbers of calls made and answered.
+    /// Number of calls made so far.
     made: u64,
     answered: u64,
 }

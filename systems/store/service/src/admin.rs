@@ -29,7 +29,7 @@ type Node = NodeHandle<Store<Bundle>>;
 enum Request {
     /// Requests a `Contents` summary. If `digest_at` is set, it includes the digest at that time (Unix nanoseconds).
     Contents { digest_at: Option<u64> },
-    /// Requests a backup that covers the timestamp `including`.
+    /// Requests a backup that contains at least the updates in `including`.
     Backup { including: Timestamp },
 }
 
@@ -135,7 +135,7 @@ pub(crate) async fn contents(node: &Node, replica: PeerId, digest_at: Option<u64
     timeout(WITHIN, asked).await.ok()?.ok()?
 }
 
-/// Requests a backup that covers the timestamp `including`. Returns `None` if the replica sends none.
+/// Requests a backup with at least the updates in `including`. Returns `None` if the replica sends none.
 pub(crate) async fn backup(node: &Node, replica: PeerId, including: Timestamp) -> Option<impl AsyncRead + use<>> {
     let asked = async {
         let mut response = node.call(replica, &serde_json::to_vec(&Request::Backup { including })?).await?;

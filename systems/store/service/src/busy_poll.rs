@@ -17,7 +17,7 @@ pub(crate) struct BusyPoll {
     limit: Duration,
     /// Number of polls to skip before polling again.
     backoff: u32,
-    /// Number of polls skipped so far.
+    /// Number of polls skipped during the current backoff.
     skipped: u32,
 }
 

@@ -28,7 +28,7 @@ pub const MAX_BUSY_POLL_US: u64 = 1_000;
 /// message, and small enough that executing the updates does not delay the receiver's calls for long.
 const GOSSIP_AFTER: usize = 512;
 
-/// Bytes of updates between checkpoints. This matches Redis's default, and takes about a second to replay on restart.
+/// Log size in bytes that triggers a checkpoint. It matches Redis's default, and replays in about a second on restart.
 const CHECKPOINT_AFTER: u64 = 64 << 20;
 
 /// The replicas' on-disk format. Version 2 adds transactions and deadlines, and reads version 1 without migration.
@@ -149,7 +149,7 @@ pub enum ClusterError {
         role: &'static str,
         /// The requested number.
         number: u32,
-        /// The numbers that exist in that role.
+        /// The valid node numbers for the requested role.
         numbers: Vec<u32>,
     },
 }

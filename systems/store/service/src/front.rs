@@ -29,7 +29,7 @@ pub struct FrontEnd {
 impl FrontEnd {
     /// Starts front end `number`. Must run within a [`LocalSet`](tokio::task::LocalSet). `folder` contains the cluster
     /// file and, optionally, a `token` file whose contents clients must send. If the cluster file gives no address, the
-    /// front end listens on a free local port. Calls to a replica in `neighbors` bypass the network, which is up to six
+    /// front end listens on a free local port. Calls to a replica in `neighbors` bypass the network and are up to six
     /// times as fast.
     ///
     /// # Errors

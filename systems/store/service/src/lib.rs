@@ -37,7 +37,7 @@ pub use supervisor::{LaunchSpec, LogCallback, Ready, Supervisor, SupervisorError
 
 register!(StatusView(status_view::routes));
 
-/// For fuzzing: parses bytes as a front end's response to `movies` and `store`.
+/// For fuzzing: parses bytes as a front end's response to the `movies` and `store` commands.
 #[doc(hidden)]
 pub fn fuzz_answer(bytes: &[u8]) {
     movies::fuzz(bytes);

@@ -101,7 +101,7 @@ pub(crate) struct PendingCalls<A: Application> {
 }
 
 impl<A: Application> PendingCalls<A> {
-    /// Creates the table. Set `batches` if the replicas are remote, since messages are then expensive.
+    /// Creates the table. Set `batches` to coalesce calls, which pays off if the replicas are remote.
     pub fn new(node: NodeHandle<Store<A>>, batches: bool) -> Self {
         Self {
             node,
@@ -139,7 +139,6 @@ impl<A: Application> PendingCalls<A> {
         }
     }
 
-    /// Returns the number of pending calls.
     pub fn waiting(&self) -> usize {
         self.waiting.borrow().len() - self.free.borrow().len()
     }

@@ -59,7 +59,7 @@ struct Replica {
     after_ms: Option<f64>,
     #[serde(default)]
     service: Option<Service>,
-    /// The entries of its vector clocks.
+    /// The replica's progress on each update stream.
     #[serde(default)]
     lines: Vec<ClockEntry>,
     /// Updates in its log.

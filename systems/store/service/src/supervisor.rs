@@ -105,7 +105,7 @@ impl Supervisor {
         let spec = Arc::new(spec);
         let mut started = Vec::new();
         for nodes in cluster.processes(spec.apart) {
-            // Start all processes at once, but forbid discarding a damaged database until an intact one is found.
+            // Start all processes at once. None may discard a damaged database until one is known to be intact.
             let child = spawn(&spec, cluster, &nodes, OnDamage::Refuse)?;
             started.push((nodes, child));
         }

@@ -23,7 +23,7 @@ fn decode_part<'a, T: Deserialize<'a>>(value: &'a [u8]) -> Result<T, PartError> 
     }
 }
 
-/// Returns the first part key after the malformed key `bytes`. This is rare, so a linear scan suffices.
+/// Returns the first part key that sorts after the malformed key `bytes`. This is rare, so it scans linearly.
 fn part_after_invalid_name<A: Application>(state: &A, bytes: &[u8]) -> Option<Vec<u8>> {
     let mut next = state.next_part(None);
     while let Some(key) = next.take_if(|key| key.as_slice() <= bytes) {

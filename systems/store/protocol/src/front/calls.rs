@@ -195,7 +195,7 @@ impl<A: Application> FrontEnd<A> {
         if let Some(session) = self.sessions.at(index) {
             let label = out.label(message, chain.label(&session.label));
             out.add(message, session.unanswered_calls(&chain, cx.now.as_nanos(), latest_time, label));
-            // Give other sessions' subsequent calls later timestamps, so that replicas need not reorder them.
+            // Advance the front end's HLC, so that later calls of other sessions reach replicas in timestamp order.
             self.latest_time = latest_time.max(session.time);
         }
         self.schedule_deadline(index, chain);
@@ -208,7 +208,7 @@ impl<A: Application> FrontEnd<A> {
         let expiry = open.filter_map(|call| call.expires_at).min();
         let deadline = expiry.map_or(chain.retry_at, |expiry| expiry.min(chain.retry_at));
         session.chain = Some(chain);
-        // Keep an earlier check if one is scheduled: it reschedules itself, and most calls complete before it fires.
+        // Leave an earlier check in place: it reschedules itself if needed, and most calls complete before it fires.
         if session.check_at.is_none_or(|at| deadline < at) {
             if let Some(at) = session.check_at.replace(deadline) {
                 self.deadlines.remove(&(at, index));
@@ -375,8 +375,8 @@ impl<A: Application> Session<A> {
         })
     }
 
-    /// Clears timestamps up to `fence` on a chain's unanswered calls, so that retries get new ones. This is safe
-    /// because all replicas stopped at the barrier, so none has accepted or will accept the old timestamps.
+    /// Resets the timestamps at or before `fence` (the last barrier's time) of unanswered calls, so that retries get
+    /// new ones. This is safe because no replica has accepted or will accept the old ones: all paused for the barrier.
     fn forget_times(&mut self, chain: &Chain, fence: u64) {
         let open = self.calls.iter_mut().take(chain.len).filter(|call| call.outcome.is_none());
         open.filter(|call| call.time <= fence).for_each(|call| call.time = 0);
@@ -386,7 +386,7 @@ impl<A: Application> Session<A> {
         for call in self.calls.iter_mut().take(chain.len) {
             call.outcome.get_or_insert(Err(failure));
         }
-        // The chain's deadline is already removed, but the chain is kept until its outcomes are delivered.
+        // The chain's deadline has been removed, but keep the chain until the outcomes of its calls are delivered.
         self.chain = Some(chain);
     }
 

@@ -17,7 +17,6 @@ const MAX_CHAIN_BYTES: usize = 1 << 20;
 /// The calls at the head of a session's queue that are in flight.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Chain {
-    /// Number of calls in the chain.
     pub len: usize,
     /// Total size of the operations in bytes when the chain was built.
     pub bytes: usize,
@@ -26,7 +25,7 @@ pub(super) struct Chain {
     pub has_token: bool,
     /// The current target replica.
     pub to: PeerId,
-    /// The calls' dependencies. Set only if their session tokens may add to the session's label.
+    /// The session's label merged with the calls' session tokens, or `None` if the label alone covers the calls.
     pub prev: Option<Box<Timestamp>>,
     /// The refusal from the target replica, if any.
     pub refused: Option<Refusal>,
@@ -66,7 +65,7 @@ impl Lane {
 }
 
 impl Chain {
-    /// Builds a chain from the head of a nonempty queue.
+    /// Builds a chain from the longest prefix of `calls` that can be sent together. `calls` must not be empty.
     pub fn of<A: Application>(calls: &VecDeque<Waiting<A>>, to: PeerId, now: Instant) -> Self {
         let (mut len, mut bytes, mut has_token, mut is_behind_query) = (0, 0, false, false);
         for call in calls.iter().take(MAX_CHAIN) {
@@ -126,7 +125,7 @@ impl Chain {
         }
     }
 
-    /// Returns the calls' dependencies, given the session's label.
+    /// Returns the calls' dependencies: `prev` if it is set, and otherwise the session's label `seen`.
     pub fn label<'a>(&'a self, seen: &'a Timestamp) -> &'a Timestamp {
         self.prev.as_deref().unwrap_or(seen)
     }

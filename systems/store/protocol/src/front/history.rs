@@ -18,7 +18,7 @@ const PREFIX: &[u8] = b"journal/";
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct Entry<A: Application> {
-    /// The call's id in the checkers' history. A synthetic client keeps its session id here when it migrates.
+    /// The call's id in the checkers' history. Its session part stays the same when a synthetic client migrates.
     pub operation: OperationId,
     /// The id by which replicas know the call.
     pub call: CallId,
@@ -28,7 +28,7 @@ pub struct Entry<A: Application> {
     pub op: Op<A::Update, A::Query>,
     /// Invocation time, on the front end's clock.
     pub invoked: Instant,
-    /// Its completion, or `None` if the front end crashed first.
+    /// The call's completion, or `None` if the front end crashed before it completed.
     pub end: Option<End<A>>,
 }
 
@@ -86,7 +86,6 @@ impl<A: Application> CallHistory<A> {
         &self.entries
     }
 
-    /// Appends an entry and returns its index.
     fn begin(&mut self, cx: &mut Context<'_, Store<A>>, entry: Entry<A>) -> Option<u32> {
         let index = u32::try_from(self.entries.len()).ok().filter(|&index| (index as usize) < MAX_ENTRIES)?;
         self.entries.push(entry);
@@ -127,7 +126,7 @@ impl<A: Application> FrontEnd<A> {
         let clients = self.clients.as_mut()?;
         let operation = match origin {
             Origin::Client(client) => OperationId { session: client.into(), number: clients.asked(client).into() },
-            // Calls from the embedding layer may be concurrent, so record each in a session of its own.
+            // Calls from the layer above may be concurrent, so record each in a session of its own.
             Origin::Above(_) => {
                 let session = u64::from(peerid) << 32 | clients.history.entries.len() as u64;
                 OperationId { session, number: 1 }

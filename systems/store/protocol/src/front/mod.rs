@@ -42,7 +42,7 @@ pub struct FrontEnd<A: Application> {
     /// Retired incarnations whose vector-clock entries can be dropped from labels.
     ended: RetiredIncarnations,
     sessions: Sessions<A>,
-    /// Deadlines of the sessions' chains, at most one per session.
+    /// When to check each session's in-flight calls for a timeout or retry, as (time, session index).
     deadlines: BTreeSet<(Instant, u32)>,
     /// The deadline of the current retry timer. `alarms` holds that timer's sequence number.
     alarm: Option<Instant>,
@@ -77,7 +77,7 @@ pub enum Timer {
         /// The time at which the schedule started, in nanoseconds on the front end's clock.
         start: u64,
     },
-    /// Client migration: resend an unacknowledged migration.
+    /// Resend a synthetic client's migration that has not been acknowledged.
     Roam {
         /// Number of the client.
         client: u32,

@@ -12,7 +12,7 @@ const MAX_CALLS: usize = 4_096;
 /// Maximum number of acknowledgements of completed updates in one message.
 const MAX_FINISHED: usize = 1_024;
 
-/// Maximum size of a call without its operation: session id, numbers and time.
+/// Maximum encoded size of a call's header, that is, everything but its operation.
 const CALL_BYTES: usize = 64;
 
 /// Maximum encoded size of a vector-clock entry.
@@ -55,7 +55,7 @@ impl<A: Application> Outbox<A> {
             self.open.len() - 1
         });
         let (_, message, filled) = &mut self.open[index];
-        // Keep a quarter of the message free for acknowledgements, and because `filled` is only an estimate.
+        // Keep a quarter of the message free, as room for acknowledgements and as a margin for errors in `filled`.
         if *filled > 0 && (*filled + bytes > MAX_MESSAGE_BYTES / 4 * 3 || message.calls.len() >= MAX_CALLS) {
             let full = std::mem::replace(message, empty(self.expected));
             *filled = 0;
@@ -93,7 +93,8 @@ impl<A: Application> Outbox<A> {
 }
 
 fn empty<A: Application>(expected: usize) -> Calls<A> {
-    // `knows: u64::MAX` keeps replicas from replying with the membership. Only the last message has the real version.
+    // `knows: u64::MAX` stops the replica from replying with its membership. The real membership version is set only in
+    // the last message to each replica.
     Calls { labels: Vec::new(), calls: Vec::with_capacity(expected), finished: Vec::new(), knows: u64::MAX }
 }
 

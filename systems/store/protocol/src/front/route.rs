@@ -10,7 +10,7 @@ use crate::Replicas;
 /// Time after a failover at which a front end returns to its preferred replica.
 const FAIL_BACK_AFTER: Duration = Duration::from_secs(10);
 
-/// The known replicas, and the choice among them.
+/// Tracks the known replicas, and chooses which one to send a call to.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Routes {
     known: Replicas,

@@ -23,7 +23,7 @@ const MAX_CLOSED_ACKS: usize = 1 << 12;
 pub(super) struct Session<A: Application> {
     /// The client's id for the session.
     pub handle: SessionId,
-    /// The replicas' id for the session. It is new after each restart of the front end, so that call ids are never
+    /// The id by which replicas know the session. It changes when the front end restarts, so that call ids are never
     /// reused. Its low 32 bits are the session's index.
     pub id: SessionId,
     /// The session's label: a vector clock of the updates that it has seen.
@@ -55,7 +55,7 @@ pub(super) struct Session<A: Application> {
 #[serde(bound = "")]
 pub(super) struct Waiting<A: Application> {
     pub caller: Caller,
-    /// Its sequence number among the session's updates or queries.
+    /// The call's sequence number in its session. Updates and queries are numbered separately.
     pub number: u64,
     /// The HLC time at which the call was first sent, or 0 if it has not been sent.
     pub time: u64,
@@ -65,7 +65,7 @@ pub(super) struct Waiting<A: Application> {
     pub op: Op<A::Update, A::Query>,
     /// Encoded size of the operation.
     pub bytes: usize,
-    /// Dependencies beyond the session's label. Usually `None`.
+    /// A session token with dependencies in addition to the session's label. Usually `None`.
     pub seen: Option<Box<Token>>,
     /// The deadline, or `None` to give up after trying every replica once.
     #[serde(rename = "give_up")]
@@ -86,7 +86,7 @@ pub(super) struct Caller {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum Origin {
-    /// A call from the layer above, with its request id.
+    /// A call from the layer above the front end, with its request id.
     Above(u64),
     /// The synthetic client with this number.
     Client(u32),
@@ -260,7 +260,7 @@ impl<A: Application> Sessions<A> {
         self.at(index).filter(|session| session.id == id).map(|session| (index, session))
     }
 
-    /// Returns whether the session's first call has completed.
+    /// Returns whether the call at the head of the session's queue has completed.
     pub fn has_outcome(&mut self, index: u32) -> bool {
         let first = self.at(index).and_then(|session| session.calls.front());
         first.is_some_and(|call| call.outcome.is_some())

@@ -23,7 +23,7 @@ use crate::{
 /// The name of the progress target that counts the synthetic clients' completed calls.
 pub(crate) const TARGET: &str = "answered";
 
-/// Key prefix of the clients on disk.
+/// Prefix of the disk keys under which the clients' states are stored.
 const PREFIX: &[u8] = b"client/";
 
 /// Generates a client's next operation: [`Workload::draw`](crate::Workload::draw).
@@ -35,7 +35,7 @@ pub(crate) type Draw<A> = fn(&mut Rng, SessionId, u64, f64, Range<u32>) -> OpOf<
 pub(super) struct Clients<A: Application> {
     #[serde(skip)]
     draw: Draw<A>,
-    /// Every client that has been at this front end, by number.
+    /// Every client that is or was attached to this front end, by client number.
     all: BTreeMap<u32, Client>,
     /// Number of calls completed at this front end.
     #[serde(rename = "over")]
@@ -120,8 +120,8 @@ impl<A: Application> FrontEnd<A> {
             if client.completed < client.asked {
                 let call = OperationId { session: number.into(), number: client.asked.into() };
                 match clients.history.entries().iter().rfind(|entry| entry.operation == call) {
-                    // A crash may have persisted the call's completion but not the client's token, so recover the label
-                    // from the completion. A call without one has an unknown outcome.
+                    // The call's completion may have been persisted before the crash without the client's token, so
+                    // recover the label from the completion. A call that has no completion has an unknown outcome.
                     Some(entry) => entry.end.iter().for_each(|end| client.token.label.merge(&end.label)),
                     // A crash may also have persisted the call count but not the history entry. That call was not sent.
                     None => client.asked = client.completed,

@@ -17,8 +17,8 @@ pub(super) const MAX_SESSIONS: usize = 1 << 20;
 /// Maximum number of acknowledgements queued for gossip. Dropping the excess is safe, since acks are cumulative.
 const MAX_PENDING_ACKS: usize = 4096;
 
-/// The executed updates of each session. A row is dropped once no duplicate can arrive: every member's low watermark
-/// has passed the row's newest update, and all earlier updates have been gossiped.
+/// The executed updates of each session. A session's row is dropped once no duplicate can arrive, that is, when every
+/// member's low watermark has passed the row's newest update and all earlier updates have been gossiped.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct CallTable<A: Application> {
@@ -27,7 +27,7 @@ pub(super) struct CallTable<A: Application> {
     logged: BTreeMap<CallId, (Slot, u64)>,
     /// The time at which to check whether each session's row can be dropped.
     expiry: BTreeSet<(u64, SessionId)>,
-    /// The sessions whose rows have changed since the checkpoint in progress wrote them.
+    /// The sessions whose rows were modified after the current checkpoint wrote them.
     changed: BTreeSet<SessionId>,
     #[serde(rename = "is_noted")]
     tracks_changes: bool,
@@ -48,7 +48,8 @@ pub(super) struct Session<A: Application> {
     answers: VecDeque<CachedAnswer<A>>,
     /// The time of the newest executed update.
     newest: u64,
-    /// A (call number, time) pair. Once the low watermark passes the time, calls up to the number count as executed.
+    /// A (call number, time) pair used to close gaps in `executed`: once the low watermark passes the time, all calls
+    /// up to that number count as executed.
     mark: (u64, u64),
 }
 
@@ -210,7 +211,7 @@ impl<A: Application> CallTable<A> {
                 continue;
             }
             if session.executed.has_gaps() && session.mark.1 < low_watermark {
-                // Call numbers increase with time, so the missing calls are below the watermark and cannot arrive.
+                // Call numbers increase with time, so the missing calls predate the low watermark and can never arrive.
                 session.executed.fill(session.mark.0);
                 session.mark = (session.executed.last(), session.newest);
             }
@@ -218,7 +219,6 @@ impl<A: Application> CallTable<A> {
         }
     }
 
-    /// Starts or stops tracking changed rows.
     pub(super) fn track_changes(&mut self, tracks_changes: bool) {
         self.tracks_changes = tracks_changes;
         if !tracks_changes {
@@ -226,7 +226,7 @@ impl<A: Application> CallTable<A> {
         }
     }
 
-    /// Pops a changed row. Its encoding is `None` if the row was deleted.
+    /// Removes a session from the changed set and returns its encoded row, or `None` for a deleted row.
     pub(super) fn pop_changed(&mut self) -> Option<(SessionId, Option<Vec<u8>>)> {
         let id = self.changed.pop_first()?;
         Some((id, self.sessions.get(id).map(super::disk::encode)))

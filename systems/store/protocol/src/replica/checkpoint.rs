@@ -26,19 +26,20 @@ const PAUSE: Duration = Duration::from_millis(2);
 /// While changed parts are being rewritten, the slice size doubles after this many slices.
 const SLICES_PER_DOUBLING: u32 = 16;
 
-/// Estimated size of a log command. It counts toward the checkpoint threshold, because only a checkpoint frees it.
+/// Estimated size of a Raft log entry. Entries count toward the checkpoint threshold because only a checkpoint allows
+/// them to be compacted.
 const LOG_COMMAND_BYTES: u64 = 512;
 
-/// Number of newly retired incarnations that triggers a checkpoint, so that those replayed after a restart still fit in
-/// one vector clock.
+/// A checkpoint starts once this many incarnations have retired since the last one. This keeps the incarnations that
+/// are replayed after a restart few enough to fit in one vector clock.
 const RETIRED_MAX: u64 = 32;
 
 /// The progress of a checkpoint.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum Checkpoint {
-    /// Writing the application's parts after this key, or from the first.
+    /// Writing the parts of the application state. Holds the last key written, if any.
     Parts(Option<Vec<u8>>),
-    /// Writing the call table's rows after this session, or from the first.
+    /// Writing the rows of the call table. Holds the last session written, if any.
     Rows(Option<SessionId>),
     /// Rewriting the parts and rows that changed during the checkpoint. Contains the number of such slices so far.
     Changes(u32),
@@ -50,7 +51,7 @@ fn slice_bytes(config: &Config) -> usize {
 
 impl<A: Application> Replica<A> {
     /// Starts a checkpoint if the log on disk exceeds both the state's size and `checkpoint_after`, if many
-    /// incarnations have retired, or if the membership has changed, so that a restart does not rely on former members.
+    /// incarnations have retired, or if the membership has changed (a restart must not rely on former members).
     pub(super) fn checkpoint(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.disk.remove_obsolete_batches(cx);
         let commands = self.consensus.cursor.index.saturating_sub(self.disk.applied_index);
@@ -73,7 +74,7 @@ impl<A: Application> Replica<A> {
             Checkpoint::Parts(after) => self.checkpoint_parts(&mut slice, after, most),
             Checkpoint::Rows(after) => self.checkpoint_rows(&mut slice, after, most),
             Checkpoint::Changes(count) => {
-                // Slices grow so that the checkpoint finishes even under a heavy write load.
+                // The slice size keeps doubling, so that the checkpoint finishes even under a heavy write load.
                 self.checkpoint_changes(&mut slice, most << (count / SLICES_PER_DOUBLING).min(30));
                 if self.changed.is_empty() && !self.calls.has_changed() {
                     self.commit_checkpoint(cx, slice);
@@ -87,7 +88,6 @@ impl<A: Application> Replica<A> {
         cx.set_timer(PAUSE, crate::Timer::Replica(Timer::Save));
     }
 
-    /// Adds the next parts of the application's state to a slice.
     fn checkpoint_parts(&mut self, slice: &mut Slice, mut last: Option<Vec<u8>>, most: usize) -> Checkpoint {
         while slice.bytes < most {
             let Some(key) = self.value.next_part(last.as_deref()) else {
@@ -101,7 +101,6 @@ impl<A: Application> Replica<A> {
         Checkpoint::Parts(last)
     }
 
-    /// Adds the next rows of the call table to a slice.
     fn checkpoint_rows(&mut self, slice: &mut Slice, mut last: Option<SessionId>, most: usize) -> Checkpoint {
         self.calls.track_changes(true);
         for (id, session) in self.calls.rows(last) {
@@ -114,7 +113,7 @@ impl<A: Application> Replica<A> {
         Checkpoint::Changes(0)
     }
 
-    /// Adds to a slice the parts and rows that changed after they were written.
+    /// Adds to `slice` the state parts and call table rows that changed after the checkpoint wrote them.
     fn checkpoint_changes(&mut self, slice: &mut Slice, most: usize) {
         while slice.bytes < most
             && let Some(key) = self.changed.pop()

@@ -28,7 +28,7 @@ pub(super) enum Waiter {
 /// therefore processed in HLC timestamp order, and calls only when no records remain.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Ready {
-    /// Records, by HLC timestamp, update stream and position in it.
+    /// The woken records, as (HLC timestamp, update stream, position in the stream).
     pub(super) records: BTreeSet<(HlcTimestamp, Slot, u64)>,
     /// Numbers of parked chains.
     pub(super) chains: VecDeque<u64>,

@@ -20,7 +20,7 @@ pub(super) const META: &[u8] = b"meta";
 pub(super) const INCARNATION: &[u8] = b"life";
 /// The key of the low watermark that was gossiped to the other replicas.
 pub(super) const LOW_WATERMARK: &[u8] = b"floor";
-/// The key of a marker that exists from a replica's removal until it is re-added, and stops it from bootstrapping.
+/// The key of a marker that stops a removed replica from bootstrapping. It is deleted when the replica is re-added.
 pub(super) const DISMISSED: &[u8] = b"dismissed";
 /// The key of a marker that exists while the local state includes updates that the consensus group has declared lost.
 pub(super) const TAINTED: &[u8] = b"tainted";
@@ -101,7 +101,7 @@ pub(super) struct Disk {
     /// The Raft index of the last command that the last checkpoint includes.
     #[serde(rename = "decree")]
     pub(super) applied_index: u64,
-    /// The number of incarnations that had retired at the last checkpoint.
+    /// The number of retired incarnations as of the last checkpoint.
     pub(super) retired: u64,
     /// The checkpoint that is being written.
     next: Slices,
@@ -122,7 +122,7 @@ pub(super) struct Image<A: Application> {
     disk: Disk,
 }
 
-/// Encodes a value, which must be of known length.
+/// Encodes a value with postcard. Panics if it contains a sequence or map of unknown length.
 pub(super) fn encode<T: Serialize>(value: &T) -> Vec<u8> {
     match postcard::to_stdvec(value) {
         Ok(bytes) => bytes,
@@ -153,7 +153,7 @@ impl Disk {
         self.batch
     }
 
-    /// Decrements the batch's count of live records after a log truncation.
+    /// Decrements the number of live records in `batch`, after one of them was truncated from the log.
     pub(super) fn collected(&mut self, batch: u64) {
         if batch == self.batch {
             self.fresh = self.fresh.saturating_sub(1);
@@ -162,12 +162,11 @@ impl Disk {
         }
     }
 
-    /// Increments the batch's count of live records during recovery.
+    /// Counts a record that was read from `batch` during recovery as live.
     pub(super) fn kept(&mut self, batch: u64) {
         *self.left.entry(batch).or_default() += 1;
     }
 
-    /// Writes the open batch, unless it is empty.
     pub(super) fn write<A: Application>(&mut self, cx: &mut Context<'_, Store<A>>) {
         if let Some((key, batch)) = self.close() {
             cx.write(key, Some(batch));
@@ -254,8 +253,8 @@ pub(super) fn wipe<A: Application>(cx: &mut Context<'_, Store<A>>) {
     [LOG, STATE].into_iter().for_each(|prefix| wipe_under(cx, prefix));
 }
 
-/// Moves all records under the `SET_ASIDE` prefix. All are copied first, so that a crash loses none, and `meta` is
-/// deleted first, so that a partly deleted state does not look complete.
+/// Quarantines all records by moving them to the `SET_ASIDE` prefix. All are copied before any is deleted, so a crash
+/// loses none. `meta` is deleted first, so that a partly deleted state does not look complete.
 pub(super) fn set_aside<A: Application>(cx: &mut Context<'_, Store<A>>) {
     let mut records = Vec::new();
     cx.scan(b"", |key, value| records.extend((!key.starts_with(SET_ASIDE)).then(|| (key.to_vec(), value.to_vec()))));

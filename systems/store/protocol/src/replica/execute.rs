@@ -33,7 +33,7 @@ impl<A: Application> Replica<A> {
         batch: u64,
     ) -> Result<Option<A::Answer>, AppendError> {
         match self.fits(&record) {
-            // Tolerate too many streams: more incarnations may have come and gone since the checkpoint than fit in a
+            // Ignore the limit on streams: since the checkpoint, there may have been more incarnations than fit in a
             // vector clock. Replaying the consensus log retires them again.
             Ok(()) | Err(AppendError::TooManyStreams) => Ok(self.put(cx, record, batch)),
             Err(error) => Err(error),
@@ -59,7 +59,7 @@ impl<A: Application> Replica<A> {
         answer
     }
 
-    /// Checks that a record can be appended. Returns `Known` if its incarnation is retired and fully executed.
+    /// Checks that a record can be appended. Fails with `Known` if its incarnation is retired and fully executed.
     fn fits(&self, record: &Record<A>) -> Result<(), AppendError> {
         let is_retired_here =
             self.members.ended.get(record.slot).is_some_and(|ended| ended.nth <= self.executed_retirements());
@@ -135,7 +135,8 @@ impl<A: Application> Replica<A> {
     pub(super) fn retire_incarnation(&mut self, cx: &mut Context<'_, Store<A>>, slot: Slot, last: u64) {
         let nth = self.members.ended.count().saturating_add(1);
         self.members.ended.learn(RetiredIncarnation { slot, last, nth });
-        // Only a disk restored from a copy that predates an earlier rollback can hold updates beyond the final length.
+        // The log can hold updates beyond the stream's final length only if the disk was restored from a copy made
+        // before an earlier rollback.
         if self.log.held().get(slot) > last && !std::mem::replace(&mut self.is_tainted, true) {
             cx.warn(
                 "the disk holds updates that the store has since lost; this replica installs a snapshot \
@@ -181,8 +182,8 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Executes all ready records, including those that become ready in the process. Nothing else may be executed or
-    /// answered first, or it could overtake its dependencies.
+    /// Executes all ready records, including those that become ready in the process. Call this before executing or
+    /// answering anything else, which could otherwise overtake its dependencies.
     pub(super) fn execute_ready(&mut self, cx: &mut Context<'_, Store<A>>) {
         while let Some((_, slot, number)) = self.ready.records.pop_first() {
             if let Some(record) = self.log.get(slot, number).map(|entry| Arc::clone(&entry.record)) {

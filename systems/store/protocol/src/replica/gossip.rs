@@ -84,7 +84,6 @@ impl<A: Application> Replica<A> {
         self.accepted_at_last_gossip = self.counts.taken;
     }
 
-    /// Gossips to all other members at once, on request.
     pub(super) fn gossip_now(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.gossip_to_all(cx, GossipReason::Round);
     }
@@ -119,7 +118,7 @@ impl<A: Application> Replica<A> {
         self.send_gossip(cx, from, Some(have), GossipReason::Asked, Vec::new());
     }
 
-    /// Pulls missing dependencies from each stream's owner, or from all members if no other member owns the stream.
+    /// Requests missing dependencies from the member that originated them, or from all members if there is none.
     pub(super) fn pull(&mut self, cx: &mut Context<'_, Store<A>>) {
         let to_resume = self.needed_to_resume();
         if self.waiting.is_empty() && to_resume.is_none() {
@@ -373,7 +372,7 @@ impl Row {
         now.since(self.heard_at) > unresponsive_after(every)
     }
 
-    /// Records that gossip was sent with the updates up to `upto` and this replica's timestamp `held`.
+    /// Records that a gossip message with the updates up to `upto` and the replica timestamp `held` was sent.
     fn record_sent(
         &mut self,
         now: Instant,

@@ -19,7 +19,7 @@ use crate::{
 enum ChainProgress {
     /// The next call in the chain depends on these updates.
     Seen(Timestamp),
-    /// The next call joins the parked chain with this number.
+    /// An earlier call is blocked, so the next call is queued behind it in the parked chain with this key.
     Parked(u64),
     /// A call was refused, so the remaining calls of the chain are refused too.
     Refused(Refusal),
@@ -28,7 +28,7 @@ enum ChainProgress {
 /// A call that the replica is processing.
 struct Arrival<A: Application> {
     front: PeerId,
-    /// Index of the call's label in its message, or `None` if the call has further dependencies.
+    /// Index of the call's label in its message, or `None` if the call also depends on earlier calls of its session.
     from: Option<u32>,
     /// All of the call's dependencies.
     prev: Timestamp,
@@ -81,7 +81,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Returns the calls unless the replica is stopped for a barrier. If it is, queues them, or refuses them when full.
+    /// Returns `calls` if they can run now. During a barrier, queues them, or refuses them if the queue is full.
     fn unless_stopped(&mut self, cx: &mut Context<'_, Store<A>>, front: PeerId, calls: Calls<A>) -> Option<Calls<A>> {
         if !self.is_stopped() {
             return Some(calls);
@@ -110,7 +110,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Refuses the parked chains older than `before`, because their front ends have stopped waiting.
+    /// Refuses the blocked calls that were made before `before`, because their front ends have stopped waiting.
     pub(super) fn expire(&mut self, cx: &mut Context<'_, Store<A>>, before: u64) {
         for number in self.parked.older_than(before) {
             let Some(Chain { front, calls, .. }) = self.parked.take(number) else { continue };
@@ -126,7 +126,6 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Processes the next call of a chain.
     fn step(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -307,16 +306,17 @@ impl<A: Application> Replica<A> {
         Some(prev)
     }
 
-    /// Injected bug: returns the replica timestamp as Ladin et al. define it, which also counts acknowledgements. It
-    /// therefore includes updates that are not yet executed here, and an acknowledgement that is never executed.
+    /// Injected bug: returns the replica timestamp as Ladin et al. define it, which also counts acknowledgements. A
+    /// label built from it depends on updates not yet executed here, and on an acknowledgement that never executes.
     fn overstated_timestamp(&self) -> Timestamp {
         let mut held = self.log.held().clone();
         held.raise(self.own_slot, held.get(self.own_slot) + 1);
         held
     }
 
-    /// Replaces a timestamp's dependencies on lost updates with a dependency on the retirement of their stream. They
-    /// arise because an immediate update depends on all earlier updates, even unacknowledged ones that no replica kept.
+    /// Replaces each dependency on a permanently lost update with one on the retirement of its stream. Such
+    /// dependencies exist because an immediate update depends on all earlier updates, even unacknowledged ones that no
+    /// replica kept.
     pub(super) fn without_lost(&self, mut ts: Timestamp) -> Timestamp {
         self.members.ended.without_lost(&mut ts);
         ts

@@ -25,7 +25,7 @@ pub(super) struct Log<A: Application> {
     executed: Timestamp,
     /// The truncated prefix of each stream.
     collected: Timestamp,
-    /// The remaining records of each stream.
+    /// The records of each stream that have not been truncated.
     #[serde(rename = "lines")]
     streams: BTreeMap<Slot, VecDeque<Entry<A>>>,
     len: usize,
@@ -37,7 +37,6 @@ pub(super) struct Log<A: Application> {
 pub(super) struct Entry<A: Application> {
     /// The record, shared with messages.
     pub(super) record: Arc<Packed<A>>,
-    /// Whether this replica has executed the record.
     pub(super) executed: bool,
     /// Number of the on-disk batch that contains the record.
     pub(super) batch: u64,
@@ -172,7 +171,7 @@ impl<A: Application> Log<A> {
         true
     }
 
-    /// Truncates executed records up to `known(stream)`, the prefix that all members hold. Calls `gone` for each.
+    /// Truncates each stream's executed records that all members hold, as given by `known`. Calls `gone` on each one.
     pub(super) fn collect(&mut self, known: impl Fn(Slot) -> u64, mut gone: impl FnMut(&Entry<A>)) {
         for (&slot, stream) in &mut self.streams {
             debug_assert!(
@@ -190,7 +189,7 @@ impl<A: Application> Log<A> {
             self.len -= count;
             self.collected.raise(slot, first + count as u64 - 1);
             debug_assert!(self.collected.get(slot) <= self.executed.get(slot), "only executed records are truncated");
-            // Release the memory of a stream that has shrunk a lot.
+            // Release spare capacity once a stream uses only a small part of it.
             if stream.capacity() > 1024 && stream.len() * 8 < stream.capacity() {
                 stream.shrink_to(stream.len() * 2);
             }
@@ -224,7 +223,7 @@ impl<A: Application> Log<A> {
 
 /// The iterator that [`Log::between`] returns.
 pub(super) struct Between<'a, A: Application> {
-    /// The remaining records of each stream.
+    /// The records of each stream that have not been yielded yet.
     heads: SmallVec<[Peekable<Iter<'a, Entry<A>>>; 4]>,
 }
 

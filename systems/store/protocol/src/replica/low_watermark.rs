@@ -10,7 +10,7 @@ use super::timestamp_table::Members;
 use super::{Replica, disk};
 use crate::{Application, InjectedBug, Store, Timestamp};
 
-/// How many times the low watermark advances per deduplication window δ. Small, because each advance is a disk write.
+/// Number of steps in which the low watermark advances per deduplication window δ. Each step costs a disk write.
 const STEPS: u32 = 16;
 
 /// Low watermarks: the times before which no more updates will arrive.
@@ -23,10 +23,10 @@ const STEPS: u32 = 16;
 pub(super) struct LowWatermarks {
     /// This replica accepts no update before this time.
     own: u64,
-    /// The highest value of `own` below which every locally accepted update has been executed.
+    /// The highest past value of `own` such that all earlier updates accepted by this replica have been executed.
     #[serde(rename = "settled")]
     own_executed: u64,
-    /// The next value of `own_executed`, and the updates that must be executed first.
+    /// The pending next value of `own_executed`, and the updates that must be executed before it takes effect.
     next: Option<(u64, Timestamp)>,
     /// The store's low watermark: no earlier update will be executed here.
     store: u64,
@@ -56,7 +56,8 @@ impl LowWatermarks {
     }
 }
 
-/// Raises `low_watermark` to the reported time once the reported updates are executed. `next` holds a pending report.
+/// Raises `low_watermark` to the reported time if the reported updates are executed. Otherwise the report is kept in
+/// `next` until they are.
 fn advance(
     low_watermark: &mut u64,
     next: &mut Option<(u64, Timestamp)>,
@@ -102,7 +103,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Drops state that was kept only for updates below the low watermark.
+    /// Compacts the state that was kept only in case an update older than the low watermark arrived.
     pub(super) fn compact_state(&mut self) {
         let executed = self.log.executed();
         let LowWatermarks { own, own_executed, next, store } = &mut self.low_watermarks;

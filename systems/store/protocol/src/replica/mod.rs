@@ -54,7 +54,7 @@ pub struct Replica<A: Application> {
     value_timestamp: Timestamp,
     /// The application state that the executed updates produce.
     value: A,
-    /// The parts of the application state that have changed since the checkpoint in progress wrote them.
+    /// The parts of the application state that were modified after the current checkpoint wrote them.
     changed: Changed,
     calls: call_table::CallTable<A>,
     /// The value timestamp of the state that was loaded from a checkpoint or a snapshot.
@@ -62,7 +62,7 @@ pub struct Replica<A: Application> {
     /// A vector clock of the updates that are on enough members' disks to be executed.
     stable: Timestamp,
     waiting: dependencies::Waiting,
-    /// Waiters that have been woken. Empty between events.
+    /// Records and calls that were woken and must be rechecked. Always empty once an event has been handled.
     ready: dependencies::Ready,
     parked: parked_calls::Parked<A>,
     #[serde(skip)]
@@ -70,7 +70,7 @@ pub struct Replica<A: Application> {
     relay: gossip::Relay,
     #[serde(rename = "floors")]
     low_watermarks: low_watermark::LowWatermarks,
-    /// An upper bound on the low watermark: the time of the earliest call that may still be ordered.
+    /// The time of the earliest call that still awaits ordering by consensus. The low watermark must not pass it.
     #[serde(rename = "floor_limit")]
     low_watermark_limit: Option<u64>,
     /// The greatest HLC time seen.
@@ -81,7 +81,7 @@ pub struct Replica<A: Application> {
     #[serde(rename = "saving")]
     active_checkpoint: Option<checkpoint::Checkpoint>,
     service: Service,
-    /// Whether the disk cannot be decoded. It is left untouched until another replica has data to recover from.
+    /// Whether the data on disk cannot be decoded. It is left untouched until another replica is known to have data.
     is_unreadable: bool,
     /// Whether the state must be replaced because it includes updates that the consensus group has declared lost.
     is_tainted: bool,

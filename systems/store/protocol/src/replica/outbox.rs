@@ -50,8 +50,8 @@ pub(super) enum Seen<'a> {
     /// is harmless: a label may cover more updates than necessary.
     Value,
     Exactly(&'a Timestamp),
-    /// One reply label for all updates in a batch that arrived with the same label. Their timestamps differ only in the
-    /// update number, so all their replies can carry the greatest one.
+    /// A label shared by the replies to all updates in a batch that had the same request label. The timestamps of these
+    /// updates differ only in the update number, so every reply can carry the greatest one.
     Shared {
         /// Index of the request label that the updates arrived with.
         from: u32,
@@ -76,7 +76,8 @@ impl<A: Application> Default for PendingReplies<A> {
 }
 
 impl<A: Application> Outbox<A> {
-    /// Prepares for an incoming message with `count` calls. Resets label sharing, as label indices are per message.
+    /// Prepares for the replies to a message with `count` calls. Forgets the shared labels of the previous message,
+    /// because label indices are local to a message.
     pub(super) fn next_calls(&mut self, front: PeerId, count: usize) {
         self.expected = count.min(MAX_REPLIES);
         if let Some(draft) = self.pending.get_mut(&front) {

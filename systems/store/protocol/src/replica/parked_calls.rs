@@ -32,11 +32,10 @@ pub(super) struct Chain<A: Application> {
     pub(super) front: PeerId,
     /// The updates that all of these calls depend on, in addition to each call's own label.
     pub(super) seen: Timestamp,
-    /// The calls, each with its own label.
     pub(super) calls: VecDeque<(Timestamp, Call<A>)>,
 }
 
-/// A reply that is withheld until a log record is executed or stable.
+/// A reply that is withheld until a log record is executed or is on enough disks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct DeferredAnswer {
     pub(super) front: PeerId,
@@ -100,7 +99,7 @@ impl<A: Application> Parked<A> {
         self.chains.iter().filter(|(_, chain)| old(chain)).map(|(&number, _)| number).collect()
     }
 
-    /// Defers a reply until the log record `at` (stream, update number) is executed or stable.
+    /// Defers a reply until the log record `at` (stream, update number) is executed or is on enough disks.
     pub(super) fn defer_answer(&mut self, at: (Slot, u64), deferred: DeferredAnswer) {
         let waiting = self.deferred.entry(at).or_default();
         if !waiting.contains(&deferred) {

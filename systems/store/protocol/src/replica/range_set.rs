@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
-/// The maximum number of disjoint ranges before a session is asked to back off.
+/// Maximum number of disjoint ranges. A session whose call numbers need more has its updates refused.
 const MAX_RANGES: usize = 1024;
 
 /// A set of numbers, stored as sorted disjoint ranges.
@@ -64,7 +64,6 @@ impl RangeSet {
         self.0.len() > 1
     }
 
-    /// Returns whether the set has reached the limit on ranges.
     #[inline]
     pub(super) fn is_full(&self) -> bool {
         self.0.len() >= MAX_RANGES

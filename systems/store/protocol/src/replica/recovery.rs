@@ -48,7 +48,7 @@ impl<A: Application> Replica<A> {
                     mode = BootMode::Bootstrap(founders);
                 }
             }
-            // A single-replica store has no peer to recover from. `ReusedIncarnation` skips recovery in any store.
+            // Skip recovery in a single-replica store, or under the injected bug `ReusedIncarnation`.
             Ok(None)
                 if is_founder
                     || self.members.replicas.members == [cx.me]
@@ -113,7 +113,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Starts recovery with an empty state. Nothing is saved until a snapshot arrives, so a reboot recovers again.
+    /// Wipes the disk and starts recovery. Nothing is saved until a snapshot arrives, so a reboot restarts recovery.
     pub(super) fn start_over(&mut self, cx: &mut Context<'_, Store<A>>) {
         disk::wipe(cx);
         disk::wipe_consensus(cx);

@@ -30,7 +30,6 @@ const MAX_REJECTED_SNAPSHOTS: u32 = 20;
 pub(super) struct Recovery<A: Application> {
     /// Whether the replica lost its disk, and therefore accepts no calls until it has caught up.
     pub(super) fenced: bool,
-    /// The snapshot being received, if any.
     #[serde(rename = "taking")]
     incoming: Option<Box<IncomingSnapshot<A>>>,
     /// False after disk loss, until a snapshot has been installed.
@@ -42,7 +41,6 @@ pub(super) struct Recovery<A: Application> {
     attempts: u32,
 }
 
-/// A snapshot that is being received.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 struct IncomingSnapshot<A: Application> {
@@ -168,7 +166,7 @@ impl<A: Application> Replica<A> {
             return;
         }
         let (held, collected) = (&incoming.head.held, self.log.collected());
-        // Raft delivers a forced update only once, so the snapshot must include any that this log has truncated.
+        // Raft delivers a forced update only once, so the snapshot must include those truncated from the local log.
         let is_outdated = held.get(Slot::FORCED) < collected.get(Slot::FORCED)
             || recovery.attempts < MAX_REJECTED_SNAPSHOTS && !self.members.ended.covers(held, collected);
         if is_outdated && incoming.place == Place::Head {
@@ -180,7 +178,7 @@ impl<A: Application> Replica<A> {
         if incoming.place == Place::End {
             self.request_chunk(cx);
             if is_outdated {
-                // This replica has since truncated records that the snapshot lacks. Gossip triggers a retry if needed.
+                // The snapshot lacks records truncated here during the transfer, so drop it. Gossip triggers any retry.
                 self.recovery.take_if(|recovery| !recovery.fenced);
                 self.recovery.iter_mut().for_each(|recovery| recovery.incoming = None);
             } else {
@@ -223,7 +221,7 @@ impl<A: Application> Replica<A> {
         }
         self.advance_retired();
         if self.log.held().get(self.own_slot) < old.held().get(self.own_slot) {
-            // The new log lacks update numbers that this replica has already used, so it must not continue its stream.
+            // The new log lacks some of this replica's own updates. Start a new stream to avoid reusing their numbers.
             self.begin_incarnation(cx);
         }
         self.answer_ready(cx);
@@ -250,7 +248,8 @@ impl<A: Application> Replica<A> {
         let is_admitted = is_in_group && self.is_member();
         let Some(recovery) = self.recovery.as_ref().filter(|recovery| !recovery.fenced || is_admitted) else { return };
         let others = self.members.others().len();
-        // A write quorum with this replica has `quorum - 1` other members. Any set of `needed` peers intersects it.
+        // Any write quorum that includes this replica has `quorum - 1` other members. `needed` is the smallest number
+        // of peers that is certain to include one of them.
         let needed = match write_quorum(cx.config.ack) {
             1 => 1,
             quorum => (others + 2).saturating_sub(quorum),

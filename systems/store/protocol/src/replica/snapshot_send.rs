@@ -45,8 +45,8 @@ impl<A: Application> Replica<A> {
         place: &Place,
     ) {
         let is_being_added = self.is_being_added(to);
-        // Recording the requester's new incarnation resets its row in the timestamp table, so the records that it lacks
-        // are not truncated. A joining peer has no row yet, and requests a new snapshot if it falls behind.
+        // Recording the requester's new incarnation resets its row in the timestamp table, which prevents truncation of
+        // the records that it lacks. A joining peer has no row yet, and requests a new snapshot if it falls behind.
         let is_heard = self.members.row(to).map_or(is_being_added, |row| {
             row.observe_incarnation(slot.incarnation, cx.now, unresponsive_after(cx.config.gossip_every) * 2)
         });

@@ -35,8 +35,8 @@ pub(super) struct Measured {
     spread: Option<(u64, u64)>,
 }
 
-/// Maximum number of immediate metric reports per gossip round. Further changes are reported with the next round, so an
-/// idle store is traced exactly and a busy one does not flood its trace.
+/// Maximum number of metric changes per gossip round that are traced as they happen. Further changes wait for the next
+/// round, so an idle store is traced exactly and a busy one does not flood its trace.
 const MAX_REPORTS_PER_ROUND: u32 = 16;
 
 /// The name of the progress target, which counts the updates that are executed here and held by all members.
@@ -95,7 +95,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Traces any changed metrics, unless this gossip round has reached `MAX_REPORTS_PER_ROUND`.
+    /// Traces any changed metrics, unless `MAX_REPORTS_PER_ROUND` reports were already made in this gossip round.
     pub(super) fn measure_change(&mut self, cx: &mut Context<'_, Store<A>>) {
         if self.measured.reports < MAX_REPORTS_PER_ROUND && self.measure(cx) {
             self.measured.reports += 1;

@@ -36,7 +36,7 @@ pub(super) struct Row {
     pub(super) value: Timestamp,
     /// The updates sent to the member since it last reported its timestamp.
     pub(super) sent: Timestamp,
-    /// When the updates in `sent` were sent. Meaningful only if `sent` exceeds `holds`.
+    /// When the updates in `sent` were sent. Meaningful only while some of them are unacknowledged.
     pub(super) sent_at: Instant,
     /// Number of outstanding acknowledgement requests.
     pub(super) in_flight: u32,
@@ -59,10 +59,9 @@ pub(super) struct Row {
     /// The member's low watermark. It advances only once all the member's updates below it have been executed here.
     #[serde(rename = "floor")]
     pub(super) low_watermark: u64,
-    /// The next value of `low_watermark`, and the updates that must be executed first.
+    /// The pending next value of `low_watermark`, and the updates that must be executed before it takes effect.
     #[serde(rename = "next_floor")]
     pub(super) next_low_watermark: Option<(u64, Timestamp)>,
-    /// When the member was last heard from.
     pub(super) heard_at: Instant,
 }
 

@@ -75,7 +75,7 @@ fn settle(peers: &mut [TestPeer<Peer>], first: Vec<EffectOf<Peer>>) -> Vec<Answe
     answered
 }
 
-/// A call tries each of three replicas once, and each refuses it as overloaded with probability 0.2.
+/// Each call tries three replicas once. Each refuses with probability 0.2, so 0.8 % of the calls should fail.
 #[test]
 fn calls_fail_as_often_as_all_replicas_are_overloaded() {
     let config = Config { overload: 0.2, ..config() };

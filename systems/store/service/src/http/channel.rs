@@ -31,7 +31,7 @@ pub(super) struct ReplicaReport {
     /// `Ok` if the command was executed or started; otherwise the reason for refusing it.
     pub result: Result<(), Refusal>,
     pub status: Status,
-    /// The entries of the replica's vector clocks.
+    /// The replica's progress on each update stream.
     pub lines: Vec<ClockEntry>,
     pub primary: Option<u32>,
     /// The members of the store, as known to this replica.

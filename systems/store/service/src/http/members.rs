@@ -162,7 +162,7 @@ impl Reconfiguration {
         self.to = channel.replicas.get(next).map_or(self.to, |&(number, _)| number);
     }
 
-    /// Marks the change as started, and returns the replica's status if it has also completed.
+    /// Records that the change has started. Returns the replica's status if the change is already complete.
     async fn check_completion(&mut self, channel: &RequestChannel, report: &ReplicaReport) -> Option<Answered> {
         self.has_begun = true;
         if report.members.contains(&self.number) != self.member {

@@ -30,7 +30,7 @@ pub(super) struct Client {
     pub session: SessionId,
     /// The ordering of subsequent commands: causal, forced or immediate.
     pub order: Order,
-    /// The merge of the tokens received through `SESSION SET`. It is sent with the next call to the store.
+    /// The tokens received through `SESSION SET`, merged into one. It is sent with the next call to the store.
     pub seen: Token,
     /// The session's token as of the most recently completed call.
     pub token: Token,

@@ -29,11 +29,10 @@ pub(super) enum Effect {
     Quit,
 }
 
-/// An entry of the command table.
 pub(super) struct Command {
     /// The command's name in lowercase.
     pub name: &'static str,
-    /// Number of words including the name, as in Redis. A negative number is a minimum.
+    /// Number of words in the command, including its name. As in Redis, `-n` means at least `n`.
     pub arity: i64,
     /// The first key position, last key position and step, as in Redis. All are 0 for a command without keys.
     pub keys: (i64, i64, i64),

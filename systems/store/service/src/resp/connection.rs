@@ -73,7 +73,7 @@ pub(super) async fn serve(stream: TcpStream, client: Client, pending: &PendingCa
             return end(stream, writer).await;
         }
         if read.is_empty() && read.capacity() > 2 * READ_BYTES {
-            // Release the buffer after a long command.
+            // Free the read buffer, which a long command has enlarged.
             read = BytesMut::new();
         }
         read.reserve(READ_BYTES);

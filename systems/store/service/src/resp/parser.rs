@@ -32,7 +32,7 @@ pub(crate) struct Found<'a> {
 /// An incremental parser that finds commands in the read buffer.
 #[derive(Debug, Default)]
 pub(crate) struct CommandParser {
-    /// Minimum length of the next command. A shorter buffer is not scanned.
+    /// Lower bound on the length of the next command. Scanning resumes only once this many bytes are buffered.
     needed: usize,
     /// How much of the next command has been scanned. This avoids quadratic rescanning of fragmented input.
     scanned: Scanned,
@@ -43,7 +43,7 @@ pub(crate) struct CommandParser {
 struct Scanned {
     /// The length of the prefix in bytes.
     at: usize,
-    /// Number of array elements that remain, once the array's header is read.
+    /// Number of array elements still to be scanned. Valid only after the array's header has been read.
     left: usize,
 }
 
@@ -110,7 +110,8 @@ fn array(bytes: &[u8], scanned: &mut Scanned) -> Result<Extent, ProtocolError> {
     Ok(Extent::Whole(scanned.at))
 }
 
-/// Parses the header line at offset `at`. Returns its number and its end offset, or `None` if it is incomplete.
+/// Parses the header line at offset `at`. Returns the length that it declares and the offset of its end, or `None` if
+/// the line is incomplete.
 fn header(bytes: &[u8], at: usize) -> Result<Option<(i64, usize)>, ProtocolError> {
     const LONGEST: usize = 24;
     let line = &bytes[at + 1..bytes.len().min(at + 1 + LONGEST)];

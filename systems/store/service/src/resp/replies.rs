@@ -20,8 +20,8 @@ use crate::pending::Answer;
 /// Maximum number of pending commands: enough for one full batch of 256 calls in flight and another queued.
 const MAX_WAITING: usize = 512;
 
-/// Maximum estimated memory of the pending commands. If maximum-size results (2 MiB) follow short ones, the estimate is
-/// too low, and actual use can reach [`MAX_WAITING`] times 2 MiB.
+/// Limit on the estimated memory use of the pending commands. The estimate is too low when results of the maximum size
+/// (2 MiB) follow small ones, so actual use can reach [`MAX_WAITING`] times 2 MiB.
 const MAX_BYTES: usize = 8 << 20;
 
 /// Initial estimate of a result's size.
@@ -47,7 +47,6 @@ struct Slot {
     weight: usize,
 }
 
-/// The state of a pending reply.
 enum State {
     /// The store has not answered.
     Open(Format),
@@ -193,7 +192,7 @@ mod tests {
         replies.answered(number, &mut Answered { ticket: 0, session: SessionId(1), token, result }, client)
     }
 
-    /// Opens slots until the queue is full, and returns their numbers.
+    /// Adds pending commands until the queue is full, and returns their sequence numbers.
     fn fill(replies: &Replies) -> Vec<u64> {
         let ask = |_| replies.has_room().then(|| replies.open(V2, Format::Plain, 20));
         (0..100_000).map_while(ask).collect()

@@ -24,9 +24,9 @@ pub(crate) enum Reply {
     Bulk(Bytes),
     Null,
     Array(Vec<Reply>),
-    /// In RESP2, a flat array of keys and values.
+    /// A map, which RESP2 encodes as a flat array of keys and values.
     Map(Vec<(Reply, Reply)>),
-    /// In RESP2, an array.
+    /// A set, which RESP2 encodes as an array.
     Set(Vec<Reply>),
 }
 
@@ -86,7 +86,7 @@ impl Reply {
     }
 }
 
-/// Replaces line breaks, which would end an error early.
+/// Replaces line breaks with spaces, because a line break would terminate the error reply.
 fn one_line(why: String) -> String {
     if why.contains(['\r', '\n']) { why.replace(['\r', '\n'], " ") } else { why }
 }

@@ -70,7 +70,7 @@ fn row(command: &Command) -> Reply {
     ])
 }
 
-/// Describes a command for COMMAND DOCS. redis-cli requires a map for each.
+/// Returns a command's entry in the reply to COMMAND DOCS. redis-cli requires each entry to be a map.
 fn docs(command: &Command) -> (Reply, Reply) {
     let summary = match command.name {
         // `SESSION` is Rumormill's extension, so it has no page on redis.io.

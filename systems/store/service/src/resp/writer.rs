@@ -69,8 +69,7 @@ impl Writer {
         self.stream.writable().await
     }
 
-    /// Waits until a write is left incomplete or, if `is_waiting` is set, until replies have been written.
-    /// Safe to cancel.
+    /// Waits until a write would block or, if `is_waiting` is set, until replies have been written. Cancel safe.
     pub async fn woken(&self, is_waiting: bool) {
         self.is_waiting.set(is_waiting);
         poll_fn(|cx| {

@@ -41,9 +41,10 @@ pub(super) struct Expiry {
     pub(super) writes: Ops<Option<u64>>,
     /// The expiry deadline in effect after the key's last write.
     pub(super) deadline: Option<u64>,
-    /// The last deadline that passed before a write, and a copy of the entry without the expired writes.
+    /// The latest deadline that had already passed when the key was next written, and a copy of the entry without the
+    /// writes that expired at that deadline.
     expired: Option<(u64, Box<Entry>)>,
-    /// The intervals during which the key existed, except those ended by a removal.
+    /// The time intervals during which the key existed. Intervals that ended in a removal, not an expiry, are omitted.
     lifetimes: SmallVec<[Range<u64>; 1]>,
 }
 
@@ -63,7 +64,7 @@ impl Expiry {
         self.expired.as_ref().map_or(entry, |(_, rest)| rest)
     }
 
-    /// Whether exactly one deadline write remains and is in effect.
+    /// Returns whether there is nothing left to compact: one deadline write remains, and it is in effect.
     pub(super) fn is_compact(&self) -> bool {
         self.expired.is_none() && self.deadline.is_some() && self.writes.iter().nth(1).is_none()
     }
@@ -102,8 +103,8 @@ impl Expiry {
             self.deadline = deadline.filter(|_| self.visible(entry).kind != Kind::None);
             return;
         }
-        // An out-of-order deadline write needs no replay if another one overwrites it before it passes, or if it is the
-        // newest deadline write and its deadline is later than the key's last write.
+        // An out-of-order deadline write needs no replay in two cases: a later one replaces the deadline before it
+        // passes, or it is the newest deadline write and the deadline lies after the key's last write.
         let next = self.writes.since(hlc).nth(1).map(|(next, _)| next.time);
         match (self.lifetime(hlc), next) {
             (Some(lifetime), Some(next)) if lifetime.contains(&next) && !has_passed(deadline, next) => {}
@@ -207,7 +208,7 @@ struct Existence<'a> {
     kind: Kind,
     /// The existing cells that have uncompacted writes.
     written: BTreeSet<&'a Register>,
-    /// Whether any cell without uncompacted writes exists.
+    /// Whether the key has an existing cell that is not in `written` because all its writes are compacted.
     has_others: bool,
 }
 

@@ -16,7 +16,7 @@ struct Set([IndexEntry; WAYS]);
 /// An index from key hashes to table rows. It is lossy: a few keys may be missing.
 #[derive(Clone, Debug)]
 pub(super) struct HashIndex {
-    /// The number of sets is a power of two.
+    /// The cache sets. Their number is a power of two.
     sets: Vec<Set>,
 }
 
@@ -47,7 +47,7 @@ impl HashIndex {
         self.replace(tag, (tag, row), FREE);
     }
 
-    /// Resizes for this number of keys. With sets half full on average, about one key in a hundred does not fit.
+    /// Resizes the index for `keys` keys. Sets are at most half full on average, so about 1 % of the keys do not fit.
     pub(super) fn fit(&mut self, keys: usize) {
         let needed = keys.div_ceil(WAYS / 2).next_power_of_two();
         if (needed..=4 * needed).contains(&self.sets.len()) {

@@ -112,8 +112,8 @@ impl KeyState {
         while let Some((hlc, _)) = expiry.writes.pop_before(low_watermark) {
             note(hlc);
         }
-        // Cells are compacted one by one, so history before `low_watermark` cannot be replayed. Reinsert the surviving
-        // deadline at the watermark.
+        // Cells are compacted individually, so the history before `low_watermark` can no longer be replayed. Record the
+        // deadline that is still in effect as a new write at the watermark.
         if replayed.deadline.is_some() {
             expiry.writes.insert(first_timestamp_at(low_watermark), replayed.deadline);
             note(first_timestamp_at(low_watermark));

@@ -89,7 +89,7 @@ pub enum Update {
 #[serde(transparent)]
 pub struct Pairs(SmallVec<[(Bytes, Bytes); 1]>);
 
-/// Has a fast path for the common single pair, on which the derived implementation is slow.
+/// Adds a fast path for a single pair, which is the common case and is slow with the derived implementation.
 impl Clone for Pairs {
     fn clone(&self) -> Self {
         match &self.0[..] {
@@ -188,8 +188,8 @@ pub enum Query {
     HashNames(Bytes),
     /// The values of a hash's fields, in the order of their names (HVALS). Answer: [`Answer::Values`].
     HashValues(Bytes),
-    /// Some members of a set, or fields of a hash, each followed by its value (SSCAN, HSCAN). Cursors work as in
-    /// [`Query::Scan`]. Answer: [`Answer::Page`].
+    /// A page of a set's members, or of a hash's fields and values (SSCAN, HSCAN). Cursors work as in [`Query::Scan`].
+    /// Answer: [`Answer::Page`].
     ScanCollection {
         /// The key.
         key: Bytes,

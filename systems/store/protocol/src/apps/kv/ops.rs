@@ -19,9 +19,9 @@ type List<A> = SmallVec<[(HlcTimestamp, A); 1]>;
 /// An ordered map from HLC timestamps to writes.
 #[derive(Clone, Debug)]
 pub(super) struct Ops<A = Action> {
-    /// Nonempty lists of older writes with adjacent ranges, each keyed by the greatest timestamp that it may hold.
+    /// The older writes, in nonempty lists that cover adjacent timestamp ranges. The key is the upper bound.
     older: BTreeMap<HlcTimestamp, List<A>>,
-    /// The writes that are newer than every key of `older`.
+    /// The writes that are newer than all ranges in `older`.
     newer: List<A>,
 }
 
@@ -104,7 +104,7 @@ impl<A: Copy> Ops<A> {
         self.older.range_mut(hlc..).next().map_or(&mut self.newer, |(_, list)| list)
     }
 
-    /// Keeps the writes that satisfy `stays` in the list where `hlc` belongs, and drops that list if it ends up empty.
+    /// Filters the list whose range contains `hlc` with the predicate `stays`, and drops the list if it becomes empty.
     fn retain_around(&mut self, hlc: HlcTimestamp, stays: impl Fn(HlcTimestamp) -> bool) {
         self.list_mut(hlc).retain(|(other, _)| stays(*other));
         if let Some((&bound, _)) = self.older.range(hlc..).next().filter(|(_, list)| list.is_empty()) {

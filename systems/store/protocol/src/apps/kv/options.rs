@@ -55,12 +55,12 @@ impl Put {
     }
 }
 
-/// The conditions of `EXPIRE`. The default is none.
+/// The conditions of `EXPIRE`. By default, it is unconditional.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExpireIf {
     /// Only if the key has a deadline (XX), or only if it has none (NX).
     pub has_deadline: Option<bool>,
-    /// Only if the new deadline is later (GT), or only if it is earlier (LT). No deadline counts as an infinite one.
+    /// Only if the new deadline is later (GT) or earlier (LT) than the current one. A missing one counts as infinite.
     pub is_later: Option<bool>,
 }
 

@@ -14,7 +14,7 @@ use super::{HashedKey, Kind};
 use crate::apps::{Bytes, decode_part};
 use crate::{HlcTimestamp, PartError};
 
-/// A time bucket spans 2²⁶ ns, or 67 ms. At 300,000 writes per second, one part is about 500 kB.
+/// A time bucket spans 2²⁶ ns, or 67 ms. At 300,000 writes per second, a bucket holds about 500 kB.
 const SPAN_BITS: u32 = 26;
 
 /// Returns the time bucket of a write.
@@ -28,11 +28,11 @@ pub(super) struct PartKey {
     pub(super) hashed_key: HashedKey,
     /// The cell, or `None` for the key's deadline, which sorts after all cells.
     pub(super) register: Option<Register>,
-    /// The time bucket of its writes, or `None` for the base value.
+    /// The time bucket whose writes the part holds, or `None` for the cell's base (compacted) value.
     pub(super) bucket: Option<u64>,
 }
 
-/// The first part of a key's stored state: the timestamp of its last SET or DEL, and its base string value.
+/// The first part of a key's stored state: the timestamp of its last SET or DEL, and its compacted string value.
 #[derive(Serialize, Deserialize)]
 struct Head {
     #[serde(rename = "born")]
@@ -308,7 +308,7 @@ impl Entry {
             self.replay();
         }
         for (hlc, action, value) in writes {
-            // A write that failed originally fails again.
+            // Ignore errors: a write that failed when it was first executed also fails when it is restored.
             let _ = self.write(hlc, register, action, value.as_ref());
         }
         if self.cell(register).is_some_and(super::cell::Cell::is_vacant) {
@@ -317,7 +317,7 @@ impl Entry {
         Ok(())
     }
 
-    /// Returns an error if a cell of a data type other than `kind` has a base value.
+    /// Returns an error if a cell of a data type other than `kind` has a base (compacted) value.
     fn refuse_other_bases(&self, kind: Kind) -> Result<(), PartError> {
         let rest = self.rest.iter();
         let mut all = std::iter::once((&Register::Text, &self.text)).chain(rest);

@@ -11,8 +11,8 @@ use crate::apps::Bytes;
 /// Soft limit on the size of a page, in bytes.
 const PAGE_BYTES: usize = 1 << 20;
 
-/// Target number of pages in a collection scan, subject to [`PAGE_BYTES`]. It is small because fields and members are
-/// stored in name order, so every page requires a full pass.
+/// Target number of pages in a collection scan, unless they would exceed [`PAGE_BYTES`]. It is small because fields and
+/// members are stored by name but scanned by hash, so every page requires a pass over the whole collection.
 const PAGES: usize = 32;
 
 /// An item that a scan visits: its position, and the name and value to return if it is selected.

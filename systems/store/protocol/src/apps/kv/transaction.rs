@@ -3,8 +3,8 @@
 use super::{Answer, Error, KeyValue, Query, Update};
 use crate::{CallId, Changed, HlcTimestamp, Op};
 
-/// Maximum total size of the results that contain values. Even with a short result for each remaining operation, the
-/// reply stays below the replica's limit of 2 MiB.
+/// Maximum total size of the values in a transaction's or batch's results. The margin leaves room for a short result
+/// for each remaining operation within the replica's reply limit of 2 MiB.
 const MAX_ANSWER_BYTES: usize = 1 << 20;
 
 impl KeyValue {

@@ -157,7 +157,7 @@ impl KeyValue {
         result.map_or_else(Answer::Error, Answer::Number)
     }
 
-    /// Writes to a hash or a set. Returns the number of fields or members added, or removed in the case of removals.
+    /// Writes to a hash or a set. Returns the number of fields or members that were added or removed.
     fn write<'a>(
         &mut self,
         hlc: HlcTimestamp,

@@ -18,9 +18,9 @@ const COMMON: u64 = 3;
 /// Number of consecutive operations for which a client keeps using the same private set member.
 const SAME: u64 = 16;
 
-/// Of every five keys, three are strings, one is a counter and one is a set. Their names give the type, which the
-/// checkers need: `text:0`, `counter:3`, `set:4`. Written values consist of the session and `nth`, and counters add 1.
-/// Keys are never deleted, because a read of a missing key could not be matched to one deletion. Set members are
+/// Of every five keys, three are strings, one is a counter and one is a set. A key's name tells the checkers its type:
+/// `text:0`, `counter:3`, `set:4`. Written values consist of the session and `nth`, and increments are by 1. Keys are
+/// never deleted, because a read of a missing key could not be attributed to a particular deletion. Set members are
 /// removed and added again; some are shared by all clients, and some are private to one.
 impl Workload for KeyValue {
     fn draw(rng: &mut Rng, session: SessionId, nth: u64, updates: f64, keys: Range<u32>) -> OpOf<Self> {

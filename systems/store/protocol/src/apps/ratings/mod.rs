@@ -60,7 +60,7 @@ struct Known {
     average: Average,
 }
 
-/// A catalogue row, which is the content of a movie's part.
+/// A movie's row in the catalogue. Each is stored as a separate part of the state.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Listed {
     movie: Movie,
@@ -70,7 +70,6 @@ struct Listed {
     since: Option<HlcTimestamp>,
 }
 
-/// A user's rating of a movie.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct Rating {
     /// The imported rating and its `Row::time`. Ties go to the higher score.
@@ -316,13 +315,14 @@ impl Ratings {
         self.counts.rated = self.counts.rated + u64::from(after.count > 0) - u64::from(before.count > 0);
     }
 
-    /// Drops a movie's timestamps below the low watermark. Returns one of the remaining timestamps, if any.
+    /// Compacts a movie by dropping its timestamps below the low watermark. Returns a timestamp that remains, if any.
     fn compact_movie(&mut self, id: MovieId, low_watermark: u64, changed: &mut Changed) -> Option<HlcTimestamp> {
         let is_old = |hlc: &HlcTimestamp| hlc.time < low_watermark;
         let row = &mut self.movies.get_mut(&id)?.row;
         changed.part(&part::movie_key(id));
         if let Some(since) = row.since.take_if(|since| is_old(since)) {
-            // Drop user changes that precede the first import now, while its timestamp is still known.
+            // Drop user changes that precede the movie's first import. This must happen now, before the import's
+            // timestamp is forgotten.
             let (first, last) = ((id, UserId(0)), (id, UserId(u64::MAX)));
             let mut vacant = Vec::new();
             for (&(_, user), rating) in self.ratings.range_mut(first..=last) {

@@ -6,7 +6,7 @@ use unicode_normalization::UnicodeNormalization;
 
 use super::{Movie, MovieId};
 
-/// An index of movies by their case- and accent-[folded] titles.
+/// An index of movies by title. Titles are [folded], so lookups ignore case and accents.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Titles {
     /// Movies by full title, both with and without the year.
@@ -45,19 +45,19 @@ impl Titles {
         fewest.iter().filter(|id| others.iter().all(|set| set.contains(id))).copied().collect()
     }
 
-    /// Returns the folded titles with this prefix, in order, both with and without years.
+    /// Returns the normalized titles that start with `prefix`, in order, both with and without years.
     pub(super) fn beginning(&self, prefix: &str) -> impl Iterator<Item = (&String, &BTreeSet<MovieId>)> {
         let prefix = folded(prefix.trim_start());
         self.whole.range(prefix.clone()..).take_while(move |(title, _)| title.starts_with(&prefix))
     }
 }
 
-/// Returns a movie's folded title with and without the year.
+/// Returns a movie's normalized title, both with and without the year.
 fn whole(movie: &Movie) -> BTreeSet<String> {
     [folded(&movie.to_string()), folded(&movie.title)].into()
 }
 
-/// Returns the distinct folded words of a text.
+/// Splits a text into its distinct words, normalized for searching.
 fn words(text: &str) -> BTreeSet<String> {
     folded(text).split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).map(Into::into).collect()
 }

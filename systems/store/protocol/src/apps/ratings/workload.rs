@@ -12,7 +12,7 @@ use crate::{Op, OpOf, SessionId, Workload};
 /// Number of users, to which clients are assigned round-robin.
 const USERS: u64 = 8;
 
-/// Number of clients per user for which the written scores are distinct.
+/// Up to this many clients can share a user and still write distinct scores.
 const CLIENTS: u64 = 16;
 
 /// Maximum number of movies that a client imports.

@@ -11,13 +11,13 @@ use crate::{Application, BarrierId, BarrierResult, LogCommand, Order, Replicas, 
 pub(crate) struct AppliedState {
     /// Raft log index of the last applied command.
     pub(crate) index: u64,
-    /// Number of updates ordered so far.
+    /// Number of forced and immediate updates that consensus has ordered so far.
     pub(crate) forced: u64,
     /// HLC time of the last update ordered by consensus.
     pub(crate) time: u64,
     /// The HLC time of the last barrier. New updates with this or an earlier time are refused.
     pub(crate) fence: u64,
-    /// Number of ordered updates as of the last barrier. Every newly accepted update depends on them.
+    /// The value of `forced` after the last barrier. Every newly accepted update depends on that many ordered updates.
     pub(crate) fenced: u64,
     /// The last barrier that was decided or aborted.
     pub(crate) round: BarrierId,

@@ -42,7 +42,6 @@ pub(super) struct Coordinator<A: Application> {
     /// The barrier in progress.
     #[serde(rename = "present")]
     active: Option<ActiveBarrier<A>>,
-    /// The work queued for the next barrier.
     #[serde(rename = "agenda")]
     work: BarrierWork<A>,
     /// The peer that is being added.
@@ -55,7 +54,7 @@ pub(super) struct Coordinator<A: Application> {
     pending_abort: Option<BarrierId>,
 }
 
-/// The calls, removal and retirements that one barrier processes.
+/// The work that one barrier performs: immediate calls, a member's removal and the retirement of incarnations.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 struct BarrierWork<A: Application> {
@@ -94,8 +93,9 @@ struct ActiveBarrier<A: Application> {
     /// The reports of the members that have stopped.
     #[serde(rename = "standings")]
     stop_reports: BTreeMap<PeerId, StopReport>,
-    /// The update streams known when the barrier began. Others are retired only on removal, because their member may
-    /// have stopped for the barrier, restarted from a rolled-back disk, and forgotten that it had stopped.
+    /// The update streams known when the barrier began. Any other stream is retired only if its member is being
+    /// removed. Otherwise the stream could belong to a live member that acknowledged the barrier, restarted from a
+    /// rolled-back disk, and forgot that it had paused.
     known: BTreeSet<Slot>,
     /// Whether the result has been proposed to Raft.
     is_proposed: bool,
@@ -152,7 +152,7 @@ impl<A: Application> Coordinator<A> {
         self.active.is_some()
     }
 
-    /// Returns the earliest time of the updates that are queued for a barrier or in the current one.
+    /// Returns the earliest time among the immediate updates of the current barrier and those queued for the next.
     pub(super) fn earliest(&self) -> Option<u64> {
         let active = self.active.iter().flat_map(|active| &active.work.updates);
         active.chain(&self.work.updates).map(|update| update.time).min()
@@ -254,8 +254,8 @@ impl<A: Application> Replica<A> {
     }
 
     fn begin_barrier(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
-        // While the last barrier's updates are unexecuted, start a new barrier only to retire incarnations. Retirement
-        // may establish that some of those updates are lost.
+        // Until the last barrier's updates are executed, start a new barrier only to retire incarnations, because that
+        // may reveal that some of those updates are permanently lost.
         let is_idle = self.consensus.stop.as_ref().is_none_or(barrier_participant::Stop::is_decided);
         let (is_waiting, is_fenced) = (self.is_stopped(), self.is_fenced());
         let Some(coordinator) = self
@@ -269,7 +269,7 @@ impl<A: Application> Replica<A> {
         if !is_idle || is_fenced {
             return false;
         }
-        // Wait until this term's initial barrier abort is applied, and with it all commands of earlier terms.
+        // Wait until the abort command that opens this term is applied, and hence all commands of earlier terms.
         let is_open = self.consensus.cursor.round >= BarrierId { term: coordinator.term, number: 0 };
         let is_free = is_open && coordinator.joining.as_ref().is_none_or(|joining| !joining.is_proposed);
         if !is_free || coordinator.work.is_empty() {
@@ -336,7 +336,7 @@ impl<A: Application> Replica<A> {
         true
     }
 
-    /// Replies to the queries of the barrier that this member ran, once it is decided and its updates are executed.
+    /// Answers the immediate queries of a barrier that this member coordinated, once it is decided and executed.
     pub(super) fn answer_barrier_queries(&mut self, cx: &mut Context<'_, Store<A>>, barrier: BarrierId) {
         let Some(coordinator) = self.consensus.coordinator.as_deref_mut() else { return };
         let Some(active) = coordinator.active.take_if(|active| active.barrier == barrier) else { return };
@@ -418,7 +418,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Returns the update streams from which this member has or awaits updates. An awaited update may exist nowhere.
+    /// Returns the streams of the updates that this member holds or waits for. The latter may no longer exist anywhere.
     fn known_streams(&self) -> BTreeSet<Slot> {
         let waited_for = self.waiting.lacks().into_iter().map(|(slot, _)| slot);
         let streams = self.log.held().parts().map(|(slot, _)| slot).chain(waited_for);

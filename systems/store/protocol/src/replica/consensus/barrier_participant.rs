@@ -53,7 +53,6 @@ struct PersistedBarrier {
     fenced: u64,
 }
 
-/// Returns whether `bytes` decodes as a [`PersistedBarrier`].
 pub(in crate::replica) fn is_barrier(bytes: &[u8]) -> bool {
     postcard::from_bytes::<PersistedBarrier>(bytes).is_ok()
 }
@@ -179,7 +178,8 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Lets a member stopped for `barrier` or earlier resume, once it has executed the last decided barrier's updates.
+    /// Ends this member's pause if it is for `barrier` or an earlier one. The member resumes once it has executed the
+    /// updates of the last decided barrier.
     pub(super) fn release_barriers(&mut self, barrier: BarrierId) {
         if let Some(stop) = self.consensus.stop.as_mut().filter(|stop| stop.barrier <= barrier) {
             stop.until.get_or_insert_with(|| self.consensus.cursor.found.clone());

@@ -51,8 +51,8 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Handles Raft refusing a command: its calls are refused, and other work is proposed again later. Returns a
-    /// follow-up request for Raft, if any.
+    /// Handles a proposal that Raft refused. The calls in it are refused in turn, and any other work is proposed again
+    /// later. Returns a follow-up request for Raft, if any.
     pub(super) fn on_proposal_refused(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -75,8 +75,8 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Appends the next update of the total order. For an immediate update, `after` holds the updates that its barrier
-    /// collected and an upper bound on their times.
+    /// Appends an update that consensus has ordered to the log. For an immediate update, `after` holds the updates that
+    /// its barrier collected and an upper bound on their times.
     pub(super) fn order(
         &mut self,
         cx: &mut Context<'_, Store<A>>,

@@ -88,7 +88,6 @@ impl<A: Application> Replica<A> {
         Ok(())
     }
 
-    /// Handles a change of the consensus group's members.
     pub(super) fn on_raft_members(&mut self, cx: &mut Context<'_, Store<A>>, members: &[Member]) {
         self.consensus.counts |= members.contains(&self.as_member(cx));
         // A replica that rejoins as a new incarnation may accept calls once the group includes it.
@@ -147,7 +146,7 @@ impl<A: Application> Replica<A> {
             .is_some_and(|joining| joining.peer == peer)
     }
 
-    /// Advances the addition of a peer, and removes peers that have left the store from the consensus group.
+    /// Continues adding a joining peer, and removes former members of the store from the consensus group.
     pub(super) fn reconcile(&mut self, cx: &mut Context<'_, Store<A>>) {
         let Some(coordinator) = self.consensus.coordinator.as_deref_mut() else { return };
         let is_barrier_active = Coordinator::is_barrier_active(coordinator);

@@ -72,7 +72,8 @@ pub(super) struct ConsensusGroup<A: Application> {
     join_requests: BTreeMap<PeerId, Member>,
     /// The start of this member's lease, on its own clock.
     leased_at: Option<Instant>,
-    /// Whether this incarnation is in the Raft group. Until it is, commands about this peer refer to an earlier one.
+    /// Whether this incarnation is a member of the Raft group. Until it is, log commands that name this peer refer to
+    /// one of its earlier incarnations.
     counts: bool,
     /// Whether this peer has been removed. It then discards its state after handling the current event.
     leaving: bool,
@@ -113,7 +114,6 @@ impl<A: Application> Stacks<Raft<LogCommand<A>>> for Store<A> {
 }
 
 impl<A: Application> ConsensusGroup<A> {
-    /// Returns the primary, as far as this member knows.
     pub(super) fn primary(&self) -> Option<PeerId> {
         self.raft.leader().map(|leader| leader.peer)
     }
@@ -156,7 +156,7 @@ impl<A: Application> Replica<A> {
         self.drive_raft(cx, |raft, cx| raft.on_request(cx, request));
     }
 
-    /// Whether the disk holds a Raft state that can be decoded, or `None` if it holds none.
+    /// Returns whether the Raft state on disk can be decoded, or `None` if the disk has no Raft state.
     pub(super) fn consensus_is_readable(&self, cx: &mut Context<'_, Store<A>>) -> Option<bool> {
         let mut is_readable = None;
         cx.embed::<Raft<LogCommand<A>>>(|cx| is_readable = Raft::is_readable(cx));
@@ -235,7 +235,7 @@ impl<A: Application> Replica<A> {
         self.reconcile(cx);
     }
 
-    /// Caps the low watermark at the earliest queued or uncommitted call, so that its duplicates are still detected.
+    /// Keeps the low watermark from passing any queued or uncommitted call, so that its duplicates are still detected.
     fn limit_low_watermark(&mut self) {
         let raft = &self.consensus.raft;
         let open = (raft.commit() + 1..=raft.last_index()).filter_map(|index| match &raft.entry(index)?.payload {
@@ -262,14 +262,15 @@ impl<A: Application> Replica<A> {
         SnapshotMetadata { cursor, mark, stopped }
     }
 
-    /// Adopts a snapshot's applied state if it is newer, and stops for any barrier that is undecided in the snapshot.
+    /// Adopts a snapshot's applied state if it is newer, and pauses if the snapshot was taken during a barrier.
     pub(super) fn adopt_snapshot_metadata(&mut self, cx: &mut Context<'_, Store<A>>, metadata: &SnapshotMetadata) {
         if metadata.cursor.index > self.consensus.cursor.index {
             self.consensus.cursor = metadata.cursor.clone();
             self.adopt_members(cx, metadata.cursor.replicas.clone());
             self.on_barrier_decided();
         }
-        // Stop for the snapshot's undecided barrier, which an earlier incarnation of this member may have acknowledged.
+        // If a barrier was undecided when the snapshot was taken, pause for it: an earlier incarnation of this member
+        // may have acknowledged it.
         if let Some(barrier) = metadata.stopped.filter(|&barrier| barrier > self.consensus.cursor.round) {
             self.stop(cx, barrier);
         }

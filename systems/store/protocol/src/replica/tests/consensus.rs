@@ -335,7 +335,7 @@ fn the_status_reports_an_expired_lease() {
     assert_eq!(status(Duration::from_secs(1)), Some((false, true)));
 }
 
-/// Two incarnations have lost updates. The first barrier retires only one, so a second barrier must retire the other.
+/// Updates of two incarnations are lost. The first barrier retires only one, so a second barrier must retire the other.
 #[test]
 fn dependencies_on_two_lost_incarnations_do_not_deadlock() {
     let (mut replicas, mut label) = (three(Ack::Memory), Timestamp::new());

@@ -13,7 +13,7 @@ use super::cells::Cells;
 
 const REPLICAS: u32 = 3;
 
-/// Returns the number of crashes. A full run has enough to overflow a vector clock that is never pruned.
+/// Returns how many crashes to inject. With `--full`, there are enough to overflow a vector clock that is never pruned.
 fn crashes() -> usize {
     scaled(MAX_SLOTS / 2, 2 * MAX_SLOTS)
 }

@@ -131,7 +131,7 @@ fn with_sets(seed: u64) -> World {
 #[test]
 fn checker_detects_set_removal_bugs() {
     check_with::<KeyValue>(up_to(60), &with_sets);
-    // Check only client-visible properties: comparing the replicas' states is not enough.
+    // The bugs must be visible to clients, so ignore the properties that only compare the replicas' states.
     let by = ["causal", "read_your_writes", "monotonic_reads", "exactly_once"];
     let clients_see = || (1..=60).any(|seed| with_sets(seed).violates::<Buggy>(seed, &by));
     assert!(clients_see(), "a late removal that overrides newer additions");
@@ -145,7 +145,8 @@ fn properties_hold_for_production_application() {
     check_with::<Bundle>(up_to(40), &|seed| World::new().with_unreliable_network().with_random_faults(seed));
 }
 
-/// Enables forced and immediate calls. They need a majority or all replicas, so timeouts must outlast the faults.
+/// Enables forced and immediate calls, with timeouts that outlast the faults, since these calls need a majority of the
+/// replicas or all of them.
 fn strict(world: World) -> World {
     world
         .with("forced", Value::Number(0.3))

@@ -28,7 +28,7 @@ pub struct Client {
     open: Option<(Call<Ledger>, u32)>,
     /// The client's label when it first saw each update, by key and HLC timestamp.
     seen: BTreeMap<(u8, HlcTimestamp), Timestamp>,
-    /// Updates that the client first saw under a label that covers a permanently lost update.
+    /// Updates that the client first saw in a reply whose label covers a permanently lost update.
     pub lost: BTreeSet<HlcTimestamp>,
     /// The client's acknowledged updates.
     pub acknowledged: Vec<CallId>,

@@ -99,7 +99,7 @@ impl Protocol for Peer {
     }
 }
 
-/// Activates a replica and asserts that it reports no misbehaving peer.
+/// Runs an event handler of a replica, and asserts that it reports no misbehaving peer.
 fn activate_replica(cx: &mut Context<'_, Peer>, activate: impl FnOnce(&mut Context<'_, Store<Ledger>>)) {
     for indication in cx.embed::<Store<Ledger>>(activate) {
         assert!(!matches!(indication, store::Indication::Misbehaved { .. }), "{indication:?}");
@@ -186,8 +186,8 @@ fn plan(case: &Case) -> Plan {
             );
         }
     }
-    // Keep outages shorter than the deduplication window minus the clock skew, except with memory acks. After that
-    // window a replica cannot tell an unreachable update from a nonexistent one, and refuses the call.
+    // Except with memory acks, keep outages shorter than the deduplication window minus the clock skew. After a longer
+    // one, a replica cannot tell an unreachable update from a nonexistent one, and refuses calls that depend on it.
     let (starts, length): (&[f64], _) = if case.ack == Ack::Memory { (&[1.0], 15) } else { (&[1.0, 7.0, 13.0], 4) };
     let mut nemesis = Nemesis::new(Duration::from_secs(length));
     nemesis.peers = Peers::Numbers((1..=case.replicas).collect());

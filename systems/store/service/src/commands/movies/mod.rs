@@ -19,7 +19,7 @@ pub(crate) use args::MoviesArgs;
 use rumormill_cli::bar::Bar;
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 
-/// Maximum number of ratings buffered for an import. Embedded servers load a larger data set on demand.
+/// Number of ratings buffered before they are imported. With embedded servers, a larger data set is imported on demand.
 const EAGER_RATINGS_MAX: u64 = 20_000;
 
 /// Runs one action, or the interactive shell.

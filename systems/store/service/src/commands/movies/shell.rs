@@ -109,7 +109,7 @@ impl Shell {
         line
     }
 
-    /// Swaps this prompt's history into or out of the editor.
+    /// Swaps the editor's input history with the one kept for prompts of this `kind`.
     fn swap_history(&mut self, kind: PromptKind) {
         match kind {
             PromptKind::Word => mem::swap(self.editor.history_mut(), &mut self.words),

@@ -81,7 +81,7 @@ fn apply_client_addresses(cluster: &mut Cluster, args: &UpArgs) -> anyhow::Resul
     Ok(())
 }
 
-/// Applies the arguments to the previous settings.
+/// Returns the settings `before`, overridden by any that are given on the command line.
 fn settings(args: &UpArgs, before: Settings, replicas: u32) -> anyhow::Result<Settings> {
     let span = |requested: Option<Duration>, before| requested.map_or(before, |span| span.as_millis() as u64);
     let settings = Settings {

@@ -98,7 +98,7 @@ fn create(folder: &Path, hosts: &[Host<'_>], args: &InitArgs) -> anyhow::Result<
         [place.http, place.redis] =
             [args.http_port, args.redis_port].map(|port| Some((place.address.ip(), port).into()));
     }
-    // With two replicas, f+1 would stop all writes when one is down.
+    // With only two replicas, the ack level `f+1` would block all writes while one is down.
     let ack = args.ack.unwrap_or(if members.len() > 2 { Ack::Replicas(1) } else { Ack::Fsync });
     let lease_ms = args.lease.and_then(|lease| lease.0).map(|lease| lease.as_millis() as u64);
     let settings = Settings { ack, lease_ms, ..Settings::default() };

@@ -109,7 +109,7 @@ fn comparison(contents: &Value) -> String {
     }
 }
 
-/// For fuzzing: formats bytes as a front end's status response.
+/// For fuzzing: parses bytes as a front end's status response, and formats it as a table.
 pub(super) fn fuzz(bytes: &[u8]) {
     let response: Value = serde_json::from_slice(bytes).unwrap_or_default();
     let _ = table(response["replicas"].as_array().map_or(&[][..], Vec::as_slice)).to_string();
@@ -144,7 +144,7 @@ fn member(row: &Value) -> String {
     }
 }
 
-/// Returns the most significant reason why a replica serves no calls, or else its service state.
+/// Returns the text of the service column: the main reason why a replica serves no calls, or else its service state.
 fn service(row: &Value) -> String {
     let word = if row["member"] == json!(false) {
         "spare"

@@ -20,7 +20,7 @@ pub(super) struct Ports {
 }
 
 impl Ports {
-    /// Starts at a random port in the range, to make it unlikely that a stopped store's ports get reassigned.
+    /// Starts the search at a random port, so that the ports of a stopped store are unlikely to be reassigned.
     pub(super) fn new() -> Self {
         let offset = RandomState::new().hash_one(()) % RANGE.len() as u64;
         Self { first: RANGE.start + offset as u16, claims: Vec::new() }
@@ -32,7 +32,7 @@ impl Ports {
             return Ok(wanted);
         }
         let free = (self.first..RANGE.end).chain(RANGE.start..self.first).find_map(|port| {
-            // Reserve the port before the trial bind, which could otherwise interfere with a store that owns it.
+            // Reserve the port first: test-binding a port that another store has reserved could disrupt that store.
             let (claim, address) = (claim(port)?, SocketAddr::new(wanted.ip(), port));
             (TcpListener::bind(address).is_ok() && UdpSocket::bind(address).is_ok()).then_some((claim, address))
         });

@@ -53,8 +53,8 @@ fn run(args: &OneArgs, node_numbers: (Option<u32>, &[u32]), on_start: OnStart<'_
         token::protect(&folder)?;
         super::up::warn_if_exposed(cluster.front_ends.iter().filter(|place| node_numbers.1.contains(&place.number)));
     }
-    // Use a single thread, because a second would only add hand-offs. Avoid `LocalSet`, whose tasks need a system call
-    // to wake each other.
+    // Use a single thread, because a second would only add cross-thread hand-offs. Avoid `LocalSet`, whose tasks need a
+    // system call to wake each other.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build_local(LocalOptions::default());
     let done = runtime.map_err(Failure::run)?.block_on(run_nodes(&cluster, &folder, node_numbers, args, on_start));
     match done {

@@ -114,7 +114,7 @@ async fn fill(ready: &[Ready], Import { data, bar }: Import) -> anyhow::Result<(
         let filled = Remote::at(&format!("http://{http}")).and_then(|mut store| movies::fill(&mut store, &data, &bar));
         let converged =
             filled.map_err(anyhow::Error::new).and_then(|()| convergence::await_convergence(http, &Bar::new()));
-        // The receiver is gone after an interrupt.
+        // Sending fails if Ctrl-C has cancelled the import.
         let _ = sender.send(converged);
     })?;
     for replica in receiver.await?? {
@@ -123,7 +123,7 @@ async fn fill(ready: &[Ready], Import { data, bar }: Import) -> anyhow::Result<(
     Ok(())
 }
 
-/// Makes the store discoverable by this user's labs until the returned value is dropped.
+/// Makes the store discoverable by the current user's lab servers until the returned guard is dropped.
 fn announce(ready: &[Ready], replicas: u32, folder: &Path) -> Option<Announcement> {
     let front_ends = ready.iter().filter_map(|ready| ServiceAddress::of_listener(ready.http?));
     announce::announce(&RunningService {

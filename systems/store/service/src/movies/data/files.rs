@@ -10,7 +10,8 @@ use zip::ZipArchive;
 use super::rows::{self, EachRating};
 use super::{DataError, MOVIES, RATINGS};
 
-/// File names by MovieLens edition: ml-latest, 20m, 25m and 32m; 1m and 10m; 100k; Kaggle's copy of 20m.
+/// The names of the movie and rating files in each MovieLens layout. In order: ml-latest, ml-20m, ml-25m and ml-32m;
+/// ml-1m and ml-10m; ml-100k; and Kaggle's copy of ml-20m.
 const LAYOUTS: [[&str; 2]; 4] =
     [[MOVIES, RATINGS], ["movies.dat", "ratings.dat"], ["u.item", "u.data"], ["movie.csv", "rating.csv"]];
 

@@ -25,7 +25,7 @@ const FIRST_FLAG: usize = 6;
 /// MovieLens's placeholder for an empty list of genres.
 const NO_GENRES: &str = "(no genres listed)";
 
-/// Maximum number of rows before the header.
+/// Maximum number of rows, such as titles, that may precede the header row.
 const TITLE_ROWS_MAX: usize = 20;
 
 pub(super) fn movies(reader: impl Read, file: &str) -> Result<Vec<Movie>, DataError> {
@@ -111,8 +111,8 @@ fn short(text: &str) -> String {
     escaped.chars().take(60).chain(escaped.chars().nth(60).map(|_| '…')).collect()
 }
 
-/// Calls `each` with every row's cells for `columns`, the last of which is optional. A file without a header must list
-/// the columns in that order.
+/// Calls `each` for every row, with the cells of the given `columns`. The last column is optional. A file without a
+/// header must list the columns in the same order.
 fn read<const N: usize>(
     reader: impl Read,
     file: &str,

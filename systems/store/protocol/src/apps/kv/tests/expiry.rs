@@ -28,7 +28,7 @@ fn add(key: &str) -> Update {
     Update::Add { key: key.into(), by: 1 }
 }
 
-/// Generates value updates from `base` and deadline updates on `keys`, alone or in transactions.
+/// Generates a mix of updates from `base` and of expiry updates on `keys`, some of them grouped into transactions.
 fn timed(base: BoxedStrategy<Update>, keys: &'static [&'static str]) -> impl Strategy<Value = Vec<Update>> {
     let key = move || prop::sample::select(keys);
     let span = || prop::sample::select(vec![-1, 10, 30, 45, 60, 100, 200, 5_000]);
