@@ -95,7 +95,7 @@ fn an_invalid_expression_is_reported_with_its_position() {
 }
 
 #[test]
-fn an_expression_cannot_exhaust_resources_or_open_files() {
+fn an_expression_can_neither_open_files_nor_exhaust_resources() {
     for expression in
         ["10 ** 10 ** 9", "\"a\" * 10 ** 12", "[0] * 10 ** 12", "(lambda f: f(f))(lambda f: f(f))", "open(\"x\")"]
     {

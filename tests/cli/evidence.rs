@@ -78,7 +78,7 @@ fn vacuous_search_is_inconclusive_by_default() {
 }
 
 #[test]
-fn sharded_and_lab_searches_report_inconclusive_results() {
+fn inconclusive_results_are_reported_by_sharded_searches_and_by_the_lab() {
     let folder = folder();
     write(folder.path(), &format!("{REGISTER}def on_request(self, cx, call): pass"), CLIENTS);
     for shard in ["1/2", "2/2"] {

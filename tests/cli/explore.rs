@@ -22,7 +22,7 @@ fn summary_lists_checked_properties() {
 }
 
 #[test]
-fn single_seed_argument_prints_range_hint() {
+fn passing_a_single_seed_prints_a_hint_about_seed_ranges() {
     let explore = |seeds| run(folder().path(), ["explore", "flood", "--seeds", seeds]).expect(0);
     let output = explore("100").expect_stderr(&["runs only seed 100", "--seeds 1..100"]);
     assert!(output.out.starts_with("1 seed completed"), "{output:#?}");
@@ -38,7 +38,7 @@ fn search_without_finished_runs_is_inconclusive() {
 }
 
 #[test]
-fn latest_distinguishes_runs_started_in_the_same_second() {
+fn show_latest_picks_the_newest_of_runs_started_in_the_same_second() {
     let folder = folder();
     for seed in ["30", "2", "1"] {
         run(folder.path(), ["run", "flood", "--peers", "2", "--seed", seed]).expect(0);

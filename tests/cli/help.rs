@@ -50,7 +50,7 @@ fn parameters(folder: &std::path::Path, line: &str) -> String {
 }
 
 #[test]
-fn help_lists_parameters_with_explored_values() {
+fn help_lists_each_parameter_with_the_values_that_explore_tries() {
     for line in ["run raft --help", "explore --help raft", "run --sweep peers=3,5 raft --lose-disk -h"] {
         let help = parameters(folder().path(), line);
         for row in ["--peers <N> Number of peers [default: 5] [explore: 3, 5]", "[explore: no]", "always-truncates"] {

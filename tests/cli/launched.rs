@@ -57,7 +57,7 @@ assert os.path.exists('late')";
 }
 
 #[test]
-fn crashes_restarts_and_pauses_reach_the_processes() {
+fn crashes_restarts_and_pauses_are_applied_to_launched_processes() {
     let folder = folder();
     // Peer 1 ends only after a restart. Peer 2 starts paused and, once resumed, asserts that peer 1 has restarted.
     let code = "\
@@ -94,7 +94,7 @@ fn a_failure_shows_the_last_lines_of_program_output() {
 }
 
 #[test]
-fn killing_run_terminates_paused_peers_and_grandchildren() {
+fn killing_the_run_command_terminates_paused_peers_and_their_children() {
     let folder = folder();
     let code = "\
 child = subprocess.Popen(['sleep', '600'])

@@ -63,7 +63,7 @@ fn workloads_distinguish_correct_from_broken_nodes() {
 }
 
 #[test]
-fn recording_reflects_nemesis_and_latency() {
+fn the_recorded_run_shows_the_injected_faults_and_latency() {
     let folder = folder();
     let flags =
         "-w broadcast --node-count 3 --nemesis partition,pause --nemesis-interval 0.3 --latency 100 --time-limit 3";
@@ -144,7 +144,7 @@ fn a_misbehaving_node_is_reported_with_the_offending_output() {
 }
 
 #[test]
-fn node_failure_shows_operation_in_flight() {
+fn a_node_failure_is_reported_with_the_operation_in_flight() {
     let folder = folder();
     for code in ["reply(m)", "1 / 0", &format!("print('hello'); {ECHO}")] {
         let node = start(folder.path(), &format!("{SHORT} -w echo"), &["-c", &script(code)]);
@@ -166,7 +166,7 @@ if b['type'] == 'broadcast': [send(to, type='gossip', message=b['message']) for 
 }
 
 #[test]
-fn missing_echo_is_anomaly_only_on_live_nodes() {
+fn a_missing_echo_is_an_anomaly_unless_the_node_was_killed() {
     for code in [11, 13] {
         let results =
             scripted("-w echo", &format!("reply(m, type='error', code={code}) if n == 1 else {ECHO}")).expect(1).json();
@@ -177,7 +177,7 @@ fn missing_echo_is_anomaly_only_on_live_nodes() {
 }
 
 #[test]
-fn vacuous_workload_is_undecided() {
+fn a_vacuous_workload_gets_an_undecided_verdict() {
     let refuse = "reply(m, type='error', code=11)";
     let only_n0 = |code: &str| format!("if me == 'n1': {refuse}; continue\n{code}");
     let set = only_n0("if b['type'] == 'add': seen.append(b['element']); reply(m)\nelse: reply(m, value=seen)");

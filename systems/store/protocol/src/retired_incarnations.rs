@@ -206,7 +206,7 @@ mod tests {
         }
 
         #[test]
-        fn a_pruned_dependency_covers_the_original(need in timestamps(), passed in 0..=3_u64) {
+        fn pruning_a_dependency_never_weakens_it(need in timestamps(), passed in 0..=3_u64) {
             let mut short = need.clone();
             retirements().shorten_dependency(&mut short, passed);
             prop_assert!(retirements().covers(&short, &need));

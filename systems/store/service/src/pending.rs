@@ -321,7 +321,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn closing_session_with_queued_call_does_not_leak() {
+    async fn a_session_closed_with_a_queued_call_is_not_leaked() {
         let folder = tempfile::tempdir().unwrap();
         let cluster = cluster(folder.path());
         let scenario = async {

@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn only_new_incarnations_reset_timestamp_table_row() {
+    fn only_a_new_incarnation_resets_a_row_of_the_timestamp_table() {
         let mut members = three();
         let row = members.row(PeerId(2)).unwrap();
         row.low_watermark = 7;

@@ -77,7 +77,7 @@ fn settle(peers: &mut [TestPeer<Peer>], first: Vec<EffectOf<Peer>>) -> Vec<Answe
 
 /// Each call tries three replicas once. Each refuses with probability 0.2, so 0.8 % of the calls should fail.
 #[test]
-fn calls_fail_as_often_as_all_replicas_are_overloaded() {
+fn busy_failure_rate_matches_the_chance_that_all_replicas_are_overloaded() {
     let config = Config { overload: 0.2, ..config() };
     let mut peers: Vec<_> = (1..=4).map(|number| peer(&config, number)).collect();
     let (mut calls, mut busy) = (0, 0);

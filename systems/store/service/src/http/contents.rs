@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn digest_mismatch_is_divergence_only_for_identical_updates() {
+    fn different_digests_mean_divergence_only_if_the_same_updates_were_executed() {
         let of = |count: Option<u64>, digest| Contents {
             held: Timestamp::new(),
             executed: count.map(|count| [(Slot::FORCED, count)].into_iter().collect()),

@@ -100,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn foreign_token_merge_respects_label_size_limit() {
+    fn merging_tokens_from_other_stores_fails_at_the_label_size_limit() {
         let mut client = Client::new(Rc::new(Server::new(([127, 0, 0, 1], 6_379).into(), || 0)), SessionId(1));
         let token = |store: u64| {
             let slot = |nth: u64| Slot { replica: rumormill_core::PeerId(1_000 * store + nth), incarnation: 0 };

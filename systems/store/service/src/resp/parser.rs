@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn parser_defers_scanning_incomplete_bulk_string() {
+    fn an_incomplete_bulk_string_is_not_scanned_until_it_has_fully_arrived() {
         let mut line = CommandParser::default();
         let read = b"*2\r\n$3\r\nGET\r\n$500000\r\n";
         assert_eq!(line.next(read).unwrap(), None);

@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn unwritten_answers_count_toward_the_memory_limit() {
+    fn unsent_replies_count_toward_the_memory_limit() {
         let replies = Replies::new();
         let open = fill(&replies);
         let mut client = client();
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn out_of_order_answers_are_written_in_command_order() {
+    fn out_of_order_results_are_written_in_command_order() {
         let (replies, mut client, mut out) = (Replies::new(), client(), BytesMut::new());
         let newest = |client: &mut Client| Reply::Integer(client.token.time as i64);
         let numbers: Vec<u64> = (0..3).map(|_| replies.open(V2, Format::Plain, 20)).collect();

@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_unexecuted_calls_get_tryagain() {
+    fn tryagain_is_returned_only_for_calls_that_were_not_executed() {
         let large = failed(Failure::Refused(Refusal::Large));
         assert_eq!(large, "ERR refused: the response exceeds 2 MiB; request less at once");
         assert!(failed(Failure::Busy).starts_with("TRYAGAIN ") && failed(Failure::Unknown).starts_with("ERR "));

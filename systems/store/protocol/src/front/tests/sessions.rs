@@ -144,7 +144,7 @@ fn closing_a_session_drains_pending_calls() {
 }
 
 #[test]
-fn labels_replace_retired_incarnations_with_a_count() {
+fn retired_incarnations_in_a_label_are_replaced_by_their_count() {
     let mut harness = Harness::new();
     let calls = harness.submit(vec![set(1, 7)]).only().1.calls.clone();
     harness.answer(1, &calls, &label(&[(4, 2), (5, 9)]));

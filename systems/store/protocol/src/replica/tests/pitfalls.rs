@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn retry_after_log_truncation_returns_value_timestamp() {
+fn a_retry_after_log_truncation_is_labeled_with_the_value_timestamp() {
     let mut replicas = three(Ack::Fsync);
     let call = calls(&Timestamp::new(), vec![update(id(1, 1), 100)]);
     let first = answers(&replicas[0].message(FRONT, call.clone()));

@@ -115,7 +115,7 @@ fn call_table_rows_round_trip_with_validation() {
 }
 
 #[test]
-fn parked_chains_and_deferred_answers_are_deduplicated() {
+fn retries_do_not_duplicate_parked_calls_or_deferred_replies() {
     let mut parked = Parked::default();
     let chain = |number| {
         let calls = [(Timestamp::new(), query(id(1, number)))].into();
@@ -154,7 +154,7 @@ fn updates_with_the_same_label_share_a_reply_label() {
 }
 
 #[test]
-fn outbox_refuses_oversized_query_answer() {
+fn an_oversized_query_result_becomes_a_refusal() {
     let mut replica = replica(1, Ack::Fsync);
     let entries = |count| Ok(Some(Answer::Entries(vec![HlcTimestamp { time: 0, call: id(1, 0) }; count])));
     let size = |count| postcard::to_stdvec(&entries(count).unwrap()).unwrap().len();

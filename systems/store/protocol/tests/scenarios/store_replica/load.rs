@@ -80,7 +80,7 @@ fn deliver(
 /// A session's updates alternate between two replicas, so each depends on an update at the other replica. A third
 /// replica that has received none of them then gets a query that depends on all of them.
 #[test]
-fn catch_up_batches_large_backlog_into_few_messages() {
+fn a_lagging_replica_receives_a_large_backlog_in_few_messages() {
     const UPDATES: u64 = 100_000;
     let mut replicas = [1, 2, 3].map(|number| replica(number, Ack::Fsync));
     let mut label = Timestamp::new();

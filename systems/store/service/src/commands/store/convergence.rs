@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn convergence_ignores_later_writes() {
+    fn the_wait_for_convergence_ignores_writes_made_after_it_began() {
         let steps = vec![statuses(&[Some(9), Some(0)]), statuses(&[Some(100), Some(9)])];
         assert!(lagging(steps, Duration::from_secs(60)).is_empty());
     }

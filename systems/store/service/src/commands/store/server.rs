@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn server_defaults_to_sole_running_store() {
+    fn the_server_address_defaults_to_the_only_running_store() {
         let stores = [store("/shop", "127.0.0.1:40123"), store("/bar", "127.0.0.1:40124")];
         assert_eq!(only(&stores[..1]).unwrap(), "http://127.0.0.1:40123");
         let which = only(&stores).unwrap_err().to_string();
