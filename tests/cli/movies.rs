@@ -72,7 +72,7 @@ fn repeat_flag_counts_busy_failures() {
     let arguments = ["--overload", "0.2", "--seed", "1", "--repeat", "2000", "average", "#1", "--json"];
     let report = movies(&arguments).expect(0).json();
     assert_eq!(report["calls"], 2000);
-    // A call fails if all three servers are overloaded: 2,000 * 0.2^3 = 16 are expected.
+    // A call fails only if all three servers are overloaded, so expect 2,000 * 0.2^3 = 16 failures.
     assert!((3..=40).contains(&report["busy"].as_u64().unwrap()), "{report}");
 }
 

@@ -154,14 +154,15 @@ fn egoist_best_response_has_lower_cost_than_heuristic_policies() {
     let costs = column(&found, "Delay, measured by ping", "ours");
     let paper = column(&found, "Delay, measured by ping", "paper");
     assert!(costs.len() == 8 && paper[0] == 2.92, "{found:#}");
-    // The first four rows are for two links per node: random, regular, closest and full mesh.
+    // The first four rows have two links per node. Their policies are random, regular, closest and full mesh.
     assert!(costs[3] < 1.0 && 1.0 < costs[2] && costs[2] < costs[0] && costs[0] < costs[1], "{costs:?}");
     let folder = folder();
     let part = run(folder.path(), ["reproduce", "egoist", "paths", "--quick", "--json"]).expect(0).json();
     assert_eq!(part["tables"].as_array().unwrap().len(), 1);
 }
 
-/// Runs `reproduce --quick` on `part` (on all parts with `--full`), asserts that the claims hold, and returns the JSON.
+/// Runs `reproduce --quick`, asserts that the paper's claims hold, and returns the JSON. Runs only `part`, except in
+/// the full test suite, which runs all parts.
 fn reproduced(name: &str, part: &str) -> Value {
     let folder = folder();
     let part = if is_full() { &[][..] } else { &[part] };

@@ -27,7 +27,7 @@ fn json_report_contains_all_fields() {
     }
     let messages = &report["messages"];
     let count = |field: &str| messages[field].as_u64().unwrap_or_else(|| panic!("{field} in {messages:#}"));
-    // 100 messages reach 9 peers. Each is signed, so it has at least 64 bytes.
+    // Each of 100 messages is delivered to 9 peers. A signed message is at least 64 bytes long.
     assert!(count("delivered") >= 900, "{messages:#}");
     assert!(count("sent") >= count("delivered"), "{messages:#}");
     assert!(count("dropped") <= count("sent"), "{messages:#}");

@@ -7,7 +7,8 @@ use serde_json::Value;
 
 use crate::support::{folder, only_entry, run};
 
-/// Each protocol, flags that shorten its run, and its renamed parameters as `former>current=non_default_value`.
+/// Triples of a protocol, flags that shorten its run, and its renamed parameters. Each parameter is written as
+/// `old_name>new_name=value`, with a value that differs from the default.
 const RENAMED: [(&str, &str, &str); 6] = [
     ("raft", "", "lines>entries=3 founders>bootstrap_peers=3 flaw>bug=forgets-votes"),
     (

@@ -13,7 +13,8 @@ use crate::fixture;
 use crate::server::Server;
 use crate::support::{finish, folder, rumormill, run};
 
-/// Expands words of the form `a|b|c`. The nth command line uses each word's nth alternative, or else its first.
+/// Expands a row into command lines. A word `a|b|c` contributes its nth alternative to the nth command line, or its
+/// first alternative if it has too few.
 fn alternatives(row: &[String]) -> Vec<Vec<&str>> {
     let words: Vec<Vec<&str>> = row.iter().map(|word| word.split('|').collect()).collect();
     let count = words.iter().map(Vec::len).max().unwrap();

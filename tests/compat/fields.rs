@@ -9,7 +9,7 @@ use serde_json::Value;
 
 pub type Fields = BTreeSet<String>;
 
-/// Expands the notation of `json.txt`, in which `runs[]{ seed:n name:s }` is two fields.
+/// Expands the nested notation of `json.txt` into a flat set. For example, `runs[]{ seed:n name:s }` yields two fields.
 pub fn parse(words: &[String]) -> Fields {
     let (mut fields, mut parents) = (Fields::new(), Vec::new());
     for word in words {

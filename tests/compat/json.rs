@@ -69,7 +69,8 @@ impl Scenario {
         }
     }
 
-    /// Runs one test step and checks its output. A read-only step is retried until it has all the `frozen` fields.
+    /// Runs one test step and checks its output. A read-only step is retried until its output contains every released
+    /// field in `frozen`.
     fn check(&mut self, step: &[String], status: i32, frozen: &Fields) {
         let step: Vec<String> = step.iter().map(|word| self.expand(word)).collect();
         let step: Vec<&str> = step.iter().map(String::as_str).collect();
@@ -93,7 +94,8 @@ impl Scenario {
     }
 }
 
-/// Sends WebSocket messages, reads frames until all `frozen` fields have appeared, and returns them as a JSON array.
+/// Sends WebSocket messages, and reads frames until every released field in `frozen` has appeared. Returns the frames
+/// as a JSON array.
 fn frames(lab: &Server, path: &str, messages: &[&str], frozen: &Fields) -> String {
     let mut request = format!("ws://{}{path}", lab.http).into_client_request().unwrap();
     request.headers_mut().insert("Authorization", format!("Bearer {}", lab.token).parse().unwrap());

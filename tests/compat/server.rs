@@ -1,4 +1,4 @@
-//! A server process on loopback that belongs to one test.
+//! A server process that is owned by a single test and listens on loopback.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
@@ -11,7 +11,7 @@ use crate::support::http::{Answer, request};
 use crate::support::lab::address_and_token;
 use crate::support::{Running, rumormill};
 
-/// The timeout for converging on a busy machine.
+/// How long to wait for a server to reach the expected state, allowing for a busy machine.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A running server. Dropping it stops the process.

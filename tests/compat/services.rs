@@ -73,14 +73,14 @@ fn old_store_directory_and_session_token_still_work() {
     stream.read_to_string(&mut response).unwrap();
     assert!(response.starts_with("HTTP/1.0 200") && response.contains("in the journal"), "{response}");
 
-    // These values were written before the storage engine flushed its tables.
+    // These values were written before the storage engine's last flush, so they are read from its tables.
     assert_eq!(store.get("/v1/keys/colour")["value"], "blue 🦀");
     assert_eq!(store.get("/v1/keys/forced")["value"], "by consensus");
     assert_eq!(store.get("/v1/keys/user/fields")["fields"], json!([["name", "Ada"], ["visits", "3"]]));
     assert_eq!(store.get("/v1/keys/tags/members")["members"], json!(["a", "c"]));
     assert_eq!(store.get("/v1/movies/1")["title"], "Fixture");
     assert_eq!(store.get("/v1/movies/1/ratings/7")["stars"], 4.5);
-    // The counter was written before the table flush, and changed afterwards in the journal.
+    // The counter was written before the storage engine's last flush, and its later changes are only in the journal.
     assert_eq!(store.get("/v1/keys/counter")["value"], "42");
     assert_eq!(store.request("GET", "/v1/keys/filler", None).status, 404);
 
@@ -117,8 +117,8 @@ fn old_sync_folder_resumes_without_conflicts() {
     let numbers: String = (0..30_000).map(|number| format!("{number}\n")).collect();
     assert!(fs::read_to_string(directory.path().join("new/sub/numbers")).unwrap() == numbers);
 
-    // If the stored versions were lost, this edit would conflict. If chunking had changed, `numbers` would count as
-    // modified.
+    // This edit would conflict if the stored file versions had been lost. The file `numbers` would count as modified if
+    // the chunking algorithm had changed.
     fs::write(directory.path().join("notes/greeting"), "edited").unwrap();
     let report = sync("notes");
     assert_eq!((&report["local_changes"], &report["conflicts"]), (&1.into(), &json!([])));
@@ -196,7 +196,7 @@ fn a_tracker_journal_is_replayed_and_served() {
     let last: Value = serde_json::from_str(replayed.lines().last().unwrap()).unwrap();
     assert_eq!((&last["line"]["line"], &last["nodes"]), (&json!("UPT@127.0.0.1:7002@127.0.0.1:7000@31|"), &json!(2)));
 
-    // With this epoch the tracker neither probes nor expires the nodes, however old the journal is.
+    // The epoch is so long that the tracker neither probes nor expires the nodes, however old the journal is.
     let tracker = Server::start(directory.path(), "tracker --listen 127.0.0.1:0 --dir . --epoch 50years --json");
     let links = json!([
         { "source": "127.0.0.1:7000", "target": "127.0.0.1:7002", "cost_ms": 20.5 },

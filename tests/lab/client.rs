@@ -1,4 +1,4 @@
-//! A lab under test, and a small HTTP client.
+//! Starts a lab for a test, and provides a small HTTP client for it.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::client::Lab;
 
-/// Runs the experiment, and returns the run's API path and recorded events.
+/// Runs the experiment, and returns the run's API path and its recorded events.
 async fn recorded(lab: &Lab, experiment: &str, values: Value) -> (String, Vec<Event>) {
     let (run, ended) = lab.complete(json!({ "experiment": experiment, "values": values, "seed": 3 })).await;
     let recording = Run::at(ended["folder"].as_str().unwrap().as_ref()).unwrap();

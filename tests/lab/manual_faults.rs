@@ -102,7 +102,7 @@ async fn manually_paused_peers_are_shown_live_and_in_playback() {
         page.send(json!({ "type": "seek", "t": t })).await;
         page.until("the time", |state| state.is_past && (state.cursor["t"].as_f64().unwrap() - t).abs() < 2e-9).await;
         let paused: Vec<u64> = paused(&page.state);
-        // `[9]` is a sentinel for the midpoint, where peer 1 is still paused but peer 2 may have resumed.
+        // An expected value of `[9]` stands for the midpoint, where peer 1 is paused and peer 2 may have resumed.
         assert!(paused == expected || expected == [9] && paused.starts_with(&[1]), "at {t}: {paused:?}");
     }
 }

@@ -15,7 +15,7 @@ use crate::client::Lab;
 
 const KEY: &str = "open sesame";
 
-/// Accepts every network whose key is [`KEY`]; the address selects the mock's behavior.
+/// Lets the lab join any network whose key is [`KEY`]. The network's address selects how the mock behaves.
 pub struct MockNetworks;
 
 struct MockNetwork(String);

@@ -16,7 +16,7 @@ async fn past_peer_states_and_messages_can_be_inspected() {
     assert_eq!((&seen["peer"], &seen["t"], &seen["state"]["name"]), (&json!(3), &json!(1.5), &json!("Flood")));
     assert!(seen["timers"].as_array().unwrap().iter().all(|timer| timer["at"].as_f64().unwrap() > 1.5), "{seen}");
     assert!(seen["disk"]["bytes"].as_u64().unwrap() > 0, "{seen}");
-    // The log, the state route and the message route must agree on an event.
+    // The log, state and message endpoints must describe the same event consistently.
     let log = lab.get(&format!("/api/runs/{run}/log?kind=delivered&peer=3&limit=1")).await;
     let event = &log["events"][0];
     let id = event["id"].as_str().unwrap();

@@ -68,7 +68,7 @@ impl Injector {
         self.wait(&format!("from {from} to {to}: {why}"), || lost(self.events(&query)))
     }
 
-    /// Waits for the delivery of a message that was sent at or after `since`.
+    /// Waits until a message that was sent on this link at or after `since` is delivered.
     #[track_caller]
     fn passes(&self, from: u32, to: u32, since: f64) {
         let sent = format!("kind=sent&peer={from}&other={to}&from={since}");
@@ -79,7 +79,7 @@ impl Injector {
         });
     }
 
-    /// Returns the intervals in seconds between a peer's consecutive events, counting deliveries and timers.
+    /// Returns the intervals in seconds between the consecutive deliveries and timer events of a peer.
     fn gaps(&self, peer: u32, since: f64) -> Vec<f64> {
         let times = ["delivered", "timer"].map(|kind| self.events(&format!("kind={kind}&peer={peer}&from={since}")));
         // Either query may be truncated, so use only the time range that both cover.

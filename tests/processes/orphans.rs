@@ -20,7 +20,7 @@ fn a_paused_peer_exits_when_the_runner_is_killed() {
     let folder = folder();
     let mut runner = Running::spawn(rumormill(folder.path()).args(LONG).arg("--no-record"));
     let peers = peers_of(runner.id(), 10);
-    // Wait for the peer to open a socket. By then it has set its parent-death signal, and the runner could pause it.
+    // Wait until the peer has opened a socket, because by then it has also set its parent-death signal.
     assert!(within(Duration::from_secs(20), || processes::has_socket(peers[0])));
     processes::signal(peers[0], "STOP");
     runner.kill();

@@ -18,8 +18,8 @@ const WRITERS: usize = 4;
 /// The number of kills per test, unless `RUMORMILL_KILLS` overrides it.
 const KILLS: u32 = 20;
 
-/// Number of kills after which the test waits for the front ends to restart. Otherwise, once all processes are down,
-/// each would be killed as soon as it starts, and the load would stop.
+/// Number of kills after which the test waits for the front ends to restart. Without this pause, each process could be
+/// killed as soon as it restarts, and the clients would make no progress.
 const BURST: u32 = 5;
 
 /// The pause between kills in milliseconds, often shorter than a restart.

@@ -33,7 +33,7 @@ pub fn under_load(store: &Store, count: usize, faults: impl FnOnce()) -> Vec<Wri
                 while !over.load(Ordering::Relaxed) {
                     writer.round();
                 }
-                // One more round after the last fault: every writer must succeed.
+                // Once the faults have stopped, every writer must be able to complete another round.
                 writer.round();
             });
         }
@@ -45,12 +45,11 @@ pub fn under_load(store: &Store, count: usize, faults: impl FnOnce()) -> Vec<Wri
 /// A client with a record of its acknowledged writes and its reads.
 pub struct Writer {
     number: usize,
-    /// The addresses of the front ends.
     addresses: Vec<String>,
     client: Option<Client>,
     /// Counts connection attempts, to choose front ends round-robin.
     connections: usize,
-    /// The session token as of the last completed round.
+    /// The session token after the last completed round of writes and reads.
     pub token: Option<String>,
     /// The members whose addition to this writer's set was acknowledged.
     pub acknowledged: BTreeSet<String>,
@@ -87,8 +86,8 @@ impl Writer {
         self.connections - self.number - 1
     }
 
-    /// Retries one round until it completes: adds a unique member, writes its counter, and reads all counters. Panics
-    /// if read-your-writes or monotonic reads are violated.
+    /// Retries until one round of operations completes: add a unique set member, write this writer's counter, and read
+    /// all counters. Panics if read-your-writes or monotonic reads are violated.
     fn round(&mut self) {
         let start = Instant::now();
         while let Err(error) = self.attempt() {
@@ -99,7 +98,7 @@ impl Writer {
         self.rounds += 1;
     }
 
-    /// Attempts a round. Fails if the connection breaks, which only a crash of the front end may cause.
+    /// Tries one round of writes and reads. Fails if the connection breaks, which only a front-end crash may cause.
     fn attempt(&mut self) -> io::Result<()> {
         if self.client.is_none() {
             let mut client = Client::connect(&self.addresses[self.connections % self.addresses.len()]);

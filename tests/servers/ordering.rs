@@ -43,7 +43,7 @@ fn forced_increments_are_totally_ordered() {
         let all: Vec<_> = [0, 1, 0, 1].map(|front_end| scope.spawn(move || counting(front_end))).into();
         all.into_iter().map(|one| one.join().unwrap()).collect()
     });
-    // Each result is a distinct position in the total order, whereas causal increments could return equal values.
+    // Forced increments are totally ordered, so their results are distinct. Causal ones could return equal values.
     assert!(counted.iter().all(|own| own.is_sorted()), "{counted:?}");
     let all: BTreeSet<u64> = counted.into_iter().flatten().collect();
     assert!(all.into_iter().eq(1..=4 * EACH));

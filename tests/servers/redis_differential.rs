@@ -181,7 +181,7 @@ fn replies_match_redis_for_all_supported_commands() {
                 33 if !is_in_transaction => {
                     compare(draw(&mut rng, "pexpire K 1,set K V px 1", nth, now));
                     std::thread::sleep(Duration::from_millis(5));
-                    // Access the keys, because Redis keeps counting an expired key until it is accessed.
+                    // Redis includes an expired key in its key count until the key is accessed, so access them all.
                     words("exists a b c a:1 ")
                 }
                 _ => draw(&mut rng, COMMANDS, nth, now),

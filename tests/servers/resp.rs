@@ -4,7 +4,7 @@ use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
-/// The reply timeout, which is longer than a front end's retry period.
+/// The timeout for a reply. It is longer than the time for which a front end retries a call.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub struct Client {

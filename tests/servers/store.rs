@@ -11,7 +11,7 @@ use crate::support::http::request;
 use crate::support::processes::children;
 use crate::support::{Running, eventually, rumormill};
 
-/// The timeout for stopping a store on a busy machine.
+/// How long to wait for a store to stop, allowing for a busy machine.
 const LIMIT: Duration = Duration::from_secs(60);
 
 pub struct Store {
@@ -55,7 +55,7 @@ impl Store {
         response["replicas"].as_array().unwrap().clone()
     }
 
-    /// Takes all replicas in `all` offline except `replica`.
+    /// Brings `replica` online and takes the other replicas in `all` offline.
     pub fn ask_only(&self, replica: u64, all: &[u64]) {
         for &other in all {
             let service = if other == replica { "online" } else { "offline" };

@@ -35,7 +35,7 @@ fn restarted_store_requires_token_for_http_and_redis() {
     assert!(client.ask(&["GET", "a"]).starts_with("-NOAUTH"));
     assert_eq!((client.ask(&["AUTH", "-s3cret"]), client.ask(&["GET", "a"])), ("+OK".into(), "1".into()));
 
-    // The owner's CLI commands and lab read the token from the store's folder.
+    // When run by the store's owner, the CLI and the lab read the token from the store's folder.
     run(folder, ["store", "status", "--server", &store.url()]).expect(0);
     let status = Lab::start(folder, &[]).get(&format!("/api/stores/{}", store.http(0))).json();
     assert_eq!(status["answers"], true, "{status}");

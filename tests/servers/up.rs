@@ -40,7 +40,7 @@ fn readiness_report_lists_all_processes_and_addresses() {
 #[test]
 fn store_up_waits_for_import_to_replicate() {
     let folder = folder();
-    // With gossip this slow, only one replica would have the sample data if `store up` did not wait.
+    // Gossip is slow, so unless `store up` waits for replication, only one replica has the sample data.
     let store = Store::up(folder.path(), &["--sample", "--gossip-every", "2s"]);
     let response = request(&store.http(0), "", "GET", "/v1/replicas", None).json();
     let lines: Vec<Value> = response["replicas"].as_array().unwrap().iter().map(|one| one["lines"].clone()).collect();

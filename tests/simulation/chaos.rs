@@ -1,4 +1,4 @@
-//! A flood on a random network, with a nemesis.
+//! A randomized test case: a flood on a random network, with faults injected by a nemesis.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ pub const PEERS: u32 = 10;
 /// The number of messages that each peer creates.
 pub const MESSAGES: u32 = 3;
 
-/// The time at which all faults are healed. Only 10 % message loss remains.
+/// The time at which all faults end, except for a residual message loss of 10 %.
 const FAULTS_END: Duration = Duration::from_secs(8);
 
 /// Returns the highest-numbered peer that may crash. Durable data survives these crashes.
@@ -20,7 +20,7 @@ pub fn last_victim(seed: u64) -> u32 {
     1 + (seed % 5) as u32
 }
 
-/// Generates random network and disk settings. A nemesis cannot slow peers down, so two peers are slow from the start.
+/// Generates a random network, disk and nemesis. The nemesis cannot slow peers down, so the plan slows two itself.
 pub fn case(seed: u64) -> Case {
     let mut rng = Rng::new(seed);
     let victims = Peers::Numbers((1..=last_victim(seed)).collect());

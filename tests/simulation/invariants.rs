@@ -1,4 +1,4 @@
-//! Under a nemesis, the invariants hold throughout every run, and the flood completes.
+//! Checks that, under a nemesis, the invariants hold throughout every run and the flood completes.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +30,7 @@ fn check_messages(peer: &Peer<'_, Flood>, world: &World<'_, Flood>, first_author
     }
 }
 
-/// Checks a peer whenever its message count changes. Only a peer that may crash is allowed to lose messages.
+/// Runs `check_messages` when a peer's message count changes. The count may decrease only at a peer that may crash.
 fn none_lost(counts: &mut BTreeMap<u32, u64>, peer: &Peer<'_, Flood>, world: &World<'_, Flood>) -> Result<(), String> {
     let (last_victim, now) = (chaos::last_victim(world.seed), peer.state.held().len());
     let before = counts.insert(peer.seat.peerid, now).unwrap_or(0);

@@ -1,4 +1,4 @@
-//! Liveness: the run eventually completes, whatever faults came before.
+//! Liveness tests: a run eventually completes once its faults have ended.
 
 use std::sync::atomic::AtomicBool;
 
@@ -23,7 +23,7 @@ fn flood_completes_under_loss_partition_and_crashes() {
     check_seeds::<Flood>(1..=seeds(), |seed| Case::of("flood-faults", seed, json!({})).settings()).unwrap();
 }
 
-/// Without anti-entropy, lost messages are never repaired.
+/// The injected bug disables anti-entropy, so lost messages are never retransmitted.
 #[test]
 fn an_injected_bug_is_found_and_shrunk() {
     let values = json!({"anti_entropy": false});

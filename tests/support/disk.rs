@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-/// A file system that is mounted until this is dropped.
+/// A small file system that is unmounted on drop.
 pub struct SmallDisk<'a>(pub &'a Path);
 
 impl<'a> SmallDisk<'a> {
@@ -18,7 +18,7 @@ impl<'a> SmallDisk<'a> {
         Some(Self(folder))
     }
 
-    /// Runs `meanwhile` with no space left.
+    /// Fills the file system, runs `meanwhile`, and then frees the space again.
     pub fn while_full<T>(&self, meanwhile: impl FnOnce() -> T) -> T {
         let ballast = self.0.join("ballast");
         std::io::copy(&mut std::io::repeat(1), &mut std::fs::File::create(&ballast).unwrap()).unwrap_err();

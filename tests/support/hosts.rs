@@ -18,7 +18,7 @@ use super::{CommandOutput, Running, finish, folder};
 pub struct Hosts {
     /// The bridge's network namespace, followed by one per host.
     namespaces: Vec<String>,
-    /// For each host, the process that runs its init, or `None` if the host is powered off.
+    /// The init process of each host, or `None` if the host is powered off.
     booted: Vec<Option<Running>>,
     folder: tempfile::TempDir,
 }

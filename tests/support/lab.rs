@@ -61,7 +61,7 @@ impl Lab {
     }
 }
 
-/// Finds the lab's URL in a line of its output.
+/// Extracts the lab's address and token from a line of its output that contains its URL.
 pub fn address_and_token(line: &str) -> Option<(String, String)> {
     let (address, token) =
         line.split_whitespace().find_map(|word| word.strip_prefix("http://")?.split_once("/?token="))?;

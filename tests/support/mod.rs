@@ -40,7 +40,7 @@ impl CommandOutput {
         self
     }
 
-    /// Asserts that standard output contains all of `words`, and no traceback frame of our Python package.
+    /// Asserts that standard output contains all of `words`, and no traceback frame from the `rumormill` package.
     #[track_caller]
     pub fn expect_stdout(self, words: &[&str]) {
         assert!(words.iter().all(|word| self.out.contains(word)), "no {words:?} in {self:#?}");

@@ -1,4 +1,4 @@
-//! A child process that belongs to one test.
+//! A child process owned by a single test.
 
 use std::io::{BufRead as _, BufReader, Read};
 use std::ops::{Deref, DerefMut};
@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::eventually;
 use super::processes::signal;
 
-/// The timeout for a line of output, or for a graceful exit, on a busy machine.
+/// How long to wait for a line of output or for a graceful exit, allowing for a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A child process that ends when this value is dropped.
@@ -44,7 +44,7 @@ impl Running {
         self
     }
 
-    /// Iterates over the next lines of standard output, until it is closed or stays silent for too long.
+    /// Returns an iterator over the remaining lines of standard output. It ends at EOF or after a timeout.
     pub fn lines(&mut self) -> impl Iterator<Item = String> {
         let lines = self.lines.get_mut().unwrap().get_or_insert_with(|| forward(self.child.stdout.take().unwrap()));
         std::iter::from_fn(move || lines.recv_timeout(TIMEOUT).ok())

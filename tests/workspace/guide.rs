@@ -28,7 +28,7 @@ fn guide_index_lists_every_page() {
     }
 }
 
-/// The page's code needs raft-rs, which only that benchmark compiles, so it is quoted instead of run as a doctest.
+/// The guide's code needs raft-rs, which only `benches/real-bugs` compiles, so it is quoted from there, not doctested.
 #[test]
 fn wrapping_guide_quotes_the_wrapper_of_raft() {
     let words = |code: &str| code.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -40,7 +40,7 @@ fn wrapping_guide_quotes_the_wrapper_of_raft() {
     }
 }
 
-/// The attributes of each fenced block that rustdoc treats as Rust, which includes a block without a language.
+/// Returns the attributes of each code block that rustdoc treats as Rust, including blocks with no language tag.
 fn rust_blocks(markdown: &str) -> Vec<&str> {
     let opening = markdown.lines().filter_map(|line| line.trim().strip_prefix("```")).step_by(2);
     opening

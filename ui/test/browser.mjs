@@ -15,7 +15,7 @@ const FLAGS = [
   "--disable-sync",
 ];
 
-/** In order of preference; the headless shell needs about half as much CPU time. */
+/** Browser executables in order of preference. The headless shell needs about half the CPU time. */
 const PROGRAMS = ["chromium-headless-shell", "chromium"];
 
 /** Launches `$CHROMIUM` if it is set, and otherwise a Chromium found on `PATH`. */

@@ -10,7 +10,7 @@ import { until } from "./steps.mjs";
 const COUNT_BITS = 40n;
 const COUNT_MASK = (1n << COUNT_BITS) - 1n;
 
-/** Splits a line of CSV, with the quoting of RFC 4180. */
+/** Splits a CSV line into fields, handling quotes as in RFC 4180. */
 function fields(line) {
   if (!line.includes('"')) return line.split(",");
   const out = [];
@@ -138,7 +138,7 @@ export function cone(events, id, direction) {
   return seen;
 }
 
-/** Returns an event's causal chain back to the last periodic timer. Assumes no clients. */
+/** Returns an event's causal chain from the last periodic timer. Assumes the run has no clients. */
 export function path(events, id) {
   const known = byId(events);
   const out = [];

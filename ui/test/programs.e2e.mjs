@@ -69,7 +69,7 @@ async function python(lab) {
   await holds("the inspector shows the initial state", () => lab.is("state-tree", /hops\W*None/));
 }
 
-/** Checks that the initial view of a failed `lin-kv` test matches the checker's results. */
+/** Checks that a failed `lin-kv` test opens in a view that matches the checker's results. */
 async function witness(lab, results) {
   const { page } = lab;
   const { operations } = results.anomalies[0];

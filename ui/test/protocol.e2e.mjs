@@ -34,7 +34,7 @@ const logsShown = (page) =>
 const isLeader = (row) => row.role.startsWith("leader");
 const termOf = (row) => Number(/term (\d+)/.exec(row.role)[1]);
 
-/** Isolates the Raft leader of a live run in three clicks: the experiment, the leader and the Isolate button. */
+/** Checks that three clicks (experiment, leader, Isolate) isolate the leader of a live Raft run. */
 async function raft(lab) {
   const { page } = lab;
   // The experiment's faults begin after 2 s and would race with the clicks on a busy machine, so
@@ -93,7 +93,7 @@ async function raft(lab) {
   });
 }
 
-/** Shows the hops of a lookup in two clicks: the experiment and an operation. */
+/** Checks that two clicks, on the experiment and on an operation, show the hops of a lookup. */
 async function lookup(lab) {
   const { page } = lab;
   await lab.click("experiment-dht");

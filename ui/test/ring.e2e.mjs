@@ -68,7 +68,7 @@ async function positions(lab, run) {
   });
 }
 
-/** Counts the messages in the unbroken causal chain that leads to a lookup's final event. */
+/** Counts the consecutive messages in the causal chain that ends at a lookup's final event. */
 function hopsTo(trace, event) {
   const events = byId(trace);
   let hops = 0;

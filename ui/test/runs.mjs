@@ -34,7 +34,7 @@ async function start(lab, name, source, { peers, mode = "sim" }) {
 export const startEndless = (lab, mode) =>
   start(lab, "endless", flood("Endless", 10_000, "200ms", ""), { peers: 4, mode });
 
-/** Starts a flood with its last peer paused, so that it cannot finish until `release`. */
+/** Starts a flood with its last peer paused, so that it cannot end until `release` is called. */
 export const startHeld = (lab, peers) =>
   start(lab, "held", flood("Held", 3, "20ms", 'at("1ms", pause(peers(p.peers)))'), { peers });
 
@@ -67,7 +67,6 @@ export function post(page, path, body) {
   );
 }
 
-/** Returns the run ID in the page's URL. */
 export function runInAddress(page) {
   return decodeURIComponent(/#\/run\/([^/?]+)/.exec(page.url())?.[1] ?? "");
 }
@@ -98,7 +97,7 @@ export async function cursorOf(page) {
   };
 }
 
-/** Waits until the cursor satisfies `condition`, and returns it. */
+/** Waits until the cursor satisfies `condition`, and returns the cursor. */
 export function cursorWhen(page, condition) {
   return until(async () => {
     const cursor = await cursorOf(page);
@@ -124,7 +123,7 @@ export async function dragTo(page, share, from = 1) {
   await page.mouse.up();
 }
 
-/** Drags the cursor of an ended run, waits until it has arrived, and returns it. */
+/** Drags the cursor to a fraction of a finished run. Returns the cursor once the seek completes. */
 export async function seekTo(page, share) {
   await cursorWhen(page, ({ of }) => of > 0);
   await dragTo(page, share);

@@ -30,7 +30,6 @@ process.env.TMPDIR = sandbox;
 delete process.env.XDG_RUNTIME_DIR;
 process.on("exit", () => rmSync(sandbox, { recursive: true, force: true, maxRetries: 3 }));
 
-/** Adds an experiment to the lab's gallery. */
 export function addExperiment(name, source) {
   writeFileSync(join(experiments, `${name}.star`), source);
 }

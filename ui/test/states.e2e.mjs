@@ -21,7 +21,7 @@ function counts(trace, t) {
   return of;
 }
 
-/** Counts each transition, defined as a state exit and a state entry in the same activation. */
+/** Counts the transitions. A transition is a state exit and a state entry with the same cause. */
 function transitions(trace) {
   const of = new Map();
   const left = new Map();

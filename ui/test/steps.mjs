@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 const screenshots = process.env.SCREENSHOTS;
 /** Timeout of a check. It can be generous, because only a failing check waits this long. */
 export const WAIT_MS = 60_000;
-/** After one failure, later checks probably fail too, so they give up sooner. */
+/** Shorter timeout used after the first failure, because later checks will probably fail too. */
 const WAIT_AFTER_FAILURE_MS = 5000;
 
 const counts = { passed: 0, failed: 0, skipped: 0 };

@@ -23,7 +23,7 @@ import { visit } from "./visit.mjs";
 const completed = (lab) => async () =>
   (await lab.attribute("run-outcome", "outcome")) === "completed";
 
-/** Runs the flood with faults to its end, and returns its events. */
+/** Runs the `flood-faults` experiment to completion, and returns its events. */
 async function recorded(lab) {
   await lab.choose("flood-faults");
   await lab.fill("param-messages", "3");

@@ -51,7 +51,7 @@ class Tracker {
   }
 }
 
-/** Unresponsive mock servers that receive the tracker's probes, sent to a node's port + 1. */
+/** Unresponsive mock servers that absorb the tracker's probes, which go to each node's port + 1. */
 const echoes = await Promise.all(Array.from({ length: 12 }, deadServer));
 const name = (i) => `127.0.0.1:${echoes[i].port - 1}`;
 

@@ -47,7 +47,7 @@ pub fn find(program: &str) -> Option<PathBuf> {
 /// Runs the programs of one step.
 #[derive(Default)]
 pub struct Runner {
-    /// Buffers a background step's output, so that it does not interleave with other output. If `None`, it is printed.
+    /// The buffered output of a background step, which must not interleave with other output. `None` prints directly.
     pub buffer: Option<String>,
     /// Total user and system CPU time of the programs run so far, including their reaped descendants.
     pub cpu: Duration,

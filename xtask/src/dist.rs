@@ -15,7 +15,7 @@ use crate::smoke;
 
 const MATURIN: &str = "maturin==1.17.1";
 
-/// Shells, and the file names under which they look for completions.
+/// Pairs of a shell and the file name under which it looks for completions.
 const COMPLETIONS: [(&str, &str); 3] = [("bash", "rumormill.bash"), ("fish", "rumormill.fish"), ("zsh", "_rumormill")];
 
 /// Builds the artifacts into `target/dist` and checks them. An existing release build is reused.

@@ -11,7 +11,6 @@ const LINES_MAX: usize = 120;
 /// The maximum number of lines of one message.
 const MESSAGE_LINES_MAX: usize = 40;
 
-/// The maximum number of characters in a line.
 const LINE_CHARS_MAX: usize = 400;
 
 /// Prefixes of lines that are irrelevant to a failure.

@@ -9,7 +9,7 @@ use anyhow::{Result, ensure};
 use crate::command::{Runner, cargo, root, target};
 use crate::{dist, smoke};
 
-/// The parts of the check, in order.
+/// The installation methods that the release check tests, in order.
 pub const PARTS: [&str; 2] = ["git", "registry"];
 
 /// Runs one of [`PARTS`].
@@ -18,8 +18,8 @@ pub fn check(part: &str) -> Result<()> {
     smoke::in_scratch(part, |scratch| install(&mut Runner::default(), scratch))
 }
 
-/// Installs from this clone as the README describes, and builds the wheel and the archive from the same build. Reliance
-/// on uncommitted files is detected by `from_registry`, not here.
+/// Installs from this clone as the README describes, and reuses that build for the wheel and the archive. This does not
+/// detect a dependency on uncommitted files; `from_registry` does.
 fn from_git(runner: &mut Runner, scratch: &Path) -> Result<()> {
     let mut install = cargo();
     install.args(["install", "--locked", "--path", "crates/rumormill", "--target-dir"]).arg(target());

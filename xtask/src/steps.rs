@@ -79,7 +79,7 @@ impl Step {
         }
     }
 
-    /// Returns the foreground step that this background step runs concurrently with, if both are planned.
+    /// Returns the foreground step during which this background step runs, if both are planned.
     fn host(self) -> Option<Self> {
         match self {
             Self::Install | Self::Page | Self::Dist => Some(Self::Build),
@@ -201,7 +201,7 @@ fn summary(outcomes: &[Outcome], wall: Duration) -> String {
     for Outcome { step, tally, wall, runner } in outcomes {
         let note = match step {
             _ if runner.buffer.is_some() => "  (concurrent)",
-            // Chromium does not wait for all its subprocesses, so their time is not attributed to it.
+            // Chromium does not reap all its subprocesses, so their CPU time is not counted.
             Step::Browser => "  (CPU time omits most of Chromium's)",
             _ => "",
         };
@@ -212,7 +212,7 @@ fn summary(outcomes: &[Outcome], wall: Duration) -> String {
     let cpu = outcomes.iter().map(|outcome| outcome.runner.cpu).sum();
     lines.push(row("total", [passed, failed, skipped], wall, cpu, ""));
     if failed > 0 {
-        // Skip steps that passed: they may have recovered from a failed command, such as an installation.
+        // Ignore the failures of steps that passed: such a step recovered from a failed command, e.g. an install.
         let failing = outcomes.iter().filter(|outcome| outcome.tally.failed > 0);
         let failures =
             failing.flat_map(|it| it.runner.failures.iter().map(|failure| (it.step.name(), failure.clone())));

@@ -2,7 +2,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 
-/// The first reservable port. The range is below the ephemeral ports and the ports of stores and BitDrizzle nodes.
+/// The first reservable port. The range lies below the ephemeral ports and those that stores and BitDrizzle nodes use.
 const FIRST: u16 = 10_000;
 const PAIRS: u32 = 500;
 

@@ -130,7 +130,7 @@ impl Cluster {
         local
     }
 
-    /// Writes a Python protocol and `e.star` to `/run/own`, visible only on h1. `start` is code for its `on_start`.
+    /// Writes a Python protocol and `e.star` to `/run/own`, which only h1 can see. `on_start` begins with `start`.
     fn write_python(&self, start: &str) {
         let class = format!(
             "import os, subprocess\nfrom rumormill import *\nfrom helper import WORD\nclass P(Protocol):\n\

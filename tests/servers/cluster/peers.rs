@@ -20,7 +20,7 @@ fn write_flood(cluster: &Cluster, peers: u32, more: &str) {
     cluster.write("e.star", &format!("experiment({head}, parameters = {parameters}, {more})"));
 }
 
-/// Starts nine peers, and waits for their processes.
+/// Starts a run of nine peers on the cluster, and waits until they are exchanging messages.
 fn spawn(cluster: &Cluster, engine: &str, stop: &str) -> Child {
     write_flood(cluster, 9, &format!("stop = {stop}"));
     let run = cluster.spawn(&format!("rumormill run e.star --as cluster --on {engine} {INSTALLED} --json"));
@@ -65,7 +65,7 @@ fn nine_peers_complete_over_ssh_and_slurm() {
         let events = checked(&cluster, &report);
         let count = |kind| events.iter().filter(|event| event.kind == kind).count();
         assert_eq!(count("crashed"), if experiment == "flood" { 0 } else { 3 });
-        // The hosts' clocks are 1,000 s apart.
+        // The hosts' clocks are 1,000 s apart, and those offsets must not appear in the event times.
         assert!(count("delivered") > 8 && events.iter().all(|event| event.time < 500_000_000_000));
         cluster.await_cleanup(&[1, 2, 3]);
         assert!((1..=3).all(|host| cluster.run(host, "ls /run/tmp").out.is_empty()));

@@ -1,4 +1,4 @@
-//! `ring node --wire bitdrizzle`: alone, and in one ring with BitDrizzle's nodes or with a model of them.
+//! Tests `ring node --wire bitdrizzle` on its own, and in a mixed ring with real or modelled BitDrizzle nodes.
 
 mod nodes;
 
@@ -14,8 +14,8 @@ use nodes::{Ours, Theirs, send_command};
 /// The time allowed for the ring to repair itself after a node crashes.
 const HEALED_WITHIN: Duration = Duration::from_secs(30);
 
-/// A reserved block of 24 peer ports and their client ports, which are 10,000 higher. Each block starts at a multiple
-/// of 1,000 below the ephemeral range. There are ten blocks; an eleventh would overlap the first one's client ports.
+/// A reserved block of 24 peer ports and their client ports, which are 10,000 higher. Blocks start at multiples of
+/// 1,000 and lie below the ephemeral range. There are ten; an eleventh would overlap the first one's client ports.
 struct Ports {
     first: u16,
     _claim: TcpListener,

@@ -15,7 +15,7 @@ fn word_count() -> String {
     root().join("examples/jobs/word-count.wat").display().to_string()
 }
 
-/// Returns text whose words and lines span piece boundaries, including a word longer than two pieces.
+/// Returns text whose words and lines cross the boundaries of a job's 32 KiB pieces. One word is over two pieces long.
 fn text() -> String {
     let mut rng = Rng::new(1);
     let mut word = |_| ["a ", "žluťoučký\t", "bb\r\n", "longer-than-the-others ", " "][rng.below(5) as usize];
@@ -38,7 +38,7 @@ fn map_matches_local_result_despite_node_failures() {
         let local = run(folder, ["ring", "map", &job, "text", "--local", "--json", "--split", split]).expect(0).json();
         assert_eq!(local["results"], counts(&text));
     }
-    // The node that receives the job runs no task itself.
+    // The node that receives the job does not run any of its tasks.
     let asked = Node::start(folder, &[]);
     let mut workers = [(); 2].map(|()| Some(Node::start(folder, &["--allow-jobs", "--join", asked.address()])));
     workers.iter().flatten().chain([&asked]).for_each(|node| node.await_size(3));

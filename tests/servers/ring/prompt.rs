@@ -9,7 +9,7 @@ use crate::support::{Running, rumormill};
 
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// The prompt's process. Its nodes exit with it.
+/// The process that runs the interactive prompt. The ring nodes that it started exit with it.
 pub struct Prompt(Running);
 
 impl Prompt {

@@ -127,7 +127,6 @@ export interface Sweep {
   error?: string | null;
 }
 
-/** An entry in the job list. */
 export interface JobSummary {
   link: string;
   job: string;

@@ -62,7 +62,6 @@ async function errorOf(response: Response): Promise<LabError> {
   );
 }
 
-/** Returns the options for a POST with a JSON body. */
 export function post(body: unknown, signal?: AbortSignal): RequestInit {
   return {
     method: "POST",

@@ -41,7 +41,6 @@ export type Parameter =
   /** A parameter's per-peer values, run-length encoded and starting at peer 1. */
   | { per_peer: [number, number][] };
 
-/** A fault of a simulated disk. */
 export type DiskFault =
   | "copy"
   | { roll_back: { detected: boolean } }

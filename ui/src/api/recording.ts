@@ -30,8 +30,9 @@ export interface Timeline {
   sent: number[];
   delivered: number[];
   dropped: number[];
-  /** Number of finished peers (`done`) and met targets (`met`) at the end of each column. */
+  /** Number of peers that have finished by the end of each column. */
   done: number[];
+  /** Number of targets that have been met by the end of each column. */
   met: number[];
   marks: Mark[];
   /** Number of markers omitted because the timeline has too many. */

@@ -35,8 +35,9 @@ interface SpacetimeBase {
   quiet_peers: number;
   /** A sample of the messages, or all of them if `detail` is set. */
   messages: MessageRow[];
-  /** Number of messages returned (`shown`), out of the total in the range (`of`). */
+  /** Number of messages returned. */
   shown?: number;
+  /** Total number of messages in the range. */
   of?: number;
 }
 

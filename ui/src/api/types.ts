@@ -59,7 +59,6 @@ export interface Check {
   warnings?: { field: string | null; message: string }[];
 }
 
-/** A request to start a run. */
 export interface RunRequest {
   experiment: string;
   values: Record<string, Value>;
@@ -189,7 +188,7 @@ export type PeerRow = [number, number, number, TargetCell[], number[], number];
 export type EdgeRow = [number, number, number, number, number, number, number, number?];
 /** [message kind, messages sent, bytes sent], cumulative since the start of the run. */
 export type KindRow = [number, number, number];
-/** [group, peers, peers up, peers done, peers meeting all targets, total value, total goal] */
+/** A group: [index, peers, peers up, peers done, peers meeting all targets, total value, goal]. */
 export type GroupRow = [number, number, number, number, number, number, number];
 
 /** [peer, gauge, value]. The value is null after the peer restarts. */
@@ -197,9 +196,9 @@ export type GaugeRow = [number, number, number | null];
 
 /** A peer's current neighbors in one relation: [peer, relation index, neighbors]. */
 export type RelatedRow = [number, number, number[]];
-/** Per relation: [peers with at least one neighbor, total number of neighbors] */
+/** Totals of one relation: [peers with at least one neighbor, total number of neighbors]. */
 export type RelatedTotal = [number, number];
-/** [peer, the ring ranges it owns as [from, to]]. Positions run from 0 to 1, clockwise from the top. */
+/** A peer and the [from, to] ring ranges it owns, from 0 to 1 clockwise from the top. */
 export type RangeRow = [number, [number, number][]];
 
 /** Data that a peer published in a trace note: [peer, note name, note text]. */
@@ -253,7 +252,7 @@ export interface Frame {
   cursor?: CursorRow;
   /** The individual peers of the groups that the user has zoomed in on. */
   members?: PeerRow[];
-  /** The error, if the client's last request failed. */
+  /** The error message, if the client's last request failed. */
   problem?: string;
   /** Positions reported by the protocol: [peer, x, y], with coordinates from 0 to 1. */
   positions?: [number, number, number][];
@@ -269,8 +268,9 @@ export interface Frame {
 export interface CursorRow {
   /** Run time in seconds. */
   t: number;
-  /** Number of events up to the cursor (`n`), out of all events recorded so far (`of`). */
+  /** Number of events up to the cursor. */
   n: number;
+  /** Number of events recorded so far. */
   of: number;
   /** The last event at or before the cursor. */
   event: LogLine | null;

@@ -14,7 +14,6 @@ const ALIGNED = {
     "Real processes have no global event order, so events are compared one peer at a time, ignoring timestamps.",
 };
 
-/** Describes an event in one line. */
 export function eventSummary(of: LogLine): string {
   const where = of.peer === 0 ? "network" : `peer ${of.peer}`;
   return `${where} ${of.kind} ${describe(of, (peer) => `peer ${peer}`)}`

@@ -7,7 +7,7 @@ import { runColor, runDash, runLetter } from "./run-styles";
 /** Number of sample intervals on the shared time axis. */
 const SAMPLES = 600;
 
-/** Returns the union of the runs' metrics, by priority and then in order of first appearance. */
+/** Returns every metric that any run has, ordered by priority and then by first appearance. */
 export function measures(all: readonly (Metrics | null)[]): Series[] {
   const known = new Map<string, Series>();
   for (const metrics of all)
@@ -35,7 +35,6 @@ function titleOf(measure: Series): string {
   return noun.charAt(0).toUpperCase() + noun.slice(1) + rate;
 }
 
-/** Builds the plot of one metric across all runs. */
 export function overlay(
   measure: Series,
   all: readonly (Metrics | null)[],

@@ -21,7 +21,7 @@ import "./explore.css";
 
 const EVERY_MS = 300;
 
-/** The job whose failure opens automatically. Cleared after use, so the Back button works. */
+/** The job whose failing run should open automatically. Reset once used, so that Back works. */
 let jobToOpen: string | null = null;
 
 /** Starts an exploration, shows its progress, and then opens the failing run that it finds. */
@@ -186,7 +186,10 @@ function CoverageSummary({ of }: { of: Coverage }) {
   );
 }
 
-/** Shows a count as "before → after" if shrinking reduced it. Fault counts can also grow. */
+/**
+ * Shows a count as "before → after" if shrinking reduced it, and otherwise only its current value.
+ * Shrinking can increase the number of faults.
+ */
 function Pair({ name, of }: { name: string; of: [number, number] | undefined }) {
   if (!of?.some((size) => size > 0)) return null;
   return (

@@ -51,7 +51,6 @@ export interface Palette {
   high: string;
 }
 
-/** Reads the palette of the current theme. */
 export function readPalette(dark: boolean): Palette {
   const style = getComputedStyle(document.documentElement);
   const of = (name: string) => style.getPropertyValue(`--${name}`).trim();

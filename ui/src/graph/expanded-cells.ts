@@ -2,9 +2,9 @@
 
 import type { Viewport } from "./viewport";
 
-/** Minimum cell size at which a group shows its peers. */
+/** Minimum cell size, in pixels, at which a group is expanded to show its peers. */
 const EXPAND_PX = 110;
-/** The lab sends the peers of at most this many groups. */
+/** Maximum number of groups for which the lab sends individual peers. */
 const GROUPS_MAX = 16;
 
 /** Returns the visible groups to expand, preferring those nearest the centre. Empty when zoomed out. */

@@ -51,7 +51,7 @@ export class HopOverlay {
     this.update();
   }
 
-  /** Moves the hops to the current positions of their discs. */
+  /** Redraws the hop arrows at the current positions of the discs that they connect. */
   update(): void {
     const shapes = this.group.children;
     for (const [i, hop] of this.hops.entries()) {

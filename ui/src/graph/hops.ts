@@ -4,7 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import { fetchRecordedEvent, recording } from "../api/recording";
 import type { LogLine, Run } from "../api/types";
 
-/** Only this many of a chain's last hops are drawn. The inspector shows the earlier ones. */
+/** Maximum number of hops drawn, from the end of the chain. The inspector shows earlier ones. */
 const HOPS_MAX = 60;
 
 export interface Hop {
@@ -16,7 +16,10 @@ export interface Hop {
 
 const MESSAGE_EVENTS: readonly string[] = ["sent", "delivered", "dropped"];
 
-/** Returns the unbroken run of messages at a causal chain's end, or all if `isOperation`. */
+/**
+ * Returns the consecutive messages at the end of a causal chain as hops. If `isOperation` is set,
+ * includes the messages of the whole chain.
+ */
 export function hopsOf(path: readonly LogLine[], isOperation = false): Hop[] {
   const before = isOperation
     ? -1

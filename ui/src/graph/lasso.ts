@@ -1,6 +1,6 @@
 // Point-in-polygon test for lasso selection.
 
-/** Uses ray casting: counts the edges that a ray to the right crosses. */
+/** Tests whether a point is inside a polygon, by counting the edges that a ray from it crosses. */
 export function inPolygon([x, y]: [number, number], line: readonly [number, number][]): boolean {
   let inside = false;
   let [bx, by] = line.at(-1) ?? [0, 0];

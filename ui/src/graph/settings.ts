@@ -32,7 +32,7 @@ export const goal = signal<number | null>(null);
 export const hiddenKinds = signal<ReadonlySet<number>>(new Set());
 /** Incremented to make every graph zoom to fit. */
 export const fitRequests = signal(0);
-/** The peer to bring into view. Wrapped in an object so that repeating a request has effect. */
+/** The peer to bring into view. An object, so that requesting the same peer twice has an effect. */
 export const peerToReveal = signal<{ peer: number } | null>(null);
 
 export const toggleKind = (kind: number) => toggle(hiddenKinds, kind);
@@ -44,7 +44,6 @@ function toggle(hidden: Signal<ReadonlySet<number>>, one: number): void {
   hidden.value = next;
 }
 
-/** Expands or collapses a group. */
 export function toggleGroup(group: number): void {
   const now = opened.peek();
   opened.value = now.includes(group) ? now.filter((g) => g !== group) : [...now, group];

@@ -51,7 +51,7 @@ function Drawn({ model, report }: { model: RunModel; report: Report }) {
   );
 }
 
-/** Shows the neighbor link counts if some links are not drawn, and the largest gauge value. */
+/** Shows how many neighbor links exist if only some are drawn, and the largest gauge value. */
 function RelationSummary({ model, report }: { model: RunModel; report: Report }) {
   const { names, totals } = model.relations;
   const { drawn, known } = report.related;

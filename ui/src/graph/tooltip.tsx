@@ -48,7 +48,6 @@ export function unitName(model: RunModel, viewport: Viewport, unit: Unit): strin
   return `Peers ${exact(first)} to ${exact(last)}`;
 }
 
-/** Builds the tooltip of a disc or cell. */
 export function tipOfUnit(
   viewport: Viewport,
   unit: Unit,

@@ -21,7 +21,7 @@ export interface Tree {
 
 const NONE: Tree = { branches: [], problem: null };
 
-/** Loads and refreshes a run's tree while `wanted` is true. */
+/** Loads and refreshes a run's dissemination tree while `wanted` is true. */
 export function useTree(model: RunModel, community: string | null, wanted: boolean): Tree {
   const [tree, setTree] = useState<Tree>(NONE);
   const { id, state } = model.run;

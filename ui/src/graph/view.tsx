@@ -29,7 +29,7 @@ export function GraphView({ model }: { model: RunModel }) {
     goal.value = null;
     return followPlan(model);
   }, [model]);
-  // A path starts at the selected peer, so clear it along with the selection.
+  // The highlighted path starts at the selected peer, so clear the path when nothing is selected.
   useEffect(() => {
     if (selectedPeer.value === null) goal.value = null;
   }, [selectedPeer.value]);
@@ -104,7 +104,7 @@ function Tile({ model, community, layout: now, first }: TileProps) {
   );
 }
 
-/** Returns the communities that each get a graph. A null entry is one graph of all peers. */
+/** Returns the communities to draw, one graph each. Null stands for a single graph of all peers. */
 function shownCommunities(count: number, one: number): (number | null)[] {
   if (one >= 0) return [one];
   if (count < 2) return [null];

@@ -11,9 +11,9 @@ import type { LinkSummary, Placed, Report, Style, ToWorker, Unit } from "./worke
 
 /** Approximate width of one caption character. */
 const CAPTION_CHARACTER_PX = 5.8;
-/** Width below which a graph is assumed to be one of several side by side, with no toolbar. */
+/** A graph narrower than this is assumed to be one of several side by side, with no toolbar. */
 const TILE_PX = 460;
-/** Space for the gauge bars, including the gap before them. */
+/** Space reserved for the gauge bars, including the gap between them and the discs. */
 const BARS_PX = 44;
 const TOOLS_PX = 32;
 /** Space reserved for the dissemination tree's summary. */
@@ -133,7 +133,6 @@ export class Viewport {
     else this.fit();
   }
 
-  /** Zooms to fit the whole graph. */
   fit(): void {
     this.userMoved = false;
     const { x, y } = this.margin();
@@ -157,7 +156,7 @@ export class Viewport {
     const { units } = this.placed;
     const groups = this.report?.groups ?? [];
     if (this.model.aggregated) return { x: 40, y: 84 };
-    // Gauge bars are drawn instead of captions, so reserve space only for them.
+    // Gauge bars replace the captions, so the margin needs to fit only the bars.
     if (this.bars > 0) return { x: this.bars + 24, y: this.bars + 44 };
     if (this.size.width < TILE_PX || this.plain) return { x: 26, y: 30 };
     if (!captioned(units.length, this.size.width)) return { x: 36, y: 58 };
@@ -179,7 +178,6 @@ export class Viewport {
     this.go({ scale, x: x - dx / scale, y: y - dy / scale });
   }
 
-  /** Centres the camera on a screen position. */
   centre(at: [number, number]): void {
     this.pan(this.size.width / 2 - at[0], this.size.height / 2 - at[1]);
   }
@@ -187,7 +185,7 @@ export class Viewport {
   /** Centres on a peer and zooms in far enough to distinguish it. */
   goTo(peer: number): void {
     const at = this.indexOf(peer);
-    // If the peer's group is still being expanded, retry when the new positions arrive.
+    // If the peer's group is still being expanded, centre on the peer once its position arrives.
     this.awaited = at < 0 ? peer : null;
     if (at < 0) return;
     const [x, y] = [this.placed.coords[2 * at] ?? 0, this.placed.coords[2 * at + 1] ?? 0];
@@ -209,7 +207,6 @@ export class Viewport {
     if (style.bar !== undefined) this.refit();
   }
 
-  /** Sends the dissemination tree to the worker. */
   setTree(parents: Float64Array): void {
     this.post({ type: "tree", parents });
   }

@@ -95,7 +95,7 @@ export interface LinkSummary {
   kinds: [number, number, number][];
 }
 
-/** Faults on the links that have carried traffic. Each direction counts separately. */
+/** Counts the faulty links among those that have carried traffic, each direction separately. */
 export interface NetworkReport {
   /** Whether any link is cut or degraded, including links that have carried no traffic. */
   isBroken: boolean;
@@ -107,7 +107,7 @@ export interface NetworkReport {
   everywhere: Conditions | null;
 }
 
-/** Number of neighbor links drawn, and number known. */
+/** Counts of the neighbor links: how many were drawn, and how many exist. */
 export interface RelationReport {
   drawn: number;
   known: number;
@@ -119,8 +119,9 @@ export interface Report {
   /** The largest gauge value drawn as a bar, or 0 if there are no bars. */
   longest: number;
   units: number;
-  /** Number of links drawn, out of `known` links in total. */
+  /** Number of links drawn. */
   edges: number;
+  /** Total number of links. */
   known: number;
   /** The shortest path between the two selected peers over the observed links, or null. */
   path: number[] | null;

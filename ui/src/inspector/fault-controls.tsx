@@ -92,7 +92,6 @@ function injectParsed(of: Parsed): string | null {
 
 type PeerForm = "slow" | "clock" | "request" | null;
 
-/** The fault buttons for one or more peers. */
 export function PeerFaultControls({ peers, model }: { peers: number[]; model: RunModel }) {
   watchRun();
   const [form, setForm] = useState<PeerForm>(null);

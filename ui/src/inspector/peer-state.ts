@@ -13,7 +13,6 @@ const POLL_INTERVAL_MS = 500;
 export interface PeerStateResult {
   state: PeerState | null;
   error: string | null;
-  /** Whether a request is in flight. */
   isLoading: boolean;
 }
 
@@ -30,7 +29,8 @@ export function usePeerState(run: string, peer: number, at: CursorRow | null): P
   });
   const moves = at !== null && (at.live || at.speed > 0);
   const position = at ? queryPosition(at) : null;
-  // While the cursor moves, keep the effect's key constant, so we poll on a timer, not per frame.
+  // Keep the effect's key constant while the cursor moves, so that the state is polled on a timer
+  // instead of being fetched on every frame.
   const key =
     position === null ? "" : moves ? "moves" : `${position.event ?? ""} ${position.t ?? ""}`;
   const [tick, setTick] = useState(0);

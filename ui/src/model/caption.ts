@@ -1,4 +1,5 @@
-// Builds a peer's caption: its name or site, followed by its NAT type and role or by its progress.
+// Builds a peer's caption: its name or site, then its NAT type and role. A peer with neither a NAT
+// type nor a role shows its progress instead.
 
 import { hasNats, natOf } from "./nat";
 import { Status, statusLabel } from "./peers";

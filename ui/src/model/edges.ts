@@ -33,7 +33,7 @@ export interface Edge {
 
 export class Edges {
   readonly list: Edge[] = [];
-  /** Number of links omitted by the lab or by the browser. */
+  /** Number of links that the lab did not send or that the browser did not store. */
   hidden = 0;
   private refused = 0;
   private readonly byPair = new Map<number, Edge>();

@@ -5,13 +5,13 @@ import type { GaugeRow } from "../api/types";
 const NONE: ReadonlyMap<string, number> = new Map();
 
 export class Gauges {
-  /** Number of values that the lab dropped because of its limit. */
+  /** Number of gauge values that the lab dropped because there were too many. */
   leftOut = 0;
   private readonly values = new Map<number, Map<string, number>>();
-  /** The gauges that each peer has ever reported, so that it stays listed after a rewind. */
+  /** The gauges that each peer has ever reported. Keeps the peer listed after a rewind. */
   private readonly ever = new Map<number, Set<string>>();
 
-  /** Applies changed values. A null value means that the peer has restarted. */
+  /** Applies changed gauge values. Null removes a value, which happens when its peer restarts. */
   apply(rows: readonly GaugeRow[], names: readonly string[]): void {
     for (const [peer, index, value] of rows) {
       const name = names[index];

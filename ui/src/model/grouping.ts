@@ -29,7 +29,7 @@ export function collapses(model: RunModel): Collapse[] {
   return out;
 }
 
-/** Returns null if the run has no groups of this kind. */
+/** Groups a run's peers by an attribute. Returns null if the run has no such groups. */
 export function grouping(model: RunModel, by: Collapse): Grouping | null {
   const { size } = model.peers;
   if (by === "none") return null;

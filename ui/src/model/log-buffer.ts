@@ -17,12 +17,12 @@ export function isGap(entry: Entry): entry is Gap {
   return "gap" in entry;
 }
 
-/** A bounded list, oldest first. */
+/** A bounded list of log events and gap markers, oldest first. */
 export class LogBuffer {
   entries: Entry[] = [];
   private seen = new Set<string>();
 
-  /** Appends a frame's events, preceded by a gap if it skipped any. */
+  /** Appends a frame's events. If the lab skipped any events, inserts a gap marker first. */
   append(lines: readonly LogLine[], skipped: number): void {
     const fresh = lines.filter((line) => !this.seen.has(line.id));
     if (skipped > 0) this.skip(skipped);

@@ -11,7 +11,6 @@ export function measuresLoss(run: Run): boolean {
   return run.mode === "sim" || (delivered + dropped > 0 && !isNetwork(run));
 }
 
-/** Returns whether a run records the sizes of its messages. */
 export function measuresBytes(run: Run): boolean {
   return run.mode === "sim" || run.messages.bytes > 0;
 }

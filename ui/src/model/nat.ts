@@ -47,7 +47,7 @@ export function natLabel(model: RunModel, peer: number): string {
   return kind === PUBLIC ? kind : `${kind} NAT`;
 }
 
-/** The condition under which a receiver's NAT admits a message. */
+/** The conditions under which a receiver's NAT lets a message through. */
 export const Reach = {
   Always: "always",
   AfterAnySend: "after it contacts any peer",
@@ -55,7 +55,7 @@ export const Reach = {
   Never: "never",
 } as const;
 
-/** Returns when a peer behind NAT type `from` can contact a peer behind NAT type `to`. */
+/** Returns the condition under which a peer behind NAT type `from` can reach one behind `to`. */
 export function reachOf(from: string, to: string): (typeof Reach)[keyof typeof Reach] {
   if (to === PUBLIC) return Reach.Always;
   if (to === "full-cone") return Reach.AfterAnySend;

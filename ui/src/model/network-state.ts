@@ -8,7 +8,7 @@ export type PeerPredicate = (peer: number) => boolean;
 
 /** The active network faults. */
 export interface NetworkState {
-  /** The partition, or null if there is none. */
+  /** The sides of the active network partition, or null if there is none. */
   sides: Sides | null;
   /** Directed links that drop all messages. */
   cuts: { from: PeerPredicate; to: PeerPredicate }[];
@@ -83,7 +83,10 @@ export class NetworkHistory {
   /** Number of faults at or before the cursor. */
   private past = -1;
 
-  /** Moves to time `t`. Returns whether the state changed. A `size` of 0 omits per-peer data. */
+  /**
+   * Moves to time `t`, and returns whether the network state changed. `size` is the number of
+   * peers, or 0 to skip assigning peers to partition sides.
+   */
   seek(plan: unknown, t: number, size: number): boolean {
     if (plan !== this.plan || size !== this.size) {
       const faults = (plan as { faults?: Timed[] } | null | undefined)?.faults ?? [];

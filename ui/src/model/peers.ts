@@ -26,7 +26,7 @@ export class Peers {
   size: number;
   status: Uint8Array;
   done: Uint8Array;
-  /** From 0 to 1, or -1 for a peer without targets. */
+  /** Each peer's progress toward its targets, from 0 to 1, or -1 if it has none. */
   progress: Float32Array;
   pid: Uint32Array;
   /** Number of peers with each status, indexed by `Status`. */

@@ -112,7 +112,10 @@ export class Published {
     return this.operations.find((it) => it.invoked[0] === event || it.completed?.[0] === event);
   }
 
-  /** Returns the requests that a peer accepts. Peers past the last publisher share its list. */
+  /**
+   * Returns the requests that a peer accepts. A peer numbered above all those that published a list
+   * uses the list of the highest-numbered one.
+   */
   requestsAt(peer: number): readonly Request[] {
     const last = Math.max(...this.requests.keys());
     return this.requests.get(Math.min(peer, last)) ?? [];

@@ -45,12 +45,11 @@ export class Relations {
     return this.known.get(peer)?.get(name) ?? NO_PEERS;
   }
 
-  /** Calls `found` with a peer's neighbors in each relation. */
+  /** Calls `found` once per relation, with the peer's neighbors in that relation. */
   each(peer: number, found: (name: number, others: readonly number[]) => void): void {
     for (const [name, others] of this.known.get(peer) ?? []) found(name, others);
   }
 
-  /** Returns the peers that have reported neighbors. */
   peers(): Iterable<number> {
     return this.known.keys();
   }
@@ -60,7 +59,6 @@ export class Relations {
     return this.names.indexOf(name);
   }
 
-  /** Returns the ranges that a peer owns. */
   rangesOf(peer: number): readonly Range[] {
     return this.ranges.get(peer) ?? NO_RANGES;
   }

@@ -47,7 +47,7 @@ export class RunModel {
   peers: Peers;
   edges: Edges;
   groups: Groups;
-  /** The peers of the zoomed-in groups, by peer number. */
+  /** The individual peers of the expanded groups, by peer number. */
   members = new Map<number, PeerRow>();
   /** Positions reported by the protocol (0 to 1), by peer number. */
   positions = new Map<number, [number, number]>();
@@ -162,7 +162,7 @@ export class RunModel {
     return at ? !at.live : this.past;
   }
 
-  /** Updates the cursor. Live frames usually omit it, so it is advanced from their events. */
+  /** Updates the cursor. Live frames usually omit it, so it is advanced by their event count. */
   private updateCursor(frame: Frame): void {
     if (frame.cursor) this.cursor = frame.cursor;
     else if (this.cursor?.live) {
@@ -203,7 +203,7 @@ export class RunModel {
     return () => this.listeners.delete(listener);
   }
 
-  /** Returns a peer's last known status, including for members of zoomed-in groups. */
+  /** Returns a peer's last known status. Also works for the peers of an expanded group. */
   statusOf(id: number): number {
     return this.members.get(id)?.[1] ?? this.peers.status[id] ?? Status.Waiting;
   }
@@ -213,7 +213,7 @@ export class RunModel {
     return this.aggregated ? this.members.has(id) : id <= this.peers.size;
   }
 
-  /** Whether deliveries are counted per link. False for aggregated and send-only runs. */
+  /** Whether deliveries are counted per link. False if the run is aggregated or has only sends. */
   get countsDeliveries(): boolean {
     return !this.aggregated && this.run.messages.delivered > 0;
   }
@@ -223,12 +223,11 @@ export class RunModel {
     return this.aggregated ? this.groups.done : this.peers.doneCount;
   }
 
-  /** Number of peers in the run. */
   get size(): number {
     return this.aggregated ? this.run.peers : this.peers.size;
   }
 
-  /** Returns a text description of a peer: its targets and its label. */
+  /** Describes a peer in text: its progress toward each target, and its label. */
   caption(id: number): string {
     const targets = this.peers
       .targets(id)

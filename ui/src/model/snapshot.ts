@@ -4,7 +4,7 @@ import type { CursorRow, Frame, Hello, PeerRow, Run } from "../api/types";
 import type { Edge } from "./edges";
 import { RunModel } from "./run";
 
-/** Numbers per packed traffic row: from, to, kind, community, count, bytes, lost, last. */
+/** Values per packed traffic row: from, to, kind, community, count, bytes, lost, last. */
 const PER_CELL = 8;
 
 /** The part of the run model that the graph needs. */
@@ -78,7 +78,6 @@ function pack(edges: readonly Edge[]): Float64Array {
   return out;
 }
 
-/** Restores a run model from a snapshot. */
 export function restore({ hello, frame, links, deliveries, cursor, run }: Snapshot): RunModel {
   const model = new RunModel(run);
   model.apply(hello);

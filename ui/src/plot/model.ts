@@ -79,7 +79,6 @@ export function scales(of: PlotData, frame: Frame): { x: Scale; y: Scale } {
   return { x, y: y.nice(4) };
 }
 
-/** Returns the index of the nearest x value. */
 export function nearest(x: readonly number[], at: number): number {
   let low = 0;
   let high = x.length - 1;

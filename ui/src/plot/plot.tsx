@@ -21,7 +21,7 @@ interface Props {
   height: number;
   /** The cursor's position on the x axis, or null for none. */
   cursor?: number | null;
-  /** Called with the x value of a click. */
+  /** Called on a click, with the x value under the pointer. */
   onPick?: ((x: number) => void) | undefined;
   svgRef: RefObject<SVGSVGElement | null>;
 }

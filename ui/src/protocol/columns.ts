@@ -3,7 +3,7 @@
 
 import type { Log } from "../model/published";
 
-/** Maximum length of an index range that is not collapsed into a single column. */
+/** A range of equal log entries longer than this is collapsed into a single column. */
 const SINGLE_MAX = 3;
 /** Maximum number of columns. The oldest are dropped. */
 const COLUMNS_MAX = 120;
@@ -11,7 +11,7 @@ const COLUMNS_MAX = 120;
 export interface Column {
   first: number;
   last: number;
-  /** Each log's entry text in this column, or undefined if the log has no entry at these indices. */
+  /** The text of each log's entry in this column, or undefined if that log has no entry here. */
   texts: (string | undefined)[];
   /** Whether any two logs differ in this column. */
   diverges: boolean;

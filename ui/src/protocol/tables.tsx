@@ -10,7 +10,7 @@ import { theme } from "../state/preferences";
 import { updateRoute } from "../state/route";
 import { exact } from "../text/format";
 
-/** Only peers up to this number publish tables. */
+/** Maximum number of peers that publish tables. Higher-numbered peers do not. */
 const PEERS_MAX = 100;
 const MATRIX_PX = 240;
 
@@ -130,7 +130,10 @@ export function Matrix({ model, table }: Props) {
   );
 }
 
-/** Lists matrix cells by subject and reporter: "peer 7 (by 2, 3), peer 9 (by 12 peers)". */
+/**
+ * Lists matrix cells, grouped by the peer that they describe and naming the peers that reported
+ * them: "peer 7 (by 2, 3), peer 9 (by 12 peers)".
+ */
 function describeCells(cells: { peer: number; of: number }[]): string {
   const subjects = [...Map.groupBy(cells, (cell) => cell.of)].sort(([a], [b]) => a - b);
   const parts = subjects.slice(0, 4).map(([of, by]) => {

@@ -19,7 +19,6 @@ export const EXAMPLES: readonly (readonly [search: string, finds: string])[] = [
   ["crashed not followed by restarted within 2s", "peers that stayed down for more than 2 s"],
 ];
 
-/** Returns whether the text is a two-event pattern. */
 export function isPattern(text: string): boolean {
   return /\bthen\b|\bnot followed by\b/.test(text.replace(/"[^"]*"/g, ""));
 }

@@ -9,7 +9,6 @@ import { isPattern, parseQuery } from "./query";
 
 /** Number of results per request. */
 export const PAGE = 500;
-/** Maximum number of results loaded. */
 export const RESULTS_MAX = 10_000;
 
 /** A matching event, or a pair for a two-event pattern. `second` is null if there is no pair. */
@@ -31,7 +30,6 @@ export interface Search {
   at: number;
 }
 
-/** The active search, or null. */
 export const search = signal<Search | null>(null);
 
 /** The events of all results, without duplicates. */
@@ -77,7 +75,6 @@ async function begin(run: string, text: string): Promise<void> {
   await fetchPage(run, text, undefined);
 }
 
-/** Loads the next page of results. */
 export async function findMore(): Promise<void> {
   const now = search.peek();
   if (!now?.more || !now.next || now.busy || now.results.length >= RESULTS_MAX) return;
@@ -122,7 +119,7 @@ export function selectResult(index: number): void {
   if (event) updateRoute({ event: event.id });
 }
 
-/** Moves the selection `by` results forward, or backward if negative. */
+/** Moves the selection forward by `by` results, or backward if `by` is negative. */
 export function nextResult(by: number): void {
   const now = search.peek();
   if (now) selectResult(now.at < 0 && by < 0 ? -1 : now.at + by);

@@ -21,7 +21,7 @@ import { Field } from "./field";
 import { JobButtons } from "./jobs";
 import { SPEEDS } from "./speeds";
 
-/** Lets the lab choose a speed at which the run takes 10 to 25 seconds. */
+/** The speed option with which the lab picks a speed that makes the run last 10 to 25 seconds. */
 const AUTO = ["auto", "automatic"] as const;
 
 export function Form() {

@@ -1,6 +1,6 @@
 // The simulation speeds that a run can be started with.
 
-/** Pairs of API value and label. */
+/** The speed options, as pairs of API value and label. */
 export const SPEEDS: readonly [string, string][] = [
   ["0.01", "100× slower"],
   ["0.1", "10× slower"],

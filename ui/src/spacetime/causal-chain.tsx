@@ -12,7 +12,6 @@ import type { EventCones } from "./selection";
 
 const ROW_PX = 22;
 
-/** Summarizes the causal chain in one sentence. */
 export function pathSentence(model: RunModel, { event, cones }: EventCones): string {
   const label = (peer: number) => (peer > 0 ? `peer ${model.peers.label(peer)}` : "the network");
   const root = cones.path[0] ?? event;

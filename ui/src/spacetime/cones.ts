@@ -14,8 +14,9 @@ export interface Cones {
   past: ReadonlyMap<number, number>;
   /** Sequence number of each peer's first event in the causal future. */
   future: ReadonlyMap<number, number>;
-  /** Number of events in each cone, excluding the event itself. */
+  /** Number of events in the causal past, excluding the event itself. */
   pastEvents: number;
+  /** Number of events in the causal future, excluding the event itself. */
   futureEvents: number;
   path: Cone["path"];
   /** The known times of the cones' boundary events, by event id. */
@@ -57,13 +58,19 @@ export function unknownFrontier(cones: Cones, scene: Scene): string[] {
   return ids.slice(0, LOOKED_UP_MAX);
 }
 
-/** The times at which the causal past ends and the future begins at one peer. Null if empty. */
+/**
+ * The times at which the causal past ends and the causal future begins at one peer. Each is null if
+ * that cone has no event at the peer.
+ */
 export interface Reach {
   past: number | null;
   future: number | null;
 }
 
-/** Returns the cones' extent on each row, estimating unknown boundaries from loaded events. */
+/**
+ * Returns where the causal past ends and the future begins on each row. A boundary whose time is
+ * unknown is estimated from the loaded events.
+ */
 export function reaches(cones: Cones, scene: Scene): Reach[] {
   return scene.peers.map((peer, row) => ({
     past: pastOf(cones, scene, peer, row),

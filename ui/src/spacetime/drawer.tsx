@@ -13,7 +13,7 @@ export function useDrawer(event: string | null): void {
     else if (drawer.peek() === "found") drawer.value = event ? "why" : null;
   }, [searching]);
   useEffect(() => {
-    // Open the causal chain only if no tab is open: the user may be stepping through a list.
+    // Do not replace an open tab with the causal chain: the user may be stepping through a list.
     if (event && drawer.peek() === null) drawer.value = "why";
     if (!event && drawer.peek() === "why") drawer.value = null;
   }, [event]);

@@ -5,13 +5,14 @@ export type Span = readonly [from: number, to: number];
 
 /** Width of the column of peer labels. */
 export const GUTTER_PX = 64;
-/** Height of the time axis, and of the fault labels below it. */
+/** Height of the time axis. */
 export const AXIS_PX = 22;
+/** Height of the fault labels below the time axis. */
 export const LABELS_PX = 16;
 /** Right margin after the end of the range. */
 export const MARGIN_PX = 14;
 
-/** Row height limits. Rows that do not fit at the minimum height scroll. */
+/** Minimum and maximum row height. If the rows do not fit at the minimum, the diagram scrolls. */
 export const ROW_PX_MIN = 10;
 export const ROW_PX_MAX = 56;
 /** The shortest range that can be displayed. */
@@ -22,8 +23,9 @@ export interface Frame {
   span: Span;
   width: number;
   height: number;
-  /** Row height and vertical scroll offset. */
+  /** Height of a row. */
   row: number;
+  /** Vertical scroll offset. */
   scroll: number;
 }
 
@@ -45,7 +47,6 @@ export function secondsPerPixel(frame: Frame): number {
   return (frame.span[1] - frame.span[0]) / inner(frame);
 }
 
-/** Returns the y coordinate of a row's centre. */
 export function yOf(frame: Frame, row: number): number {
   return top + (row + 0.5) * frame.row - frame.scroll;
 }
@@ -55,7 +56,7 @@ export function rowAt(frame: Frame, y: number): number {
   return Math.floor((y - top + frame.scroll) / frame.row);
 }
 
-/** Returns the row height at which all rows fit, scaled by the user's zoom and kept above the minimum. */
+/** Returns the row height that fits all rows, times the user's zoom, but at least `ROW_PX_MIN`. */
 export function rowHeight(frame: Pick<Frame, "height">, rows: number, scale: number): number {
   const fit = (frame.height - top - 8) / Math.max(1, rows);
   return Math.max(ROW_PX_MIN, Math.min(ROW_PX_MAX, fit) * scale);

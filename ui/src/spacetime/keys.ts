@@ -71,7 +71,7 @@ function select(props: KeyContext, viewport: Viewport): boolean {
   return true;
 }
 
-/** Moves along a peer's events, or to the nearest event in the row above or below. */
+/** Moves the highlight along a peer's events, or to the nearest event in an adjacent row. */
 function moveHighlight(key: string, props: KeyContext, viewport: Viewport, point: Point): boolean {
   const { scene } = props;
   if (!scene || scene.density) return false;

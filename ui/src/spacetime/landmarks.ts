@@ -61,7 +61,7 @@ export function downSpans(lifecycleEvents: readonly LogLine[]): Map<number, Span
   return down;
 }
 
-/** Returns the intervals from each pause to the next resume, for peers that the fault lists by number. */
+/** Returns the intervals from pause to resume of each peer that a fault event lists by number. */
 export function pausedSpans(faults: readonly LogLine[]): Map<number, Span[]> {
   const paused = new Map<number, Span[]>();
   for (const event of [...faults].sort(inTime)) {

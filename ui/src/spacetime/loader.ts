@@ -10,7 +10,7 @@ import { type Scene, sceneOf } from "./scene";
 export const EVENTS_MAX = 4000;
 /** Debounce delay for requests during panning and zooming. */
 const DEBOUNCE_MS = 70;
-/** Data is reloaded at a finer resolution once its columns are wider than this. */
+/** Histograms are reloaded at a finer resolution once their columns are wider than this. */
 const COLUMN_PX_MAX = 4;
 
 export interface SceneRequest {
@@ -82,7 +82,7 @@ export class SceneLoader {
       if (flight.signal.aborted) return;
       this.scene = sceneOf(answer, this.kinds());
       this.listener.loaded(this.scene, wanted);
-      // Now that the event count is known, a narrower request may return individual events.
+      // The event count is now known, so a narrower request may fetch individual events.
       this.request(this.latest);
     } catch (error) {
       if (flight.signal.aborted) return;

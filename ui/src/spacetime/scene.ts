@@ -13,7 +13,7 @@ export interface Arrow {
   fromRow: number;
   toRow: number;
   t0: number;
-  /** End time: an estimate for a lost message, and the end of the loaded range for one in flight. */
+  /** The end time. Estimated for a lost message; for one in flight, the end of the loaded range. */
   t1: number;
   /** The message kind's name and its index in the run. */
   name: string;
@@ -27,7 +27,7 @@ export interface Arrow {
 export interface Mark {
   event: TraceEvent;
   row: number;
-  /** The event's sequence number at its peer. */
+  /** The event's position in its peer's sequence of events. */
   count: number;
 }
 
@@ -52,8 +52,9 @@ export interface Scene {
   byId: ReadonlyMap<string, Mark>;
   density: Density | null;
   total: number;
-  /** Number of messages drawn between rows, out of `of` in total. */
+  /** Number of messages drawn between rows. */
   shown: number;
+  /** Total number of messages in the range. */
   of: number;
   /** Number of messages drawn as short arrows because their sender or receiver is hidden. */
   stubs: number;
@@ -63,7 +64,6 @@ export interface Scene {
 
 const COUNT_BITS = 40n;
 
-/** Extracts the peer number from an event id. */
 export function peerOf(event: string): number {
   return Number(BigInt(event) >> COUNT_BITS);
 }
@@ -73,7 +73,6 @@ export function countOf(event: string): number {
   return Number(BigInt.asUintN(40, BigInt(event)));
 }
 
-/** Builds an event id from a peer and a sequence number. */
 export function eventAt(peer: number, count: number): string {
   return String((BigInt(peer) << COUNT_BITS) | BigInt(count));
 }
@@ -130,7 +129,7 @@ function arrowsOf(
   });
 }
 
-/** Builds short arrows for messages to or from hidden peers, from their events. */
+/** Builds short arrows for the messages whose sender or receiver is hidden. */
 function stubsOf(
   events: readonly TraceEvent[],
   rowOf: ReadonlyMap<number, number>,

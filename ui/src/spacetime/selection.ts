@@ -18,7 +18,7 @@ export interface EventCones {
   cones: Cones;
 }
 
-/** The loaded cones, or the error. */
+/** The causal cones of the selected and hovered events, or the error from loading them. */
 export interface Highlights {
   selected: EventCones | null;
   hovered: EventCones | null;
@@ -114,7 +114,7 @@ export function useFrontierTimes(
         for (const event of events) more.set(event.id, event.t);
         setTimes({ of: cones, known: more });
       })
-      // Ignore errors: the cones' shading then stops at the last visible event, which is correct.
+      // Ignore errors: without these times, the cones are shaded up to the last visible event.
       .catch(() => undefined);
     return () => stop.abort();
   }, [run, cones, scene]);

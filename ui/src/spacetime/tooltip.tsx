@@ -15,7 +15,7 @@ export interface TooltipText {
   lines: string[];
 }
 
-/** Returns the tooltip for a hit, or null if it has none. */
+/** Returns the tooltip for the item under the pointer, or null if it has none. */
 export function tooltipOf(model: RunModel, scene: Scene, hit: Hit): TooltipText | null {
   const label = (peer: number) => model.peers.label(peer);
   if (hit.at === "event") {

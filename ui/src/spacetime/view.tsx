@@ -23,7 +23,7 @@ import { useLandmarks, useVisibleRange, type VisibleRange } from "./visible-rang
 /** Margin around a causal chain, as a fraction of its duration. */
 const PATH_MARGIN = 0.15;
 
-/** Where the cursor lands when playback scrolls the diagram, as a fraction of the width. */
+/** Where the cursor is placed after playback scrolls the diagram, as a fraction of the width. */
 const PLAYED_SHARE = 0.1;
 
 const NOTHING = { rows: null, event: null };

@@ -34,10 +34,10 @@ const IDLE_MS = 140;
 const SCALE_MIN = 0.25;
 const SCALE_MAX = 6;
 
-/** Statistics of the last redraw. */
 export interface DrawStats {
-  /** Number of arrows visible, and number drawn. */
+  /** Number of arrows in the visible range. */
   seen: number;
+  /** Number of arrows drawn. */
   drawn: number;
   /** Drawing time in milliseconds. */
   took: number;
@@ -106,7 +106,7 @@ export class Viewport {
     this.schedule();
   }
 
-  /** Sets the range without calling `moved`. */
+  /** Sets the visible time range without notifying the `moved` callback. */
   setSpan(span: Span): void {
     if (span[0] === this.frame.span[0] && span[1] === this.frame.span[1]) return;
     this.frame = { ...this.frame, span };
@@ -134,7 +134,6 @@ export class Viewport {
     if (dx !== 0) this.move(pan(this.frame.span, -dx * secondsPerPixel(this.frame), this.end));
   }
 
-  /** Scrolls a row into view. */
   reveal(row: number): void {
     const y = row * this.frame.row;
     const room = this.frame.height - top - 2 * this.frame.row;

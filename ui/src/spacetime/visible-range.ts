@@ -65,7 +65,7 @@ export function useVisibleRange(model: RunModel): VisibleRange {
     return () => source.current?.dispose();
   }, [model]);
 
-  // Follow browser navigation and links to a range.
+  // Update the range when the URL changes, through browser navigation or a link.
   const [from, to] = at.span ?? [null, null];
   useEffect(() => setSpan(at.span), [from, to]);
 

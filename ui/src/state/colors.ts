@@ -7,7 +7,7 @@ import { loadPreference, savePreference } from "./preferences";
 const NAMES_MAX = 64;
 const known = new Map<string, string[]>();
 
-/** Palette indices of the status names with a conventional colour (green, amber, red, grey). */
+/** Palette indices for status names that have a conventional colour: green, amber, red or grey. */
 const STATUS_SLOTS = new Map(
   Object.entries({
     alive: 2,
@@ -44,7 +44,7 @@ export function kindSlots(model: RunModel): number[] {
   return model.kinds.map((name) => slotOf("kinds", model, name));
 }
 
-/** Returns the palette index of each role that a peer currently has. */
+/** Returns the palette index of every role that is currently held by some peer. */
 export function roleSlots(model: RunModel): [role: string, slot: number][] {
   const names = new Set([...model.published.roles.values()].map((role) => role.name));
   names.delete("");

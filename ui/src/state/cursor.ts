@@ -54,7 +54,7 @@ export function seekEvent(event: string): void {
   sendRequest({ type: "seek", event });
 }
 
-/** Steps `by` events forward, or backward if negative. */
+/** Moves the cursor forward by `by` events, or backward if `by` is negative. */
 export function step(by: number): void {
   leaveSeek();
   sendRequest({ type: "step", by });

@@ -10,7 +10,6 @@ import { updateRoute } from "./route";
 
 export const openModel = signal<RunModel | null>(null);
 const tick = signal(0);
-/** The state of the open run's connection. */
 export const connectionState = signal<ConnectionState>("closed");
 /** The error that prevents showing the run, if any. */
 export const runError = signal<string | null>(null);
@@ -20,7 +19,6 @@ export function watchRun(): void {
   tick.value;
 }
 
-/** Sends a request on the open run's connection. */
 export function sendRequest(request: ClientMessage): void {
   live?.send(request);
 }

@@ -34,7 +34,6 @@ const own = signal<Theme | null>(stored === "light" || stored === "dark" ? store
 const system = signal<Theme>(prefersDark.matches ? "dark" : "light");
 
 export const theme = signal<Theme>(own.peek() ?? system.peek());
-/** Whether the user prefers reduced motion. */
 export const reducedMotion = signal(prefersReducedMotion.matches);
 /** Whether the window is too narrow for side panels. They then start collapsed and open as overlays. */
 export const narrow = signal(isNarrow.matches);
@@ -58,7 +57,6 @@ isNarrow.addEventListener("change", ({ matches }) => {
   });
 });
 
-/** The open tab of the left panel. */
 export const leftTab = signal<"experiments" | "runs" | "services">("experiments");
 
 /** Switches between the light and dark themes and saves the choice. */

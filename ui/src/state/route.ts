@@ -167,7 +167,6 @@ export function runRoute(
   return { at: "run", run, ...view, ...nothing, ...whole, ...change };
 }
 
-/** The selected peer, if any. */
 export const selectedPeer = computed(() => (route.value.at === "run" ? route.value.peer : null));
 
 /** Navigates to a route, adding an entry to the browser's history. */

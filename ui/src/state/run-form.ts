@@ -39,7 +39,6 @@ export const starting = signal(false);
 /** The error, if the lab refused to start the run. */
 export const refusal = signal<LabError | null>(null);
 
-/** The experiment whose form is open. */
 export const experiment = computed<Experiment | null>(
   () => experiments.value?.find((e) => e.name === chosen.value) ?? null,
 );
@@ -98,7 +97,6 @@ function fieldOf(name: string | null): string | null {
   return plain === "time_limit" ? "time_limit_s" : plain;
 }
 
-/** Whether the Run button is enabled. */
 export const ready = computed(
   () =>
     experiment.value !== null &&
@@ -130,7 +128,6 @@ export function set<K extends keyof Settings>(key: K, value: Settings[K]): void 
   });
 }
 
-/** Returns whether a parameter differs from its default. */
 export function isModified(name: string): boolean {
   const entered = typed.value[chosen.value ?? ""]?.[name];
   return (
@@ -139,7 +136,6 @@ export function isModified(name: string): boolean {
   );
 }
 
-/** Resets a parameter to its default. */
 export function reset(name: string): void {
   const of = chosen.peek() ?? "";
   const { [name]: _, ...rest } = typed.peek()[of] ?? {};

@@ -46,7 +46,6 @@ const ended = computed(() => {
   return openModel.value?.present.state === "ended";
 });
 
-/** Keeps the open run's timeline up to date. */
 export function followTimeline(): void {
   // Reload as soon as the run ends, so that the scrubber covers all of it.
   effect(() => {

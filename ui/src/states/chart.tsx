@@ -1,4 +1,5 @@
-// Draws a statechart with each state's peers and each transition's count. Highlights the selected peer's states.
+// Draws a statechart, showing which peers are in each state and how often each transition fired.
+// Highlights the selected peer's active states.
 
 import type { Chart, Charts } from "../api/trace";
 import type { RunModel } from "../model/run";

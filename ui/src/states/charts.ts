@@ -15,7 +15,7 @@ const POLL_INTERVAL_MS = 700;
 export interface ChartsAt {
   charts: Charts | null;
   error: string | null;
-  /** The run time of the charts in seconds, or null for the end of the recording. */
+  /** The cursor time of these charts in seconds, or null for the end of the recording. */
   t: number | null;
 }
 
@@ -63,7 +63,10 @@ export function useCharts(model: RunModel): ChartsAt {
   return now;
 }
 
-/** Copies the counts from `at` into `whole`, whose full set of states keeps the layout stable. */
+/**
+ * Returns the charts of `whole` with the counts of `at`. `whole` has every state of the run, so the
+ * layout does not change as the cursor moves.
+ */
 export function merged(whole: Charts, at: Charts): Charts {
   const charts = whole.charts.map((chart) => {
     const then = at.charts.find((c) => c.name === chart.name);

@@ -7,7 +7,7 @@ import { type Entry, isGap } from "../model/log-buffer";
 export function advanced(charts: Charts, entries: readonly Entry[]): Charts {
   const peers = { ...charts.peers };
   const moved = new Set<string>();
-  // Ignore events before the last gap in the log, because the skipped ones may supersede them.
+  // Ignore events before the last gap in the log, because events in the gap may supersede them.
   for (const entry of entries.slice(entries.findLastIndex(isGap) + 1)) {
     if (isGap(entry)) continue;
     const peer = String(entry.peer);
@@ -23,7 +23,7 @@ export function advanced(charts: Charts, entries: readonly Entry[]): Charts {
   return { peers, charts: charts.charts.map((chart) => counted(chart, peers)) };
 }
 
-/** Returns a peer's active leaf states together with their ancestors, dropping any other composite states. */
+/** Returns a peer's active leaf states and their ancestors, and no other composite states. */
 function withAncestors(charts: readonly Chart[], states: Charts["peers"][string]) {
   const out: Charts["peers"][string] = [];
   for (const [of, state] of states) {

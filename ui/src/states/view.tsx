@@ -14,7 +14,7 @@ import { useFlashes } from "./flash";
 import type { Layout } from "./layout";
 import { advanced } from "./live";
 
-/** Maximum number of charts side by side. Further charts are viewed one at a time. */
+/** Maximum number of charts shown side by side. Further charts are viewed one at a time. */
 const TILES_MAX = 6;
 
 export function StatesView({ model }: { model: RunModel }) {

@@ -1,9 +1,9 @@
-// SVG paths for the timeline's background: message counts, and met targets or finished peers.
+// SVG paths for the charts behind the timeline: messages, and targets met or peers finished.
 
 /** Width in viewBox units, which are stretched to the available space. */
 export const WIDE = 600;
 
-/** Returns an SVG path with one bar per value. A bar of value `most` has height `high`. */
+/** Returns an SVG path with one bar per value, scaled so that `most` has height `high`. */
 export function columns(values: readonly number[], most: number, high: number): string {
   const wide = WIDE / Math.max(1, values.length);
   let path = "";

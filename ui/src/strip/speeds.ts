@@ -2,7 +2,7 @@
 
 export const SPEEDS = [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 100, 300, 1000] as const;
 
-/** Target duration for playing a whole run. */
+/** The intended wall-clock duration, in seconds, of playing back a whole run. */
 const WHOLE_S = 12;
 
 /** Returns the speed at which a run of this length plays in about `WHOLE_S` seconds. */

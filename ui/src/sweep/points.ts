@@ -3,7 +3,7 @@
 import type { MetricStats, Sweep } from "../api/analysis";
 import type { Curve, PlotData } from "../plot/model";
 
-/** The axis is logarithmic if the largest value is at least this multiple of the smallest. */
+/** The axis is logarithmic if the largest value is at least this many times the smallest. */
 const DECADES = 10;
 
 /** Suffixes with which protocols indicate a metric's unit. */

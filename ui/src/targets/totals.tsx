@@ -60,7 +60,7 @@ function sumsOf(model: RunModel): Map<string, Sum> {
     sums.set(name, sum);
   };
   if (model.aggregated) {
-    // A group reports only its sum over all targets, which is usable only with a single target.
+    // A group reports one sum over all targets, so it is meaningful only if there is one target.
     if (model.targets.length === 1)
       for (const group of model.groups.list)
         if (group) add(model.targets[0], group.current, group.goal);

@@ -1,4 +1,4 @@
-// Describes a run's plan in the same words as the lab, and parses durations entered by the user.
+// Describes the faults in a run's plan, in the lab's wording, and parses user-entered durations.
 
 import type { Conditions, DiskFault, Fault, Parameter, Peers, Span } from "../api/faults";
 import { secondsOf } from "../api/faults";
@@ -123,7 +123,7 @@ function clause(peers: Peers, [several, one]: [string, string], rest = ""): stri
 
 const HALVES = "peers from 0 to 50 % | peers from 50 to 100 %";
 
-/** Lists a partition's sides like `Fault::describe`, naming every peer of a small run. */
+/** Describes a partition's sides as `Fault::describe` does. In a small run, lists every peer. */
 function describePartition(groups: Peers[], size: number): string {
   const named = groups.map(describePeers).join(" | ");
   if (named === HALVES) return "partition into two halves";

@@ -106,7 +106,7 @@ export function startsWithName(text: string, name: string): boolean {
   return text.startsWith(name) && !/^[\p{L}\p{N}_]/u.test(text.slice(name.length));
 }
 
-/** Joins a name and a text. Omits an empty part, and the name if the text starts with it. */
+/** Joins a name and a text, skipping empty parts. Omits the name if the text starts with it. */
 export function nameAndText(name: string, text: string, separator: string): string {
   return startsWithName(text, name) ? text : [name, text].filter(Boolean).join(separator);
 }

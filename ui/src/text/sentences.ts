@@ -5,7 +5,7 @@ import { isNetwork } from "../systems/chart-network/status";
 import { outOf, plural, quoted, span } from "./format";
 import { propertyLabel } from "./property-label";
 
-/** Describes the run's least advanced target: `10 of 10 peers met target "messages"`. */
+/** Describes the target met by the smallest share of peers: `3 of 10 peers met target "x"`. */
 export function targetsSentence(run: Pick<Run, "targets" | "peers">): string {
   const entries = Object.entries(run.targets).filter(([, { peers }]) => peers > 0);
   const least = entries.reduce<[string, { met: number; peers: number }] | undefined>(
@@ -23,12 +23,14 @@ export function metText({ met, peers }: TargetCount): string {
   return `${outOf(met, peers, "peer")} met it`;
 }
 
-/** Returns the error message for an unknown peer number or name. */
 export function noPeerSentence(wanted: string | number, peers: number): string {
   return `There is no peer ${wanted}: this run has ${peers === 0 ? "no peers yet" : plural(peers, "peer")}.`;
 }
 
-/** Describes a causal cone's size. `events` excludes the selected event; `peers` counts its peer. */
+/**
+ * Describes a causal cone's size. The selected event is not counted in `events`, but its peer is
+ * counted in `peers`.
+ */
 export function describeCone(events: number, peers: number): string {
   return events === 0 ? "empty" : `${plural(events, "event")} on ${plural(peers, "peer")}`;
 }

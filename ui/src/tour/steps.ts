@@ -11,7 +11,7 @@ export interface Step {
   text: string;
   /** Selectors of the anchor element. The first visible match is used. */
   at: readonly string[];
-  /** The card's position relative to the anchor. "inside" means its upper right corner. */
+  /** The card's position relative to the anchor. "inside" is the anchor's upper right corner. */
   side: "right" | "left" | "above" | "inside";
   /** Whether the step is complete. Called inside an effect. */
   done: () => boolean;

@@ -5,7 +5,7 @@ import { graphedCommunities, networkProblem } from "../../src/systems/chart-netw
 import { line } from "./log-line";
 import { modelOf } from "./run-model";
 
-/** Returns the problem that the UI reports for a network of `charts` charts with these notes. */
+/** Returns the problem that the UI reports for a statechart network after these trace notes. */
 function problemAfter(charts: number, ...notes: string[]): string | null {
   const model = modelOf(charts, []);
   Object.assign(model.run, { mode: "reporter", experiment: "snoop" });

@@ -303,7 +303,7 @@ describe("hit testing", () => {
       hitLink(links.list, scene, ...view, at, curved) !== null;
     expect(hit([200, 103], false)).toBe(true);
     expect(hit([200, 110], false)).toBe(false);
-    // At its midpoint, the curve deviates by 0.09 / 2 of its length.
+    // The curve's midpoint is offset from the straight line by 4.5 % of the link's length.
     expect(hit([200, 109], true)).toBe(true);
     expect(hit([200, 100], true)).toBe(false);
   });

@@ -28,7 +28,7 @@ import { line } from "./log-line";
 
 const frame: Frame = { span: [1, 3], width: 878, height: 438, row: 40, scroll: 0 };
 
-/** Peer 2 starts and sends to peer 1, whose reply is lost. */
+/** A response in which peer 2 starts and sends a message to peer 1, whose reply is lost. */
 const answer: Spacetime = {
   ...{ from: 1, to: 3, total: 5, peers: [2, 1], hidden_peers: 0, quiet_peers: 0, detail: true },
   events: [

@@ -330,7 +330,7 @@ describe("the store view's text", () => {
     expect(addCommand(5, "127.0.0.1:1", [here])).toBe("rumormill store add 5");
     const whole = "rumormill store add 5 --server http://127.0.0.1:1";
     expect(addCommand(5, "127.0.0.1:1", [here, other])).toBe(whole);
-    // A manually added store could be anywhere.
+    // A manually added store may not be discovered automatically, so the command needs `--server`.
     expect(addCommand(5, "127.0.0.1:1", [store("127.0.0.1:1", null)])).toBe(whole);
     expect(addCommand(5, "127.0.0.1:1", [store("127.0.0.1:1", null), other])).toBe(whole);
   });

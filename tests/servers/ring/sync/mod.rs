@@ -197,7 +197,7 @@ fn emptied_or_unmounted_folder_does_not_propagate_deletions() {
     let all = setup.contents("a");
     fs::remove_dir_all(setup.at("a/files")).unwrap();
     assert_eq!(setup.once("a", &[]).expect(1).expect_stderr(&["--confirm-deletions"]).json()["held_deletions"], 12);
-    // The mass deletion stays blocked even after new files make the missing ones a minority.
+    // The mass deletion stays blocked even after so many files are added that the missing ones become a minority.
     (0..30).for_each(|number| setup.write(format!("a/more/{number}"), "more"));
     (0..2).for_each(|_| drop(setup.once("a", &[]).expect(1)));
     setup.sync("b");
@@ -236,7 +236,7 @@ fn sync_skips_ignored_paths_and_symlinks() {
 
     // A file that becomes ignored is not deleted elsewhere.
     setup.write("a/.ringignore", "*.log\rbuild");
-    // The new rules take effect in `b` one sync after it downloads them.
+    // `b` needs two syncs: one to download the new ignore rules, and one to apply them.
     setup.sync("a b b");
     assert!(setup.contents("b").keys().eq([".ringignore", "keep.log"]));
     setup.write("a/.ringignore", "fine\n{unclosed");

@@ -17,14 +17,15 @@ use crate::support::{CommandOutput, eventually, run};
 enum Fault {
     /// Runs garbage collection just before the client next checks for missing blocks.
     Collects,
-    /// Like `Collects`, but then reports no missing blocks, to imitate an older client that publishes unchecked.
+    /// Like `Collects`, but then tells the client that no blocks are missing. This imitates an older client, which
+    /// publishes a file without checking its blocks.
     HidesCollection,
     Disconnects,
     /// Rewrites upload registrations to an unknown route, to imitate an older node.
     IsOutdated,
 }
 
-/// Starts a fault-injecting proxy. It drops upload registrations, as if the node had forgotten the upload.
+/// Starts a proxy that injects `fault`. It drops upload registrations, as if the node had forgotten the upload.
 fn proxy(node: &Node, fault: Fault, after_bytes: usize) -> String {
     let (listener, node) = (TcpListener::bind("127.0.0.1:0").unwrap(), node.http().replace("http://", ""));
     let (address, shared) = (listener.local_addr().unwrap().to_string(), Arc::new((Once::new(), AtomicUsize::new(0))));

@@ -4,7 +4,7 @@ import { pointAt } from "../../model/circle";
 
 /** Maximum space per disc, as a fraction of the circle's radius. */
 const SPACE_MAX = 0.135;
-/** Number of concentric rows that evenly spread peers may fill. Discs shrink to fit in them. */
+/** Discs are sized so that evenly spread peers fill at most this many concentric rows. */
 const ROWS = 3;
 
 /** Returns the width available to each of `count` discs, relative to the circle's radius. */

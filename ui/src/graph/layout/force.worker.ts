@@ -19,8 +19,9 @@ const REPORT_MS = 70;
 const PAUSE_MS = 10;
 const PAUSE_LARGE_MS = 60;
 const LARGE = 2000;
-/** Iteration counts: for a new layout, and (`STEPS_MORE`) after a link change or a drag. */
+/** Number of iterations for a new layout. */
 const STEPS_FRESH = 500;
+/** Number of iterations after a link change or a drag. */
 const STEPS_MORE = 120;
 
 let nodes = new Float32Array(0);

@@ -55,8 +55,9 @@ export function grid(count: number): Float32Array {
 /** Number of points sampled to estimate the nearest-neighbor distance. */
 const SAMPLES = 96;
 
-/** Quantile of nearest-neighbor distances used as disc spacing. Small graphs use a lower one. */
+/** The quantile of the nearest-neighbor distances that serves as the disc spacing. */
 const CROWDED = 0.8;
+/** The quantile used instead for graphs of at most `FEW` points. */
 const CROWDED_FEW = 0.6;
 const FEW = 120;
 

@@ -24,7 +24,6 @@ export function sitePoints(sites: Sites): Float32Array {
   return separate(scale(sites.latency, count), Math.min(0.35, 1.2 / Math.sqrt(count)));
 }
 
-/** Returns the position of each peer near its site. */
 export function geographic(sites: Sites, peers: ArrayLike<number>): Float32Array {
   const at: number[][] = sites.names.map(() => []);
   for (let i = 0; i < peers.length; i++) at[siteOf(sites, peers[i] ?? 1)]?.push(i);

@@ -63,7 +63,7 @@ interface Node {
   leaves: number;
 }
 
-/** Returns the peers' positions. Unreached peers go on an outer ring. */
+/** Returns the peers' positions. Peers that the message has not reached go on an outer ring. */
 export function radial(branches: readonly Branch[], peers: ArrayLike<number>): Float32Array {
   const { nodes, roots, order } = buildNodes(branches, peers);
   for (const peer of [...order].reverse()) {

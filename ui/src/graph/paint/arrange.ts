@@ -16,7 +16,7 @@ import type { Scene } from "./scene";
 const RESTART_GROWTH = 1.1;
 /** Factor by which the discs on a key ring are enlarged, so that they nearly touch. */
 const DENSE = 1.45;
-/** Largest distance enforced between collapsed groups, as a fraction of the layout's radius. */
+/** Minimum distance between groups when there are few, as a fraction of the layout's radius. */
 const GROUPS_APART = 0.5;
 
 export class Arrangement {

@@ -7,13 +7,13 @@ import type { Raster, Sprite } from "./raster";
 import type { Appearance } from "./scene";
 import type { Context2D } from "./strokes";
 
-/** Number of distinct progress levels. */
+/** Progress is rounded to this many levels, which limits the number of cached sprites. */
 const STEPS = 48;
 /** Minimum radius for the check mark. Smaller discs show completion with a stronger fill. */
 const TICK_RADIUS = 11;
 /** Minimum radius for the progress ring. Smaller discs show progress by colour alone. */
 const GAUGE_RADIUS = 5;
-/** Contrast (0 to 1) of a progress ring's unfilled part. It must show on partition tints. */
+/** Contrast (0 to 1) of a progress ring's unfilled part. It must be visible on partition tints. */
 const TRACK = 0.4;
 const SIZES_MAX = 24;
 
@@ -103,7 +103,7 @@ export class Discs {
     if (appearance.progress > 0 && !crashed)
       ring(g, rim, 0, appearance.progress, progressColor(appearance.progress, palette));
     const color = progressColor(Math.max(0, appearance.progress), palette);
-    // A light fill in the same hue keeps progress readable when zoomed out.
+    // A light fill in the progress colour keeps the progress visible when zoomed out.
     const tint = appearance.done && radius < TICK_RADIUS ? 0.4 : 0.16;
     if (appearance.progress >= 0 && !crashed && !waiting) disc(g, radius - thick, color, tint);
     if (appearance.status === Status.Paused) bars(g, radius);
@@ -162,7 +162,7 @@ export class DiscSizes {
     readonly ratio: number,
   ) {}
 
-  /** Returns the cache for approximately this radius in pixels. */
+  /** Returns the sprite cache for a radius in pixels, after rounding the radius. */
   of(radius: number): Discs {
     // Round small radii to quarter pixels and larger ones to whole pixels.
     const step = radius < 8 ? Math.round(radius * 4) / 4 : Math.round(radius);

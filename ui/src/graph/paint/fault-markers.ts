@@ -7,7 +7,7 @@ import type { NetworkReport } from "../worker-messages";
 import type { Link } from "./links";
 import { type Context2D, controlPoint } from "./strokes";
 
-/** Maximum number of markers, as more would hide the links. The report still counts all faults. */
+/** Maximum number of markers. More would hide the links. The summary still counts every fault. */
 const MARKERS_MAX = 600;
 /** Minimum visible length of a link, in pixels, for a marker to fit. */
 const ROOM_PX = 16;
@@ -26,7 +26,10 @@ export interface LinkFaults {
   report: Omit<NetworkReport, "everywhere">;
 }
 
-/** Finds faulty links among `count` discs. A merged link is cut only if all its parts are. */
+/**
+ * Finds the faulty links between `count` discs. A link between groups counts as cut only if all the
+ * peer-to-peer links merged into it are cut.
+ */
 export function linkFaultsOf(
   links: readonly Link[],
   count: number,
@@ -69,7 +72,6 @@ function note({ report }: LinkFaults, distinct: Set<string>, own: Conditions): v
 interface MarkerContext {
   at: (index: number) => [number, number];
   radius: (index: number) => number;
-  /** Whether links are drawn as curves. */
   isCurved: boolean;
   palette: Palette;
 }

@@ -6,7 +6,7 @@ import type { Link } from "./links";
 import type { Scene } from "./scene";
 import { controlPoint } from "./strokes";
 
-/** Maximum distance from the pointer to a link. */
+/** Maximum distance from the pointer at which a link counts as hit. */
 const REACH_PX = 5;
 
 type Point = [number, number];
@@ -74,7 +74,6 @@ function fromCurve(a: Point, b: Point, at: Point): number {
   return best;
 }
 
-/** Summarizes a link for the main thread. */
 export function linkSummary(link: Link, scene: Scene, hidden: readonly number[]): LinkSummary {
   const kinds = new Map<number, [number, number, number]>();
   let lost = 0;

@@ -8,11 +8,11 @@ import type { Style } from "../worker-messages";
 import type { Scene } from "./scene";
 import type { Context2D } from "./strokes";
 
-/** Name of the neighbor relation that lists the peers that replicate a peer's key range. */
+/** Name of the neighbor relation that links a peer to the replicas of its key range. */
 export const REPLICA_RELATION = "copy";
 /** Line width of the arc that marks a peer's key range. */
 const BAND_PX = 7;
-/** Maximum disc count for drawing stems (lines from discs to the ring). More discs would cover the stems. */
+/** Above this many discs, the lines from the discs to the ring would be hidden, and are omitted. */
 const STEMS_MAX = 300;
 const BAR_PX = 38;
 /** Gap between the outermost discs and the gauge bars. */

@@ -16,7 +16,6 @@ export class LinkBudget {
     return aggregated ? Math.min(GROUP_LINKS_MAX, this.max) : this.max;
   }
 
-  /** Records the rendering time of a frame. */
   record(ms: number): void {
     const factor = ms > this.paint_ms * 1.5 ? 0.75 : ms < this.paint_ms / 2 ? 1.15 : 1;
     this.max = Math.min(LINKS_MAX, Math.max(LINKS_MIN, Math.round(this.max * factor)));

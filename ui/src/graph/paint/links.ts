@@ -5,7 +5,7 @@ import type { RunModel } from "../../model/run";
 import type { Measure } from "../worker-messages";
 import type { Scene } from "./scene";
 
-/** Faded links stay faintly visible, to show the shape of the network. */
+/** Minimum link opacity. Idle links stay faintly visible, to show the shape of the network. */
 export const OPACITY_MIN = 0.07;
 export const OPACITY_MAX = 0.8;
 /** Age, in seconds of run time, at which a link reaches its minimum opacity. */
@@ -96,7 +96,7 @@ export class Links {
   }
 }
 
-/** Returns the bucket for a link of this age. Buckets are narrower for recent links. */
+/** Returns the age bucket of a link. Buckets are narrower for recently used links. */
 function step(age_s: number): number {
   const share = 1 - 2 ** -Math.max(0, age_s);
   return Math.min(STEPS - 1, Math.floor(share * STEPS));

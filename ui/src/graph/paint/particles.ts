@@ -7,12 +7,12 @@ import { controlPoint } from "./strokes";
 
 /** Maximum number of particles at once. Further messages appear only in the links and counts. */
 const PARTICLES_MAX = 220;
-/** The particle limit never drops below this, however slow the machine. */
+/** Lower bound of the adaptive particle limit. */
 const PARTICLES_MIN = 24;
 /** Frame intervals above `SLOW_MS` lower the particle limit, and those below `FAST_MS` raise it. */
 const SLOW_MS = 45;
 const FAST_MS = 24;
-/** Maximum number of particles per link and frame. */
+/** Maximum number of particles started for one traffic row of a frame. */
 const PER_ROW_MAX = 2;
 const FLIGHT_MS = 420;
 /** Start times are spread over this interval, so that particles do not move in lockstep. */
@@ -66,7 +66,7 @@ export class Particles {
     this.flying = [];
   }
 
-  /** Starts a particle animation for the messages in a frame from the lab. */
+  /** Starts particles for the messages that the lab reported in one frame. */
   launch(
     rows: readonly EdgeRow[],
     now: number,
@@ -144,7 +144,7 @@ function headRadius(radius: number): number {
   return Math.max(1.2, Math.min(3.2, radius * 0.3));
 }
 
-/** Caches the particles' dots, outlined in the background colour to stand out from links. */
+/** Sprite cache for the particles' dots, which are outlined so that they stand out from links. */
 class Heads {
   private readonly cache = new Map<string, Sprite>();
 

@@ -3,7 +3,7 @@
 /** A packed colour: alpha, blue, green and red, from the most significant byte. */
 export type Rgb = number;
 
-/** Packs "#rrggbb" or "rgb(r, g, b)". */
+/** Packs a colour given as "#rrggbb" or "rgb(r, g, b)" into an integer. */
 export function pack(color: string): Rgb {
   const [r, g, b] = color.startsWith("#")
     ? [1, 3, 5].map((at) => Number.parseInt(color.slice(at, at + 2), 16))
@@ -63,7 +63,7 @@ export class Raster {
     }
   }
 
-  /** Blends a rectangle, rounded to whole pixels. */
+  /** Blends a colour into a rectangle, whose bounds are rounded to whole pixels. */
   rect(x: number, y: number, width: number, height: number, color: Rgb, alpha: number): void {
     const left = Math.max(0, Math.round(x));
     const right = Math.min(this.width, Math.round(x + width));

@@ -14,7 +14,7 @@ const LINES_MAX = 700;
 const SPARSE = 60;
 const STRONG = 0.75;
 const FAINT = 0.08;
-/** Opacity factor for the lines to all but a peer's first neighbor in each relation. */
+/** Opacity factor for the lines to a peer's second and later neighbors in each relation. */
 const FURTHER = 0.4;
 /** Opacity factor for the other peers' lines while one peer is highlighted. */
 const ASIDE = 0.25;
@@ -108,7 +108,7 @@ function orthogonalArc(
     Math.atan2(to[1] - middle[1], to[0] - middle[0]),
   ];
   const half = Math.abs(Math.atan2(Math.sin(b - a), Math.cos(b - a))) / 2;
-  // Nearly opposite points get a straight line.
+  // Join nearly opposite points with a straight line, because the arc's radius would be huge.
   if (half > 1.55) g.lineTo(...to);
   else g.arcTo(...middle, ...to, camera.scale * Math.tan(half));
 }

@@ -65,8 +65,9 @@ export class RenderLoop {
   /** Whether the main thread has yet to display the last frame. */
   private waiting = false;
   private holdUntil = 0;
-  /** The peer states received since the last seek. `before` is shown until all have arrived. */
+  /** The peer states received since the last seek. */
   private peers: Peers;
+  /** The peer states from before the seek, shown until all the new ones have arrived. */
   private before: Peers | null = null;
   private peersReceived = 0;
   private drawnAt = 0;
@@ -152,7 +153,7 @@ export class RenderLoop {
         this.refresh();
         this.requestFrame(false);
       }, wait + 1);
-    // Skip this while a seek is loading, because community membership is then incomplete.
+    // While peers are still arriving after a seek, their community membership is incomplete.
     if (this.before === null) this.syncUnits();
     if (this.hasMoved && this.style.layout === "own")
       this.placed(this.arrangement.place(this.scene, "own"));
@@ -210,7 +211,6 @@ export class RenderLoop {
     this.requestFrame(false);
   }
 
-  /** Handles a message from the main thread. */
   handle(message: ToWorker): void {
     if (message.type === "look") this.setCamera(message.size, message.ratio, message.camera);
     else if (message.type === "style") this.restyle(message.style);

@@ -19,8 +19,9 @@ import type { Scene } from "./scene";
 import type { StrokeContext } from "./stroke-style";
 import { type Context2D, drawCurves, LineRaster } from "./strokes";
 
-/** Maximum link and disc counts for drawing with canvas paths. Larger graphs use the software rasterizer. */
+/** Maximum link count for drawing with canvas paths. Larger graphs use the software rasterizer. */
 const CURVED_MAX = 300;
+/** Maximum disc count for drawing with canvas paths. */
 const CANVAS_DISCS_MAX = 120;
 
 /** An edge of the dissemination tree, as disc indices. */
@@ -38,15 +39,16 @@ export interface View {
   size: Size;
   /** Device pixels per CSS pixel. */
   ratio: number;
-  /** Spacing in world units: `gap` between discs, and `inner` between the peers inside a cell. */
+  /** Spacing between discs, in world units. */
   gap: number;
+  /** Spacing between the peers inside a cell, in world units. */
   inner: number | null;
   context: StrokeContext;
   /** The sides of the active partition. */
   sides: Sides | null;
   /** Cut or degraded links, which get a marker. */
   broken: readonly FaultMarker[];
-  /** The discs that are not dimmed, or null if none is dimmed. */
+  /** The discs that stay undimmed, or null if no disc is dimmed. */
   lit: ReadonlySet<number> | null;
   /** Discs with a highlight ring, and the ring's colour. */
   rings: readonly [number, string][];
@@ -73,8 +75,9 @@ function alphaOf(scene: Scene, lit: ReadonlySet<number> | null, index: number): 
 /** Owns the canvas and raster buffers of one graph. */
 export class Renderer {
   readonly particles = new Particles();
-  /** Statistics of the last frame: neighbor links drawn, and the largest gauge bar's value. */
+  /** Number of neighbor links drawn in the last frame, and their total. */
   related: RelationReport = { drawn: 0, known: 0 };
+  /** The value of the longest gauge bar in the last frame. */
   longest = 0;
   private readonly canvas = new OffscreenCanvas(1, 1);
   private readonly ctx: Context2D;

@@ -30,7 +30,7 @@ export class Scene {
   readonly units: Int32Array;
   /** The size of each disc relative to a peer's, or null if there are no groups. */
   readonly sizes: Float32Array | null;
-  /** Disc positions: x, y, x, y, ... */
+  /** Disc positions, as a flat array of (x, y) pairs. */
   coords: Float32Array;
   /** The disc spacing if the layout defines it. Otherwise it is estimated from the positions. */
   gap: number | null = null;
@@ -43,7 +43,7 @@ export class Scene {
   constructor(
     readonly model: RunModel,
     units: Int32Array,
-    /** Null unless peers are grouped. */
+    /** How the peers are grouped, or null if they are not. */
     readonly grouping: Grouping | null,
   ) {
     this.units = units;
@@ -203,7 +203,7 @@ function groupAppearance(group: Group | undefined): Appearance {
   };
 }
 
-/** Returns the groups and peers to draw. Expanded and single-peer groups are drawn as peers. */
+/** Returns the groups and peers to draw. An expanded or one-peer group is replaced by its peers. */
 export function unitsOf(
   model: RunModel,
   community: number | null,

@@ -10,7 +10,6 @@ const CURVATURE = 0.09;
 
 export type Context2D = OffscreenCanvasRenderingContext2D;
 
-/** Returns the control point of a link's curve. */
 export function controlPoint(a: [number, number], b: [number, number]): [number, number] {
   return [
     (a[0] + b[0]) / 2 - (b[1] - a[1]) * CURVATURE,

@@ -26,7 +26,7 @@ const OVERLAY_DIM = 0.15;
 /** Opacity factor for links drawn over group cells, so that the cells stay readable. */
 const CELLS_DIM = 0.5;
 
-/** The links to draw, and the emphasised ones among them. */
+/** The links to draw, and the subset that is emphasised. */
 export interface LinkSelection {
   links: Link[];
   chosen: Set<Link>;
@@ -95,7 +95,7 @@ export function viewOf(parts: Parts): View {
   const hasRelations = scene.model.relations.links > 0;
   const context: StrokeContext = {
     ...{ scene, camera, size, now, palette: style.palette, by: style.by },
-    // If peers report neighbor relations, highlight those instead of a peer's traffic links.
+    // If peers report neighbor relations, those are highlighted instead of the traffic links.
     ...{ focus: hasRelations ? -1 : chosen.hover, chosen: chosen.chosen, dim: dimOf(scene, tree) },
     radius: scene.model.aggregated ? 0 : radiusFor(gap * camera.scale),
     selected: style.selected === null || hasRelations ? -1 : scene.indexOf(style.selected),
@@ -125,7 +125,7 @@ function dimOf(scene: Scene, tree: boolean): number {
   return tree ? TREE_DIM : 1;
 }
 
-/** Returns the discs that are not dimmed while one is hovered, or null if nothing is dimmed. */
+/** Returns the discs that stay undimmed while a disc is hovered, or null if nothing is dimmed. */
 function lit({ scene, style, chosen, path }: Parts): Set<number> | null {
   const onCell = scene.model.aggregated && (scene.units[chosen.hover] ?? 0) < 0;
   if (chosen.hover < 0 || onCell) return null;

@@ -14,7 +14,7 @@ const CROSS_PX = 3;
 /** How a message relates to the selected event or link, or `none` if nothing is selected. */
 export type Side = "none" | "past" | "future" | "link" | "beside";
 
-/** Classifies a message as in the event's causal past or future, on the selected link, or unrelated. */
+/** Classifies a message by its relation to the selected event (past or future) or link. */
 export function sideOf({ cones, link }: Pick<DrawOptions, "cones" | "link">, arrow: Arrow): Side {
   // A selected link covers both directions.
   if (!cones && link)
@@ -52,7 +52,7 @@ export function drawArrows(
   const strokes = gather(
     seen.filter((_, i) => i % every === 0),
     options,
-    // Base the opacity on the true message count, not on the sample.
+    // Base the opacity on the total number of messages, not on the size of the sample.
     scene.density ? Math.max(seen.length, scene.of) : seen.length,
   );
   for (const stroke of strokes) drawStroke(g, stroke);

@@ -8,14 +8,14 @@ import { flags } from "../landmarks";
 import { type DrawOptions, faded, SMALL_FONT, truncate } from "./options";
 import { hexagon } from "./shapes";
 
-/** Half the width of a flag, and the gap before its label. */
+/** Half the width of a flag. */
 const FLAG_PX = 6;
+/** Gap between a flag and its label. */
 const LABEL_GAP_PX = 8;
 /** Minimum space for a label to the right of a violation's flag. With less, the label goes on the left. */
 const ROOM_PX_MIN = 90;
 const REACH_PX = 7;
 
-/** A visible flag with its label and position. */
 interface Placed {
   event: LogLine;
   x: number;

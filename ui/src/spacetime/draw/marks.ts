@@ -68,7 +68,7 @@ export function shapeOf(mark: Pick<Mark, "event">): Shape | null {
   }
 }
 
-/** Drawing order: rare shapes go on top of common ones. */
+/** The drawing order of the shapes. Rare shapes are drawn on top of common ones. */
 const ORDER: readonly Shape[] = [
   ...(["end", "tick", "progress", "report", "start", "note", "enter"] as const),
   ...(["done", "met", "stop", "ring", "cross", "violated"] as const),

@@ -11,7 +11,6 @@ export interface Theme extends Palette {
   future: string;
 }
 
-/** Reads the current theme from the style sheet. */
 export function readTheme(dark: boolean): Theme {
   const style = getComputedStyle(document.documentElement);
   return {

@@ -19,7 +19,6 @@ export interface Overlay {
   foundAt: string | null;
 }
 
-/** Draws the overlay on its own canvas. */
 export function drawOverlay(
   g: CanvasRenderingContext2D,
   frame: Frame,
@@ -43,7 +42,7 @@ function rowOf(scene: Scene, peer: number): number {
   return scene.rowOf.get(peer) ?? -1;
 }
 
-/** Draws the causal chain along the peers' lines and across each message. */
+/** Draws the causal chain: along a peer's line between local events, and along message arrows. */
 function drawPath(
   g: CanvasRenderingContext2D,
   frame: Frame,

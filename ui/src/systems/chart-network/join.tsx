@@ -18,7 +18,6 @@ const SUBSCRIPTIONS: [Subscription, string, string][] = [
   ["spy", "spy", "Every call to a state handler"],
 ];
 
-/** The button in the gallery that opens the dialog. */
 export function JoinButton() {
   return (
     <p class="join-network">

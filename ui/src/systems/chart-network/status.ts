@@ -1,4 +1,5 @@
-// Helpers for runs that record a statechart network, including problems such as a lost broker or a wrong key.
+// Identifies runs that record a statechart network, and reports their connection problems, such as
+// an unreachable broker or a wrong key.
 
 import type { LogLine } from "../../api/types";
 import { isGap } from "../../model/log-buffer";
@@ -17,7 +18,10 @@ export function graphedCommunities({
   return isNetwork(run) ? [] : communities;
 }
 
-/** Returns the network's current problem, if any. Ignores rejected messages once a peer joins. */
+/**
+ * Returns the statechart network's current connection problem, if any. Rejected messages count as a
+ * problem only until the first peer joins.
+ */
 export function networkProblem(model: RunModel): string | null {
   if (!isNetwork(model.run)) return null;
   const last = (...names: string[]) =>

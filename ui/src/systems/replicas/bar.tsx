@@ -1,4 +1,5 @@
-// A replica's progress bar for one update stream: solid if executed, hatched if only received, empty if missing.
+// A replica's progress bar for one update stream. Executed updates are drawn solid, updates that
+// were only received are hatched, and missing ones are left empty.
 
 import { exact } from "../../text/format";
 import type { Cell } from "./model";

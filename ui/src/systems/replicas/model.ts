@@ -1,5 +1,6 @@
-// Derives each replica's progress from its gauges. For each update stream, the replica timestamp counts the updates
-// received and the value timestamp counts those executed.
+// Derives each replica's progress from its gauges. For each update stream, a replica reports how
+// many updates it has received (its replica timestamp) and how many it has executed (its value
+// timestamp).
 
 import type { Gauges } from "../../model/gauges";
 
@@ -11,7 +12,7 @@ export interface UpdateStream {
   replica: string | null;
   /** The incarnation, or null for the first. */
   incarnation: string | null;
-  /** The highest number of updates that any member has received. */
+  /** The most updates of this stream that any member has received. */
   most: number;
 }
 
@@ -26,8 +27,9 @@ export interface Row {
   peer: number;
   /** The replica's progress in each update stream, in the order of `Replicas.streams`. */
   cells: Cell[];
-  /** Sizes of the update log and the call table, or null if not reported. */
+  /** Size of the replica's update log, or null if not reported. */
   log: number | null;
+  /** Size of the replica's call table, or null if not reported. */
   calls: number | null;
   /** The last reported service state. */
   service: "online" | "offline" | "overloaded";
@@ -45,7 +47,7 @@ export interface Replicas {
 const HELD = "replica timestamp ";
 const EXECUTED = "value timestamp ";
 const FORCED = "F";
-/** The vector-clock entry that counts retired streams instead of updates. */
+/** The key of the vector-clock entry that counts retired replica incarnations, not updates. */
 const RETIRED = "E";
 
 function isReplica(names: ReadonlySet<string>): boolean {
@@ -80,7 +82,10 @@ export function replicasOf(gauges: Gauges): Replicas {
   return { streams, rows: peers.map(([peer]) => rowOf(peer, gauges.of(peer), streams)) };
 }
 
-/** Whether a replica reports a stream as retired (count 0). A replica that is down may not. */
+/**
+ * Whether a replica has retired an update stream, which it reports as a count of 0. A replica that
+ * is down may still report the old count.
+ */
 const isRetired = (values: ReadonlyMap<string, number>, slot: string) =>
   values.get(HELD + slot) === 0;
 
@@ -134,9 +139,9 @@ function rowOf(
 export interface Lag {
   /** Number of updates that at least one replica has received. */
   all: number;
-  /** The replicas that are missing updates, with counts. */
+  /** Each replica that is missing updates, with their number. */
   missing: [peer: number, updates: number][];
-  /** The replicas that have received updates but not executed them, with counts. */
+  /** Each replica that has received updates but not yet executed them, with their number. */
   pending: [peer: number, updates: number][];
 }
 

@@ -8,7 +8,7 @@ import { updateRoute } from "../../state/route";
 import { span } from "../../text/format";
 import { responseText, useResponses } from "./responses";
 
-/** Maximum number of front ends, and of replicas, in the menu. Use the inspector for others. */
+/** Maximum number of front ends, and of replicas, in the menu. The inspector reaches the others. */
 const OFFERED_MAX = 40;
 
 interface Props {

@@ -1,4 +1,4 @@
-// Fetches the manual and planned requests up to the cursor, and the peers' responses.
+// Fetches the client requests up to the cursor, whether manual or planned, and their responses.
 
 import { useEffect, useState } from "preact/hooks";
 import { lab } from "../../api/client";

@@ -8,7 +8,6 @@ import { cellSentence, streamName, streamTitle } from "./text";
 /** Maximum number of per-stream columns. More would leave no room for the bars. */
 const COLUMNS_MAX = 5;
 
-/** Returns the number of table columns that the streams occupy. */
 export function columnsOf(streams: readonly UpdateStream[]): number {
   return streams.length > COLUMNS_MAX ? 1 : Math.max(1, streams.length);
 }
@@ -47,7 +46,6 @@ interface Props {
   streams: readonly UpdateStream[];
 }
 
-/** Shows a replica's progress in each stream. */
 export function StreamCells({ of, row, streams }: Props) {
   const instead = insteadOfBars(row, streams);
   if (instead)

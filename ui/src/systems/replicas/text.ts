@@ -5,7 +5,6 @@ import type { Cell, Lag, UpdateStream } from "./model";
 
 type Label = (peer: number) => string;
 
-/** Returns a stream's column header. */
 export function streamTitle({ replica, incarnation }: UpdateStream): string {
   if (replica === null) return "forced updates";
   // A removed replica has a description instead of a number.

@@ -10,7 +10,7 @@ import { RequestForm } from "./request-form";
 import { StreamCells, StreamHeaders } from "./streams";
 import { lagSentence } from "./text";
 
-/** The search that finds updates sent from a front end to a replica. */
+/** The search query that finds updates sent from a front end to a replica. */
 const UPDATES = "sent update";
 
 export function ReplicasView({ model }: { model: RunModel }) {

@@ -9,7 +9,7 @@ export interface ServiceInfo {
   /** The service's first listening address, as host:port. */
   address: string;
   addresses: string[];
-  /** The process id. Like `folder` and `about`, it is null for a manually added service. */
+  /** The process id, or null for a manually added service, as are `folder` and `about`. */
   pid: number | null;
   folder: string | null;
   about: string | null;

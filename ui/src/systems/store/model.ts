@@ -3,7 +3,7 @@
 import { type Cell, compareStreams, type Row, type UpdateStream } from "../replicas/model";
 import type { Availability, ReplicaStatus, StreamStatus } from "./api";
 
-/** How much rate history is kept. */
+/** How long rate samples are kept. */
 export const WINDOW_MS = 180_000;
 /** Minimum time range drawn, so that the first few seconds do not fill the chart. */
 const SPAN_MIN_MS = 30_000;
@@ -11,7 +11,10 @@ const SPAN_MIN_MS = 30_000;
 const SAMPLES_MAX = 200;
 /** Polls closer together than this update the progress but not the rates. */
 const APART_MS = 500;
-/** A replica shows as blocked after this many consecutive polls at a barrier. Most are brief. */
+/**
+ * Number of consecutive polls that must find a replica waiting at a barrier before it is shown as
+ * blocked. Most barriers are too brief to be worth showing.
+ */
 const STOPS_SHOWN = 2;
 /** How long the restart notice stays on a replica's row. */
 const FRESH_MS = 60_000;
@@ -20,7 +23,7 @@ const FRESH_MS = 60_000;
 export const COUNTERS = ["gossip_sent", "gossip_received", "executed", "queries"] as const;
 export type Counter = (typeof COUNTERS)[number];
 
-/** A replica's rates per second over the interval that ends at `at`. Null where unknown. */
+/** A replica's per-second rates over the interval that ends at `at`. Unknown rates are null. */
 export interface RateSample {
   at: number;
   rates: Record<Counter, number | null>;
@@ -45,11 +48,13 @@ export interface StoreRow extends Row {
   /** Number of updates that the replica must still execute to reach its catch-up target. */
   behind: number;
   waiting: number;
-  /** The times of the last successful poll and of a recently detected restart, or null. */
+  /** The time of the last successful poll, or null. */
   seen: number | null;
+  /** The time of a recently detected restart, or null. */
   restartedAt: number | null;
-  /** The latest rates, and the samples in the window, oldest first. */
+  /** The latest rates. */
   now: RateSample["rates"] | null;
+  /** The rate samples of the last `WINDOW_MS`, oldest first. */
   samples: readonly RateSample[];
 }
 
@@ -58,7 +63,7 @@ export interface StoreState {
   at: number;
   streams: UpdateStream[];
   rows: StoreRow[];
-  /** The primary, which orders forced updates, as reported by the most replicas. Null if none reports a primary. */
+  /** The primary (which orders forced updates) that most replicas report, or null if none does. */
   primary: number | null;
 }
 
@@ -75,10 +80,10 @@ interface ReplicaHistory {
   member: boolean;
   /** Number of consecutive polls at which the replica was blocked at a barrier. */
   stops: number;
-  /** The previous status and its time, from which the next rates are computed. */
+  /** The previous status and its time: the baseline from which the next rates are computed. */
   counted: { status: ReplicaStatus; at: number } | null;
   restartedAt: number | null;
-  /** The catch-up target: the updates per stream that the store had when this replica returned. */
+  /** The catch-up target: the store's update count per stream when this replica came back. */
   goal: Map<string, number> | null;
   samples: RateSample[];
 }

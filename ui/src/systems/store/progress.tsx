@@ -9,13 +9,11 @@ import { type Availability, stores as api } from "./api";
 import type { StoreRow, StoreState } from "./model";
 import { addCommand, detailText, spareText, statusText } from "./text";
 
-/** Props shared by a store's tables. */
 export interface Props {
   address: string;
   now: StoreState;
   /** Polls the store immediately. */
   refresh: () => void;
-  /** Whether the store is responding. */
   live: boolean;
 }
 

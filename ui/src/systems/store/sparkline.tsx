@@ -13,9 +13,11 @@ const GAP_MS = 8000;
 interface Props {
   samples: readonly RateSample[];
   of: Counter;
-  /** `now` is the time at the right edge, `span` the duration shown, and `most` the rate at the top. */
+  /** The time at the right edge. */
   now: number;
+  /** The duration shown. */
   span: number;
+  /** The rate at the top edge. */
   most: number;
 }
 

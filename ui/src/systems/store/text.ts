@@ -12,7 +12,10 @@ const LABELS: Partial<Record<StoreRow["state"], string>> = {
   stopped: "blocked",
 };
 
-/** Returns a replica's status label. Online is "up", as the adjacent switch says "Online". */
+/**
+ * Returns a replica's status label. An online replica is labelled "up", to avoid repeating the
+ * label of the "Online" switch next to it.
+ */
 export function statusText({ state }: StoreRow): string {
   return state === "online" ? "up" : (LABELS[state] ?? state);
 }
@@ -51,14 +54,13 @@ function changeSentence({ peer, state }: StoreRow): string {
   return `Replica ${peer} is ${state === "spare" ? "a spare" : (LABELS[state] ?? state)}.`;
 }
 
-/** Names the members that have never reported and are therefore missing from the summary. */
+/** Names the member replicas that have never reported a status and so are not in the summary. */
 export function unknownSentence(members: readonly StoreRow[]): string {
   const silent = members.filter((row) => row.silent).map(({ peer }) => peer);
   if (silent.length === 0) return "";
   return `No status from ${silent.length === 1 ? "replica" : "replicas"} ${silent.join(", ")}.`;
 }
 
-/** Describes the state of a spare. */
 export function spareText({ reached, fenced }: StoreRow): string {
   if (!reached) return "not responding";
   return fenced ? "has no data until it is added" : "removed, but not yet aware of it";

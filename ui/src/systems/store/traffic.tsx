@@ -63,7 +63,7 @@ export function Traffic(props: Props) {
   );
 }
 
-/** Returns the shared scale of the sparklines: the peak rate in the window, and at least 1 per second. */
+/** Returns the scale that all sparklines share: the highest sampled rate, but at least 1/s. */
 function peakRate(rows: readonly StoreRow[], of: Counter): number {
   const all = rows.flatMap((row) => row.samples.map(({ rates }) => rates[of] ?? 0));
   return Math.max(1, ...all);

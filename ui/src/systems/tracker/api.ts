@@ -24,7 +24,6 @@ export type NodeEvent =
   | "LEAVE"
   | "GONE";
 
-/** An entry in the tracker's event log. */
 export interface MembershipEvent {
   ago_s: number;
   node: string;

@@ -4,17 +4,19 @@ import { separate } from "../../graph/layout/clusters";
 import { scale } from "../../graph/layout/mds";
 import { circle } from "../../graph/layout/ring";
 
-/** Larger overlays use the ring layout, because all-pairs shortest paths are too slow to compute every second. */
+/** Above this node count, the ring layout is used: all-pairs shortest paths would be too slow. */
 const NODES_MAX = 160;
 /** Distance to an unreachable node, as a multiple of the longest shortest path. */
 const UNREACHED = 1.5;
-/** Target ratio of height to width. Flatter layouts are stretched by up to `STRETCH_MAX`. */
+/** Desired ratio of the layout's height to its width. A flatter layout is stretched vertically. */
 const SLIM = 0.7;
+/** Maximum factor of that vertical stretch. */
 const STRETCH_MAX = 6;
 /** Extent of the layout, as a fraction of the available half-width. */
 const REACH = 0.9;
-/** The minimum distance between nodes is `min(APART, APART_MANY / sqrt(count))`. */
+/** Minimum distance between nodes. */
 const APART = 0.25;
+/** With many nodes, the minimum distance shrinks to this divided by `sqrt(count)`. */
 const APART_MANY = 1.2;
 
 /** Returns node positions (x, y, ...) in the unit square. Each link is `[from, to, cost]`. */

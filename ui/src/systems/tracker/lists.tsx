@@ -15,7 +15,6 @@ interface Props {
   choose(node: string | null): void;
 }
 
-/** Lists each node with its status, last heartbeat and links. */
 export function Nodes({ now, chosen, choose }: Props) {
   const { nodes, silence_s } = now;
   return (

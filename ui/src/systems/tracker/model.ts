@@ -24,7 +24,6 @@ export interface OverlayState extends Omit<OverlayStatus, "nodes" | "links"> {
   links: [number, number, number][];
 }
 
-/** Holds a tracker's latest status. */
 export class OverlayHistory implements StatusHistory<OverlayStatus, OverlayState> {
   private latest: OverlayState | null = null;
 
@@ -44,7 +43,7 @@ export class OverlayHistory implements StatusHistory<OverlayStatus, OverlayState
 /** Number of heartbeat intervals in the suspicion timeout. */
 const HEARTBEATS_PER_TIMEOUT = 3;
 
-/** Returns the fraction left of a node's suspicion timeout. It is 1 until a heartbeat is late. */
+/** Returns the remaining fraction of a node's suspicion timeout: 1 until a heartbeat is late. */
 export function timeoutRemaining(
   { silent_s }: Pick<NodeStatus, "silent_s">,
   silence_s: number,
