@@ -68,7 +68,7 @@ fn invalid_input_and_failed_operations_have_different_exit_codes() {
 }
 
 #[test]
-fn repeat_flag_counts_busy_failures() {
+fn repeat_flag_counts_calls_that_fail_due_to_overload() {
     let arguments = ["--overload", "0.2", "--seed", "1", "--repeat", "2000", "average", "#1", "--json"];
     let report = movies(&arguments).expect(0).json();
     assert_eq!(report["calls"], 2000);
@@ -95,7 +95,7 @@ fn find_handles_accents_and_control_characters() {
 }
 
 #[test]
-fn ambiguous_title_prompts_for_valid_choice() {
+fn ambiguous_title_prompts_until_a_valid_choice_is_entered() {
     let folder = data("2,Jumanji (1995)\n838,Emma (1996)\n26958,Emma (1996)\n", "1,26958,3\n");
     fs::write(folder.path().join("keys"), "average\nEmma (1996)\n3\n#2\n2\n").unwrap();
     let mut command = crate::support::rumormill(folder.path());

@@ -135,7 +135,7 @@ def total(peers):
 }
 
 #[test]
-fn failed_property_without_message_shows_condition_and_values() {
+fn violation_without_a_message_shows_its_condition_and_values() {
     let folder = folder();
     for (check, text) in [
         ("for p in peers.values(): assert p.me < 3", "`p.me < 3` is false at p.py:8, where p = peer 3, p.me = 3"),

@@ -37,7 +37,7 @@ fn write_old(folder: &Path, edit: impl FnOnce(&mut Value)) {
 }
 
 #[test]
-fn old_counterexample_finds_builtin_protocol() {
+fn protocol_is_inferred_for_an_old_format_counterexample() {
     let folder = folder();
     write_old(folder.path(), |_| {});
     for line in ["run old.json", "run old.json --no-record", "replay old.json"] {
@@ -54,7 +54,7 @@ fn old_counterexample_finds_builtin_protocol() {
 }
 
 #[test]
-fn counterexample_beyond_starlark_limits_keeps_its_faults() {
+fn counterexample_too_large_for_starlark_replays_with_its_faults() {
     let folder = folder();
     write_old(folder.path(), |case| {
         case["parameters"]["Not a Name"] = json!({"count": u64::MAX});
@@ -66,7 +66,7 @@ fn counterexample_beyond_starlark_limits_keeps_its_faults() {
 }
 
 #[test]
-fn invalid_counterexample_names_the_cause() {
+fn invalid_counterexample_is_rejected_with_the_reason() {
     let folder = folder();
     for (field, value, expected) in [
         ("format", json!(2), "upgrade Rumormill"),

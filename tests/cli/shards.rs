@@ -39,7 +39,7 @@ fn merged_shards_match_an_unsharded_run() {
 }
 
 #[test]
-fn merge_detects_missing_damaged_and_foreign_shards() {
+fn merge_detects_missing_damaged_and_mismatched_shards() {
     let folder = folder();
     let run = |line: &str| run(folder.path(), line);
     run("merge .").expect(2).expect_stderr(&["no .shard files"]);

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::support::{folder, run};
 
 #[test]
-fn a_sweep_measures_every_point_with_every_seed() {
+fn a_sweep_runs_every_parameter_value_with_every_seed() {
     let folder = folder();
     let sweep = ["run", "flood", "--sweep", "peers=5,10,20", "--seeds", "1..4", "--csv", "runs.csv"];
     let output = run(folder.path(), [&sweep[..], &["--json"]].concat()).expect(0).json();

@@ -136,7 +136,7 @@ fn rumormill_log_sets_the_log_filter() {
 }
 
 #[test]
-fn environment_sets_token_python_path_and_host_address() {
+fn token_python_and_host_address_are_read_from_the_environment() {
     let directory = folder();
     let protocol = fixture::path("protocol.star");
     let with = |variable: &str, value: &str, words: &[&str]| {

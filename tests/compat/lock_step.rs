@@ -59,7 +59,7 @@ fn v1_child_reproduces_pinned_digest_and_effects() {
 }
 
 #[test]
-fn search_reports_v1_child_verdicts_and_errors() {
+fn search_reports_inconclusive_and_failing_runs_of_a_v1_child_process() {
     let project = project();
     // The search is inconclusive, because the protocol's only client makes too few calls.
     let found = output(&project, "explore child --seeds 1..2 --threads 1", 3);
@@ -70,7 +70,7 @@ fn search_reports_v1_child_verdicts_and_errors() {
 }
 
 #[test]
-fn lab_inspects_v1_child_state() {
+fn lab_can_inspect_the_state_of_a_v1_child_process() {
     let project = project();
     let lab = Server::start(project.path(), "lab --no-open --listen 127.0.0.1:0");
     let started = lab.request("POST", "/api/runs", Some(&json!({"experiment": "child", "speed": "max"}))).json();
@@ -81,7 +81,7 @@ fn lab_inspects_v1_child_state() {
 }
 
 #[test]
-fn v1_child_runs_in_process_mode() {
+fn v1_child_protocol_runs_as_real_processes() {
     let project = project();
     output(&project, "run child --as processes --faults false --check none --no-record", 0);
     assert_received(&project, "link");

@@ -127,7 +127,7 @@ fn old_sync_folder_resumes_without_conflicts() {
 }
 
 #[test]
-fn v2_sync_folder_restores_unignored_file() {
+fn v2_sync_folder_keeps_a_file_that_is_no_longer_ignored() {
     let directory = fixture::unpack("sync-2.tar.gz");
     let node = Server::start(directory.path(), "ring node --listen 127.0.0.1:0 --json --dir node");
     fs::write(directory.path().join("notes/.ringignore"), "").unwrap();

@@ -34,7 +34,7 @@ async fn non_loopback_listen_addresses_are_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_unwritable_runs_folder_fails_only_recorded_runs() {
+async fn only_recorded_runs_fail_if_the_runs_folder_is_unwritable() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("runs"), "a file").unwrap();
     let lab = Lab::with(options(&folder), folder).await;

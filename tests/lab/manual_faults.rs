@@ -129,7 +129,7 @@ async fn invalid_fault_error_names_offending_field() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn saving_a_real_run_preserves_its_plan() {
+async fn saving_a_run_of_real_processes_preserves_its_fault_plan() {
     let lab = Lab::new().await;
     let values = json!({ "peers": 10, "messages": "peerid % 3" });
     let run = lab.start(json!({ "experiment": "flood-faults", "values": values })).await;

@@ -26,7 +26,7 @@ fn cargo_test(folder: &Path) -> (bool, String) {
 }
 
 #[test]
-fn generated_crate_tests_catch_injected_bug() {
+fn tests_of_a_generated_crate_catch_an_injected_bug() {
     let folder = folder();
     run(folder.path(), ["new", "hear-say", "--path", root().to_str().unwrap()]).expect(0);
     let new = folder.path().join("hear-say");

@@ -166,7 +166,7 @@ fn invalid_membership_changes_are_reported() {
 }
 
 #[test]
-fn status_auto_discovers_sole_local_store() {
+fn status_command_discovers_the_only_local_store() {
     let folder = folder();
     let announced = folder.path().join("announced");
     std::fs::create_dir(&announced).unwrap();

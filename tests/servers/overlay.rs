@@ -112,7 +112,7 @@ fn a_connection_survives_the_crash_of_its_relays() {
 }
 
 #[test]
-fn explain_reports_no_alternative_cost_for_a_sole_link() {
+fn explain_omits_the_alternative_cost_when_a_node_has_only_one_link() {
     let folder = folder();
     let first = Node::start(folder.path(), &[]);
     let second = Node::start(folder.path(), &["--join", first.says("http")]);

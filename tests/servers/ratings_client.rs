@@ -39,7 +39,7 @@ fn typed(folder: &Path, store: &Store, lines: &[&str]) -> CommandOutput {
 }
 
 #[test]
-fn the_ratings_scenario_works_with_single_commands() {
+fn the_ratings_scenario_works_with_non_interactive_commands() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--sample"]);
     let act = |action: &[&str]| movies(folder.path(), &store, action);

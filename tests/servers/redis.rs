@@ -237,7 +237,7 @@ fn a_client_that_does_not_read_gets_backpressure() {
 }
 
 #[test]
-fn pipeline_exceeding_pending_limit_completes() {
+fn pipeline_longer_than_the_pending_command_limit_completes() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     let mut client = Client::to(&store.redis(0));

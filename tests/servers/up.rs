@@ -73,7 +73,7 @@ fn resuming_a_store_with_a_different_replica_count_is_refused() {
 }
 
 #[test]
-fn restart_reassigns_occupied_port() {
+fn restarted_replica_gets_a_new_port_if_its_old_one_is_taken() {
     let folder = folder();
     let mut first = Store::up(folder.path(), &["--dir", "shop"]);
     let before = first.line["replicas"].clone();

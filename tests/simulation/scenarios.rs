@@ -18,7 +18,7 @@ fn halves() -> Fault {
 }
 
 #[test]
-fn push_alone_completes_a_fault_free_flood() {
+fn fault_free_flood_completes_without_anti_entropy() {
     let case = Case::new(1, 20, 2).with("anti_entropy", Value::Flag(false));
     let report = case.run();
     assert_eq!(report.outcome, Outcome::Completed);

@@ -128,7 +128,7 @@ fn lab_feature_excludes_system_crates() {
 }
 
 #[test]
-fn workbench_feature_links_experiments_without_servers() {
+fn workbench_feature_includes_experiments_but_no_servers() {
     let workbench = compiled("rumormill", &["--no-default-features", "--features=workbench"]);
     let links = |name: &str| workbench.iter().any(|linked| linked.split(' ').next() == Some(name));
     for (folder, package) in packages() {

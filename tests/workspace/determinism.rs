@@ -124,7 +124,7 @@ fn every_banned_identifier_is_detected() {
 }
 
 #[test]
-fn comments_and_tests_are_exempt() {
+fn banned_identifiers_are_allowed_in_comments_and_tests() {
     let text =
         "// std::thread\nuse crate::time::Instant; // println!(\n#[cfg(test)]\nmod tests {\n    use std::thread;\n}\n";
     assert_eq!(violations(text), []);

@@ -30,7 +30,7 @@ fn guide_index_lists_every_page() {
 
 /// The guide's code needs raft-rs, which only `benches/real-bugs` compiles, so it is quoted from there, not doctested.
 #[test]
-fn wrapping_guide_quotes_the_wrapper_of_raft() {
+fn wrapping_guide_excerpts_match_the_raft_rs_wrapper() {
     let words = |code: &str| code.split_whitespace().collect::<Vec<_>>().join(" ");
     let (page, wrapper) = (text(Path::new("docs/wrapping.md")), text(Path::new("benches/real-bugs/src/raft.rs")));
     let excerpts: Vec<&str> = page.split("```rs\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();

@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn digests_step_is_planned_only_for_full_runs() {
+    fn digests_step_runs_only_in_the_full_suite() {
         assert_eq!(Plan::new(&[], true).steps, Step::ALL);
         assert!(!Plan::new(&[], false).steps.contains(&Step::Digests));
     }

@@ -27,7 +27,7 @@ fn slurm_searches_and_sweeps_match_local_results() {
 }
 
 #[test]
-fn lost_host_shards_are_rerun_without_double_counting() {
+fn shards_of_a_failed_host_are_rerun_and_counted_once() {
     let Some(mut cluster) = Cluster::new() else { return };
     let command = "rumormill explore flood-faults --seeds 1..60 --json";
     let local = cluster.submit(command).expect(0).json();
@@ -54,7 +54,7 @@ fn coordinator_exit_terminates_slurm_job() {
 }
 
 #[test]
-fn a_detached_job_is_collected_and_resumed() {
+fn a_detached_job_can_be_collected_and_its_missing_shards_rerun() {
     let Some(cluster) = Cluster::new() else { return };
     let local = cluster.submit(&format!("{EXPLORE} --json")).expect(0).json();
     let job = cluster.submit(&format!("{EXPLORE} --on slurm --shards 4 --detach --json")).expect(0).json();
@@ -88,7 +88,7 @@ fn results_survive_squeue_errors() {
 }
 
 #[test]
-fn federated_job_reports_pending_reason() {
+fn job_on_a_federated_cluster_reports_why_it_is_pending() {
     let Some(cluster) = Cluster::new() else { return };
     // Real federation needs slurmdbd. These scripts mock a second cluster, and reject commands not addressed to it.
     for name in ["sbatch", "sinfo", "squeue", "scancel"] {

@@ -125,7 +125,7 @@ fn full_disk_stops_node_without_data_loss() {
 }
 
 #[test]
-fn newer_peer_version_logs_upgrade_hint() {
+fn node_logs_an_upgrade_hint_when_a_peer_has_a_newer_version() {
     let folder = folder();
     let mut node = Node::with_stderr(folder.path(), &["--dir", "0"], Stdio::piped()).ready();
     let contact: Contact = node.line["contact"].as_str().unwrap().parse().unwrap();

@@ -77,7 +77,7 @@ describe("faults", () => {
     );
   });
 
-  it("mention the rest of a partition only if peers are left", () => {
+  it("mention 'the rest' only if a partition leaves some peers unlisted", () => {
     const split = (size: number, ...groups: Peers[]) =>
       describeFault({ partition: { groups } }, size);
     expect(split(3, { numbers: [2] })).toBe("partition: peer 2 | peers 1, 3");
@@ -186,7 +186,7 @@ describe("the state tree", () => {
   });
 });
 
-it("prefers the cursor's event to its time in state queries", () => {
+it("queries a peer's state by event if the cursor is on one, otherwise by time", () => {
   const event = line({ id: "9", t: 1.5 });
   const at = { t: 1.5, n: 4, of: 9, event, speed: 0, live: false };
   expect(queryPosition(at)).toEqual({ event: "9" });

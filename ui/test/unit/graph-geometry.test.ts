@@ -144,7 +144,7 @@ describe("colours", () => {
     expect(mix("#000000", "#ffffff", 0.5)).toBe("rgb(128, 128, 128)");
   });
 
-  it("pack identically from hex and rgb() notation", () => {
+  it("pack to the same integer from hex and rgb() notation", () => {
     expect(pack("#2f8f5b")).toBe(pack("rgb(47, 143, 91)"));
     expect(pack("#010203") >>> 0).toBe(0xff030201);
   });

@@ -85,7 +85,7 @@ describe("neighbor relations", () => {
     expect([relations.links, relations.of(1, 0), relations.rangesOf(2)]).toEqual([0, [], []]);
   });
 
-  it("survive a snapshot for the render worker", () => {
+  it("are preserved in the snapshot sent to the render worker", () => {
     const restored = restore(snapshot(ring()));
     expect(restored.relations.names).toEqual(["successor", "finger"]);
     expect([restored.relations.of(1, 0), restored.relations.links]).toEqual([[2, 3], 4]);

@@ -99,7 +99,7 @@ describe("cells", () => {
     expect(expandedCells(viewportOf(100))).toEqual([]);
   });
 
-  it("expand nearest the centre first, up to sixteen", () => {
+  it("expand only if they are among the sixteen nearest the centre", () => {
     expect(expandedCells(viewportOf(400))).toEqual([0, 1, 40, 41]);
     const near = expandedCells(viewportOf(120));
     expect(near).toHaveLength(16);

@@ -23,14 +23,14 @@ describe("plots", () => {
     expect(csv({ ...data, xName: "=1+1", xUnit: "" })).toMatch(/^'=1\+1,/);
   });
 
-  it("export gaps, bands and quotes to CSV", () => {
+  it("export missing values, min-max bands and quoted text to CSV", () => {
     expect(csv(data)).toBe(
       'time [s],"say, ""a"" [messages/s]",b [messages/s],b low [messages/s],b high [messages/s]\r\n' +
         "0,1,4,3,5\r\n1,,5,,\r\n2,3,6,6,7\r\n",
     );
   });
 
-  it("find the nearest x value and the containing step", () => {
+  it("find the nearest x value, and the last one at or before a position", () => {
     expect([-1, 0.4, 0.6, 9].map((at) => nearest(data.x, at))).toEqual([0, 0, 1, 2]);
     expect([-1, 0.4, 0.6, 1, 9].map((at) => column(data.x, at))).toEqual([0, 0, 0, 1, 2]);
   });

@@ -108,7 +108,7 @@ describe("replicas", () => {
     ]);
   });
 
-  it("omit retired streams despite stale reports", () => {
+  it("omit a retired update stream even if another replica still reports it", () => {
     const of = gauges([1, 2, 5], [1, 0, 3], [2, 2, 5], [2, 0, 4]);
     expect(replicasOf(of).streams.map(({ slot }) => slot)).toEqual(["1", "2"]);
     of.apply([[1, 0, 0]], NAMES);

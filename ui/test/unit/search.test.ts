@@ -22,7 +22,7 @@ describe("searches", () => {
     expect(isPattern("sent not followed by delivered within 1s")).toBe(true);
   });
 
-  it("treat every example as a pattern", () => {
+  it("parse every example in the search box as a pattern", () => {
     for (const [text] of EXAMPLES) expect(parseQuery(text)).toEqual({ pattern: text });
   });
 });

@@ -83,7 +83,7 @@ describe("geometry", () => {
 });
 
 describe("event ids", () => {
-  it("round-trip beyond the safe integer range", () => {
+  it("round-trip even when they exceed the safe integer range", () => {
     const id = eventAt(16_000_000, 1_099_511_627_775);
     expect([peerOf(id), countOf(id)]).toEqual([16_000_000, 1_099_511_627_775]);
     expect(eventAt(3, 1)).toBe("3298534883329");
@@ -190,7 +190,7 @@ describe("causal cones", () => {
     expect(sides).toEqual(["link", "link", "beside"]);
   });
 
-  it("extend to each row's frontier event", () => {
+  it("extend to their boundary event on each peer's row", () => {
     expect(reaches(cones, scene)).toEqual([
       { past: 1.2, future: null },
       { past: 2, future: 2 },

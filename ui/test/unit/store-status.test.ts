@@ -322,7 +322,7 @@ describe("the store view's text", () => {
     expect(describeChanges(first, now(history).rows)).toBe("Replica 2 is a spare.");
   });
 
-  it("omits --server only for the sole local store", () => {
+  it("omits --server only if the store is the only one on this machine", () => {
     const store = (address: string, pid: number | null): ServiceInfo => ({
       ...{ kind: "store", address, addresses: [address], pid, folder: null, about: "3 replicas" },
     });

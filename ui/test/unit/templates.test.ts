@@ -147,7 +147,7 @@ describe("counts", () => {
     expect(parsePeers("2", 1)).toEqual(new Error("there is no peer 2: this run has 1 peer"));
   });
 
-  it("of 1 take singular nouns in tooltips and labels", () => {
+  it("take a singular noun in tooltips and labels when they equal 1", () => {
     const model = modelOf(2, []);
     model.apply({ type: "frame", t: 0, kinds: [[0, 1, 1]] });
     expect(attributesOf(draw(h(Legend, { model })), "title")).toContain(
@@ -198,7 +198,7 @@ describe("optional values", () => {
     expect(failed("")).toBe("Failed after 0 s: no reason was reported.");
   });
 
-  it("yield a stream title when the replica number is unknown", () => {
+  it("still yield a title for the update stream of a removed replica", () => {
     const stream = { slot: "gone.b", replica: "a removed replica", incarnation: "b", most: 1 };
     expect(streamTitle(stream)).toBe("updates from a removed replica, incarnation b");
   });
