@@ -41,8 +41,20 @@ impl<P: Protocol> Context<'_, P> {
         timer: impl Fn(Inner::Timer) -> P::Timer,
         activate: impl FnOnce(&mut Context<'_, Inner>),
     ) -> Vec<Inner::Indication> {
+        self.embed_with(config, prefix, |outer, to, inner| outer.send(to, message(inner)), timer, activate)
+    }
+
+    /// Like [`Context::embed_instance`], but `send` decides what becomes of each message that `Inner` sends.
+    pub(crate) fn embed_with<Inner: Protocol>(
+        &mut self,
+        config: &Inner::Config,
+        prefix: &str,
+        send: impl FnMut(&mut dyn Effects<P>, PeerId, Inner::Message),
+        timer: impl Fn(Inner::Timer) -> P::Timer,
+        activate: impl FnOnce(&mut Context<'_, Inner>),
+    ) -> Vec<Inner::Indication> {
         let host = PrefixedHost { host: self.host, prefix };
-        let mut lift = Lift { outer: &mut *self.effects, prefix, message, timer, indications: Vec::new() };
+        let mut lift = Lift { outer: &mut *self.effects, prefix, send, timer, indications: Vec::new() };
         let mut inner = Context {
             me: self.me,
             now: self.now,
@@ -63,18 +75,18 @@ impl<P: Protocol> Context<'_, P> {
 struct Lift<'a, Outer: Protocol, Inner: Protocol, M, T> {
     outer: &'a mut dyn Effects<Outer>,
     prefix: &'a str,
-    message: M,
+    send: M,
     timer: T,
     indications: Vec<Inner::Indication>,
 }
 
 impl<Outer: Protocol, Inner: Protocol, M, T> Effects<Inner> for Lift<'_, Outer, Inner, M, T>
 where
-    M: Fn(Inner::Message) -> Outer::Message,
+    M: FnMut(&mut dyn Effects<Outer>, PeerId, Inner::Message),
     T: Fn(Inner::Timer) -> Outer::Timer,
 {
     fn send(&mut self, to: PeerId, message: Inner::Message) {
-        self.outer.send(to, (self.message)(message));
+        (self.send)(self.outer, to, message);
     }
 
     fn set_timer(&mut self, after: Duration, timer: Inner::Timer) {

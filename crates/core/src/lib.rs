@@ -10,6 +10,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod bytes;
+mod byzantine;
 pub mod channels;
 pub mod chart;
 mod composition;
@@ -30,6 +31,7 @@ pub mod plan;
 pub mod property;
 mod protocol;
 pub mod rng;
+pub mod roles;
 #[deprecated(note = "renamed to `membership`")]
 pub mod roll;
 pub mod testing;
@@ -41,6 +43,7 @@ mod wire;
 pub mod wrapping;
 
 pub use bytes::Bytes;
+pub use byzantine::{Byzantine, Tamper};
 pub use composition::Stacks;
 pub use context::{Activation, Context, SET_ASIDE};
 pub use effects::{Effects, Host, Observation, Signature};

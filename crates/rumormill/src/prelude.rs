@@ -3,7 +3,7 @@
 pub use rumormill_core::coverage::Coverage;
 pub use rumormill_core::property::{Monitor, Property};
 pub use rumormill_core::{
-    Context, Duration, Instant, Launch, Measure, Never, ParameterError, Parameters, PeerId, Protocol, Rng, Seat,
-    Stacks, Value, Wire, WireError, parameters, variant_name,
+    Byzantine, Context, Duration, Instant, Launch, Measure, Never, ParameterError, Parameters, PeerId, Protocol, Rng,
+    Seat, Stacks, Value, Wire, WireError, parameters, roles, variant_name,
 };
 pub use serde::{Deserialize, Serialize};

@@ -16,6 +16,7 @@ mod outcomes;
 mod pausing;
 mod properties;
 mod replay;
+mod roles;
 mod search;
 mod seeds;
 mod snapshots;
