@@ -18,11 +18,13 @@ from rumormill._codec import pack as _pack
 from rumormill._codec import unpack as _unpack
 
 __all__ = [
+    "Byzantine",
     "Call",
     "Context",
     "Coverage",
     "Property",
     "Protocol",
+    "Roles",
     "always",
     "always_each",
     "eventually",
@@ -76,6 +78,29 @@ class Protocol:
         raise NotImplementedError
 
 
+class Roles(Protocol):
+    """A protocol whose peers are of different classes. It has no handlers, but may have a workload and properties.
+
+    A property or a coverage item sees the peers of the role that declares it. One of this class sees all honest peers.
+    """
+
+    roles: ClassVar[Sequence[type[Protocol]]] = ()
+    """All classes that `role` can return."""
+
+    @staticmethod
+    def role(number: int, config: Mapping[str, Any]) -> type[Protocol]:
+        """Returns the class of the peer with this number. `config` has the experiment's parameters."""
+        raise NotImplementedError
+
+
+class Byzantine(Protocol):
+    """Makes a role faulty, as in `class Liar(Byzantine, Replica)`. The honest role's properties leave it out."""
+
+    def tamper(self, cx: Context, to: int, message: Any) -> Any:
+        """Returns the message to send in place of this copy, or None to drop it. Its own `cx.send` is not tampered."""
+        raise NotImplementedError("define tamper(self, cx, to, message)")
+
+
 @dataclass(slots=True)
 class _Peer:
     state: Protocol | None
@@ -86,6 +111,8 @@ class _Peer:
     timers: dict[int, str] | None = None
     """The pending timers, encoded, by the numbers under which the host knows them."""
     last_timer: int = 0
+    tampers: bool = False
+    """Whether the messages that the peer sends pass through `Byzantine.tamper`."""
 
 
 class Context:
@@ -147,14 +174,28 @@ class Context:
             raise TypeError(f"expected a peer's number, not {to!r}")
         if to < 0:
             raise ValueError(f"peers are numbered from 1, not {to}")
+        if self._peer.tampers and (message := self._tamper(to, message)) is None:
+            return
         self._effects.append(f'{{"send":[[{to:d}],"{_kind(message)}",{_pack(message)}]}}')
 
     def send_all(self, peers: Iterable[int], message: Any) -> None:
         """Sends a copy of the message to each of the peers."""
+        if self._peer.tampers:
+            for to in peers:
+                self.send(to, message)
+            return
         numbers = ",".join(map(int.__repr__, peers))
         if "-" in numbers:
             raise ValueError(f"peers are numbered from 1, not {numbers}")
         self._effects.append(f'{{"send":[[{numbers}],"{_kind(message)}",{_pack(message)}]}}')
+
+    def _tamper(self, to: int, message: Any) -> Any:
+        assert isinstance(self._peer.state, Byzantine)
+        self._peer.tampers = False
+        try:
+            return self._peer.state.tamper(self, to, _unpack(_pack(message)))
+        finally:
+            self._peer.tampers = True
 
     def set_timer(self, seconds: float, timer: Any = None) -> None:
         """Calls `on_timer` once with `timer`, which is a value as for `send`, unless it is cancelled first."""

@@ -3,14 +3,35 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 from zlib import crc32
 
-from rumormill import Coverage, Property, Protocol, _Peer
+from rumormill import Byzantine, Coverage, Property, Protocol, _Peer
 from rumormill._codec import pack
 from rumormill._lint import Refusal, function_of, only_asserts, place, refuse_truthy_result
 from rumormill._reason import describe, of_assertion, of_result
+
+# The roles whose peers a property or a coverage item sees. It is empty if the protocol has no roles.
+Seen = set[type[Protocol]]
+
+
+def declared(protocol: type[Protocol], roles: Sequence[type[Protocol]], kind: type) -> list[tuple[str, Any, Seen]]:
+    """Returns the properties or the coverage items of a protocol and its roles, each with its name and its roles."""
+    found: dict[str, tuple[str, Any, Seen]] = {}
+    honest = [role for role in roles if not issubclass(role, Byzantine)]
+    for owner in (protocol, *roles):
+        for name in dir(owner):
+            if name.startswith("__") or not isinstance(item := getattr(owner, name), kind):
+                continue
+            definer = next(it for it in owner.__mro__ if name in vars(it))
+            if owner in roles and issubclass(owner, Byzantine) and not issubclass(definer, Byzantine):
+                continue
+            _, first, seen = found.setdefault(name, (name, item, set()))
+            if first != item:
+                raise Refusal(f"{place(function_of(item))}{owner.__name__}.{name} has the name of another; rename one")
+            seen.update(honest if owner is protocol else [owner])
+    return list(found.values())
 
 
 class World:
@@ -23,6 +44,10 @@ class World:
         self.peers = [peer for peer, _ in peers]
         self.running = {peer.number: peer.state for peer, is_up in peers if is_up and peer.state is not None}
 
+    def of(self, roles: Seen) -> World:
+        """Returns the part of the world that has these roles."""
+        return World((peer, peer.number in self.running) for peer in self.peers if type(peer.state) in roles)
+
 
 def takes(function: object, count: int) -> bool:
     """Returns whether a function has at least this many parameters."""
@@ -32,8 +57,8 @@ def takes(function: object, count: int) -> bool:
 class Check:
     """A property of the protocol."""
 
-    def __init__(self, name: str, rule: Property) -> None:
-        self.name, self.rule, self.function = name, rule, function_of(rule)
+    def __init__(self, name: str, rule: Property, roles: Seen) -> None:
+        self.name, self.rule, self.function, self.roles = name, rule, function_of(rule), roles
         self.about = (rule.check.__doc__ or name).strip().split("\n")[0]
         self.scope = "eventually" if rule.at_end else "each" if rule.of_each else "always"
         self.reads_peers = False
@@ -49,6 +74,10 @@ class Check:
 
     def violation(self, peer: _Peer | None, world: World, memory: object) -> str | None:
         """Returns why the property does not hold after an activation of `peer`, or else at the end."""
+        if self.roles:
+            if self.rule.of_each and peer and type(peer.state) not in self.roles:
+                return None
+            world = world.of(self.roles)
         if not self.rule.of_each:
             running = world.running.copy()
             return self.call((running,), running)
@@ -95,8 +124,8 @@ def peer_names(states: Mapping[int, Protocol]) -> dict[int, str]:
 class Probe:
     """A coverage item of the protocol."""
 
-    def __init__(self, name: str, item: Coverage) -> None:
-        self.name, self.item = item.point or name, item
+    def __init__(self, name: str, item: Coverage, roles: Seen) -> None:
+        self.name, self.item, self.roles = item.point or name, item, roles
         self.function: Callable[..., Any] = function_of(item.function)
         self.reads_peers = item.kind == "states" and takes(item.function, 2)
 
@@ -106,6 +135,10 @@ class Probe:
 
     def values(self, peer: _Peer, world: World) -> list[int]:
         """Returns the hashes of the abstract states after an activation of `peer`."""
+        if self.roles:
+            if self.item.kind != "sometimes" and type(peer.state) not in self.roles:
+                return []
+            world = world.of(self.roles)
         if self.item.kind == "sometimes":
             if (holds := self.function(world.running.copy())) is not False:
                 refuse_truthy_result(self.name, self.function, holds)

@@ -17,13 +17,13 @@ from time import monotonic
 from types import MappingProxyType
 from typing import Any
 
-from rumormill import Call, Context, Coverage, Property, Protocol, _Peer, _printable
-from rumormill._checks import Check, Probe, World
+from rumormill import Byzantine, Call, Context, Coverage, Property, Protocol, Roles, _Peer, _printable
+from rumormill._checks import Check, Probe, World, declared
 from rumormill._codec import TAG_IN_JSON, encode, parse, restore, unpack
 from rumormill._debugger import Terminal, refuse_breakpoint
-from rumormill._display import state_tree
+from rumormill._display import opaque, state_tree
 from rumormill._lint import Refusal, lint, refuse_lazy_result
-from rumormill._loader import load
+from rumormill._loader import load, overrides, roles_of
 from rumormill._reason import describe
 
 OK = '{"ok":true}'
@@ -95,10 +95,11 @@ class Child:
 
     def __init__(self, protocol: type[Protocol], terminal: Terminal) -> None:
         self.protocol, self.terminal = protocol, terminal
-        self.warnings = lint(protocol)
-        attributes = {name: getattr(protocol, name) for name in dir(protocol) if not name.startswith("__")}
-        self.checks = [Check(name, it) for name, it in attributes.items() if isinstance(it, Property)]
-        self.probes = [Probe(name, it) for name, it in attributes.items() if isinstance(it, Coverage)]
+        self.roles = roles_of(protocol)
+        self.warnings = list(dict.fromkeys(warning for it in (protocol, *self.roles) for warning in lint(it)))
+        self.accepts_calls = any(overrides(it, "on_request") for it in (protocol, *self.roles))
+        self.checks = [Check(*it) for it in declared(protocol, self.roles, Property)]
+        self.probes = [Probe(*it) for it in declared(protocol, self.roles, Coverage)]
         self.configs: dict[int, Mapping[str, Any]] = {}
         self.peers: dict[int, _Peer] = {}
         self.memories: dict[int, dict[Any, Any]] = {}
@@ -117,7 +118,7 @@ class Child:
             "coverage": [probe.info() for probe in self.probes],
             "workload": self.protocol.workload,
             "draws_operations": self.protocol.operation is not Protocol.operation,
-            "accepts_calls": self.protocol.on_request is not Protocol.on_request,
+            "accepts_calls": self.accepts_calls,
             "batches": True,
             "test": 'def test_regression(): rumormill.testing.run("{file}.star")',
             "warnings": [_printable(warning) for warning in self.warnings],
@@ -161,6 +162,8 @@ class Child:
     def activate(self, handler: str, fields: list[Any], *arguments: Any) -> str:
         peer = self.peer(fields[0])
         cx = Context(peer, fields[1], fields[2])
+        if self.roles and handler == "on_start":
+            cx.show_role(type(peer.state).__name__)
         if (result := getattr(peer.state, handler)(cx, *arguments)) is not None:
             refuse_lazy_result(handler, getattr(peer.state, handler), result)
         return self.effects(fields[0], cx)
@@ -198,8 +201,17 @@ class Child:
     def start(self, fields: list[Any]) -> str:
         peer = self.peer(fields[0])
         peer.disk = {key.encode("latin-1").decode(): value for key, value in fields[3]["entries"]} or None
-        peer.state = self.protocol()
+        peer.state = self.class_of(peer)()
+        peer.tampers = isinstance(peer.state, Byzantine)
         return self.activate("on_start", fields)
+
+    def class_of(self, peer: _Peer) -> type[Protocol]:
+        if not issubclass(self.protocol, Roles):
+            return self.protocol
+        if (role := self.protocol.role(peer.number, peer.config)) not in self.roles:
+            name, shown = self.protocol.__name__, role.__name__ if isinstance(role, type) else opaque(role)
+            raise Refusal(f"{name}.role returned {shown} for peer {peer.number}; return a class from {name}.roles")
+        return role
 
     def message(self, fields: list[Any]) -> str:
         # `activate`, inlined for the most frequent command.
@@ -214,11 +226,18 @@ class Child:
         text = (self.peer(fields[0]).timers or {}).pop(fields[3], None)
         if text is not None:
             return self.activate("on_timer", fields, unpack(text))
+        return self.ignore(fields, "this timer was cancelled")
+
+    def ignore(self, fields: list[Any], why: str) -> str:
+        """Returns the reply to an activation that calls no handler."""
         cx = Context(self.peer(fields[0]), fields[1], fields[2])
-        cx.note("this timer was cancelled")
+        cx.note(why)
         return self.effects(fields[0], cx)
 
     def request(self, fields: list[Any]) -> str:
+        role: Any = type(self.peer(fields[0]).state)
+        if self.roles and not overrides(role, "on_request"):
+            return self.ignore(fields, f"the role {role.__name__} ignores requests")
         return self.activate("on_request", fields, parse_call(fields[3]))
 
     def link(self, fields: list[Any]) -> str:
@@ -228,7 +247,7 @@ class Child:
         return self.activate("on_stop", fields)
 
     def accepts(self, text: str) -> str:
-        return encode({"ok": self.protocol.on_request is not Protocol.on_request and bool(text.strip())})
+        return encode({"ok": self.accepts_calls and bool(text.strip())})
 
     def operation(self, fields: dict[str, Any]) -> str:
         f, value = self.protocol.operation(Random(fields["random"]), fields["id"])

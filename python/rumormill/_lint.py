@@ -12,7 +12,7 @@ from difflib import SequenceMatcher, get_close_matches
 from pathlib import Path
 from typing import Any
 
-from rumormill import Coverage, Property, Protocol
+from rumormill import Byzantine, Coverage, Property, Protocol, Roles
 
 # Each handler, and the words by which other frameworks know it.
 HANDLERS = {
@@ -113,10 +113,10 @@ def lint(protocol: type[Protocol]) -> list[str]:
         is_entry = name in HANDLERS or name == "operation" or isinstance(member, (Property, Coverage))
         if is_entry and (kind := lazy_kind(function_of(member))):
             raise Refusal(f"{place(function_of(member))}{name} is {kind}, so its body would never run. {PLAIN}")
-    classes = [it for it in protocol.__mro__ if it is not Protocol and it is not object]
+    classes = [it for it in protocol.__mro__ if it not in (Protocol, Roles, Byzantine, object)]
     modules = [sys.modules[name] for name in dict.fromkeys(it.__module__ for it in classes) if name in sys.modules]
     files = [file for module in modules if (file := getattr(module, "__file__", "") or "").endswith(".py")]
-    used: set[str] = set()
+    used = {"tamper"} if issubclass(protocol, Byzantine) else set()
     for file in filter(lambda file: Path(file).is_file(), files):
         for node in ast.walk(ast.parse(Path(file).read_bytes())):
             if isinstance(node, ast.ClassDef) and any(it.__name__ == node.name for it in classes):

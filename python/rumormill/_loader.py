@@ -5,12 +5,13 @@ from __future__ import annotations
 import ast
 import importlib
 import sys
-from itertools import takewhile
+from collections.abc import Sequence
+from itertools import product, takewhile
 from pathlib import Path
 from types import ModuleType
 
-from rumormill import Protocol, _codec
-from rumormill._lint import Refusal
+from rumormill import Byzantine, Protocol, Roles, _codec
+from rumormill._lint import HANDLERS, Refusal
 from rumormill._reason import describe
 
 
@@ -27,19 +28,46 @@ def load(target: str) -> type[Protocol]:
     except Exception as error:
         raise Refusal(describe(error)) from None
     classes = {key: it for key, it in vars(module).items() if isinstance(it, type) and issubclass(it, Protocol)}
+    classes = {key: it for key, it in classes.items() if it not in (Protocol, Roles, Byzantine)}
     if name:
         found = {it for key, it in classes.items() if key == name}
     else:
-        candidates = set(classes.values()) - {Protocol}
+        candidates = set(classes.values())
+        candidates = {it for it in candidates if issubclass(it, Roles)} or candidates
         found = {it for it in candidates if not any(other in candidates for other in it.__subclasses__())}
         # A subclass in another module, such as one that the package imports, does not hide its base.
         found = {it for it in found if not it.__subclasses__()} or found
     if len(found) != 1:
-        names = ", ".join(key for key, it in classes.items() if it is not Protocol) or "none"
+        names = ", ".join(classes) or "none"
         raise Refusal(
             f'{file} needs one subclass of rumormill.Protocol, or "{file}:Class" to name one; it has: {names}'
         )
     return found.pop()
+
+
+def roles_of(protocol: type[Protocol]) -> Sequence[type[Protocol]]:
+    """Returns the roles of a subclass of `Roles`, after checking them. Any other protocol has none."""
+    if not issubclass(protocol, Roles):
+        return ()
+    name, roles = protocol.__name__, protocol.roles
+    are_classes = isinstance(roles, Sequence) and all(isinstance(it, type) and issubclass(it, Protocol) for it in roles)
+    if not roles or not are_classes:
+        raise Refusal(f"{name}.roles must list subclasses of rumormill.Protocol, as in roles = (Client, Server)")
+    if all(issubclass(it, Byzantine) for it in roles):
+        raise Refusal(f"{name}.roles needs a role that is not Byzantine")
+    if protocol.role is Roles.role:
+        raise Refusal(f"{name} needs a static method role(number, config) that returns the class of each peer")
+    for handler in HANDLERS:
+        if overrides(protocol, handler):
+            raise Refusal(f"{name}.{handler} would never be called; move it into a role")
+    for role, member in product(roles, ("workload", "operation")):
+        if overrides(role, member) and not overrides(protocol, member):
+            raise Refusal(f"{role.__name__}.{member} has no effect in a role; define it in {name}")
+    return roles
+
+
+def overrides(protocol: type[Protocol], member: str) -> bool:
+    return getattr(protocol, member) is not getattr(Protocol, member)
 
 
 def execute(path: Path) -> ModuleType:
