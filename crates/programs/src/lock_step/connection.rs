@@ -58,14 +58,14 @@ pub(super) struct Connection {
     unsent: Vec<u8>,
     line: Vec<u8>,
     last_handle: Handle,
-    /// The peers whose batched activations await a reply, in order.
+    /// The peers with a batched activation whose reply has not been read yet, in send order.
     batch: VecDeque<Handle>,
     batch_bytes: usize,
-    /// Replies that have been read but not yet collected.
+    /// Replies to batched activations that were read from the socket before the simulator requested them.
     early: BTreeMap<Handle, (Result<Reply, String>, Answers)>,
-    /// What the child evaluates after each activation. It changes only while no batch is outstanding.
+    /// The checks that the child evaluates after each activation. Changed only while no batch is outstanding.
     watch: Arc<Watch>,
-    /// The answers that came with the activation whose reply was returned last.
+    /// The watch results that accompanied the most recently returned activation reply.
     pub(super) answers: Answers,
     /// Whether the current run may stop at a breakpoint.
     pub(super) is_interactive: bool,
@@ -177,7 +177,7 @@ impl Connection {
         true
     }
 
-    /// Returns the reply to an announced activation. Meanwhile the child continues with the rest of the batch.
+    /// Returns the reply to a peer's batched activation. Meanwhile the child continues with the rest of the batch.
     pub(super) fn collect(&mut self, peer: Handle) -> Result<Reply, String> {
         let reply;
         (reply, self.answers) = if self.batch.pop_front_if(|first| *first == peer).is_some() {
@@ -192,7 +192,7 @@ impl Connection {
         reply
     }
 
-    /// Reads the replies to all announced activations.
+    /// Reads the replies to all batched activations.
     fn drain_batch(&mut self) {
         while let Some(peer) = self.batch.pop_front() {
             let reply = self.reply_to_activation(peer, &|_| Vec::new());
@@ -200,7 +200,7 @@ impl Connection {
         }
     }
 
-    /// Sends an activation that was not announced, and returns its reply.
+    /// Sends a single activation outside of a batch, and returns its reply.
     pub(super) fn activate(
         &mut self,
         peer: Handle,
@@ -221,7 +221,7 @@ impl Connection {
         self.reply(&|_| Vec::new()).map(|(reply, _)| reply)
     }
 
-    /// Makes the child answer this question after each later activation.
+    /// Adds a check or coverage item to those that the child evaluates after every activation.
     pub(super) fn watch(&mut self, question: Question, world: &[(Handle, bool)]) {
         self.set_watch(self.watch.with(question, world));
     }

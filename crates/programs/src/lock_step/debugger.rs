@@ -13,7 +13,7 @@ pub fn allow_breakpoints() {
     HAS_TERMINAL.store(std::io::stdin().is_terminal() && std::io::stderr().is_terminal(), Ordering::Relaxed);
 }
 
-/// The host's answer to a prompt.
+/// The host's response to a prompt from the child's debugger.
 #[derive(Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Input {
@@ -21,7 +21,7 @@ pub(super) enum Input {
     Line(String),
     /// The child continues without stopping.
     Skip,
-    /// No user can answer, so the child reports an error.
+    /// There is no terminal to read from, so the child reports the breakpoint as an error.
     Unavailable,
 }
 

@@ -1,4 +1,4 @@
-//! The optional lines of the lock-step protocol. A child gets only those that its greeting or its own lines ask for.
+//! Optional messages of the lock-step protocol. The host sends one only to a child that has opted in to it.
 
 use rumormill_sim::lock_step::wire::Check;
 use serde::{Deserialize, Serialize};
@@ -6,14 +6,14 @@ use serde::{Deserialize, Serialize};
 use super::debugger::Input;
 use super::watch::{Watch, Watched};
 
-/// The fields of a child's first line that enable optional commands.
+/// The fields of a child's greeting that enable optional commands.
 #[derive(Default, PartialEq, Deserialize)]
 #[serde(default)]
 pub(super) struct Extensions {
     /// The indices of the properties that may be part of a [`Watch`].
     pub(super) watches: Vec<usize>,
     pub(super) coverage: Vec<CoverageInfo>,
-    /// Whether the child accepts every client's call, so that the host need not ask.
+    /// Whether the child accepts all client calls, so that the host can skip validating each one.
     pub(super) accepts_calls: bool,
 }
 
@@ -34,7 +34,7 @@ pub(super) enum CoverageKind {
     States,
 }
 
-/// An optional line from the host.
+/// A host command that belongs to an optional protocol extension.
 #[derive(Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum ExtraCommand<'a> {
@@ -43,7 +43,7 @@ pub(super) enum ExtraCommand<'a> {
     Input(Input),
 }
 
-/// An optional line from the child, which precedes a reply.
+/// An extension message that the child may send before a reply.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum ExtraLine {

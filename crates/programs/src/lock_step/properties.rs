@@ -81,7 +81,7 @@ fn request(
     }
 }
 
-/// Checks a property. Asks the child only if the verdict did not come with the last activation.
+/// Checks a property. Queries the child only if it did not send the result with the last activation's reply.
 fn ask(
     config: &Config,
     time: Instant,
@@ -92,27 +92,27 @@ fn ask(
 ) -> Result<(), String> {
     let check = request(config, time, peer, world, property, memory);
     let mut child = lock(&config.object.child);
-    // A watched property with an activated peer reads no other peer. It may have changed its memory, so it must not be
-    // checked a second time.
+    // A watched property that is given the activated peer reads no other peer. Its check may have updated the
+    // property's state, so it must not run a second time.
     let read = if peer.is_some() { &[][..] } else { &check.world };
     if let Some(verdict) = child.answers.verdict(property, memory, read) {
         return verdict;
     }
-    // In a larger run, most activations are not followed by a check of all peers.
+    // In large runs most activations are not followed by a global check, so watching it would waste work.
     if config.host.extensions.watches.contains(&property) && check.world.len() <= EXACT_PEERS as usize {
         child.watch(Question::Check { property, memory }, &check.world);
     }
     verdict(child.call(&Command::Check(check)))
 }
 
-/// Reports the values of a coverage item. Asks the child only if they did not come with the last activation.
+/// Reports a coverage item's values. Queries the child only if it did not send them with the last activation's reply.
 fn cover(item: usize, peer: &Peer<'_, Remote>, world: &World<'_, Remote>, report: &mut dyn FnMut(u64)) {
     let check = request(world.config, world.time, Some(peer), Some(world), item, 0);
     let mut child = lock(&world.config.object.child);
     if let Some(values) = child.answers.values(item, &check.world) {
         return values.iter().copied().for_each(report);
     }
-    // The activation that broke the child has already reported the failure.
+    // The child has failed, and the activation that caused the failure has already reported it.
     if child.is_broken() {
         return;
     }

@@ -42,7 +42,8 @@ impl Host {
 }
 
 impl Config {
-    /// Marks this as the run that the user asked for, which stops at [breakpoints](super::allow_breakpoints).
+    /// Marks this as the user's own run rather than a rerun, so that it stops at
+    /// [breakpoints](super::allow_breakpoints).
     #[must_use]
     pub fn interactive(self) -> Self {
         lock(&self.object.child).is_interactive = true;

@@ -1,4 +1,4 @@
-//! A child's messages, timers and names, which the host carries without interpreting them.
+//! Message bodies, timers and names from a child process, which the host treats as opaque values.
 
 use std::collections::BTreeSet;
 use std::fmt;

@@ -1,26 +1,27 @@
-//! The checks and coverage items that a child evaluates after each activation without being asked.
+//! The watch: the property checks and coverage items that a child process evaluates after every activation.
 //!
-//! The simulator asks the same questions after every activation, and a round trip costs more than most answers. So the
-//! host adds each question to the child's watch, and the child sends the answers along with the effects. The host uses
-//! such an answer only if the child had the right inputs, and otherwise asks again. Watching therefore changes no run.
+//! The simulator makes the same queries after every activation, and a round trip costs more than evaluating most of
+//! them. So the host adds each query to the child's watch, and the child sends the results along with the effects. The
+//! host uses a result only if the child had the right inputs, and otherwise repeats the query. A watch therefore never
+//! changes the outcome of a run.
 
 use std::sync::Arc;
 
 use rumormill_sim::lock_step::wire::Handle;
 use serde::{Deserialize, Serialize};
 
-/// What a child evaluates after an activation.
+/// The property checks and coverage items that a child process evaluates after every activation.
 #[derive(Clone, Default, PartialEq, Serialize)]
 pub(super) struct Watch {
-    /// The index of each property, and the handle of its memory.
+    /// The properties to check, as (property index, handle of the property's state).
     pub(super) checks: Vec<(usize, Handle)>,
     /// The indices of coverage items.
     pub(super) coverage: Vec<usize>,
-    /// All peers and whether each is up, or nothing if no question is about all peers.
+    /// Each peer's handle and whether the peer is up. Empty if no check or coverage item reads all peers.
     pub(super) world: Vec<(Handle, bool)>,
 }
 
-/// The answers to a [`Watch`]. A child sends no such line if it would be empty.
+/// The results of evaluating a [`Watch`]. The child omits this message if there are no results.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(super) struct Watched {
@@ -30,11 +31,11 @@ pub(super) struct Watched {
     covered: Vec<(usize, Vec<u64>)>,
 }
 
-/// The answers that came with an activation, and the watch that was then in effect.
+/// The watch results that the child sent with an activation's reply, and the watch that produced them.
 #[derive(Default)]
 pub(super) struct Answers(Option<(Arc<Watch>, Watched)>);
 
-/// A check or a coverage item.
+/// A property check or a coverage item that can be added to a watch.
 #[derive(Clone, Copy)]
 pub(super) enum Question {
     Check { property: usize, memory: Handle },
@@ -42,7 +43,7 @@ pub(super) enum Question {
 }
 
 impl Watch {
-    /// Returns this watch with one more question. A `world` that is not empty replaces the current one.
+    /// Returns a copy of this watch with `question` added. A non-empty `world` replaces the current peer list.
     pub(super) fn with(&self, question: Question, world: &[(Handle, bool)]) -> Self {
         let mut watch = self.clone();
         match question {
@@ -62,18 +63,19 @@ impl Watch {
 }
 
 impl Answers {
-    /// A child evaluates nothing after the activation of a peer that is not in the world, such as a restarted one.
+    /// Discards the results if `peer` is missing from the watch's peer list (for example after a restart), because the
+    /// child evaluates nothing for such a peer.
     pub(super) fn new(watch: &Arc<Watch>, peer: Handle, watched: Watched) -> Self {
         let is_watched = watch.world.is_empty() || watch.world.iter().any(|(handle, _)| *handle == peer);
         Self(is_watched.then(|| (Arc::clone(watch), watched)))
     }
 
-    /// Returns the answers, unless the question depends on a `world` other than the one that the child used.
+    /// Returns the results, unless the child evaluated them against a peer list other than a non-empty `world`.
     fn given(&self, world: &[(Handle, bool)]) -> Option<&(Arc<Watch>, Watched)> {
         self.0.as_ref().filter(|(watch, _)| world.is_empty() || watch.world == world)
     }
 
-    /// Returns the verdict of a check, if it is known. `world` is empty if the check does not read it.
+    /// Returns the result of a property check, if known. `world` is empty if the property does not read all peers.
     pub(super) fn verdict(
         &self,
         property: usize,
