@@ -151,8 +151,35 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
             .map(drop)
     }
 
+    /// Like [`Control::advance`], but returns `None` if it was interrupted; see [`Shard::run_unless`].
+    pub(crate) fn advance_unless(
+        &mut self,
+        until: Instant,
+        sink: &mut dyn FnMut(&TraceEvent),
+        is_interrupted: &dyn Fn() -> bool,
+    ) -> Option<()> {
+        if F::Recorder::ON {
+            self.set_sought_event(None);
+        }
+        if self.scheduler.ended.is_none() {
+            match self.shards.len() {
+                1 => self.advance_single_shard(until.as_nanos(), sink, is_interrupted)?,
+                _ => threads::advance(&mut self.shards, &mut self.scheduler, until.as_nanos(), sink),
+            }
+            if F::Recorder::ON && self.scheduler.ended.is_some() {
+                self.check_end(sink);
+            }
+        }
+        Some(())
+    }
+
     /// Advances a single-shard run window by window on the calling thread.
-    fn advance_single_shard(&mut self, until: u64, sink: &mut dyn FnMut(&TraceEvent)) {
+    fn advance_single_shard(
+        &mut self,
+        until: u64,
+        sink: &mut dyn FnMut(&TraceEvent),
+        is_interrupted: &dyn Fn() -> bool,
+    ) -> Option<()> {
         let shard = &mut self.shards[0];
         loop {
             let step = self.scheduler.step(&[shard.shard_status()], until);
@@ -160,14 +187,14 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
                 // A window of a large run has millions of events. Emit them after each bucket, while they are cached.
                 let is_piecewise = F::Recorder::ON && shard.monitor.is_none() && shard.cells.len() > PIECEWISE_PEERS;
                 for piece in shard.calendar.next_bucket().filter(|_| is_piecewise).unwrap_or(end) + 1..end {
-                    shard.run(piece, time_max);
+                    shard.run_unless(piece, time_max, is_interrupted)?;
                     emit_recorded(shard, sink);
                 }
-                shard.run(end, time_max);
+                shard.run_unless(end, time_max, is_interrupted)?;
             }
             emit_recorded(shard, sink);
             if !matches!(step, Step::Window { .. }) {
-                return;
+                return Some(());
             }
         }
     }
@@ -214,18 +241,7 @@ fn emit(events: &mut Vec<TraceEvent>, sink: &mut dyn FnMut(&TraceEvent)) {
 
 impl<P: Simulable, F: Layout<P>> Control for Engine<P, F> {
     fn advance(&mut self, until: Instant, sink: &mut dyn FnMut(&TraceEvent)) -> Option<Outcome> {
-        if F::Recorder::ON {
-            self.set_sought_event(None);
-        }
-        if self.scheduler.ended.is_none() {
-            match self.shards.len() {
-                1 => self.advance_single_shard(until.as_nanos(), sink),
-                _ => threads::advance(&mut self.shards, &mut self.scheduler, until.as_nanos(), sink),
-            }
-            if F::Recorder::ON && self.scheduler.ended.is_some() {
-                self.check_end(sink);
-            }
-        }
+        self.advance_unless(until, sink, &|| false);
         self.scheduler.ended
     }
 

@@ -56,6 +56,9 @@ pub(crate) use subject::test_line;
 /// Returns settings with fewer peers or operations than the given ones, smallest first.
 type Smaller<'a> = dyn Fn(&Settings) -> Vec<Settings> + Sync + 'a;
 
+/// The wall time that shrinking gets even if the time budget is spent.
+const SHRINK_GRACE: Duration = Duration::from_secs(5);
+
 /// A search over a range of seeds. Without a time budget, its result does not depend on the machine or the threads.
 pub struct Search<'a> {
     subject: Subject,
@@ -204,7 +207,8 @@ impl<'a> Search<'a> {
         Self { is_guided, ..self }
     }
 
-    /// Ends the search after this much wall time, even if seeds are left. Shrinking is not included.
+    /// Ends the search after this much wall time, even if seeds are left. Shrinking and explaining also end then with
+    /// what they have, but get at least five seconds.
     #[must_use]
     pub fn time_budget(self, budget: Option<Duration>) -> Self {
         Self { time_budget: budget, ..self }
@@ -252,7 +256,10 @@ impl<'a> Search<'a> {
     #[must_use]
     #[inline(never)]
     pub fn run(&self) -> Findings {
-        self.merge(vec![self.run_part(self.seeds.clone())])
+        let is_over = rounds::deadline(self, self.time_budget);
+        let part = self.run_part(self.seeds.clone());
+        let is_grace_over = rounds::deadline(self, Some(SHRINK_GRACE));
+        part::merge(self, vec![part], &|| is_over() && is_grace_over())
     }
 
     /// Searches some of the seeds, without shrinking a failure.
@@ -267,7 +274,7 @@ impl<'a> Search<'a> {
     #[must_use]
     #[inline(never)]
     pub fn merge(&self, parts: Vec<Part>) -> Findings {
-        part::merge(self, parts)
+        part::merge(self, parts, &|| self.is_cancelled())
     }
 
     fn is_cancelled(&self) -> bool {

@@ -43,6 +43,9 @@ pub(crate) mod probe;
 /// Shards up to this size fit in the CPU cache and need no prefetching.
 const CACHED_PEERS: usize = 256;
 
+/// The number of activations between two checks for an interruption. In a message storm, one instant can have millions.
+const POLL_EVENTS: u64 = 128;
+
 /// The immutable data that all shards of a run share.
 pub(crate) struct Shared {
     pub(crate) seed: u64,
@@ -287,26 +290,32 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Processes all buckets before `end`, but not beyond `time_max`. The bucket of `time_max` stays open, because
     /// events may still be added to it.
     pub(crate) fn run(&mut self, end: u64, time_max: u64) {
+        self.run_unless(end, time_max, &|| false);
+    }
+
+    /// Like [`Shard::run`], but a recorded shard polls `is_interrupted`, and returns `None` as soon as it is true. The
+    /// run then has no consistent time, and must be discarded.
+    pub(crate) fn run_unless(&mut self, end: u64, time_max: u64, is_interrupted: &dyn Fn() -> bool) -> Option<()> {
         loop {
             if self.calendar.is_open() {
-                if !self.process_open_bucket(time_max) {
-                    return;
+                if !self.process_open_bucket(time_max, is_interrupted)? {
+                    return Some(());
                 }
                 self.calendar.close();
             }
             match self.calendar.next_bucket() {
                 Some(bucket) if bucket < end && bucket << BUCKET_BITS <= time_max => self.calendar.open(bucket),
-                _ => return,
+                _ => return Some(()),
             }
         }
     }
 
     /// Processes the open bucket up to `time_max`. Returns whether the bucket can be closed.
-    fn process_open_bucket(&mut self, time_max: u64) -> bool {
+    fn process_open_bucket(&mut self, time_max: u64, is_interrupted: &dyn Fn() -> bool) -> Option<bool> {
         let mut touched = 0;
         while let Some((time, next)) = self.calendar.peek() {
             if time > time_max {
-                return false;
+                return Some(false);
             }
             if touched == 0 {
                 touched = if self.may_announce() {
@@ -318,14 +327,18 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 };
             }
             touched -= 1;
+            let polls = self.tally.events / POLL_EVENTS;
             if let Some(event) = self.calendar.take(next) {
                 self.handle(time, event);
             }
             if F::Recorder::ON && self.recorder.found().is_some() {
-                return false;
+                return Some(false);
+            }
+            if F::Recorder::ON && self.tally.events / POLL_EVENTS > polls && is_interrupted() {
+                return None;
             }
         }
-        !self.calendar.is_open_at(time_max)
+        Some(!self.calendar.is_open_at(time_max))
     }
 
     /// Prefetches the peers of the next events, so that their cache misses overlap. Returns the number of events.

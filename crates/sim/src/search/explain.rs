@@ -22,7 +22,7 @@ use rumormill_core::{Instant, Outcome, Parameters, time::nanos};
 
 use super::liveness::is_liveness_failure;
 use super::part::failure_text;
-use super::subject::{Purpose, Subject, advance, advance_within, guarded};
+use super::subject::{Purpose, Subject, advance, advance_within, guarded, with_grace};
 use crate::lock_step::wire::HUNG;
 use crate::machine::{CheckedEngine, Control};
 use crate::{Report, Settings, catch_panic};
@@ -42,6 +42,8 @@ const REDUCED_MAX: u64 = 50_000;
 
 /// The maximum number of consecutive steps that are described and ranked.
 const DESCRIBED_MAX: usize = 5_000;
+
+const INTERRUPTED: &str = "it is too long to run again after an interruption";
 
 impl Subject {
     /// Explains why the run with these settings fails, or returns `None` if it passes. The result depends only on the
@@ -88,7 +90,7 @@ fn with_explainer<T>(
 ) -> Result<Option<T>, String> {
     guarded(|| {
         let mut run = subject.start(settings, Purpose::Audit)?;
-        advance(&mut run, Instant::MAX, &mut |_| {}, &|| false);
+        advance(&mut run, Instant::MAX, &mut |_| {}, &with_grace(is_cancelled)).ok_or(INTERRUPTED)?;
         let (report, settings) = (run.report(), &Settings { plan: run.concrete_plan(), ..settings.clone() });
         drop(run);
         let fails = report.outcome != Outcome::Completed;
@@ -244,7 +246,10 @@ impl Explainer<'_> {
                 losses.extend(event.cause.map(|sent| (sent, event.text.clone())));
             }
         };
-        advance_within(&mut engine, Instant::MAX, events_max, &mut sink, &|| false);
+        let ended = advance_within(&mut engine, Instant::MAX, events_max, &mut sink, &with_grace(self.is_cancelled));
+        if ended.is_none() && engine.events() <= events_max {
+            return Err(INTERRUPTED.into());
+        }
         let mut recorded = Recorded::new(engine);
         recorded.journal.sends.iter_mut().for_each(|(id, sent)| sent.loss = losses.remove(id));
         Ok(recorded)

@@ -121,7 +121,7 @@ pub(super) fn failure_text(report: &Report) -> &str {
     report.violations.first().map(|violation| &violation.text).or(report.failure.as_ref()).map_or("", String::as_str)
 }
 
-pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>) -> Findings {
+pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() -> bool) -> Findings {
     let mut parts = parts.into_iter();
     let (mut summary, mut witnessed) = (Summary::default(), Witnessed::default());
     let (mut corpus, mut failure, mut causes) = (Corpus::default(), None, Vec::new());
@@ -150,7 +150,7 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>) -> Findings {
         Failed::Run(run) => {
             let community = search.settings_of(run.settings.seed).community;
             let settings = Settings { threads: 1, community, ..run.settings };
-            shrinker::confirm(search, settings, Digest(run.digest), summary.events, run.branched_at)
+            shrinker::confirm(search, settings, Digest(run.digest), summary.events, run.branched_at, is_over)
         }
         Failed::Nondeterminism { seed, text } => Some(Finding::Nondeterminism { seed, text }),
         Failed::Invalid { seed, text } => Some(Finding::Invalid { seed, text }),

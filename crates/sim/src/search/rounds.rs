@@ -58,9 +58,14 @@ impl JobOutput {
     }
 }
 
-pub(super) fn run(search: &Search<'_>, mut seeds: RangeInclusive<u64>) -> Part {
+/// Returns a function that is true once the search is cancelled, or `budget` has passed since this call.
+pub(super) fn deadline(search: &Search<'_>, budget: Option<Duration>) -> impl Fn() -> bool + Sync {
     let began = std::time::Instant::now();
-    let is_over = || search.is_cancelled() || search.time_budget.is_some_and(|budget| began.elapsed() >= budget);
+    move || search.is_cancelled() || budget.is_some_and(|budget| began.elapsed() >= budget)
+}
+
+pub(super) fn run(search: &Search<'_>, mut seeds: RangeInclusive<u64>) -> Part {
+    let is_over = deadline(search, search.time_budget);
     let mut rng = Rng::new(*seeds.start());
     let has_nemesis =
         |settings: Settings| settings.plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Nemesis(_)));

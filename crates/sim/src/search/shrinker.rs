@@ -14,7 +14,7 @@ use super::liveness::{is_liveness_failure, without_faults};
 use super::part::panic_location;
 use super::recoveries::{ActiveFault, is_input, is_recovery, remove_redundant_recoveries};
 use super::rounds::reseed;
-use super::subject::{Purpose, advance, guarded, reason};
+use super::subject::{Purpose, advance, guarded, reason, with_grace};
 use super::{Case, Counterexample, Finding, Progress, Search};
 use crate::machine::{CheckedEngine, Control};
 use crate::{Digest, Report, Settings, lighter_plans};
@@ -50,11 +50,15 @@ pub(super) fn confirm(
     digest: Digest,
     events: u64,
     branched_at: Option<Duration>,
+    is_cancelled: &dyn Fn() -> bool,
 ) -> Option<Finding> {
-    let (seed, subject, is_cancelled) = (settings.seed, &search.subject, &|| search.is_cancelled());
+    let (seed, subject) = (settings.seed, &search.subject);
     let found = guarded(|| {
         let mut run = subject.start(&settings, Purpose::Audit)?;
-        let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, is_cancelled) else { return Ok(None) };
+        // The time budget does not end this run, because the search would then pass although it has found a failure.
+        if advance(&mut run, Instant::MAX, &mut |_| {}, &with_grace(&|| search.is_cancelled())).is_none() {
+            return Ok(None);
+        }
         let report = run.report();
         if report.digest != digest || report.outcome == Outcome::Completed {
             return Ok(Some(Finding::Nondeterminism { seed, text: subject.describe_nondeterminism(&settings) }));
@@ -70,20 +74,19 @@ pub(super) fn confirm(
             is_liveness: is_liveness_failure(subject, &settings, &report, is_cancelled),
             best: settings,
             report,
+            reason: reason(&run),
             active,
             needs_liveness: false,
             tries: 0,
             events: 0,
             budget: subject.shrink_budget / 4 * 3,
         };
+        drop(run);
         shrinker.shrink(events);
         let is_minimal = !shrinker.is_exhausted();
-        let Shrinker { best: settings, report, tries, .. } = shrinker;
+        let Shrinker { best: settings, report, reason, tries, .. } = shrinker;
         let story = subject.story(&settings, is_cancelled);
         let explanation = story.lines();
-        let mut run = subject.start(&settings, Purpose::Audit)?;
-        advance(&mut run, Instant::MAX, &mut |_| {}, &|| false);
-        let reason = reason(&run);
         let json = Case::json(subject, &settings, &report, &reason);
         Ok(Some(Finding::Counterexample(
             Counterexample { settings, report, reason, explanation, story, json, tries, is_minimal, branched_at }
@@ -146,6 +149,8 @@ struct Shrinker<'a> {
     adaptive: Settings,
     best: Settings,
     report: Report,
+    /// A description of the best run's failure.
+    reason: String,
     /// The faults from which the original run does not recover.
     active: BTreeSet<ActiveFault>,
     /// Whether the original run satisfies liveness once its faults are removed. If so, candidates must too.
@@ -240,14 +245,15 @@ impl Shrinker<'_> {
             return false;
         }
         let until = if candidate.peers < self.best.peers { Instant::MAX } else { self.horizon() };
-        let Some(report) = self.run(&candidate, until, |_| {}).map(|run| run.report()) else { return false };
+        let run = self.run(&candidate, until, |_| {});
+        let Some((report, reason)) = run.map(|run| (run.report(), reason(&run))) else { return false };
         let inputs = |settings: &Settings| settings.plan.faults.iter().filter(|timed| is_input(&timed.fault)).count();
         let has_other_input = inputs(&candidate) != inputs(&self.best) || candidate.parameters != self.best.parameters;
         let is_kept = self.fails(&report)
             && (inputs(&candidate) == inputs(&self.best) || !self.depends_on_all_calls(&report))
             && (!has_other_input || !self.needs_liveness || self.is_live_without_faults(&candidate));
         if is_kept {
-            (self.best, self.report) = (candidate, report);
+            (self.best, self.report, self.reason) = (candidate, report, reason);
         }
         (self.search.progress)(Progress::Shrinking { tries: self.tries, settings: &self.best, report: &self.report });
         is_kept
@@ -387,12 +393,12 @@ impl Shrinker<'_> {
             let is_movable = timed.fault != Fault::Wait && gap >= 2 * MILLISECOND;
             let mut shifts = [gap.saturating_sub(MILLISECOND), gap / 2].into_iter().filter(|_| is_movable);
             let is_moved = shifts.any(|shift| {
-                let (best, report) = (self.best.clone(), self.report.clone());
+                let (best, report, reason) = (self.best.clone(), self.report.clone(), self.reason.clone());
                 let is_kept =
                     self.attempt_plan(|plan| plan.faults[index..].iter_mut().for_each(|timed| timed.at -= shift));
                 let is_sooner = self.report.virtual_time <= report.virtual_time;
                 if !is_sooner {
-                    (self.best, self.report) = (best, report);
+                    (self.best, self.report, self.reason) = (best, report, reason);
                 }
                 is_kept && is_sooner
             });
@@ -405,7 +411,7 @@ impl Shrinker<'_> {
     /// Replaces random losses, delays and duplicates with per-message faults, then shrinks them. If `latency` is given,
     /// random latencies also become per-message delays, so they stay fixed when other messages are removed.
     fn itemize(&mut self, latency: Option<Duration>) {
-        let (best, report) = (self.best.clone(), self.report.clone());
+        let (best, report, reason) = (self.best.clone(), self.report.clone(), self.reason.clone());
         let run = self.run(&best, Instant::MAX, |run| run.shards[0].itemized = Some((Vec::new(), latency)));
         let (items, _) = run.and_then(|mut run| run.shards[0].itemized.take()).unwrap_or_default();
         let is_rate = |timed: &Timed| matches!(timed.fault, Fault::Link { .. } | Fault::Conditions(_));
@@ -427,7 +433,7 @@ impl Shrinker<'_> {
             let had_rates =
                 best.plan.network.conditions != Conditions::default() || best.plan.faults.iter().any(is_rate);
             if latency.is_some() && added(self) > if had_rates { DELAYS_MAX / 5 } else { 0 } {
-                (self.best, self.report) = (best, report);
+                (self.best, self.report, self.reason) = (best, report, reason);
             }
         }
     }

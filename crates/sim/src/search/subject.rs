@@ -226,7 +226,8 @@ pub(super) fn advance_within(
     let mut slice = Duration::from_millis(10);
     loop {
         let (next, events) = (until.min(run.now() + slice), run.events());
-        if run.advance(next, sink).is_some() || next == until {
+        run.advance_unless(next, sink, is_interrupted)?;
+        if run.scheduler.ended.is_some() || next == until {
             return Some(());
         }
         if run.events() > events_max || is_interrupted() {
@@ -234,6 +235,12 @@ pub(super) fn advance_within(
         }
         slice = if run.events() - events < 10_000 { slice.saturating_mul(2) } else { Duration::from_millis(10) };
     }
+}
+
+/// Delays a cancellation by about 10,000 events, so that a short run still finishes.
+pub(super) fn with_grace(is_cancelled: &dyn Fn() -> bool) -> impl Fn() -> bool {
+    let polls = std::cell::Cell::new(0);
+    move || is_cancelled() && polls.replace(polls.get() + 1) > 100
 }
 
 /// Turns a panic outside of the handlers and properties, such as in a codec, into an error.

@@ -10,6 +10,7 @@ mod explanations;
 mod faults;
 mod gossip;
 mod injected;
+mod interruption;
 mod ledger;
 mod nat;
 mod outcomes;
