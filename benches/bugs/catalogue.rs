@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use rumormill_check::{RUNTIME_PROPERTIES, general};
 use rumormill_community_protocol::{self as community, workload::Communities};
-use rumormill_core::coverage::Probe;
 use rumormill_core::explanation::Explanation;
 use rumormill_core::plan::{Clients, Fault, FaultKind, Nemesis, Peers, Plan};
 use rumormill_core::{Launch, Parameters, Topology, Value};
@@ -25,7 +24,7 @@ pub enum Strategy {
     Listed,
     /// Random faults from a nemesis.
     Random,
-    /// Random faults from a nemesis, plus branching from rarely covered states.
+    /// Random faults from a nemesis, plus correlated faults and branching from rarely covered states.
     Guided,
 }
 
@@ -35,9 +34,6 @@ pub struct System {
     pub name: &'static str,
     /// The names of its bugs. `none` is the correct version.
     pub bugs: Vec<&'static str>,
-    /// Whether the protocol declares abstract states, which guided search requires.
-    #[allow(dead_code, reason = "only the benchmark reads it")]
-    pub has_abstract_states: bool,
     /// Creates the protocol under test, with all its properties.
     pub subject: fn() -> Subject,
     source: Source,
@@ -59,8 +55,7 @@ fn system<P: Simulate + Clone + serde::Serialize>(
         let properties = P::properties().into_iter().chain(general()).collect();
         Subject::new::<P>(properties).with_snapshots::<P>().with_serialized_states::<P>().sampling(&RUNTIME_PROPERTIES)
     };
-    let has_abstract_states = P::coverage().iter().any(|item| matches!(item.probe, Probe::States(_)));
-    System { name, bugs: bugs.into(), has_abstract_states, subject, source }
+    System { name, bugs: bugs.into(), subject, source }
 }
 
 fn experiment<P: Launch>(source: &'static str) -> Source {
@@ -121,6 +116,17 @@ pub fn systems() -> Vec<System> {
             experiment::<Communities>(include_str!("../../systems/community/experiments/community.star")),
         ),
     ]
+}
+
+/// Returns the systems whose bugs need several faults in concert. They have no listed faults.
+#[must_use]
+#[allow(dead_code, reason = "only the benchmark calls it")]
+pub fn deep_systems() -> Vec<System> {
+    let convert = |deep: rumormill_deep_bugs::System| {
+        let source = Source::Plans(deep.peers, [deep.plan.clone(), deep.plan].into());
+        System { name: deep.name, bugs: deep.bugs, subject: deep.subject, source }
+    };
+    rumormill_deep_bugs::systems().into_iter().map(convert).collect()
 }
 
 /// Returns the path of the saved counterexample for a bug that is slow to find.

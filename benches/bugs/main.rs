@@ -1,9 +1,10 @@
 //! Measures how long each search strategy takes to find each known bug, and checks for false positives.
 //!
 //! Usage: `cargo bench -p rumormill-bugs -- [FILTER..] [--listed=S] [--random=S] [--guided=S] [--starts=N] [--explain]
-//! [--save]`. A filter is part of a name such as `raft/forgets-votes`. S is the time budget of one search in seconds,
-//! 60 by default; 0 skips the strategy. `--save` writes the first counterexample of each bug to `counterexamples/`. The
-//! tests replay these files for bugs that are slow to find.
+//! [--save] [--deep]`. A filter is part of a name such as `raft/forgets-votes`. S is the time budget of one search in
+//! seconds, 60 by default; 0 skips the strategy. `--save` writes the first counterexample of each bug to
+//! `counterexamples/`. The tests replay these files for bugs that are slow to find. `--deep` searches for the bugs of
+//! `benches/deep` instead.
 
 mod catalogue;
 
@@ -11,7 +12,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use catalogue::{Strategy, System, counterexample_file, systems};
+use catalogue::{Strategy, System, counterexample_file, deep_systems, systems};
 use rumormill_core::plan::Fault;
 use rumormill_sim::search::{Counterexample, Finding, Progress};
 
@@ -104,9 +105,11 @@ fn measure(system: &System, bug: &str, strategy: Strategy, budget: f64, starts: 
 fn main() {
     let filters: Vec<String> = std::env::args().skip(1).filter(|word| !word.starts_with("--")).collect();
     let is_wanted = |name: &str| filters.is_empty() || filters.iter().any(|filter| name.contains(filter));
+    let is_deep = std::env::args().any(|word| word == "--deep");
+    let systems = if is_deep { deep_systems() } else { systems() };
     let budget = |name| option(name).unwrap_or(60.0);
     let strategies = [
-        (Strategy::Listed, budget("listed")),
+        (Strategy::Listed, if is_deep { 0.0 } else { budget("listed") }),
         (Strategy::Random, budget("random")),
         (Strategy::Guided, budget("guided")),
     ];
@@ -116,18 +119,16 @@ fn main() {
         "| bug | listed faults | unguided nemesis | default | slowest | shrunk: peers, faults | steps | shrinking |\n|-|-|-|-|-|-|-|-|"
     );
     let (mut events, mut has_alarm) = (Vec::new(), false);
-    for system in systems() {
+    for system in &systems {
         for bug in system.bugs.iter().filter(|bug| is_wanted(&format!("{}/{bug}", system.name))) {
             print!("| {}/{bug} |", system.name);
             let [listed, random, guided] = strategies.map(|(strategy, budget)| {
-                if budget == 0.0 || strategy == Strategy::Random && !system.has_abstract_states {
+                if budget == 0.0 {
                     print!(" |");
                     return None;
                 }
-                Some(measure(&system, bug, strategy, budget, starts))
+                Some(measure(system, bug, strategy, budget, starts))
             });
-            // Without abstract states, guided search is the same as random search.
-            let random = if system.has_abstract_states { random } else { guided };
             events.push([listed, random, guided].map(|events| events.unwrap_or(f64::NAN)));
             println!();
         }
@@ -142,7 +143,7 @@ fn main() {
             "\nGuided events over random events on the {count} hardest bugs: {overall:.2} in total, {typical:.2} in the median"
         );
     }
-    for system in systems().iter().filter(|system| is_wanted(&format!("{}/none", system.name))) {
+    for system in systems.iter().filter(|system| is_wanted(&format!("{}/none", system.name))) {
         let (seconds, threads) = (budget("guided"), std::thread::available_parallelism().map_or(1, usize::from));
         match search(system, "none", Strategy::Guided, 0, seconds) {
             Ok(_) => has_alarm = true,

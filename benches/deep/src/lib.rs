@@ -74,13 +74,25 @@ pub fn systems() -> Vec<System> {
 
 #[cfg(test)]
 mod tests {
-    use rumormill_sim::search::Search;
+    use rumormill_sim::search::{Finding, Search};
 
     #[test]
     fn the_correct_versions_pass_under_the_nemesis() {
         for system in super::systems() {
-            let search = Search::of((system.subject)(), 1..=16, |seed| system.settings("none", seed));
-            search.guided(false).threads(1).check().unwrap_or_else(|failure| panic!("{}: {failure}", system.name));
+            let search = Search::of((system.subject)(), 1..=48, |seed| system.settings("none", seed));
+            let summary = search.threads(1).check().unwrap_or_else(|failure| panic!("{}: {failure}", system.name));
+            assert!(summary.branches > 0, "{summary}");
         }
+    }
+
+    /// The bug needs a duplicate of an old reply that arrives just after its receiver has restarted.
+    #[test]
+    fn correlated_faults_find_a_bug_that_independent_faults_miss() {
+        let system = super::systems().into_iter().find(|system| system.name == "rifl").unwrap();
+        let search = || Search::of((system.subject)(), 1..=200, |seed| system.settings("ignores-nonce", seed));
+        search().guided(false).check().unwrap();
+        let Some(Finding::Counterexample(found)) = search().run().finding else { panic!("the bug was missed") };
+        let faults: Vec<&str> = found.settings.plan.faults.iter().map(|timed| timed.fault.name()).collect();
+        assert!(found.branched_at.is_some() && faults.contains(&"restart"), "{found}");
     }
 }

@@ -196,6 +196,13 @@ impl<E: Entry> Calendar<E> {
         self.sorted.rest().map_while(move |(within, place)| Some((base? + within, self.pool.get(place)?.1)))
     }
 
+    /// Returns whether the open bucket has an entry with this time and source.
+    pub(crate) fn has_open(&self, time: u64, source: u32) -> bool {
+        let offset = time % (1 << BUCKET_BITS);
+        self.sorted.rest().any(|(within, place)| within == offset && self.source_at(place) == source)
+            || self.late.keys().any(|key| (key.0, key.1) == (time, source))
+    }
+
     pub(crate) fn is_open(&self) -> bool {
         self.open.is_some()
     }

@@ -11,15 +11,20 @@ use rumormill_core::rng::mix;
 use rumormill_core::{Rng, time::nanos};
 
 mod clients;
+mod episodes;
+mod ghosts;
 mod nemesis;
 mod swarm;
 
 use clients::ActiveClients;
+pub(crate) use ghosts::GhostCommand;
 use nemesis::ActiveNemesis;
 
 /// The director's read-only view of the run.
 pub(crate) trait RunView {
     fn is_up(&self, peer: u32) -> bool;
+    /// Returns whether an event of this source is pending at the current `time`.
+    fn is_pending(&self, time: u64, source: u32) -> bool;
     /// See [`Launch::operation`](rumormill_core::Launch::operation).
     fn operation(&self, rng: &mut Rng, id: u64) -> Option<String>;
 }
@@ -49,14 +54,14 @@ impl std::hash::Hash for Kinds {
 }
 
 #[derive(Clone, Copy)]
-pub(crate) struct InFlight<'a> {
+pub(crate) struct InFlight {
     pub(crate) from: u32,
     pub(crate) to: u32,
-    pub(crate) kind: &'a str,
+    pub(crate) kind: &'static str,
     pub(crate) arrives: u64,
 }
 
-impl InFlight<'_> {
+impl InFlight {
     /// Returns a fault that intercepts only this message, provided that it is applied at the message's arrival time.
     pub(crate) fn intercept(self, action: Intercept) -> Fault {
         let messages = Messages { from: one(self.from), to: one(self.to), kind: Some(self.kind.into()) };
@@ -149,6 +154,11 @@ impl Director {
         self.clients.iter_mut().for_each(|clients| clients.reseed(streams.next_u64(), time));
     }
 
+    /// Makes every nemesis inject correlated faults until it is reseeded.
+    pub(crate) fn start_episodes(&mut self, time: u64) {
+        self.nemeses.iter_mut().for_each(|nemesis| nemesis.start_episodes(time));
+    }
+
     /// Makes every nemesis heal at `time` at the latest.
     pub(crate) fn heal_by(&mut self, time: u64) {
         self.nemeses.iter_mut().for_each(|nemesis| nemesis.heal_by(time));
@@ -214,7 +224,7 @@ impl Director {
     }
 
     /// Reacts to a peer's action. `flight` is the message that the peer sent, unless it is already lost.
-    pub(crate) fn signal(&mut self, time: u64, peer: u32, signal: Signal<'_>, flight: Option<InFlight<'_>>) {
+    pub(crate) fn signal(&mut self, time: u64, peer: u32, signal: Signal<'_>, flight: Option<InFlight>) {
         if let Signal::Entered(state) = signal {
             self.exited(peer, Some(state));
             self.roles.entry(peer).or_default().push(state.into());
@@ -258,6 +268,11 @@ impl Director {
                 list.push((time + 1 + nanos(at), fault));
             }
         }
+    }
+
+    /// Takes the nemeses' new instructions about ghosts.
+    pub(crate) fn take_ghost_commands(&mut self) -> impl Iterator<Item = GhostCommand> {
+        self.nemeses.iter_mut().flat_map(ActiveNemesis::take_ghost_commands)
     }
 
     /// Returns the recoveries that the nemeses have scheduled but not yet applied.

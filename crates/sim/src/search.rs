@@ -199,9 +199,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Sets whether the search is coverage-guided (the default): it also branches from rarely reached states and
-    /// injects different faults. Guidance takes about four times as long per seed, and needs a nemesis and abstract
-    /// [states](rumormill_core::coverage::Coverage::states).
+    /// Sets whether the search is coverage-guided (the default): it also runs correlated faults, and branches from
+    /// rarely reached states. Guidance needs a nemesis, and takes up to about ten times as long per seed.
     #[must_use]
     pub fn guided(self, is_guided: bool) -> Self {
         Self { is_guided, ..self }

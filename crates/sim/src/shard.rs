@@ -33,6 +33,7 @@ pub(crate) mod coverage;
 mod director_hooks;
 mod effects;
 mod faults;
+mod ghosts;
 mod guards;
 mod input;
 pub(crate) mod intercept;
@@ -115,6 +116,7 @@ pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
     pub(crate) observer: Option<Box<dyn observer::Observer<P>>>,
     pub(crate) monitor: Option<Box<InvariantMonitor<P>>>,
     pub(crate) intercepts: Sparse<intercept::Intercepts<EventOf<P, F>>>,
+    ghosts: Vec<ghosts::Ghost<EventOf<P, F>>>,
     /// The number of [`Fault::Wait`]s still to come.
     pub(crate) waits: u32,
     pub(crate) director: Option<Box<Director>>,
@@ -203,6 +205,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             observer: None,
             monitor: None,
             intercepts: Sparse::default(),
+            ghosts: Vec::new(),
             waits: 0,
             director: None,
             director_due: None,
@@ -266,6 +269,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             observer: None,
             monitor: None,
             intercepts: self.intercepts.clone(),
+            ghosts: self.ghosts.clone(),
             waits: self.waits,
             director: self.director.clone(),
             director_due: self.director_due,

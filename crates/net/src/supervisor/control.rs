@@ -46,7 +46,10 @@ pub(super) enum Notification {
     /// An agent has sampled the resource usage of its processes.
     Measured(Vec<Sample>),
     /// An agent's connection has ended.
-    HostLost { host: usize, why: String },
+    HostLost {
+        host: usize,
+        why: String,
+    },
 }
 
 /// The channel that carries a run's trace events to their consumer.

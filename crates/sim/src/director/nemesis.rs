@@ -7,6 +7,8 @@ use rumormill_core::coverage::hash;
 use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Messages, Nemesis, Peers};
 use rumormill_core::{Rng, time::nanos};
 
+use super::episodes::Episodes;
+use super::ghosts::{GhostCommand, Ghosts};
 use super::swarm::{Action, Injection, Reaction, SwarmConfig};
 use super::{Decided, InFlight, RunView, Signal, log_uniform, one};
 
@@ -24,6 +26,8 @@ pub(super) struct ActiveNemesis {
     swarm: SwarmConfig,
     /// For each signal seen so far: its hash, its reaction, and the earliest time of the next reaction.
     reactions: Vec<(u64, Option<Reaction>, u64)>,
+    episodes: Option<Episodes>,
+    ghosts: Ghosts,
     /// The time of the next spontaneous fault.
     next_random: u64,
     /// Scheduled faults, with their times and targets.
@@ -40,6 +44,7 @@ impl ActiveNemesis {
     pub(super) fn new(nemesis: Nemesis, from: u64, seed: u64, peers: u32) -> Self {
         Self {
             window: from.max(1)..from + nanos(nemesis.duration),
+            ghosts: Ghosts::until(from + nanos(nemesis.duration)),
             peers,
             victims: nemesis.peers.resolve(seed, peers),
             may_lose_disk: nemesis.lose_disks.resolve(seed, peers),
@@ -47,6 +52,7 @@ impl ActiveNemesis {
             rng: Rng::new(seed),
             swarm: SwarmConfig::default(),
             reactions: Vec::new(),
+            episodes: None,
             next_random: 0,
             injections: Vec::new(),
             recoveries: Vec::new(),
@@ -71,6 +77,7 @@ impl ActiveNemesis {
         }
         self.reactions.clear();
         self.injections.clear();
+        self.episodes = None;
         self.next_random = time + self.rng.below(2 * self.swarm.gap);
         // In half of the branches, inject nothing after the initial faults, so the protocol runs on undisturbed.
         if focus.is_some() && self.rng.chance(0.5) {
@@ -94,32 +101,57 @@ impl ActiveNemesis {
         }
     }
 
+    /// Adds episodes of correlated faults from `time` on.
+    pub(super) fn start_episodes(&mut self, time: u64) {
+        let is_immediate = time > self.window.start || self.rng.chance(0.3);
+        let wait = if is_immediate { 0 } else { self.rng.below(nanos(self.nemesis.duration) / 2 + 1) };
+        let earliest = time.max(self.window.start) + wait;
+        self.episodes = Some(Episodes::draw(&mut self.rng, &self.nemesis, earliest, self.peers));
+        // Sometimes leave out the independent faults, which can mask the effect of an episode.
+        if self.rng.chance(0.3) {
+            (self.swarm.reactivity, self.next_random) = (0.0, self.window.end);
+        }
+    }
+
+    pub(super) fn take_ghost_commands(&mut self) -> impl Iterator<Item = GhostCommand> {
+        self.ghosts.commands.drain(..)
+    }
+
     pub(super) fn heal_by(&mut self, time: u64) {
         self.window.end = self.window.end.min(time);
+        self.ghosts.deadline = self.window.end;
     }
 
     pub(super) fn due(&self) -> Option<u64> {
         let pending = self.injections.iter().map(|(at, ..)| *at).chain(self.recoveries.iter().map(|(at, _)| *at));
-        (!self.is_over).then(|| pending.fold(self.next_random.min(self.window.end), u64::min))
+        let pending = pending.chain(self.episodes.as_ref().and_then(Episodes::due));
+        let faults = (!self.is_over).then(|| pending.fold(self.next_random.min(self.window.end), u64::min));
+        faults.into_iter().chain(self.ghosts.due()).min()
     }
 
     /// Returns the pending recoveries, followed by a `Wait` for the end of the settling period.
     pub(super) fn outstanding(&self) -> Decided {
         let recoveries = self.recoveries.iter().map(|(at, fault)| ((*at).min(self.window.end), fault.clone()));
-        let wait = (!self.is_over).then(|| (self.window.end + nanos(self.nemesis.settle), Fault::Wait));
+        let wait = self.due().map(|_| (self.window.end + nanos(self.nemesis.settle), Fault::Wait));
         recoveries.chain(wait).collect()
     }
 
     pub(super) fn wake(&mut self, time: u64, run_view: &dyn RunView, out: &mut Decided) {
-        if time >= self.window.end {
-            out.extend(self.outstanding());
-            self.recoveries.clear();
-            self.is_over = true;
+        if self.due().is_none() {
             return;
+        }
+        self.ghosts.wake(&mut self.rng, time, run_view);
+        if time >= self.window.end {
+            out.extend(self.recoveries.drain(..).map(|(at, fault)| (at.min(self.window.end), fault)));
+            self.is_over = true;
+            // The last ghosts arrive just after the window, and the run must not complete without them.
+            let end = time.max(self.window.end + nanos(self.nemesis.settle));
+            return out.extend(self.due().is_none().then_some((end, Fault::Wait)));
         }
         for (_, fault) in self.recoveries.extract_if(.., |(at, _)| *at <= time) {
             if let Fault::Restart { peers: Peers::Numbers(peers), .. } = &fault {
                 self.down.retain(|peer| !peers.contains(peer));
+                peers.iter().for_each(|&peer| self.ghosts.signal(&mut self.rng, time, peer, None));
             }
             out.push((time, fault));
         }
@@ -130,12 +162,17 @@ impl ActiveNemesis {
         }
         while let Some(place) = self.injections.iter().position(|(at, ..)| *at <= time) {
             let (_, injection, target) = self.injections.remove(place);
-            self.inject(time, injection, target, run_view, out);
+            let length = self.length(time, injection);
+            self.inject(time, injection.action, length, target, run_view, out);
             // Many bugs need the same fault twice in quick succession.
             if self.rng.chance(0.2) {
                 let again = time + log_uniform(&mut self.rng, injection.length / 100, injection.length);
                 self.injections.push((again, injection, target));
             }
+        }
+        while let Some((injection, target)) = self.episodes.as_mut().and_then(|episodes| episodes.take_due(time)) {
+            let length = Duration::from_nanos(injection.length.min(self.window.end - time));
+            self.inject(time, injection.action, length, target, run_view, out);
         }
     }
 
@@ -144,6 +181,13 @@ impl ActiveNemesis {
             return;
         }
         let signal = hash(&signal);
+        self.ghosts.signal(&mut self.rng, time, peer, Some(signal));
+        if let Some(episodes) = &mut self.episodes {
+            episodes.signal(&mut self.rng, time, peer, signal, flight);
+            if flight.is_some_and(|flight| episodes.capture(&mut self.rng, time, flight, &mut self.ghosts)) {
+                return;
+            }
+        }
         let place = self.reactions.iter().position(|(known, ..)| *known == signal).unwrap_or_else(|| {
             self.reactions.push((signal, self.swarm.reaction(signal), 0));
             self.reactions.len() - 1
@@ -174,15 +218,22 @@ impl ActiveNemesis {
         Duration::from_nanos(length.min(self.window.end - time))
     }
 
-    fn inject(&mut self, time: u64, injection: Injection, target: u32, run_view: &dyn RunView, out: &mut Decided) {
-        let length = self.length(time, injection);
+    fn inject(
+        &mut self,
+        time: u64,
+        action: Action,
+        length: Duration,
+        target: u32,
+        run_view: &dyn RunView,
+        out: &mut Decided,
+    ) {
         let is_victim = self.victims.binary_search(&target).is_ok() && run_view.is_up(target);
         let peers = one(target);
-        let (fault, recovery) = match injection.action {
+        let (fault, recovery) = match action {
             Action::Crash | Action::Reboot | Action::CrashSeveral | Action::Kill => {
-                let length = if injection.action == Action::Reboot { 1 } else { nanos(length) };
-                let targets = if injection.action == Action::CrashSeveral { self.group(target) } else { vec![target] };
-                let end = (injection.action != Action::Kill).then_some(time + length);
+                let length = if action == Action::Reboot { 1 } else { nanos(length) };
+                let targets = if action == Action::CrashSeveral { self.group(target) } else { vec![target] };
+                let end = (action != Action::Kill).then_some(time + length);
                 return targets.into_iter().for_each(|target| self.crash(time, end, target, run_view, out));
             }
             Action::Pause | Action::Clock if !is_victim => return,
@@ -197,16 +248,16 @@ impl ActiveNemesis {
                 if self.rng.chance(0.5) {
                     out.push((time, Fault::DropInFlight));
                 }
-                (self.partition(injection.action, target), Some(Fault::Heal))
+                (self.partition(action, target), Some(Fault::Heal))
             }
             Action::Drop | Action::Hold => {
                 let (from, to) = self.links(target);
-                let action = if injection.action == Action::Drop { Intercept::DropFor } else { Intercept::HoldFor };
+                let action = if action == Action::Drop { Intercept::DropFor } else { Intercept::HoldFor };
                 (Fault::Intercept { messages: Messages { from, to, kind: None }, action: action(length) }, None)
             }
             Action::Lossy | Action::Reorder | Action::Duplicate => {
                 let (from, to) = if self.rng.chance(0.5) { (Peers::All, Peers::All) } else { self.links(target) };
-                let conditions = Some(self.conditions(injection.action, length));
+                let conditions = Some(self.conditions(action, length));
                 let reset = Fault::Link { from: from.clone(), to: to.clone(), conditions: None };
                 (Fault::Link { from, to, conditions }, Some(reset))
             }

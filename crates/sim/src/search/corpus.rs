@@ -39,6 +39,8 @@ pub(super) struct Reseeding {
     pub(super) seed: u64,
     /// The peer that was activated just before the reseeding. The first new faults favor it.
     pub(super) focus: Option<u32>,
+    /// Whether the nemesis injects episodes of correlated faults from here on.
+    pub(super) has_episodes: bool,
 }
 
 struct Cell {

@@ -4,7 +4,6 @@ use std::ops::{Range, RangeInclusive};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use rumormill_core::coverage::Probe;
 use rumormill_core::dynamic::Dynamic;
 use rumormill_core::plan::Fault;
 use rumormill_core::{Duration, Instant, Outcome, Rng};
@@ -21,9 +20,14 @@ use crate::shard::coverage::Hit;
 use crate::testing::Summary;
 use crate::{SeedResult, Settings, explore};
 
-/// The number of seeds, and of branch points, per round of a guided search.
+/// The number of seeds, and of branch points, per round of a search that is guided by abstract states.
 const SEEDS_PER_ROUND: u64 = 8;
 const POINTS_PER_ROUND: usize = 24;
+
+/// Without abstract states, a search starts with plain seeds, which find shallow bugs soonest. Over `RAMP_SEEDS` seeds it
+/// raises the number of branch points, and of runs with episodes, to `JOBS_PER_SEED` each.
+const RAMP_SEEDS: usize = 128;
+const JOBS_PER_SEED: usize = 3;
 
 /// The number of seeds per thread in one round of an unguided search.
 const SEEDS_PER_THREAD: u64 = 64;
@@ -33,6 +37,11 @@ const BRANCHES_MAX: u64 = 64;
 
 enum Job {
     Seed(u64),
+    /// Runs the settings of a seed with episodes of correlated faults, which are drawn from `variant`.
+    Episodes {
+        seed: u64,
+        variant: u64,
+    },
     /// Runs several branches from one point of a run, with a total budget of about `events` events.
     Branches {
         path: Arc<Path>,
@@ -71,24 +80,36 @@ pub(super) fn run(search: &Search<'_>, mut seeds: RangeInclusive<u64>) -> Part {
         |settings: Settings| settings.plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Nemesis(_)));
     let is_guided = search.is_guided
         && !search.tries_all_seeds
-        && search.subject.coverage.iter().any(|item| matches!(item.probe, Probe::States(_)))
         && guarded(|| Ok(has_nemesis(search.settings_of(*search.seeds.start())))) == Ok(true);
-    // `sizes` holds the cluster sizes of the last round's seeds. Branch jobs cycle through them.
-    let (mut corpus, mut sizes) = (Corpus::default(), Vec::new());
+    // The seeds of the last round, with their cluster sizes. Branch jobs cycle through them.
+    let (mut corpus, mut last_round) = (Corpus::default(), Vec::new());
     let (mut summary, mut witnessed, mut causes) = (Summary::default(), Witnessed::default(), Vec::new());
     let (mut failure, mut seed_events, mut branches_are_next) = (None, 0, false);
+    let has_states = search.subject.has_abstract_states();
     while (failure.is_none() || search.tries_all_seeds) && !is_over() {
         let jobs: Vec<Job> = if branches_are_next {
-            let events = seed_events / summary.seeds.max(1);
-            let job = |peers| {
+            let (round, events) = (std::mem::take(&mut last_round), seed_events / summary.seeds.max(1));
+            let ramped =
+                JOBS_PER_SEED * round.len() * (summary.seeds as usize - round.len()).min(RAMP_SEEDS) / RAMP_SEEDS;
+            let (points, episodes) = if has_states { (POINTS_PER_ROUND, round.len()) } else { (ramped, ramped) };
+            let job = |&(_, peers): &(u64, u32)| {
                 let (path, point) = corpus.choose(peers, &mut rng)?;
                 Some(Job::Branches { path, point, rng: Rng::new(rng.next_u64()), events })
             };
-            std::mem::take(&mut sizes).into_iter().cycle().take(POINTS_PER_ROUND).filter_map(job).collect()
+            let branches: Vec<Job> = round.iter().cycle().take(points).filter_map(job).collect();
+            let episodes = round.iter().cycle().take(episodes);
+            branches
+                .into_iter()
+                .chain(episodes.map(|&(seed, _)| Job::Episodes { seed, variant: rng.next_u64() }))
+                .collect()
         } else if seeds.is_empty() {
             break;
         } else {
-            let count = if is_guided { SEEDS_PER_ROUND } else { SEEDS_PER_THREAD * u64::from(search.threads) };
+            let count = match (is_guided, has_states) {
+                (true, true) => SEEDS_PER_ROUND,
+                (true, false) => 4 * SEEDS_PER_ROUND,
+                (false, _) => SEEDS_PER_THREAD * u64::from(search.threads),
+            };
             seeds.by_ref().take(count as usize).map(Job::Seed).collect()
         };
         for mut output in run_jobs(search, &jobs, &is_over) {
@@ -96,7 +117,7 @@ pub(super) fn run(search: &Search<'_>, mut seeds: RangeInclusive<u64>) -> Part {
             witnessed.merge(output.witnessed);
             if is_guided && !branches_are_next {
                 seed_events += output.totals.events;
-                sizes.extend(output.runs.iter().map(|(path, ..)| path.peers));
+                last_round.extend(output.runs.iter().map(|(path, ..)| (path.seed, path.peers)));
             }
             output.runs.into_iter().for_each(|(path, hits, window)| corpus.add(&path.into(), &hits, &window, &mut rng));
             output.failure.iter().for_each(|failed| failed.cause().add_to(&mut causes));
@@ -117,6 +138,9 @@ fn run_jobs(search: &Search<'_>, jobs: &[Job], is_over: &(dyn Fn() -> bool + Syn
         let (seed, result) = match &jobs[index as usize] {
             _ if is_over() => return SeedResult::Holds,
             &Job::Seed(seed) => (seed, guarded(|| search.run_seed(seed, &mut output, is_over))),
+            &Job::Episodes { seed, variant } => {
+                (seed, guarded(|| search.run_episodes(seed, variant, &mut output, is_over)))
+            }
             Job::Branches { path, point, rng, events } => {
                 (path.seed, guarded(|| search.branch(path, point, rng.clone(), *events, &mut output, is_over)))
             }
@@ -182,6 +206,37 @@ impl Search<'_> {
         Ok(())
     }
 
+    /// Runs a branch that departs from a seed's run at time zero, and has episodes of correlated faults.
+    fn run_episodes(
+        &self,
+        seed: u64,
+        variant: u64,
+        output: &mut JobOutput,
+        is_over: &dyn Fn() -> bool,
+    ) -> Result<(), String> {
+        let settings = self.settings_of(seed);
+        let mut run = self.subject.start(&settings, Purpose::Search)?;
+        let window = fault_window(&run);
+        let reseeding = Reseeding { time: 0, seed: variant, focus: None, has_episodes: true };
+        let Some(()) = advance(&mut run, Instant::ZERO, &mut |_| {}, is_over) else { return Ok(()) };
+        reseed(&mut run, &reseeding);
+        // Invariants seldom fail long after the faults, so most of these runs leave out the settling period.
+        let is_cut_short = self.subject.has_invariants() && !variant.is_multiple_of(4);
+        let end =
+            Instant::from_nanos(if is_cut_short { window.end + (window.end - window.start) / 10 } else { u64::MAX });
+        let Some(()) = advance(&mut run, end, &mut |_| {}, is_over) else { return Ok(()) };
+        output.totals.events = run.events();
+        output.record_evidence(&run);
+        if run.scheduler.ended.is_none_or(|outcome| outcome == Outcome::Completed) {
+            output.totals.branches = 1;
+            let path = Path { seed, peers: settings.peers, reseedings: vec![reseeding] };
+            output.runs.push((path, take_hits(&mut run), window));
+        } else {
+            output.failure = Some(Failed::of(&run, Some(Duration::ZERO)));
+        }
+        Ok(())
+    }
+
     /// Replays a path up to a branch point, and continues from there several times with different faults.
     fn branch(
         &self,
@@ -207,15 +262,27 @@ impl Search<'_> {
         };
         let Some(trunk) = replay(&mut output.totals)? else { return Ok(()) };
         let (window, budget) = (fault_window(&trunk), (budget / 2).max(3 * trunk.events()));
+        let has_states = self.subject.has_abstract_states();
         let (duration, mut healing_events) = (window.end - window.start, 0);
         while output.totals.events < budget && output.totals.branches < BRANCHES_MAX {
             let snapshot = self.subject.clone.and_then(|clone| fork(&trunk, clone));
             let Some(mut run) = snapshot.map_or_else(|| replay(&mut output.totals), |run| Ok(Some(run)))? else {
                 break;
             };
-            let reseeding = Reseeding { time: point.time, seed: rng.next_u64(), focus: Some(point.peer) };
+            let reseeding = Reseeding {
+                time: point.time,
+                seed: rng.next_u64(),
+                focus: Some(point.peer),
+                has_episodes: !has_states && rng.chance(0.3),
+            };
             reseed(&mut run, &reseeding);
-            let horizon = point.time + log_uniform(&mut rng, duration / 200, duration / 6);
+            // Abstract states reward each step towards a bug. Other coverage is coarser, so a branch must go further.
+            let (shortest, longest) = match (has_states, reseeding.has_episodes) {
+                (true, _) => (duration / 200, duration / 6),
+                (false, false) => (duration / 200, duration / 2),
+                (false, true) => (duration / 6, duration),
+            };
+            let horizon = point.time + log_uniform(&mut rng, shortest, longest);
             let Some(()) = advance(&mut run, Instant::from_nanos(horizon), &mut |_| {}, is_over) else { break };
             let (hits, faulty_events) = (take_hits(&mut run), run.events());
             // Checking liveness means running the branch to its end, which is expensive. If there are also invariants
@@ -242,7 +309,12 @@ impl Search<'_> {
 }
 
 pub(super) fn reseed(run: &mut CheckedEngine, reseeding: &Reseeding) {
-    run.shards[0].direct(|director, _| director.reseed(reseeding.seed, reseeding.time + 1, reseeding.focus));
+    run.shards[0].direct(|director, _| {
+        director.reseed(reseeding.seed, reseeding.time + 1, reseeding.focus);
+        if reseeding.has_episodes {
+            director.start_episodes(reseeding.time + 1);
+        }
+    });
 }
 
 /// Clones a run with its monitors. Returns `None` if a monitor cannot be cloned.

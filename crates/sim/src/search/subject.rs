@@ -5,7 +5,7 @@ pub(super) mod cargo_test;
 use std::any::Any;
 use std::sync::Arc;
 
-use rumormill_core::coverage::Coverage;
+use rumormill_core::coverage::{Coverage, Probe};
 use rumormill_core::dynamic::{self, Config, Dynamic};
 use rumormill_core::property::{Property, Rule, label, select};
 use rumormill_core::trace::Event;
@@ -13,6 +13,7 @@ use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Val
 
 use crate::machine::{self, CheckedEngine, Control};
 use crate::shard::coverage::CoverageRecorder;
+use crate::shard::coverage::fields::{self, ReadFields};
 use crate::tree::{Tree, tree};
 use crate::{Checks, Report, Settings, Simulate, catch_panic, determinism};
 
@@ -30,6 +31,8 @@ pub struct Subject {
     pub(super) own: Vec<&'static str>,
     pub(super) coverage: Arc<[Coverage<Dynamic>]>,
     pub(super) view: StateView,
+    /// Derives coverage from a state, for a protocol that declares no abstract states.
+    read_fields: Option<ReadFields<Dynamic>>,
     /// The limit on the total [cost](super::shrinker::cost) of shrinking. Explaining may use another half of it.
     pub(super) shrink_budget: u64,
 }
@@ -69,6 +72,7 @@ impl Subject {
             configure: Box::new(|parameters| P::config(parameters).map(Config::new::<P>)),
             clone: None,
             view: view_of::<P>,
+            read_fields: None,
             shrink_budget: SHRINK_BUDGET,
             unchecked,
             own,
@@ -101,11 +105,15 @@ impl Subject {
         Self { clone: Some(Dynamic::clone_as::<P>), ..self }
     }
 
-    /// Displays states that have no [view](rumormill_core::Launch::debug_view) by serializing them. `P` must be the
-    /// subject's protocol.
+    /// Displays states that have no [view](rumormill_core::Launch::debug_view) by serializing them, and guides a search
+    /// by the changes of their fields unless the protocol declares abstract states. `P` must be the subject's protocol.
     #[must_use]
     pub fn with_serialized_states<P: Simulate + serde::Serialize>(self) -> Self {
-        Self { view: |state| view_of::<P>(state).or_else(|| state.downcast_ref::<P>().map(tree)), ..self }
+        Self {
+            view: |state| view_of::<P>(state).or_else(|| state.downcast_ref::<P>().map(tree)),
+            read_fields: Some(|state, fields| fields::read(state.downcast_ref::<P>(), fields)),
+            ..self
+        }
     }
 
     /// Declares that the peers are in another process, from which `view` fetches their states. Shrinking then tries fewer
@@ -145,6 +153,10 @@ impl Subject {
         named.any(|property| matches!(&property.rule, Rule::Trace(monitor) if monitor().is_liveness()))
     }
 
+    pub(super) fn has_abstract_states(&self) -> bool {
+        self.coverage.iter().any(|item| matches!(item.probe, Probe::States(_)))
+    }
+
     pub(crate) fn names(&self) -> Vec<&'static str> {
         self.audit.properties.iter().map(|property| property.name).collect()
     }
@@ -173,7 +185,11 @@ impl Subject {
         let mut engine = machine::checked(config, settings, checks, purpose == Purpose::Record);
         let shard = &mut engine.shards[0];
         if purpose == Purpose::Search {
-            shard.coverage = Some(Box::new(CoverageRecorder::new(Arc::clone(&self.coverage), shard.shared.peers)));
+            shard.coverage = Some(Box::new(CoverageRecorder::new(
+                Arc::clone(&self.coverage),
+                self.read_fields.filter(|_| !self.has_abstract_states()),
+                shard.shared.peers,
+            )));
         }
         // Without a monitor, a panic or a timer loop is reported as a failed run rather than a violation.
         shard.monitor.take_if(|_| self.audit.properties.is_empty());

@@ -1,4 +1,6 @@
-//! Records the coverage of one run: assertions, abstract states, and message orderings at each peer.
+//! Records the coverage of one run: assertions, abstract states, changes of fields, and message orderings at each peer.
+
+pub(crate) mod fields;
 
 use std::sync::Arc;
 
@@ -14,6 +16,7 @@ use crate::event::Layout;
 use crate::machine::Simulable;
 use crate::monitor::Cells;
 use crate::peers::Sparse;
+use fields::{FieldChanges, ReadFields};
 
 /// The maximum number of distinct values that one run records.
 const HITS_MAX: usize = 1 << 16;
@@ -21,7 +24,8 @@ const HITS_MAX: usize = 1 << 16;
 /// The first time that a run reached a given value of a coverage item.
 #[derive(Clone, Copy)]
 pub(crate) struct Hit {
-    /// The coverage item's 1-based position in the protocol's list, or 0 for message orderings.
+    /// The coverage item's 1-based position in the protocol's list, or 0 for message orderings. Changes of fields
+    /// come after the list.
     pub(crate) item: usize,
     /// A hash of the item and its value.
     pub(crate) key: u64,
@@ -36,25 +40,31 @@ pub(crate) struct CoverageRecorder<P: Protocol> {
     items: Arc<[Coverage<P>]>,
     /// For each peer, hashes of the last state that it entered and of its last step.
     last: Vec<(u64, u64)>,
+    fields: Option<FieldChanges<P>>,
     seen: Sparse<()>,
     pub(crate) hits: Vec<Hit>,
 }
 
 impl<P: Protocol> CoverageRecorder<P> {
-    pub(crate) fn new(items: Arc<[Coverage<P>]>, peers: u32) -> Self {
-        Self { items, last: vec![(0, 0); peers as usize], seen: Sparse::default(), hits: Vec::new() }
+    pub(crate) fn new(items: Arc<[Coverage<P>]>, read_fields: Option<ReadFields<P>>, peers: u32) -> Self {
+        let fields = read_fields.map(|read| FieldChanges::new(read, peers));
+        Self { items, last: vec![(0, 0); peers as usize], fields, seen: Sparse::default(), hits: Vec::new() }
     }
 
     /// Returns a coverage recorder for a branch of this run, with no hits recorded yet.
     pub(crate) fn fork(&self) -> Self {
-        Self { last: self.last.clone(), ..Self::new(Arc::clone(&self.items), 0) }
+        Self {
+            last: self.last.clone(),
+            fields: self.fields.as_ref().map(FieldChanges::fork),
+            ..Self::new(Arc::clone(&self.items), None, 0)
+        }
     }
 }
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Records coverage for the current activation. `input` is the kind of the received message, if any.
     pub(super) fn cover(&mut self, time: u64, index: usize, input: &str, wrote: bool) {
-        let Some(CoverageRecorder { items, last, seen, hits }) = self.coverage.as_deref_mut() else { return };
+        let Some(CoverageRecorder { items, last, fields, seen, hits }) = self.coverage.as_deref_mut() else { return };
         let (peerid, cost) = (index as u32 + 1, self.tally.events.saturating_mul(self.faults + 4));
         let mut record = |item: usize, value: u64| {
             let key = value.wrapping_add(rumormill_core::rng::mix(item as u64));
@@ -80,6 +90,10 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         if wrote || !input.is_empty() || !output.is_empty() {
             let step = hash(&(*state, input, output, wrote));
             record(0, step ^ std::mem::replace(previous, step).rotate_left(1));
+        }
+        if let Some(fields) = fields {
+            let cause = hash(input);
+            fields.update(index, &self.cells[index].state, |change| record(items.len() + 1, change ^ cause));
         }
         let has_changed = wrote || *state != state_before;
         let is_due =

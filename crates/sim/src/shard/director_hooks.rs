@@ -21,6 +21,10 @@ impl<P: Simulable, F: Layout<P>> RunView for Shard<P, F> {
         self.cells[(peer - self.first) as usize].meta.is(UP)
     }
 
+    fn is_pending(&self, time: u64, source: u32) -> bool {
+        self.calendar.has_open(time, source)
+    }
+
     fn operation(&self, rng: &mut Rng, id: u64) -> Option<String> {
         P::draw_operation(&self.config, rng, id)
     }
@@ -37,6 +41,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         for (at, fault) in director.decided.drain(..) {
             self.add_fault(Arc::new(ScheduledFault::new(at, fault, self.shared.seed, self.shared.peers)));
         }
+        director.take_ghost_commands().for_each(|command| self.apply_ghost_command(command));
         if let Some(due) = director.due().filter(|due| self.director_due.is_none_or(|known| *due < known)) {
             self.director_due = Some(due);
             self.calendar.push(due, Event::planned(0, CauseOf::<P, F>::default(), Input::Direct));

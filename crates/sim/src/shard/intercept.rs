@@ -78,16 +78,17 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             (is_kind && scheduled.names(event.from)).then_some((place, scheduled.at, action))
         });
         let Some((place, since, action)) = selected else { return Some(event) };
+        let rule = intercepts.rules[place];
         if matches!(action, Intercept::DropNext | Intercept::DelayNext(_) | Intercept::DuplicateNext(_)) {
             intercepts.rules.remove(place);
         }
         match action {
             Intercept::DuplicateNext(after) => {
                 self.tally.messages.duplicated += 1;
-                self.calendar.push(time + nanos(after), event.clone());
+                self.deliver_later(rule, time, after, event.clone());
                 return Some(event);
             }
-            Intercept::DelayNext(by) => self.calendar.push(time + nanos(by), event),
+            Intercept::DelayNext(by) => self.deliver_later(rule, time, by, event),
             Intercept::HoldFor(span) => self.calendar.push(since + nanos(span), event),
             Intercept::Hold if intercepts.held.len() < WAITING_PER_PEER => intercepts.held.push(event),
             Intercept::Hold => self.lose(time, &event, Loss::Waiting),
