@@ -45,7 +45,7 @@ export class Overlay {
     if (index < 0) return;
     const [x, y] = this.viewport.at(index);
     const reach = this.viewport.radius(index) + GAP_PX;
-    // The ring is a circle around a disc and a rounded square around a cell.
+    // Outline a peer's disc with a circle, or a group's cell with a rounded square.
     const isCell = this.viewport.cell > 0 && (this.viewport.placed.units[index] ?? 0) < 0;
     const values = {
       ...{ x: x - reach, y: y - reach, width: 2 * reach, height: 2 * reach },
