@@ -223,14 +223,14 @@ mod tests {
 
     /// Peer 3 restarts after it has staged the third move. A duplicate of the first transfer arrives before the commit.
     #[test]
-    fn restages() {
+    fn aimed_faults_trigger_restages() {
         let faults = Schedule::new(3).first("Transfer", 3, DuplicateNext, 412).crash(3, 628..629);
         faults.write(3, 300).read(3, 700).assert_triggers::<Migration>("restages", "linearizable");
     }
 
     /// The target pauses until the move is aborted. The controller restarts, and then learns that the shard is staged.
     #[test]
-    fn unsaved_abort() {
+    fn aimed_faults_trigger_unsaved_abort() {
         let faults = Schedule::new(3).pause(3, 215..1000).crash(1, 950..951);
         faults.write(2, 920).read(2, 1500).assert_triggers::<Migration>("unsaved-abort", "linearizable");
     }

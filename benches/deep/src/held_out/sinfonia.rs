@@ -209,14 +209,14 @@ mod tests {
 
     /// A prepare is delayed until recovery has aborted its transaction and its receiver has restarted.
     #[test]
-    fn unsaved_vote() {
+    fn aimed_faults_trigger_unsaved_vote() {
         let schedule = Schedule::new(4).first("Prepare", 3, DelayNext, 560).crash(3, 650..651);
         schedule.assert_triggers::<Sinfonia>("unsaved-vote", "atomicity");
     }
 
     /// A prepare is delayed until its receiver has forgotten the forced abort, and arrives just after a restart.
     #[test]
-    fn forgets_epoch() {
+    fn aimed_faults_trigger_forgets_epoch() {
         let schedule = Schedule::new(4).first("Prepare", 3, DelayNext, 750).crash(3, 850..851);
         schedule.assert_triggers::<Sinfonia>("forgets-epoch", "atomicity");
     }

@@ -227,7 +227,7 @@ mod tests {
     /// Peer 3 misses committed entries. It crashes together with the next leader while it installs that leader's history,
     /// and its own short history then counts as the most recent.
     #[test]
-    fn early_epoch() {
+    fn aimed_faults_trigger_early_epoch() {
         let schedule =
             Schedule::new(3).crash(3, 400..700).crash(1, 700..1050).crash(3, 1037..1050).crash(2, 1040..1900);
         schedule.assert_triggers::<Zab>("early-epoch", "agreement");
@@ -236,7 +236,7 @@ mod tests {
     /// While peer 3 is down, peer 2 restarts and receives a duplicate of the epoch's first history. The leader then
     /// fails.
     #[test]
-    fn blind_sync() {
+    fn aimed_faults_trigger_blind_sync() {
         let schedule = Schedule::new(3).crash(3, 400..750).crash(2, 700..701).crash(1, 720..1800).first(
             "NewLeader",
             2,

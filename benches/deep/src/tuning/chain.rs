@@ -218,7 +218,7 @@ mod tests {
     /// Server 4 is removed and rejoins twice. A duplicate of its first snapshot arrives during the second join. The
     /// other servers then fail, so it becomes the head.
     #[test]
-    fn stale_snapshot() {
+    fn aimed_faults_trigger_stale_snapshot() {
         let schedule =
             Schedule::new(4).isolate(4, 100..450).isolate(4, 600..950).first("Snapshot", 4, DuplicateNext, 489);
         schedule.crash(2, 1020..1900).crash(3, 1020..1900).assert_triggers::<Chain>("stale-snapshot", "agreement");
@@ -227,7 +227,7 @@ mod tests {
     /// Server 4 is removed, rejoins, and later restarts. A duplicate of its snapshot arrives just after the restart. The
     /// other servers then fail, so it becomes the head.
     #[test]
-    fn reinstalls_snapshot() {
+    fn aimed_faults_trigger_reinstalls_snapshot() {
         let schedule =
             Schedule::new(4).isolate(4, 100..450).crash(4, 800..801).first("Snapshot", 4, DuplicateNext, 315);
         schedule.crash(2, 850..1900).crash(3, 850..1900).assert_triggers::<Chain>("reinstalls-snapshot", "agreement");

@@ -197,7 +197,7 @@ mod tests {
     /// Worker 3 pauses until its lease has expired. The storage restarts between worker 4's read and write, and worker 3's
     /// write arrives first.
     #[test]
-    fn volatile_read_fence() {
+    fn aimed_faults_trigger_volatile_read_fence() {
         let schedule = Schedule::new(4).pause(3, 80..685).crash(2, 689..690);
         schedule.assert_triggers::<Lock>("volatile-read-fence", "no_lost_update");
     }
@@ -205,7 +205,7 @@ mod tests {
     /// Worker 4 takes over from worker 3, and pauses after its read. The server restarts and gives the same token to
     /// worker 5, whose line worker 4 then overwrites.
     #[test]
-    fn unsaved_takeover() {
+    fn aimed_faults_trigger_unsaved_takeover() {
         let schedule = Schedule::new(5).crash(3, 60..1600).pause(4, 690..1370).crash(1, 700..701);
         schedule.assert_triggers::<Lock>("unsaved-takeover", "no_lost_update");
     }

@@ -218,7 +218,7 @@ mod tests {
     /// Peer 3, which has the highest id, misses a reply and is isolated until its lease expires. The server restarts, and
     /// issues that id to the restarted peer 2. Peer 3 then repeats its write, which takes effect a second time.
     #[test]
-    fn reuses_client_ids() {
+    fn aimed_faults_trigger_reuses_client_ids() {
         let faults = Schedule::new(3).isolate(3, 95..1000).crash(1, 850..851).crash(2, 850..851);
         let schedule = faults.write(3, 90).read(1, 150).write(1, 200).read(1, 1200);
         schedule.assert_triggers::<Rifl>("reuses-client-ids", "linearizable");
@@ -227,7 +227,7 @@ mod tests {
     /// A duplicate of its old lease reaches a client just after its restart. The server answers the client's next write
     /// from the old completion record.
     #[test]
-    fn ignores_nonce() {
+    fn aimed_faults_trigger_ignores_nonce() {
         let faults = Schedule::new(3).first("Registered", 2, DuplicateNext, 290).crash(2, 300..301);
         faults.write(2, 100).write(2, 350).read(1, 450).assert_triggers::<Rifl>("ignores-nonce", "linearizable");
     }
