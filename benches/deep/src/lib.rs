@@ -88,9 +88,9 @@ mod tests {
     /// The bug needs a duplicate of an old reply that arrives just after its receiver has restarted.
     #[test]
     fn correlated_faults_find_a_bug_that_independent_faults_miss() {
-        let system = super::systems().into_iter().find(|system| system.name == "rifl").unwrap();
+        let system = super::systems().into_iter().find(|system| system.name == "rifl").expect("it is listed");
         let search = || Search::of((system.subject)(), 1..=200, |seed| system.settings("ignores-nonce", seed));
-        search().guided(false).check().unwrap();
+        search().guided(false).check().expect("independent faults miss the bug");
         let Some(Finding::Counterexample(found)) = search().run().finding else { panic!("the bug was missed") };
         let faults: Vec<&str> = found.settings.plan.faults.iter().map(|timed| timed.fault.name()).collect();
         assert!(found.branched_at.is_some() && faults.contains(&"restart"), "{found}");

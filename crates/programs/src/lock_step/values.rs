@@ -34,7 +34,7 @@ pub fn intern(name: &str) -> Result<&'static str, String> {
     Ok(name)
 }
 
-/// A message of a [`Remote`](super::Remote).
+/// A message between [`Remote`](super::Remote) peers.
 #[derive(Clone)]
 pub struct Message(Arc<Parts>);
 

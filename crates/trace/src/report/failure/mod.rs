@@ -77,7 +77,7 @@ fn witness_end(violation: &Violation, evidence: &Evidence) -> Option<f64> {
     (!evidence.operations.is_empty() && end_s + 1e-6 < violation.at_s).then_some(end_s)
 }
 
-/// Renders a section for each violation, or for another failure that has a stored explanation.
+/// Renders a section for each violation. A run that failed without one gets a section if it has an explanation.
 pub(super) fn sections(file: &RunFile, run: Option<&Run>) -> String {
     let html = |(index, violation)| match run.filter(|_| index < EXPLAINED_MAX) {
         Some(run) => explain(run, violation, index == 0).html,

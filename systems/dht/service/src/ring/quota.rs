@@ -8,7 +8,7 @@ use tokio::time::{sleep, timeout};
 
 use super::{Node, RingError, rpc};
 
-/// The RPC that asks a node for its remaining quota. It is empty if the node has no quota or is of an older release.
+/// The RPC that asks a node for its remaining quota. The reply is empty if it has none, or runs an older release.
 pub(super) const REQUEST: &[u8] = b"room";
 
 /// A node that does not respond within this time is left out of the estimate.

@@ -31,7 +31,7 @@ impl Crashes {
         Self { group, crashes }
     }
 
-    /// Returns each crash's delays until the first and last indication named `what`. Every survivor must report one.
+    /// For each crash, returns the seconds until the first and the last survivor report `what`. All of them must.
     fn delays(&self, what: &str, result: &RunResult) -> Vec<(f64, f64)> {
         let delays = self.crashes.iter().map(|&(peer, at)| {
             let reports = result.reports(what, peer, at);

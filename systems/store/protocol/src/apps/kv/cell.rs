@@ -57,7 +57,7 @@ impl Cell {
         self.tail.as_ref().map_or(self.seen.as_ref(), |tail| tail.base.as_ref())
     }
 
-    /// Sets the value before all uncompacted writes.
+    /// Sets the base value, to which the uncompacted writes apply.
     pub(super) fn set_base(&mut self, base: Option<Bytes>) {
         match &mut self.tail {
             Some(tail) => tail.base = base,
