@@ -35,7 +35,7 @@ fn tests_of_a_generated_crate_catch_an_injected_bug() {
     assert!(fs::read_to_string(new.join("src/main.rs")).unwrap().contains("<hear_say::Gossip>"));
 
     let (passed, printed) = cargo_test(&new);
-    assert!(passed && printed.contains("100 seeds passed"), "{printed}");
+    assert!(passed && printed.contains("100 seeds and ") && printed.contains(" branches passed"), "{printed}");
     assert!(!printed.contains("warning"), "{printed}");
 
     // `rumormill explore` builds and runs the crate. Drop `--release`, which would compile the SDK again.

@@ -92,7 +92,7 @@ fn new_crate(runner: &mut Runner, scratch: &Path, arguments: &[&str], dependency
 fn test_crate(runner: &mut Runner, folder: &Path) -> Result<()> {
     let mut simulated = false;
     let passed = runner.read(cargo_in(folder).args(["test", "--", "--nocapture"]), |line| {
-        simulated |= line.contains("100 seeds passed");
+        simulated |= line.contains("100 seeds and ") && line.contains(" branches passed");
     })?;
     ensure!(passed && simulated, "the new crate's tests did not pass");
     Ok(())

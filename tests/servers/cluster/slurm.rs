@@ -29,7 +29,7 @@ fn slurm_searches_and_sweeps_match_local_results() {
 #[test]
 fn shards_of_a_failed_host_are_rerun_and_counted_once() {
     let Some(mut cluster) = Cluster::new() else { return };
-    let command = "rumormill explore flood-faults --seeds 1..60 --json";
+    let command = "rumormill explore flood-faults --seeds 1..60 --no-guidance --json";
     let local = cluster.submit(command).expect(0).json();
     // The wrapper script makes every task on h3 hang.
     let wrapper = "[ $(uname -n) = h3 ] && touch $SLURM_SUBMIT_DIR/started && sleep 1000; exec rumormill \"$@\"";

@@ -11,7 +11,7 @@ use rumormill_core::{Duration, Instant, Outcome, Rng};
 use super::corpus::{Corpus, Path, Reseeding};
 use super::evidence::Witnessed;
 use super::part::{Failed, Part};
-use super::subject::{Purpose, advance, guarded};
+use super::subject::{Purpose, advance, advance_within, guarded};
 use super::{Progress, Search};
 use crate::determinism::RERUN_EVERY;
 use crate::director::log_uniform;
@@ -35,12 +35,19 @@ const SEEDS_PER_THREAD: u64 = 64;
 /// The maximum number of branches in one job.
 const BRANCHES_MAX: u64 = 64;
 
+/// Returns the number of events after which a branch is abandoned, given those of an average seed. Duplicates can start a
+/// message storm that would use up the whole search, and that is too long to shrink.
+fn branch_events_max(seed_events: u64) -> u64 {
+    (100 * seed_events).max(100_000)
+}
+
 enum Job {
     Seed(u64),
     /// Runs the settings of a seed with episodes of correlated faults, which are drawn from `variant`.
     Episodes {
         seed: u64,
         variant: u64,
+        events_max: u64,
     },
     /// Runs several branches from one point of a run, with a total budget of about `events` events.
     Branches {
@@ -97,11 +104,9 @@ pub(super) fn run(search: &Search<'_>, mut seeds: RangeInclusive<u64>) -> Part {
                 Some(Job::Branches { path, point, rng: Rng::new(rng.next_u64()), events })
             };
             let branches: Vec<Job> = round.iter().cycle().take(points).filter_map(job).collect();
-            let episodes = round.iter().cycle().take(episodes);
-            branches
-                .into_iter()
-                .chain(episodes.map(|&(seed, _)| Job::Episodes { seed, variant: rng.next_u64() }))
-                .collect()
+            let events_max = branch_events_max(events);
+            let job = |&(seed, _): &(u64, u32)| Job::Episodes { seed, variant: rng.next_u64(), events_max };
+            branches.into_iter().chain(round.iter().cycle().take(episodes).map(job)).collect()
         } else if seeds.is_empty() {
             break;
         } else {
@@ -138,8 +143,8 @@ fn run_jobs(search: &Search<'_>, jobs: &[Job], is_over: &(dyn Fn() -> bool + Syn
         let (seed, result) = match &jobs[index as usize] {
             _ if is_over() => return SeedResult::Holds,
             &Job::Seed(seed) => (seed, guarded(|| search.run_seed(seed, &mut output, is_over))),
-            &Job::Episodes { seed, variant } => {
-                (seed, guarded(|| search.run_episodes(seed, variant, &mut output, is_over)))
+            &Job::Episodes { seed, variant, events_max } => {
+                (seed, guarded(|| search.run_episodes(seed, variant, events_max, &mut output, is_over)))
             }
             Job::Branches { path, point, rng, events } => {
                 (path.seed, guarded(|| search.branch(path, point, rng.clone(), *events, &mut output, is_over)))
@@ -211,6 +216,7 @@ impl Search<'_> {
         &self,
         seed: u64,
         variant: u64,
+        events_max: u64,
         output: &mut JobOutput,
         is_over: &dyn Fn() -> bool,
     ) -> Result<(), String> {
@@ -224,8 +230,9 @@ impl Search<'_> {
         let is_cut_short = self.subject.has_invariants() && !variant.is_multiple_of(4);
         let end =
             Instant::from_nanos(if is_cut_short { window.end + (window.end - window.start) / 10 } else { u64::MAX });
-        let Some(()) = advance(&mut run, end, &mut |_| {}, is_over) else { return Ok(()) };
+        let reached = advance_within(&mut run, end, events_max, &mut |_| {}, is_over);
         output.totals.events = run.events();
+        let Some(()) = reached else { return Ok(()) };
         output.record_evidence(&run);
         if run.scheduler.ended.is_none_or(|outcome| outcome == Outcome::Completed) {
             output.totals.branches = 1;
@@ -261,6 +268,8 @@ impl Search<'_> {
             Ok(reached.map(|()| run))
         };
         let Some(trunk) = replay(&mut output.totals)? else { return Ok(()) };
+        let events_max = trunk.events() + branch_events_max(budget);
+        let go_to = |run: &mut CheckedEngine, time| advance_within(run, time, events_max, &mut |_| {}, is_over);
         let (window, budget) = (fault_window(&trunk), (budget / 2).max(3 * trunk.events()));
         let has_states = self.subject.has_abstract_states();
         let (duration, mut healing_events) = (window.end - window.start, 0);
@@ -283,14 +292,14 @@ impl Search<'_> {
                 (false, true) => (duration / 6, duration),
             };
             let horizon = point.time + log_uniform(&mut rng, shortest, longest);
-            let Some(()) = advance(&mut run, Instant::from_nanos(horizon), &mut |_| {}, is_over) else { break };
+            let Some(()) = go_to(&mut run, Instant::from_nanos(horizon)) else { break };
             let (hits, faulty_events) = (take_hits(&mut run), run.events());
             // Checking liveness means running the branch to its end, which is expensive. If there are also invariants
             // to check, spend at most a quarter of the events on it.
             if !self.subject.has_invariants() || 4 * healing_events <= output.totals.events && rng.chance(0.25) {
                 run.shards[0].coverage = None;
                 run.shards[0].direct(|director, _| director.heal_by(horizon + 1));
-                let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, is_over) else { break };
+                let Some(()) = go_to(&mut run, Instant::MAX) else { break };
                 healing_events += run.events() - faulty_events;
             }
             output.totals.events += run.events().saturating_sub(trunk.events());
