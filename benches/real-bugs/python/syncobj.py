@@ -1,0 +1,129 @@
+"""The unmodified pysyncobj, replicating a register. Its clock, its random numbers and its transport are replaced.
+
+The library keeps its term and its vote only in memory, so a peer must not restart.
+"""
+
+from functools import partial
+from types import SimpleNamespace
+from typing import Any
+
+from pysyncobj import node, syncobj, transport  # type: ignore[import-not-found, unused-ignore]
+
+from rumormill import Call, Context, Protocol, incremental
+
+ROLES = ("follower", "candidate", "leader")
+
+# A command, its index and its term. The first index is 1, and no run is long enough for the log to be compacted.
+Entry = tuple[bytes, int, int]
+
+
+class Register(syncobj.SyncObj):  # type: ignore[misc]
+    """The replicated object. A read goes through the log too, because the local copy may be stale."""
+
+    value: object = None
+
+    @syncobj.replicated  # type: ignore[untyped-decorator]
+    def read(self) -> object:
+        return self.value
+
+    @syncobj.replicated  # type: ignore[untyped-decorator]
+    def write(self, value: object) -> None:
+        self.value = value
+
+
+class Replica(Protocol):
+    """One peer. The library ticks after each message and periodically, as it does on its own thread."""
+
+    workload = "register"
+
+    def on_start(self, cx: Context) -> None:
+        self.me, self.role, self.shown = cx.me, "", (0, 0, 0)
+        self.sent, self.newest = 0, dict.fromkeys(cx.peers, 0)
+        self.transport = transport.Transport(None, None, None)
+        self.bind(cx)
+        others = [node.Node(str(peer)) for peer in cx.peers if peer != cx.me]
+        conf = syncobj.SyncObjConf(autoTick=False, appendEntriesBatchSizeBytes=cx.config["batch_bytes"])
+        self.raft = Register(node.Node(str(cx.me)), others, conf, transport=self.transport)
+        for other in others:
+            self.transport._onNodeConnected(other)
+        self.on_timer(cx, "tick")
+        cx.done()
+
+    def on_timer(self, cx: Context, timer: Any) -> None:
+        self.bind(cx)
+        self.tick(cx)
+        cx.set_timer(self.raft.conf.autoTickPeriod, timer)
+
+    def on_message(self, cx: Context, sender: int, message: Any) -> None:
+        _, number, body = message
+        # TCP never reorders. A message that was overtaken is discarded, as if its connection had been replaced.
+        if number > self.newest[sender]:
+            self.newest[sender] = number
+            self.bind(cx)
+            self.transport._onMessageReceived(node.Node(str(sender)), body)
+            self.tick(cx)
+
+    def on_request(self, cx: Context, call: Call) -> None:
+        def reply(result: object, error: int) -> None:
+            # This runs in a later handler. After an error the outcome is unknown, so the client gets no reply.
+            if error == syncobj.FAIL_REASON.SUCCESS:
+                self.complete(call, result)
+
+        if call.f == "write":
+            self.raft.write(call.value, callback=reply)
+        else:
+            self.raft.read(callback=reply)
+
+    def bind(self, cx: Context) -> None:
+        """Connects the library to this handler's context. Its clock and `random` are globals that all peers share."""
+        syncobj.monotonicTime = lambda: cx.now
+        syncobj.random = SimpleNamespace(random=lambda: cx.random.random())
+        self.transport.send, self.complete = partial(self.send, cx), cx.complete
+
+    def send(self, cx: Context, to: Any, body: dict[str, Any]) -> bool:
+        self.sent += 1
+        cx.send(int(to.id), [body["type"], self.sent, body])
+        return True
+
+    def tick(self, cx: Context) -> None:
+        """Lets the library work, and publishes its role and its log if they have changed."""
+        applied = self.raft.raftLastApplied
+        self.raft.doTick()
+        if (role := ROLES[self.raft._SyncObj__raftState]) != self.role:
+            if self.role:
+                cx.exit(self.role)
+            self.role = role
+            cx.enter(role)
+            cx.show_role(role)
+        log, committed = self.log(), self.raft.raftCommitIndex
+        self.just_applied = log[applied : self.raft.raftLastApplied]
+        if (shown := (len(log), log[-1][2], committed)) != self.shown:
+            self.shown = shown
+            cx.show_log("log", [term for _, _, term in log], committed)
+
+    def log(self) -> list[Entry]:
+        entries: list[Entry] = self.raft._SyncObj__raftLog[:]
+        return entries
+
+    @incremental
+    def state_machine_safety(self, applied: dict[int, tuple[int, Entry]]) -> None:
+        """no two peers apply different entries at the same index"""
+        for entry in self.just_applied:
+            peer, expected = applied.setdefault(entry[1], (self.me, entry))
+            assert entry == expected, (
+                f"peer {self.me} applied entry {entry[1]} of term {entry[2]}, "
+                f"but peer {peer} applied one of term {expected[2]}"
+            )
+
+    @incremental
+    def leader_completeness(self, newest: dict[int, Entry]) -> None:
+        """a leader has every entry that was committed in an earlier term"""
+        # `newest` has the last entry that the leader of each term knew to be committed.
+        log, now = self.log(), self.raft.raftCurrentTerm
+        if self.role == "leader":
+            for term, entry in newest.items():
+                assert term >= now or log[entry[1] - 1 : entry[1]] == [entry], (
+                    f"peer {self.me} leads in term {now} without entry {entry[1]} of term {entry[2]}, "
+                    f"which was committed in term {term}"
+                )
+            newest[now] = log[self.raft.raftCommitIndex - 1]

@@ -1,0 +1,16 @@
+experiment(
+    title = "pysyncobj",
+    about = "Clients read and write a register that the unmodified pysyncobj replicates, under random faults.",
+    protocol = python("syncobj.py"),
+    parameters = [
+        count("peers", 3, min = 2, max = 9, help = "Number of replicas"),
+        count("batch_bytes", 65536, min = 32, max = 65536, help = "The library's appendEntriesBatchSizeBytes"),
+    ],
+    topology = full(),
+    # TCP rules out the kinds "duplicate" and "loss". The library does not store its term and vote, which rules out
+    # "crash". An election takes up to 1.4 s, so the faults last longer than for the Rust libraries.
+    faults = [
+        at("0s", nemesis("10s", kinds = ["partition", "pause", "delay", "clock"], settle = "2s")),
+        at("0s", clients(3, "12s")),
+    ],
+)
