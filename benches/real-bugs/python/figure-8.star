@@ -14,7 +14,7 @@ experiment(
         # Peer 1 leads in term 1, and appends entries that reach no other peer.
         at("10ms", clock(1, offset = "2s")),
         at("80ms", cut(1, [2, 3])),
-    ] + [at("90ms", request(1, "write %d" % value)) for value in range(4)] + [
+    ] + [at("90ms", request(1, "write [0, %d]" % value)) for value in range(4)] + [
         # Peer 3 leads in term 2, and its first entry reaches no other peer.
         at("110ms", drop(messages(3, kind = "append_entries"), during = "200ms")),
         at("110ms", clock(3, offset = "2s")),

@@ -1,9 +1,10 @@
-"""The unmodified pysyncobj, replicating a register. Its clock, its random numbers and its transport are replaced.
+"""The unmodified pysyncobj, replicating registers. Its clock, its random numbers and its transport are replaced.
 
 The library keeps its term and its vote only in memory, so a peer must not restart.
 """
 
 from functools import partial
+from random import Random
 from types import SimpleNamespace
 from typing import Any
 
@@ -17,24 +18,33 @@ ROLES = ("follower", "candidate", "leader")
 Entry = tuple[bytes, int, int]
 
 
-class Register(syncobj.SyncObj):  # type: ignore[misc]
+class Registers(syncobj.SyncObj):  # type: ignore[misc]
     """The replicated object. A read goes through the log too, because the local copy may be stale."""
 
-    value: object = None
+    def __init__(self, *arguments: object, transport: object) -> None:
+        super().__init__(*arguments, transport=transport)
+        self.values: dict[int, object] = {}
 
     @syncobj.replicated  # type: ignore[untyped-decorator]
-    def read(self) -> object:
-        return self.value
+    def read(self, key: int) -> object:
+        return self.values.get(key)
 
     @syncobj.replicated  # type: ignore[untyped-decorator]
-    def write(self, value: object) -> None:
-        self.value = value
+    def write(self, key: int, value: object) -> object:
+        self.values[key] = value
+        return value
 
 
 class Replica(Protocol):
     """One peer. The library ticks after each message and periodically, as it does on its own thread."""
 
     workload = "register"
+
+    @staticmethod
+    def operation(random: Random, unique: int) -> tuple[str, Any]:
+        """Uses several keys. With one, an outage leaves more writes of unknown outcome than the checker can order."""
+        key = random.randrange(8)
+        return random.choice([("read", [key, None]), ("write", [key, unique])])
 
     def on_start(self, cx: Context) -> None:
         self.me, self.role, self.shown = cx.me, "", (0, 0, 0)
@@ -43,7 +53,7 @@ class Replica(Protocol):
         self.bind(cx)
         others = [node.Node(str(peer)) for peer in cx.peers if peer != cx.me]
         conf = syncobj.SyncObjConf(autoTick=False, appendEntriesBatchSizeBytes=cx.config["batch_bytes"])
-        self.raft = Register(node.Node(str(cx.me)), others, conf, transport=self.transport)
+        self.raft = Registers(node.Node(str(cx.me)), others, conf, transport=self.transport)
         for other in others:
             self.transport._onNodeConnected(other)
         self.on_timer(cx, "tick")
@@ -64,15 +74,17 @@ class Replica(Protocol):
             self.tick(cx)
 
     def on_request(self, cx: Context, call: Call) -> None:
+        key, value = call.value
+
         def reply(result: object, error: int) -> None:
             # This runs in a later handler. After an error the outcome is unknown, so the client gets no reply.
             if error == syncobj.FAIL_REASON.SUCCESS:
-                self.complete(call, result)
+                self.complete(call, [key, result])
 
         if call.f == "write":
-            self.raft.write(call.value, callback=reply)
+            self.raft.write(key, value, callback=reply)
         else:
-            self.raft.read(callback=reply)
+            self.raft.read(key, callback=reply)
 
     def bind(self, cx: Context) -> None:
         """Connects the library to this handler's context. Its clock and `random` are globals that all peers share."""

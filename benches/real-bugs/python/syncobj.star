@@ -1,6 +1,6 @@
 experiment(
     title = "pysyncobj",
-    about = "Clients read and write a register that the unmodified pysyncobj replicates, under random faults.",
+    about = "Clients read and write registers that the unmodified pysyncobj replicates, under random faults.",
     protocol = python("syncobj.py"),
     parameters = [
         count("peers", 3, min = 2, max = 9, help = "Number of replicas"),
