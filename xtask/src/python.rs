@@ -17,9 +17,10 @@ pub const PYTEST: &str = "pytest==9.2.0";
 const TOOLS: [&str; 4] = ["mypy==2.5.0", "pyipv8==3.2.1", PYTEST, "ruff==0.17.8"];
 
 /// The sources that mypy checks. ruff checks these and the tests.
-const SOURCES: [&str; 7] = [
+const SOURCES: [&str; 8] = [
     "python/rumormill",
     "benches/programs",
+    "benches/real-bugs/python",
     "benches/communities/ipv8_peer.py",
     "examples/ipv8",
     "examples/python",
