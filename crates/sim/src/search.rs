@@ -56,8 +56,8 @@ pub(crate) use subject::test_line;
 /// Returns settings with fewer peers or operations than the given ones, smallest first.
 type Smaller<'a> = dyn Fn(&Settings) -> Vec<Settings> + Sync + 'a;
 
-/// The wall time that shrinking gets even if the time budget is spent.
-const SHRINK_GRACE: Duration = Duration::from_secs(5);
+/// The wall time that shrinking and explaining each get even if the time budget is spent.
+const GRACE: Duration = Duration::from_secs(5);
 
 /// A search over a range of seeds. Without a time budget, its result does not depend on the machine or the threads.
 pub struct Search<'a> {
@@ -207,7 +207,7 @@ impl<'a> Search<'a> {
     }
 
     /// Ends the search after this much wall time, even if seeds are left. Shrinking and explaining also end then with
-    /// what they have, but get at least five seconds.
+    /// what they have, but each gets at least five seconds.
     #[must_use]
     pub fn time_budget(self, budget: Option<Duration>) -> Self {
         Self { time_budget: budget, ..self }
@@ -257,7 +257,7 @@ impl<'a> Search<'a> {
     pub fn run(&self) -> Findings {
         let is_over = rounds::deadline(self, self.time_budget);
         let part = self.run_part(self.seeds.clone());
-        let is_grace_over = rounds::deadline(self, Some(SHRINK_GRACE));
+        let is_grace_over = rounds::deadline(self, Some(GRACE));
         part::merge(self, vec![part], &|| is_over() && is_grace_over())
     }
 

@@ -135,7 +135,8 @@ impl Explainer<'_> {
             && report.events.max(report.messages.sent) <= REDUCED_MAX
             && !(self.is_cancelled)()
         {
-            true => reduce::reduce(self, &self.record(self.settings, 0..usize::MAX, self.end(), false)?.journal.steps),
+            true => (self.record(self.settings, 0..usize::MAX, self.end(), false).ok())
+                .and_then(|all| reduce::reduce(self, &all.journal.steps)),
             false => None,
         };
         let reduced = (needed.as_ref())

@@ -13,9 +13,9 @@ use super::corpus::Reseeding;
 use super::liveness::{is_liveness_failure, without_faults};
 use super::part::panic_location;
 use super::recoveries::{ActiveFault, is_input, is_recovery, remove_redundant_recoveries};
-use super::rounds::reseed;
+use super::rounds::{deadline, reseed};
 use super::subject::{Purpose, advance, guarded, reason, with_grace};
-use super::{Case, Counterexample, Finding, Progress, Search};
+use super::{Case, Counterexample, Finding, GRACE, Progress, Search};
 use crate::machine::{CheckedEngine, Control};
 use crate::{Digest, Report, Settings, lighter_plans};
 
@@ -86,7 +86,9 @@ pub(super) fn confirm(
         shrinker.shrink(events);
         let is_minimal = !shrinker.is_exhausted();
         let Shrinker { best: settings, report, reason, tries, .. } = shrinker;
-        let story = subject.story(&settings, is_cancelled);
+        // Shrinking may have used up the time budget, so the explanation gets a grace period of its own.
+        let is_grace_over = deadline(search, Some(GRACE));
+        let story = subject.story(&settings, &|| is_cancelled() && is_grace_over());
         let explanation = story.lines();
         let json = Case::json(subject, &settings, &report, &reason);
         Ok(Some(Finding::Counterexample(
