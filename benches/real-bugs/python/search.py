@@ -1,6 +1,6 @@
 """Installs the buggy and the fixed version of pysyncobj into a temporary folder, and searches each on one thread.
 
-The exit code is 1 if the fixed version fails, or if the aimed faults do not show the bug.
+The exit code is 1 if the fixed version fails, or if a search misses the bug in the buggy one.
 """
 
 import argparse
@@ -67,8 +67,7 @@ def main() -> int:
                 if failure:
                     why = "{property}: {text}".format(**it) if (it := failure["violation"]) else failure["error"]
                     failures += f"\n{search}, {version}, saved as {failure['file']}: {why}\n"
-                if version == FIXED or search == "aimed":
-                    has_passed &= bool(failure) == (version == BUGGY)
+                has_passed &= bool(failure) == (version == BUGGY)
     print(failures, end="")
     return 0 if has_passed else 1
 
