@@ -22,7 +22,7 @@ use crate::tree::{Tree, tree};
 /// Serves a protocol to the `rumormill` that started this program, until it disconnects. Call this from `main`,
 /// and name the program in an experiment: `protocol = lock_step(["cargo", "run", "--release"])`.
 ///
-/// A run has the same digest as an in-process run. A search is slower, and is not guided by coverage.
+/// A run has the same digest as an in-process run. A search is slower, and cannot use the declared coverage.
 ///
 /// # Errors
 /// When `rumormill` did not start this program.
