@@ -67,7 +67,7 @@ class Protocol:
         raise NotImplementedError("define on_request(self, cx, call)")
 
     def on_link(self, cx: Context, peer: int, is_up: bool) -> None:
-        """Called when a real link goes up or down. The simulator never calls it."""
+        """Called when a link goes up or down. The simulator calls it only if the experiment has `sessions()`."""
 
     def on_stop(self, cx: Context) -> None:
         """Called before a graceful shutdown, never before a crash."""
@@ -102,10 +102,21 @@ class Byzantine(Protocol):
 
 
 @dataclass(slots=True)
+class _Run:
+    """What the peers of one configuration share."""
+
+    config: Mapping[str, Any]
+    fault_point: Callable[[str], bool]
+    watch: Any = None
+    """The checks and coverage items to evaluate after each handler."""
+
+
+@dataclass(slots=True)
 class _Peer:
     state: Protocol | None
     number: int
     config: Mapping[str, Any]
+    run: _Run
     neighbors: tuple[int, ...] = ()
     disk: dict[str, str] | None = None
     timers: dict[int, str] | None = None
@@ -279,6 +290,10 @@ class Context:
         """Marks a named point, at which a fault can be aimed."""
         self._effect("reach", str(point))
 
+    def fault_point(self, name: str) -> bool:
+        """Returns whether to take a rare but legal path now. Only a nemesis or an aimed fault makes it true."""
+        return self._peer.run.fault_point(_printable(str(name)))
+
     def measure(self, name: str, value: int) -> None:
         """Records the current value of a metric, which the lab plots."""
         self._effect("measure", [str(name), int(_natural(value))])
@@ -345,12 +360,14 @@ class Context:
 def _kind(message: object) -> str:
     """Returns the kind of a message in the trace."""
     kind = message
-    if isinstance(message, dict):
-        kind = message.get("type")
-    elif isinstance(message, (list, tuple)) and message:
+    if isinstance(message, (list, tuple)) and message:
         kind = message[0]
+    elif isinstance(message, dict):
+        kind = message.get("type")
     elif not isinstance(message, (str, Enum)):
         return type(message).__name__ if is_dataclass(message) else "message"
+    if type(kind) is str and len(kind) <= 40 and kind.isidentifier():
+        return kind
     if isinstance(kind, Enum) and not isinstance(kind, (str, int, float)):
         kind = kind.name
     return kind if isinstance(kind, str) and len(kind) <= 40 and kind.replace("-", "_").isidentifier() else "message"

@@ -10,14 +10,14 @@ import os
 import signal
 import socket
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import replace
 from random import Random
 from time import monotonic
 from types import MappingProxyType
-from typing import Any
+from typing import Any, NamedTuple
 
-from rumormill import Byzantine, Call, Context, Coverage, Property, Protocol, Roles, _Peer, _printable
+from rumormill import Byzantine, Call, Context, Coverage, Property, Protocol, Roles, _Peer, _printable, _Run
 from rumormill._checks import Check, Probe, World, declared
 from rumormill._codec import TAG_IN_JSON, encode, parse, restore, unpack
 from rumormill._debugger import Terminal, refuse_breakpoint
@@ -79,35 +79,49 @@ class Channel:
         return lines.decode()
 
     def prompt(self, text: str | None) -> Any:
-        """Returns the host's input for a prompt. The commands of a batch that precede it stay unread."""
-        self.unsent.append(encode({"prompt": text}))
+        return self.ask({"prompt": text}, "input")
+
+    def fault_point(self, name: str) -> bool:
+        return bool(self.ask({"fault_point": name}, "answer"))
+
+    def ask(self, question: object, answer: str) -> Any:
+        """Returns the fields of the host's next command of the name `answer`. Commands that precede it stay unread."""
+        self.unsent.append(encode(question))
         self.flush()
         lines: list[str] = []
-        while not (inputs := [line for line in lines if line.startswith('{"input"')]):
+        while not (inputs := [line for line in lines if line.startswith(f'{{"{answer}"')]):
             lines += self.receive().split("\n")
         lines.remove(inputs[0])
         self.unread = "".join(f"{line}\n" for line in lines).encode() + self.unread
-        return json.loads(inputs[0])["input"]
+        return json.loads(inputs[0])[answer]
+
+
+class Watch(NamedTuple):
+    """The checks and coverage items that a run evaluates after each activation."""
+
+    checks: list[tuple[int, Check, object]]
+    probes: list[tuple[int, Probe]]
+    handles: set[int]
+    world: World
 
 
 class Child:
     """Executes the host's commands. Each has a method of its name, which returns the reply if there is one."""
 
-    def __init__(self, protocol: type[Protocol], terminal: Terminal) -> None:
-        self.protocol, self.terminal = protocol, terminal
+    def __init__(self, protocol: type[Protocol], channel: Channel) -> None:
+        self.protocol, self.channel, self.terminal = protocol, channel, Terminal(channel.prompt)
         self.roles = roles_of(protocol)
         self.warnings = list(dict.fromkeys(warning for it in (protocol, *self.roles) for warning in lint(it)))
         self.accepts_calls = any(overrides(it, "on_request") for it in (protocol, *self.roles))
         self.checks = [Check(*it) for it in declared(protocol, self.roles, Property)]
         self.probes = [Probe(*it) for it in declared(protocol, self.roles, Coverage)]
-        self.configs: dict[int, Mapping[str, Any]] = {}
+        self.runs: dict[int, _Run] = {}
         self.peers: dict[int, _Peer] = {}
         self.memories: dict[int, dict[Any, Any]] = {}
         self.copy_errors: dict[int, Exception] = {}
         self.printed = io.StringIO()
         # Whether the commands that are being executed may hold values that need `restore`.
         self.has_tags = False
-        self.watch({"checks": [], "coverage": [], "world": []})
 
     def hello(self) -> str:
         """Returns the first line."""
@@ -120,25 +134,29 @@ class Child:
             "draws_operations": self.protocol.operation is not Protocol.operation,
             "accepts_calls": self.accepts_calls,
             "batches": True,
+            "interleaves": True,
             "test": 'def test_regression(): rumormill.testing.run("{file}.star")',
             "warnings": [_printable(warning) for warning in self.warnings],
         }
         return encode(hello)
 
     def configure(self, fields: list[Any]) -> str:
-        self.configs[fields[0]] = MappingProxyType({name: parameter(it) for name, it in fields[1].items()})
+        config = MappingProxyType({name: parameter(it) for name, it in fields[1].items()})
+        self.runs[fields[0]] = _Run(config, self.channel.fault_point)
         return OK
 
     def new(self, fields: dict[str, Any]) -> None:
-        self.peers[fields["peer"]] = _Peer(None, fields["number"], self.configs[fields["config"]])
+        run = self.runs[fields["config"]]
+        self.peers[fields["peer"]] = _Peer(None, fields["number"], run.config, run)
 
     def environment(self, fields: dict[str, Any]) -> None:
         if peer := self.peers.get(fields["peer"]):
-            peer.config, peer.neighbors = self.configs[fields["config"]], tuple(fields["neighbors"])
+            peer.run = self.runs[fields["config"]]
+            peer.config, peer.neighbors = peer.run.config, tuple(fields["neighbors"])
 
     def copy(self, fields: list[int]) -> None:
         source, target = fields
-        shared = {id(config): config for config in self.configs.values()}
+        shared = {id(run.config): run.config for run in self.runs.values()}
         try:
             if source in self.memories:
                 self.memories[target] = copy.deepcopy(self.memories[source], shared)
@@ -150,7 +168,7 @@ class Child:
             self.copy_errors[target] = self.copy_errors.get(source, error)
 
     def drop(self, handle: int) -> None:
-        for table in (self.peers, self.configs, self.memories, self.copy_errors):
+        for table in (self.peers, self.runs, self.memories, self.copy_errors):
             table.pop(handle, None)
 
     def peer(self, handle: int) -> _Peer:
@@ -173,13 +191,17 @@ class Child:
         if self.printed.tell():
             cx.note(self.take_printed())
         reply = f'{{"effects":[{",".join(cx._effects)}]}}' if cx._effects else NO_EFFECTS
-        if not self.is_watching or (self.watched_handles and handle not in self.watched_handles):
+        peer = cx._peer
+        if (watch := peer.run.watch) is None:
             return reply
-        peer, world, violated, covered = cx._peer, self.watched_world, [], []
-        for index, check, memory in self.watched_checks:
+        checks, probes, handles, world = watch
+        if handles and handle not in handles:
+            return reply
+        violated, covered = [], []
+        for index, check, memory in checks:
             if why := self.violation(check, peer, world, memory):
                 violated.append((index, why))
-        for index, probe in self.watched_probes:
+        for index, probe in probes:
             if not probe.item.is_after_changes or '{"write":' in reply or '{"enter":' in reply:
                 try:
                     covered.append((index, probe.values(peer, world)))
@@ -260,11 +282,12 @@ class Child:
         return World((self.peer(handle), is_up) for handle, is_up in peers)
 
     def watch(self, fields: dict[str, Any]) -> None:
-        self.watched_checks = [(index, self.checks[index], self.memory(memory)) for index, memory in fields["checks"]]
-        self.watched_probes = [(index, self.probes[index]) for index in fields["coverage"]]
-        self.watched_handles = {handle for handle, _ in fields["world"]}
-        self.watched_world = self.world([it for it in fields["world"] if it[0] in self.peers])
-        self.is_watching = bool(self.watched_checks or self.watched_probes)
+        self.runs[fields["config"]].watch = Watch(
+            [(index, self.checks[index], self.memory(memory)) for index, memory in fields["checks"]],
+            [(index, self.probes[index]) for index in fields["coverage"]],
+            {handle for handle, _ in fields["world"]},
+            self.world([it for it in fields["world"] if it[0] in self.peers]),
+        )
 
     def memory(self, handle: int) -> dict[Any, Any]:
         return self.memories.setdefault(handle, {})
@@ -309,7 +332,7 @@ def main(target: str) -> None:
     signal.signal(signal.SIGINT, signal.default_int_handler)
     sys.breakpointhook = refuse_breakpoint
     try:
-        child = Child(load(target), Terminal(channel.prompt))
+        child = Child(load(target), channel)
     except Refusal as refusal:
         sys.exit(str(refusal))
     sys.stdout, sys.breakpointhook = child.printed, child.terminal.breakpoint

@@ -246,3 +246,74 @@ def test_a_breakpoint_prompts_once_in_a_terminal(typed, code, text):
     os.close(theirs)
     assert shown.count("breakpoint at peer 2") == 1 and "(Pdb) 42" in shown
     assert done.returncode == code and text in shown + done.stdout
+
+
+def test_a_nemesis_fires_fault_points_and_shrinking_keeps_the_necessary_one():
+    source = f"""{TICKER}
+        self.skipped = cx.fault_point("skip") and self.steps == 5
+        cx.fault_point("harmless")
+
+    @always_each
+    def never_skips(self):
+        return not getattr(self, "skipped", False)
+"""
+    assert run(write(source, "[at('450ms', fault_point('skip'))]"))["outcome"] == "completed"
+    with pytest.raises(AssertionError, match="never_skips"):
+        run(write(source, "[at('350ms', fault_point('skip', 2))]"))
+    with pytest.raises(AssertionError, match='the fault point "skip" fires') as failure:
+        explore(write(source, "[at('0s', nemesis('1s', kinds = ['loss']))]"))
+    assert "harmless" not in str(failure.value)
+
+
+def test_sessions_call_on_link():
+    source = f"""{TICKER}
+    links = ()
+
+    def on_link(self, cx, peer, is_up):
+        self.links += (is_up,) if peer == 2 else ()
+
+    @eventually_each
+    def reconnects(self):
+        return self.me == 2 or self.links == (True, False, True)
+"""
+    assert run(write(source, f"[at('0s', sessions())] + {RESTART}"))["outcome"] == "completed"
+
+
+COUNTS = """
+    @incremental
+    def counts_every_step(self, memory):
+        memory[self] = memory.get(self, 0) + 1
+        return memory[self] == self.steps
+"""
+
+
+def test_interleaved_runs_keep_their_own_checks_and_memories():
+    found = explore(write(TICKER + COUNTS, "[at('0s', nemesis('1s', kinds = ['crash']))]"), range(1, 70), threads=1)
+    assert found["held"] == 69 and found["summary"]["branches"] > 0
+
+
+def test_runs_that_share_a_global_variable_are_repeated_alone():
+    source = """
+TICKS = [0]
+
+class Global(Protocol):
+    def on_start(self, cx):
+        TICKS[0] = 0
+        cx.set_timer(cx.me)
+
+    def on_timer(self, cx, timer):
+        TICKS[0] += 1
+        self.is_alone = TICKS[0] == cx.me
+        cx.done()
+
+    @eventually_each
+    def counts_alone(self):
+        return self.is_alone
+"""
+    assert explore(write(source), range(1, 41), threads=1)["held"] == 40
+
+
+def test_a_failure_counts_although_the_time_budget_ends_during_its_run():
+    source = TICKER + "        if cx.me == 1:\n            __import__('time').sleep(0.4)\n            1 / 0\n"
+    with pytest.raises(AssertionError, match="ZeroDivisionError"):
+        explore(write(source), time_budget="300ms")

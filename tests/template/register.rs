@@ -7,7 +7,7 @@ use rumormill::prelude::*;
 pub struct Single(Option<u64>);
 
 impl Protocol for Single {
-    /// Which calls to ignore: `reads`, `all` or `none`.
+    /// Which calls to ignore: `reads`, `all` or `none`. With `until-exit`, a fault point ends the process.
     type Config = String;
     type Message = Never;
     type Timer = Never;
@@ -23,6 +23,7 @@ impl Protocol for Single {
     fn on_request(&mut self, cx: &mut Context<'_, Self>, call: Call<Register>) {
         match (cx.config.as_str(), call.operation) {
             ("all", _) | ("reads", RegisterOp::Read) => {}
+            ("until-exit", _) if cx.fault_point("exit") => std::process::exit(7),
             (_, RegisterOp::Read) => call.complete(cx, &self.0),
             (_, RegisterOp::Write(value)) => {
                 self.0 = Some(value);

@@ -12,7 +12,7 @@ use crate::code::{files, root};
 const WORKBENCH: [(&str, &[&str]); 13] = [
     ("core", &[]),
     ("check", &["core"]),
-    ("sim", &["core"]),
+    ("sim", &["core", "check"]),
     ("fs", &[]),
     ("table", &[]),
     ("trace", &["core", "check", "fs"]),

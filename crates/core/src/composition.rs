@@ -137,6 +137,10 @@ struct PrefixedHost<'a> {
 }
 
 impl Host for PrefixedHost<'_> {
+    fn fault_point(&self, name: &str) -> bool {
+        self.host.fault_point(name)
+    }
+
     fn sign(&self, me: PeerId, bytes: &[u8]) -> Signature {
         self.host.sign(me, bytes)
     }

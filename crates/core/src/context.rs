@@ -258,6 +258,16 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
+    /// Returns whether to take a rare but legal path now, such as compacting a log early or refusing a request as if
+    /// overloaded (FoundationDB's `BUGGIFY`). The protocol must stay correct whatever this returns.
+    ///
+    /// A fault point fires only in the simulator, while a nemesis is active or after a
+    /// [`Fault::FaultPoint`](crate::plan::Fault::FaultPoint), and at most once in an activation.
+    #[must_use]
+    pub fn fault_point(&self, name: &str) -> bool {
+        self.host.fault_point(name)
+    }
+
     /// Records that a client's [operation](crate::Launch::operation) completed. Like a message, the completion is held
     /// until the activation's writes are durable.
     pub fn complete(&mut self, id: u64, result: &str) {

@@ -146,6 +146,12 @@ pub trait Host {
         false
     }
 
+    /// Returns whether the [fault point](crate::Context::fault_point) with this name fires now.
+    fn fault_point(&self, name: &str) -> bool {
+        let _ = name;
+        false
+    }
+
     /// Returns whether this is a real server: a standalone node, as opposed to a peer of a test or an experiment.
     fn is_server(&self) -> bool {
         false

@@ -282,7 +282,26 @@ pub enum Fault {
         /// How long a mapping lasts after its last outbound message.
         timeout: Duration,
     },
+    /// Makes all links behave like TCP connections for the whole run. It must be scheduled at time zero.
+    ///
+    /// Within a session, messages arrive in order and exactly once. A crash, a partition or a dropped message ends the
+    /// session, and its remaining messages are lost. [`Protocol::on_link`](crate::Protocol::on_link) tells each side
+    /// of that, and of the next session.
+    Sessions {
+        /// The longest time until a peer notices that a session has ended, and again until it tries to reconnect.
+        timeout: Duration,
+    },
+    /// Makes a [fault point](crate::Context::fault_point) fire once, when one of the peers next reaches it.
+    FaultPoint {
+        /// The peers at which it may fire.
+        peers: Peers,
+        /// The name of the fault point.
+        name: String,
+    },
 }
+
+/// The default `timeout` of [`Fault::Sessions`].
+pub const SESSION_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The types of NAT of RFC 3489, section 5.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -352,8 +371,9 @@ impl Fault {
     /// Returns whether only the simulator can apply this fault.
     #[must_use]
     pub fn is_simulator_only(&self) -> bool {
-        use Fault::{Disk, DropInFlight, Intercept, Nat, Shutdown, Wait};
+        use Fault::{Disk, DropInFlight, FaultPoint, Intercept, Nat, Sessions, Shutdown, Wait};
         matches!(self, Shutdown { .. } | Disk { .. } | Intercept { .. } | Nat { .. } | DropInFlight | Wait)
+            || matches!(self, Sessions { .. } | FaultPoint { .. })
             || self.is_adaptive()
     }
 }
@@ -500,6 +520,12 @@ impl Plan {
     #[must_use]
     pub fn with_clients(self, clients: Clients) -> Self {
         self.with_fault(Duration::ZERO, Fault::Clients(clients))
+    }
+
+    /// Makes the links ordered and reliable while they are connected: see [`Fault::Sessions`].
+    #[must_use]
+    pub fn with_sessions(self) -> Self {
+        self.with_fault(Duration::ZERO, Fault::Sessions { timeout: SESSION_TIMEOUT })
     }
 
     /// Returns whether any fault [is adaptive](Fault::is_adaptive).

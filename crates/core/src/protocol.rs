@@ -41,7 +41,8 @@ pub trait Protocol: Sized {
         const { assert!(size_of::<Option<Self::Request>>() == 0, "implement Protocol::on_request") }
     }
 
-    /// Called when the link to a peer goes up or down. This is a hint, not a guarantee.
+    /// Called when the link to a peer goes up or down. On a real peer this is a hint, not a guarantee. The simulator
+    /// calls it only if links have [sessions](crate::plan::Fault::Sessions).
     fn on_link(&mut self, cx: &mut Context<'_, Self>, peer: PeerId, link: Link) {
         let _ = (cx, peer, link);
     }

@@ -245,6 +245,8 @@ fn fault(fault: &Fault) -> String {
         Fault::Nat { peers, kind, timeout } => {
             format!("nat({}, {}, timeout = {})", self::peers(peers), quote(kind.name()), span(*timeout))
         }
+        Fault::Sessions { timeout } => format!("sessions(timeout = {})", span(*timeout)),
+        Fault::FaultPoint { peers, name } => format!("fault_point({}, {})", quote(name), self::peers(peers)),
         Fault::Join { peers } => format!("join({})", self::peers(peers)),
         Fault::Request { peers, text } => format!("request({}, {})", self::peers(peers), quote(text)),
         Fault::Set { parameters } => {

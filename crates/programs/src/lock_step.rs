@@ -7,17 +7,20 @@
 mod connection;
 mod debugger;
 mod extensions;
+mod interleave;
 mod properties;
 mod remote;
 mod values;
 mod watch;
 
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use rumormill_check::jepsen::Checker;
 use rumormill_sim::lock_step::wire::{Command, Greeting, Handle, Hello, Reply};
+use rumormill_sim::search::{Exchange, SEARCH_VERSION};
+use serde::Serialize;
 
 use crate::Invocation;
 use connection::Connection;
@@ -38,6 +41,10 @@ pub struct Host {
     extensions: Extensions,
     warnings: Vec<String>,
     reports_evidence: bool,
+    /// Whether a child can run a whole search itself.
+    searches: bool,
+    /// The number of interleaved jobs that have finished.
+    finished_jobs: AtomicUsize,
     workload: Option<Checker>,
     /// The handler timeout in milliseconds.
     timeout: Arc<AtomicU64>,
@@ -52,12 +59,24 @@ impl Host {
     /// When the program cannot start, exits, or does not speak the protocol. The error includes its last output.
     pub fn start(invocation: Invocation, timeout: Duration) -> Result<Arc<Self>, String> {
         let timeout = Arc::new(AtomicU64::new(timeout.as_millis().max(1) as u64));
-        let (connection, Greeting { hello, warnings, reports_evidence, .. }, extensions) =
+        let (connection, Greeting { hello, warnings, reports_evidence, searches, .. }, extensions) =
             Connection::open(&invocation, Arc::clone(&timeout))?;
         let workload =
             hello.workload.as_deref().map(str::parse).transpose().map_err(|why| format!("workload: {why}"))?;
         let pool = Mutex::new(vec![Arc::new(Mutex::new(connection))]);
-        Ok(Arc::new(Self { invocation, hello, extensions, warnings, reports_evidence, workload, timeout, pool }))
+        let (searches, finished_jobs) = (searches.as_deref() == Some(SEARCH_VERSION), AtomicUsize::new(0));
+        Ok(Arc::new(Self {
+            invocation,
+            hello,
+            extensions,
+            warnings,
+            reports_evidence,
+            searches,
+            finished_jobs,
+            workload,
+            timeout,
+            pool,
+        }))
     }
 
     /// Returns the program's warnings about its own source.
@@ -72,8 +91,19 @@ impl Host {
         self.hello.test.replace("{file}", &file.replace('\\', "\\\\").replace('"', "\\\""))
     }
 
-    /// Allocates a handle in an idle child, starting a new child if none is idle.
+    /// Leases a child that runs a search itself, if the program can do that. The child ends with the search.
+    #[must_use]
+    pub fn search_channel(&self) -> Option<Exchange<'static>> {
+        let child = Arc::clone(&self.searches.then(|| self.lease().ok())??.child);
+        lock(&self.pool).retain(|other| !Arc::ptr_eq(other, &child));
+        Some(Box::new(move |line| lock(&child).exchange(&line)))
+    }
+
+    /// Allocates a handle in an idle child, starting a new child if none is idle. Interleaved runs share one.
     fn lease(&self) -> Result<Object, String> {
+        if let Some(child) = interleave::shared_child() {
+            return Ok(Object::new(&child));
+        }
         let mut pool = lock(&self.pool);
         pool.retain(|child| Arc::strong_count(child) > 1 || !lock(child).is_broken());
         if let Some(idle) = pool.iter().find(|child| Arc::strong_count(child) == 1) {
@@ -111,9 +141,24 @@ impl Object {
         lock(&self.child).push(command);
     }
 
+    /// Queues a command that has a reply, and locks the child once that reply is the next one to read.
+    fn submit(&self, command: &impl Serialize) -> MutexGuard<'_, Connection> {
+        let mut child = lock(&self.child);
+        child.drain_batch();
+        child.push(command);
+        if interleave::is_active() {
+            let own = (child.watch.take(), std::mem::take(&mut child.answers));
+            drop(child);
+            interleave::pause();
+            child = lock(&self.child);
+            (child.watch, child.answers) = own;
+        }
+        child
+    }
+
     /// Sends a command that is not an activation.
-    fn call(&self, command: &Command<'_>) -> Result<Reply, String> {
-        lock(&self.child).call(command)
+    fn call(&self, command: &impl Serialize) -> Result<Reply, String> {
+        self.submit(command).reply_to_call()
     }
 }
 

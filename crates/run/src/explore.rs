@@ -159,6 +159,7 @@ impl Prepared {
         Ok(allowed
             .into_iter()
             .fold(search::Search::of(self.subject()?, search.seeds.clone(), settings), search::Search::allow)
+            .with_period(self.variants.count())
             .threads(search.threads)
             .all_seeds(search.all)
             .guided(effort.is_guided)

@@ -41,7 +41,8 @@ impl Size {
             Value::PerPeer(each) => each.iter().sum(),
             _ => 0,
         });
-        let faults = settings.plan.faults.iter().filter(|timed| timed.fault != Fault::Wait).count();
+        let faults =
+            settings.plan.faults.iter().filter(|it| !matches!(it.fault, Fault::Wait | Fault::Sessions { .. })).count();
         Self { peers: settings.peers, faults, total: sums.sum(), seconds: report.virtual_time.as_secs_f64() }
     }
 }
@@ -59,8 +60,12 @@ impl Variants {
         Self { searched, derived: Mutex::default() }
     }
 
+    pub(super) fn count(&self) -> u64 {
+        self.searched.len() as u64
+    }
+
     pub(super) fn of_seed(&self, seed: u64) -> &Resolved {
-        &self.searched[(seed % self.searched.len() as u64) as usize]
+        &self.searched[(seed % self.count()) as usize]
     }
 
     /// Returns the variant whose parameters match `settings`, or else the variant assigned to the seed in `settings`.

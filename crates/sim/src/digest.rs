@@ -31,6 +31,7 @@ pub(crate) enum Entry {
     Write,
     Crash,
     Fault,
+    Link,
 }
 
 impl Digest {

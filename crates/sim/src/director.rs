@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use rumormill_core::plan::{Fault, Intercept, Messages, Peers, Timed, Trigger};
+use rumormill_core::plan::{Fault, FaultKind, Intercept, Messages, Peers, Timed, Trigger};
 use rumormill_core::rng::mix;
 use rumormill_core::{Rng, time::nanos};
 
@@ -14,6 +14,7 @@ mod clients;
 mod episodes;
 mod ghosts;
 mod nemesis;
+mod schedulers;
 mod swarm;
 
 use clients::ActiveClients;
@@ -111,7 +112,7 @@ struct Armed {
 }
 
 impl Director {
-    pub(crate) fn new<'a>(seed: u64, peers: u32, faults: impl Iterator<Item = &'a Timed>) -> Self {
+    pub(crate) fn new<'a>(seed: u64, peers: u32, faults: impl Iterator<Item = &'a Timed>, has_sessions: bool) -> Self {
         let mut director = Self {
             seed,
             peers,
@@ -131,7 +132,10 @@ impl Director {
             // A planned fault at time zero applies before peers boot. Generated faults cannot, so they start at 1 ns.
             let from = nanos(*at).max(1);
             match fault.clone() {
-                Fault::Nemesis(nemesis) => director.nemeses.push(ActiveNemesis::new(nemesis, nanos(*at), seed, peers)),
+                Fault::Nemesis(mut nemesis) => {
+                    nemesis.kinds.retain(|&kind| !has_sessions || kind != FaultKind::Duplicate);
+                    director.nemeses.push(ActiveNemesis::new(nemesis, nanos(*at), seed, peers));
+                }
                 Fault::Clients(clients) => {
                     let end = nanos(*at + clients.duration + clients.timeout);
                     director.decided.push((end, Fault::Wait));
@@ -171,7 +175,7 @@ impl Director {
 
     /// Whether a nemesis is still active, in which case the run must not complete.
     pub(crate) fn is_busy(&self) -> bool {
-        self.nemeses.iter().any(|nemesis| nemesis.due().is_some())
+        self.nemeses.iter().any(ActiveNemesis::is_busy)
     }
 
     /// Returns the next time at which [`Director::wake`] has work to do.
@@ -223,6 +227,11 @@ impl Director {
         self.clients.iter_mut().for_each(|clients| clients.completed(time, id));
     }
 
+    /// Returns whether [`Director::signal`] can react to a sent message at this time.
+    pub(crate) fn watches_sends(&self, time: u64) -> bool {
+        !self.triggers.is_empty() || self.muted.1 == time || self.nemeses.iter().any(|it| it.watches_signals(time))
+    }
+
     /// Reacts to a peer's action. `flight` is the message that the peer sent, unless it is already lost.
     pub(crate) fn signal(&mut self, time: u64, peer: u32, signal: Signal<'_>, flight: Option<InFlight>) {
         if let Signal::Entered(state) = signal {
@@ -268,6 +277,11 @@ impl Director {
                 list.push((time + 1 + nanos(at), fault));
             }
         }
+    }
+
+    /// Returns whether a nemesis makes this fault point fire. The answer depends on nothing that the run changes.
+    pub(crate) fn fires(&self, time: u64, peer: u32, point: &str) -> bool {
+        self.nemeses.iter().any(|nemesis| nemesis.fires(time, peer, point))
     }
 
     /// Takes the nemeses' new instructions about ghosts.

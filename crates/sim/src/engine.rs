@@ -62,7 +62,8 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
             fixed.into_iter().map(|timed| scheduled(timed.at, &timed.fault)).collect();
         engine.shards.iter_mut().for_each(|shard| shard.plan(&timeline));
         if !adaptive.is_empty() {
-            engine.shards[0].director = Some(Box::new(Director::new(seed, peers, adaptive.into_iter())));
+            let has_sessions = engine.shards[0].sessions.is_some();
+            engine.shards[0].director = Some(Box::new(Director::new(seed, peers, adaptive.into_iter(), has_sessions)));
             engine.shards[0].direct(|_, _| {});
         }
         engine
@@ -158,7 +159,8 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
         sink: &mut dyn FnMut(&TraceEvent),
         is_interrupted: &dyn Fn() -> bool,
     ) -> Option<()> {
-        if F::Recorder::ON {
+        // This would make a run that builds no events seekable, and it would then format every note.
+        if self.shards[0].recorder.kinds() != Kinds::NONE {
             self.set_sought_event(None);
         }
         if self.scheduler.ended.is_none() {
@@ -211,10 +213,10 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
     }
 }
 
-/// Returns whether a fault requires a single shard. The director needs access to all peers, and the order of an
-/// intercepted message among simultaneous ones would depend on the sharding.
+/// Returns whether a fault requires a single shard. The director, sessions and fault points span several peers, and the
+/// order of an intercepted message among simultaneous ones would depend on the sharding.
 pub(crate) fn needs_one_shard(fault: &Fault) -> bool {
-    fault.is_adaptive() || matches!(fault, Fault::Intercept { .. })
+    fault.is_adaptive() || matches!(fault, Fault::Intercept { .. } | Fault::Sessions { .. } | Fault::FaultPoint { .. })
 }
 
 /// A recorded run with more peers than this emits its trace events after each bucket.
@@ -260,7 +262,10 @@ impl<P: Simulable, F: Layout<P>> Control for Engine<P, F> {
         }
         self.settings.check_fault("fault", &fault)?;
         self.check_join(&fault)?;
-        if fault.is_adaptive() || needs_one_shard(&fault) && self.shards.len() > 1 {
+        if fault.is_adaptive()
+            || matches!(fault, Fault::Sessions { .. })
+            || needs_one_shard(&fault) && self.shards.len() > 1
+        {
             let why = "this fault cannot be injected into a running simulation; add it to the plan".into();
             return Err(SettingsError::Value { field: "fault".into(), why });
         }
@@ -370,10 +375,11 @@ impl<P: Simulable, F: Layout<P>> Control for Engine<P, F> {
     fn fault_counts(&self) -> FaultCounts {
         let cells = self.shards.iter().flat_map(|shard| &shard.cells);
         let unapplied = self.shards[0].director.as_ref().map_or(0, |director| director.unapplied());
-        // Exclude applied waits and requests, which are not faults.
+        // Exclude the applied entries that are not faults.
         let timeline = self.shards[0].timeline.iter().zip(&self.shards[0].happened);
-        let others =
-            timeline.filter(|(it, happened)| **happened && matches!(it.fault, Fault::Wait | Fault::Request { .. }));
+        let others = timeline.filter(|(it, happened)| {
+            **happened && matches!(it.fault, Fault::Wait | Fault::Request { .. } | Fault::Sessions { .. })
+        });
         let others = others.count() as u64;
         FaultCounts {
             planned: self.shards[0].timeline.len() as u64 + unapplied - others,
@@ -415,7 +421,7 @@ impl<P: Simulable, F: Layout<P>> Machine<P> for Engine<P, F> {
     }
 
     fn save(&self) -> Option<(Head, BodyOf<'_, P>)> {
-        self.shards[0].director.is_none().then(|| save::parts(self))
+        (self.shards[0].director.is_none() && self.shards[0].sessions.is_none()).then(|| save::parts(self))
     }
 }
 

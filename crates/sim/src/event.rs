@@ -115,6 +115,13 @@ pub(crate) enum Input<M, T> {
     Fault(u32),
     /// Wakes the director, which generates adaptive faults.
     Direct,
+    /// Tells the peer that this session with `other` has begun, or that the last one has ended if `session` is 0.
+    Link {
+        other: u32,
+        session: u32,
+    },
+    /// The peer notices that it has no session with this other peer, or tries to reconnect.
+    Poll(u32),
 }
 
 impl<M, T> Input<M, T> {
@@ -130,6 +137,8 @@ impl<M, T> Input<M, T> {
             Self::Begin => Input::Begin,
             Self::Fault(place) => Input::Fault(place),
             Self::Direct => Input::Direct,
+            Self::Link { other, session } => Input::Link { other, session },
+            Self::Poll(other) => Input::Poll(other),
         }
     }
 
@@ -144,6 +153,8 @@ impl<M, T> Input<M, T> {
             Self::Begin => Input::Begin,
             Self::Fault(place) => Input::Fault(*place),
             Self::Direct => Input::Direct,
+            &Self::Link { other, session } => Input::Link { other, session },
+            Self::Poll(other) => Input::Poll(*other),
         }
     }
 }

@@ -46,28 +46,43 @@ pub fn explore(
     progress: impl Fn(Explored) + Sync,
     cancel: &AtomicBool,
 ) -> Exploration {
+    explore_by(seeds, threads, &run, &progress, cancel, &|step| while step() {})
+}
+
+/// Runs the next seed, or returns false if none is left.
+pub(crate) type Step<'a> = dyn Fn() -> bool + Sync + 'a;
+
+/// Like [`explore`], but each thread calls `drive`, which must call its argument until that returns false.
+pub(crate) fn explore_by(
+    seeds: std::ops::RangeInclusive<u64>,
+    threads: u32,
+    run: &(dyn Fn(u64) -> SeedResult + Sync),
+    progress: &(dyn Fn(Explored) + Sync),
+    cancel: &AtomicBool,
+    drive: &(dyn Fn(&Step<'_>) + Sync),
+) -> Exploration {
     let (first, last) = (*seeds.start(), *seeds.end());
     let total = if seeds.is_empty() { 0 } else { (last - first).saturating_add(1) };
     let (next, tried, lowest) = (AtomicU64::new(0), AtomicU64::new(0), AtomicU64::new(u64::MAX));
     let failing: Mutex<Option<(u64, String)>> = Mutex::new(None);
-    let work = || {
-        while !cancel.load(Ordering::Relaxed) {
-            let step = next.fetch_add(1, Ordering::Relaxed);
-            if step >= total || step > lowest.load(Ordering::Acquire) {
-                return;
-            }
-            if let SeedResult::Fails(why) = run(first + step) {
-                let mut failing = failing.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-                if failing.as_ref().is_none_or(|&(seed, _)| first + step < seed) {
-                    *failing = Some((first + step, why));
-                    lowest.fetch_min(step, Ordering::Release);
-                }
-            }
-            let lowest = lowest.load(Ordering::Acquire);
-            let failing = (lowest != u64::MAX).then(|| first + lowest);
-            progress(Explored { tried: tried.fetch_add(1, Ordering::Relaxed) + 1, total, failing });
+    let step = || {
+        let step = next.fetch_add(1, Ordering::Relaxed);
+        if cancel.load(Ordering::Relaxed) || step >= total || step > lowest.load(Ordering::Acquire) {
+            return false;
         }
+        if let SeedResult::Fails(why) = run(first + step) {
+            let mut failing = failing.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+            if failing.as_ref().is_none_or(|&(seed, _)| first + step < seed) {
+                *failing = Some((first + step, why));
+                lowest.fetch_min(step, Ordering::Release);
+            }
+        }
+        let lowest = lowest.load(Ordering::Acquire);
+        let failing = (lowest != u64::MAX).then(|| first + lowest);
+        progress(Explored { tried: tried.fetch_add(1, Ordering::Relaxed) + 1, total, failing });
+        true
     };
+    let work = || drive(&step);
     std::thread::scope(|scope| {
         (1..threads).for_each(|_| drop(scope.spawn(work)));
         work();

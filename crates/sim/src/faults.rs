@@ -61,6 +61,8 @@ impl ScheduledFault {
                 | Fault::DropInFlight
                 | Fault::Nat { .. }
                 | Fault::Wait
+                | Fault::Sessions { .. }
+                | Fault::FaultPoint { .. }
         )
     }
 

@@ -10,7 +10,8 @@
 //!   message sent in one window arrives in a later one, and shards synchronize only between windows. Latencies below
 //!   [`LATENCY_MIN`] are therefore raised to it.
 //! - **Faults.** The [`Plan`](rumormill_core::plan::Plan) is applied between a peer's effects and the event queue. A
-//!   peer observes a fault only through what it does or does not receive: the simulator never calls `on_link`.
+//!   peer observes a fault only through what it does or does not receive, and through `on_link` if links have
+//!   [sessions](rumormill_core::plan::Fault::Sessions).
 //! - **Bounds.** Every queue of a peer (paused, slow, or waiting for its disk) or of a link is bounded. [`limits`]
 //!   lists the bounds and the behaviour at each.
 //! - **Properties.** [`Simulation::checked`] checks [properties](rumormill_core::property), at no cost to other runs.

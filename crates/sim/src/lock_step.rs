@@ -1,7 +1,7 @@
 //! The lock-step protocol, by which `rumormill` drives a protocol in a child process.
 //!
-//! [`serve`] is the child's side for a Rust protocol, and [`wire`] defines the lines that both sides exchange.
-//! `docs/lock-step.md` specifies them for other languages.
+//! [`serve_and_search`] is the child's side for a Rust protocol, and [`wire`] defines the lines that both sides
+//! exchange. `docs/lock-step.md` specifies them for other languages.
 
 #[cfg(unix)]
 mod effects;
@@ -12,4 +12,4 @@ pub mod wire;
 #[cfg(unix)]
 pub(crate) use server::Served;
 #[cfg(unix)]
-pub use server::{serve, serve_opaque};
+pub use server::{serve, serve_and_search, serve_opaque};

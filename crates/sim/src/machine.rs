@@ -73,7 +73,8 @@ pub(crate) trait Machine<P: Protocol>: Control {
     /// again since that event.
     fn state_after_event(&self, peerid: u32) -> Option<&P>;
     fn duplicate(&self, clone: fn(&P) -> P) -> Box<dyn Machine<P>>;
-    /// Returns the protocol-independent and protocol-specific parts of a snapshot, or `None` if the plan is adaptive.
+    /// Returns the protocol-independent and protocol-specific parts of a snapshot, or `None` if the plan is adaptive
+    /// or has sessions.
     fn save(&self) -> Option<(Head, BodyOf<'_, P>)>;
 }
 

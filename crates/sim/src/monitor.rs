@@ -128,6 +128,13 @@ impl<P: Protocol> InvariantMonitor<P> {
         })
     }
 
+    /// Returns a trace property that would be violated if the run ended now, apart from the `ignored` ones.
+    pub(crate) fn suspect(&self, ignored: &[&str]) -> Option<&'static str> {
+        let mut candidates =
+            self.trace_monitors.iter().filter(|(name, it)| !it.is_liveness() && !ignored.contains(name));
+        candidates.find(|(_, it)| it.fork().is_some_and(|mut it| checked(|| it.end()).is_err())).map(|(name, _)| *name)
+    }
+
     /// Returns the event kinds that the trace monitors read.
     pub(crate) fn kinds(&self) -> Kinds {
         Kinds::matching(|kind| self.trace_monitors.iter().any(|(_, monitor)| monitor.reads(kind)))
@@ -263,20 +270,23 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let is_due = activations >= monitor.from && activations.is_multiple_of(monitor.every);
         let cells = Cells(&self.cells);
         let world = World::new(time, self.shared.seed, &*self.config, &cells);
-        for property in &monitor.properties {
-            let result = match &property.rule {
-                Rule::Each(check) => checked(|| check(&peer)),
-                Rule::Always(check) if is_due => checked(|| check(&world)),
-                _ => Ok(()),
-            };
-            if let Err(text) = result {
-                return Some((property.name, text));
+        let mut current = "";
+        let result = checked(|| {
+            for property in &monitor.properties {
+                current = property.name;
+                match &property.rule {
+                    Rule::Each(check) => check(&peer)?,
+                    Rule::Always(check) if is_due => check(&world)?,
+                    _ => {}
+                }
             }
-        }
-        for (name, invariant) in &mut monitor.invariants {
-            if let Err(text) = checked(|| invariant.check(&peer, &world)) {
-                return Some((name, text));
-            }
+            monitor.invariants.iter_mut().try_for_each(|(name, invariant)| {
+                current = name;
+                invariant.check(&peer, &world)
+            })
+        });
+        if let Err(text) = result {
+            return Some((current, text));
         }
         if is_due {
             monitor.last_held_at = activations;

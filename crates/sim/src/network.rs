@@ -21,6 +21,9 @@ mod nat;
 pub use latency::LATENCY_MIN;
 pub(crate) use latency::Model;
 
+/// The number of times that a session sends a lost message again before it ends.
+const RETRANSMISSIONS_MAX: u64 = 5;
+
 /// One shard's copy of the network state.
 #[derive(Clone)]
 pub(crate) struct Network {
@@ -35,6 +38,8 @@ pub(crate) struct Network {
     links: Vec<Arc<ScheduledFault>>,
     drop_in_flight: Option<Arc<ScheduledFault>>,
     pub(crate) nats: nat::Nats,
+    /// Whether a message that is lost at random is sent again, as in a session.
+    pub(crate) retransmits: bool,
     /// The time at which each bandwidth-limited link has drained its queue, keyed by sender and receiver. Receiver 0
     /// denotes the sender's uplink, which all its links share.
     busy_until: Sparse<u64>,
@@ -71,6 +76,8 @@ pub(crate) enum Loss {
     Intercepted,
     /// The receiver's NAT has no mapping for the message.
     Nat,
+    /// The message's session has ended, or its sender has none.
+    Disconnected,
 }
 
 impl Loss {
@@ -86,6 +93,7 @@ impl Loss {
             Self::Waiting => "receiver queue full",
             Self::Intercepted => "dropped by the plan",
             Self::Nat => "no NAT mapping",
+            Self::Disconnected => "disconnected",
         }
     }
 }
@@ -113,6 +121,7 @@ impl Network {
             links: Vec::new(),
             drop_in_flight: None,
             nats: nat::Nats::default(),
+            retransmits: false,
             busy_until: Sparse::default(),
         };
         network.update_fast_path();
@@ -222,9 +231,10 @@ impl Network {
                 None => return Fate::Lost(Loss::Full),
             }
         }
-        if draw.chance(conditions.loss) {
-            return Fate::Lost(Loss::Link);
-        }
+        let tries = if self.retransmits { 1 + RETRANSMISSIONS_MAX } else { 1 };
+        let Some(losses) = (0..tries).find(|_| !draw.chance(conditions.loss)) else { return Fate::Lost(Loss::Link) };
+        // A sender notices each loss after one and a half round trips.
+        leaves = leaves.saturating_add(3 * latency * losses);
         let first = leaves.saturating_add(latency + extra(&conditions, &mut draw));
         if !draw.chance(conditions.duplication) {
             return Fate::Arrives(first);

@@ -24,10 +24,12 @@ use rumormill_core::Outcome;
 use rumormill_core::explanation::Explanation;
 use rumormill_core::plan::words::span;
 pub use rumormill_core::property::Gap;
+use serde::{Deserialize, Serialize};
 
 use crate::explore::available_threads;
 use crate::testing::{Failure, Summary};
 use crate::{Report, Settings, Simulate};
+use remote::{Output, Task};
 
 mod activity;
 mod case;
@@ -35,9 +37,11 @@ mod corpus;
 mod events;
 mod evidence;
 mod explain;
+mod jobs;
 mod liveness;
 mod part;
 mod recoveries;
+pub(crate) mod remote;
 mod rounds;
 mod shrinker;
 mod subject;
@@ -47,6 +51,8 @@ pub use activity::{Activity, Handlers, Operations};
 pub use case::{Case, shell_word};
 pub use evidence::Inconclusive;
 pub use part::{Cause, Part};
+#[doc(hidden)]
+pub use remote::{Exchange, SEARCH_VERSION};
 pub use shrinker::{SHRINK_TRIES_MAX, WORKLOAD_SIZES};
 pub use subject::Subject;
 #[doc(hidden)]
@@ -66,7 +72,9 @@ pub struct Search<'a> {
     settings: Box<dyn Fn(u64) -> Settings + Sync + 'a>,
     smaller: Box<Smaller<'a>>,
     progress: Box<dyn Fn(Progress<'_>) + Sync + 'a>,
-    cancel: Option<&'a AtomicBool>,
+    is_cancelled: Box<dyn Fn() -> bool + Sync + 'a>,
+    /// The number of seeds after which the settings repeat, if that is known.
+    period: Option<u64>,
     threads: u32,
     time_budget: Option<Duration>,
     is_guided: bool,
@@ -98,7 +106,7 @@ pub enum Progress<'a> {
 }
 
 /// The result of a search.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Findings {
     /// Totals over the runs that passed.
@@ -114,7 +122,7 @@ pub struct Findings {
 }
 
 /// A failure of one seed.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Finding {
     /// A run failed.
     Counterexample(Box<Counterexample>),
@@ -135,10 +143,11 @@ pub enum Finding {
 }
 
 /// A failing run after shrinking. Its plan has no adaptive faults.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Counterexample {
     /// The settings that reproduce the failure.
+    #[serde(with = "crate::settings::StoredSettings")]
     pub settings: Settings,
     /// The report of the failing run.
     pub report: Report,
@@ -189,7 +198,8 @@ impl<'a> Search<'a> {
             settings: Box::new(settings),
             smaller: Box::new(shrinker::smaller),
             progress: Box::new(|_| {}),
-            cancel: None,
+            is_cancelled: Box::new(|| false),
+            period: None,
             threads: available_threads(),
             time_budget: None,
             is_guided: true,
@@ -248,7 +258,15 @@ impl<'a> Search<'a> {
     /// Sets a progress callback, which may be called from any thread, and a flag that cancels the search.
     #[must_use]
     pub fn watch(self, progress: impl Fn(Progress<'_>) + Sync + 'a, cancel: &'a AtomicBool) -> Self {
-        Self { progress: Box::new(progress), cancel: Some(cancel), ..self }
+        Self { progress: Box::new(progress), is_cancelled: Box::new(|| cancel.load(Ordering::Relaxed)), ..self }
+    }
+
+    /// Declares that a seed's settings depend only on its remainder by `period`. They can then be sent to a child
+    /// process.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_period(self, period: u64) -> Self {
+        Self { period: Some(period.max(1)), ..self }
     }
 
     /// Runs the search.
@@ -256,7 +274,10 @@ impl<'a> Search<'a> {
     #[inline(never)]
     pub fn run(&self) -> Findings {
         let is_over = rounds::deadline(self, self.time_budget);
-        let part = self.run_part(self.seeds.clone());
+        if let Some(Output::Findings(findings)) = self.in_child(|| Task::Run) {
+            return *findings;
+        }
+        let part = rounds::run(self, self.seeds.clone());
         let is_grace_over = rounds::deadline(self, Some(GRACE));
         part::merge(self, vec![part], &|| is_over() && is_grace_over())
     }
@@ -265,7 +286,10 @@ impl<'a> Search<'a> {
     #[must_use]
     #[inline(never)]
     pub fn run_part(&self, seeds: RangeInclusive<u64>) -> Part {
-        rounds::run(self, seeds)
+        match self.in_child(|| Task::RunPart(seeds.clone())) {
+            Some(Output::Part(part)) => *part,
+            _ => rounds::run(self, seeds),
+        }
     }
 
     /// Merges partial results, which must be in seed order, and shrinks the first failure. Without branching, the
@@ -273,11 +297,18 @@ impl<'a> Search<'a> {
     #[must_use]
     #[inline(never)]
     pub fn merge(&self, parts: Vec<Part>) -> Findings {
-        part::merge(self, parts, &|| self.is_cancelled())
+        match self.in_child(|| Task::Merge(parts.clone())) {
+            Some(Output::Findings(findings)) => *findings,
+            _ => part::merge(self, parts, &|| self.is_cancelled()),
+        }
+    }
+
+    fn settings_of(&self, seed: u64) -> Settings {
+        Settings { seed, ..(self.settings)(seed) }
     }
 
     fn is_cancelled(&self) -> bool {
-        self.cancel.is_some_and(|cancel| cancel.load(Ordering::Relaxed))
+        (self.is_cancelled)()
     }
 
     /// Runs the search as a test, and [saves](Search::save_to) any counterexample. To open that file, `rumormill run`

@@ -19,7 +19,7 @@ use crate::peers::disk::Disk;
 use crate::peers::keys::Keys;
 use crate::peers::neighbors::Neighbors;
 use crate::peers::targets::Targets;
-use crate::peers::{Cell, PeerMeta, Sparse};
+use crate::peers::{Cell, INTERCEPTED, PeerMeta, Sparse};
 use crate::recording::Recording;
 use crate::report::Messages;
 use crate::{Settings, shard::buffer::Effect, shard::probe::Probe};
@@ -32,6 +32,7 @@ mod churn;
 pub(crate) mod coverage;
 mod director_hooks;
 mod effects;
+mod fault_points;
 mod faults;
 mod ghosts;
 mod guards;
@@ -40,6 +41,7 @@ pub(crate) mod intercept;
 mod lifecycle;
 pub(crate) mod observer;
 pub(crate) mod probe;
+pub(crate) mod sessions;
 
 /// Shards up to this size fit in the CPU cache and need no prefetching.
 const CACHED_PEERS: usize = 256;
@@ -117,6 +119,8 @@ pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
     pub(crate) monitor: Option<Box<InvariantMonitor<P>>>,
     pub(crate) intercepts: Sparse<intercept::Intercepts<EventOf<P, F>>>,
     ghosts: Vec<ghosts::Ghost<EventOf<P, F>>>,
+    pub(crate) sessions: Option<Box<sessions::Sessions<EventOf<P, F>>>>,
+    pub(crate) fault_points: fault_points::FaultPoints,
     /// The number of [`Fault::Wait`]s still to come.
     pub(crate) waits: u32,
     pub(crate) director: Option<Box<Director>>,
@@ -177,13 +181,19 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let mut cells: Vec<Cell<P>> = (first..first + count).map(cell).collect();
         let metas = cells.iter_mut().map(|cell| &mut cell.meta);
         let neighbors = Neighbors::new(settings.topology, shared.seed, shared.peers, first, metas);
+        let (sessions, mut network) =
+            (sessions::Sessions::of(&settings.plan), Network::new(shared.seed, &settings.plan.network));
+        if sessions.is_some() {
+            network.retransmits = true;
+            cells.iter_mut().for_each(|cell| cell.meta.set(INTERCEPTED, true));
+        }
         Self {
             first,
             cells,
             neighbors,
             calendar: Calendar::new(),
             outgoing: (0..shards).map(|_| Vec::new()).collect(),
-            network: Network::new(shared.seed, &settings.plan.network),
+            network,
             timeline: Vec::new(),
             happened: Vec::new(),
             faults: 0,
@@ -206,6 +216,8 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             monitor: None,
             intercepts: Sparse::default(),
             ghosts: Vec::new(),
+            sessions,
+            fault_points: Default::default(),
             waits: 0,
             director: None,
             director_due: None,
@@ -230,7 +242,11 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Appends a fault to the timeline and schedules it.
     pub(crate) fn add_fault(&mut self, scheduled: Arc<ScheduledFault>) {
         let place = self.timeline.len() as u32;
-        self.calendar.push(scheduled.at, Event::planned(0, CauseOf::<P, F>::default(), Input::Fault(place)));
+        if let Fault::FaultPoint { .. } = scheduled.fault {
+            self.fault_points.arm(place, &scheduled);
+        } else {
+            self.calendar.push(scheduled.at, Event::planned(0, CauseOf::<P, F>::default(), Input::Fault(place)));
+        }
         self.waits += u32::from(matches!(scheduled.fault, Fault::Wait));
         self.timeline.push(scheduled);
         self.happened.push(false);
@@ -270,6 +286,8 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             monitor: None,
             intercepts: self.intercepts.clone(),
             ghosts: self.ghosts.clone(),
+            sessions: self.sessions.clone(),
+            fault_points: self.fault_points.clone(),
             waits: self.waits,
             director: self.director.clone(),
             director_due: self.director_due,

@@ -202,13 +202,13 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     /// Serializes the run, without its trace.
     ///
     /// # Errors
-    /// When the protocol's state cannot be encoded, or the plan is adaptive.
+    /// When the protocol's state cannot be encoded, or the plan is adaptive or has sessions.
     pub fn save(&self) -> Result<Vec<u8>, SaveError>
     where
         P: Serialize,
         P::Timer: Serialize,
     {
-        let (head, body) = self.backend.save().ok_or_else(SaveError::adaptive)?;
+        let (head, body) = self.backend.save().ok_or_else(SaveError::unsupported_plan)?;
         Ok(postcard::to_extend(&(body, &head.disk_faults, &head.pending), head.encode()?)?)
     }
 

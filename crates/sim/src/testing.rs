@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
 use rumormill_core::property::labels;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::search::{Activity, Case, Inconclusive, Search, Subject};
 use crate::{Report, Settings, Simulate};
@@ -62,13 +62,15 @@ pub fn replay<P: Simulate>(file: impl AsRef<Path>) -> Result<Report, Failure> {
 }
 
 /// Totals over the runs of a search. Messages, crashes and faults are counted for the seeds that passed.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Summary {
     /// Seeds that passed.
     pub seeds: u64,
     /// Branches that passed.
     pub branches: u64,
+    /// Branches that had too many events and were given up, so that they neither passed nor failed.
+    pub abandoned: u64,
     /// Activations in all runs, including branches: starts, messages, timers and requests.
     pub events: u64,
     /// Messages sent.
@@ -84,15 +86,19 @@ pub struct Summary {
     /// The handlers, operations and faults that the passing runs exercised.
     pub activity: Activity,
     /// The names of the properties that were checked.
+    #[serde(deserialize_with = "crate::search::remote::names")]
     pub properties: Vec<&'static str>,
     /// The names of the properties that held only vacuously: no run exercised them.
+    #[serde(deserialize_with = "crate::search::remote::names")]
     pub vacuous: Vec<&'static str>,
     /// The number of distinct pairs of consecutive steps at a peer. A step consists of the peer's state, the kinds of
     /// message received and sent, and whether it wrote to disk.
     pub message_orders: u64,
     /// For each state abstraction used for coverage, the number of distinct values observed.
+    #[serde(deserialize_with = "crate::search::remote::counts")]
     pub states: Vec<(&'static str, u64)>,
     /// The number of runs that satisfied each `sometimes` and `reachable` assertion.
+    #[serde(deserialize_with = "crate::search::remote::counts")]
     pub assertions: Vec<(&'static str, u64)>,
 }
 
@@ -109,6 +115,9 @@ impl Summary {
         let mut text = String::new();
         if !self.vacuous.is_empty() {
             text += &format!("not checked, for lack of evidence: {}\n", labels(&self.vacuous));
+        }
+        if self.abandoned > 0 {
+            text += &format!("not checked, for having too many events: {} branches\n", self.abandoned);
         }
         text + &format!("{}\n{} events; {}", self.activity, self.events, self.coverage())
     }
@@ -129,9 +138,10 @@ impl Summary {
     }
 
     /// Returns the counters that are summed across runs.
-    pub(crate) fn totals(&mut self) -> [&mut u64; 8] {
-        let Self { seeds, branches, events, sent, dropped, crashes, faults_planned, faults_applied, .. } = self;
-        [seeds, branches, events, sent, dropped, crashes, faults_planned, faults_applied]
+    pub(crate) fn totals(&mut self) -> [&mut u64; 9] {
+        let Self { seeds, branches, events, sent, dropped, crashes, faults_planned, faults_applied, abandoned, .. } =
+            self;
+        [seeds, branches, events, sent, dropped, crashes, faults_planned, faults_applied, abandoned]
     }
 
     pub(crate) fn add(&mut self, other: &mut Self) {

@@ -70,9 +70,35 @@ fn linked_and_lock_step_runs_are_identical() {
     }
 }
 
+/// A search in lock step has no declared coverage, so it would run other branches.
+#[test]
+fn a_search_inside_the_child_equals_the_linked_one() {
+    let (raft, protocols) =
+        ("../../systems/raft/service/experiments/raft.star", ["'raft'".into(), child(&[LAB, "serve-raft"])]);
+    let [linked, served] = protocols.each_ref().map(|protocol| command(raft, protocol, "explore --seeds 1..2"));
+    assert!(linked["summary"]["branches"].as_u64() > Some(0), "{linked:#}");
+    assert_eq!(linked["summary"], served["summary"]);
+    let [linked, served] = protocols.map(|protocol| command(raft, &protocol, "explore --set bug=always-truncates"));
+    assert!(linked["failure"]["tries"].as_u64() > Some(0), "{linked:#}");
+    for field in ["seed", "was", "now", "tries", "explanation"] {
+        assert_eq!(linked["failure"][field], served["failure"][field], "{field}");
+    }
+}
+
+#[test]
+fn a_child_that_dies_in_its_own_search_is_searched_in_lock_step() {
+    let found =
+        command("register.star", &child(&[LAB, "search-register"]), "explore --seeds 1..3 --ignores until-exit");
+    let failure = &found["failure"];
+    assert!(
+        failure["seed"] == 1 && failure["violation"]["text"].as_str().unwrap().contains("exit status: 7"),
+        "{found:#}"
+    );
+}
+
 #[test]
 fn a_vacuous_history_is_inconclusive_for_linked_and_lock_step_protocols() {
-    for protocol in ["'register'", &child(&[LAB, "serve-register"])] {
+    for protocol in ["'register'", &child(&[LAB, "serve-register"]), &child(&[LAB, "search-register"])] {
         for (options, gap) in [
             ("--clients 0", json!("no-clients")),
             ("--ignores all", json!("no-success")),

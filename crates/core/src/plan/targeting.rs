@@ -105,9 +105,11 @@ macro_rules! selections {
                 | Self::Request { peers, .. }
                 | Self::When { peers, .. }
                 | Self::Nat { peers, .. }
+                | Self::FaultPoint { peers, .. }
                 | Self::Clients(super::Clients { peers, .. }) => vec![peers],
                 Self::Nemesis(super::Nemesis { peers, lose_disks, .. }) => vec![peers, lose_disks],
                 Self::Heal | Self::Conditions(_) | Self::Set { .. } | Self::DropInFlight | Self::Wait => Vec::new(),
+                Self::Sessions { .. } => Vec::new(),
             }
         }
     };

@@ -92,6 +92,8 @@ impl Fault {
             Self::Nemesis(_) => "nemesis",
             Self::Clients(_) => "clients",
             Self::Nat { .. } => "nat",
+            Self::Sessions { .. } => "sessions",
+            Self::FaultPoint { .. } => "fault_point",
         }
     }
 }
@@ -175,6 +177,8 @@ impl fmt::Display for Fault {
                 let nat = format!(" behind a {} NAT with mappings of {}", kind.name(), span(*timeout));
                 peers.write_sentence(f, ["are", "is"], &nat)
             }
+            Self::Sessions { timeout } => write!(f, "links have sessions, with a timeout of {}", span(*timeout)),
+            Self::FaultPoint { peers, name } => write!(f, "the fault point {name:?} fires at {peers}"),
         }
     }
 }

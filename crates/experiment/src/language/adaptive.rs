@@ -1,8 +1,10 @@
-//! The built-in functions for targeted faults, NAT, the nemesis and clients.
+//! The built-in functions for targeted faults, NAT, sessions, the nemesis and clients.
 #![allow(clippy::too_many_arguments, reason = "experiment files pass them by name")]
 
 use rumormill_core::Duration;
-use rumormill_core::plan::{Clients, Fault, FaultKind, Intercept, Messages, NatKind, Nemesis, Peers, Timed, Trigger};
+use rumormill_core::plan::{
+    Clients, Fault, FaultKind, Intercept, Messages, NatKind, Nemesis, Peers, SESSION_TIMEOUT, Timed, Trigger,
+};
 use starlark::environment::GlobalsBuilder;
 use starlark::starlark_module;
 use starlark::values::Value;
@@ -77,6 +79,16 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
             anyhow::bail!("unknown NAT \"{kind}\"; choose one of: {}", NatKind::ALL.map(NatKind::name).join(", "));
         };
         fault(Fault::Nat { peers: read::peers(peers)?, kind, timeout: time(timeout)? })
+    }
+
+    /// Makes all links behave like TCP connections.
+    fn sessions(timeout: Option<&str>) -> anyhow::Result<Data> {
+        fault(Fault::Sessions { timeout: timeout.map_or(Ok(SESSION_TIMEOUT), time)? })
+    }
+
+    /// Makes a fault point fire when one of the peers next reaches it.
+    fn fault_point<'v>(name: &str, peers: Option<Value<'v>>) -> anyhow::Result<Data> {
+        fault(Fault::FaultPoint { peers: or_all(peers)?, name: name.into() })
     }
 
     /// Keeps the run from completing before this fault's time.

@@ -9,13 +9,13 @@ use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
 
 use rumormill_fs::process::{Process, Signal};
-use rumormill_sim::lock_step::wire::{Command, Greeting, Handle, LINE_BYTES_MAX, Octets, Query, Reply, VERSION};
+use rumormill_sim::lock_step::wire::{Check, Command, Greeting, Handle, LINE_BYTES_MAX, Octets, Query, Reply, VERSION};
 use rustix::event::PollFlags;
 use serde::Serialize;
 
 use super::extensions::{Extensions, ExtraCommand, ExtraLine};
 use super::watch::{Answers, Question, Watch, Watched};
-use super::{debugger, lock};
+use super::{debugger, interleave, lock};
 use crate::Invocation;
 use crate::process::{TAIL_BYTES, excerpt, ready, tail};
 
@@ -47,6 +47,15 @@ impl Line {
     }
 }
 
+/// What a child can ask during an activation.
+pub(super) enum Inquiry {
+    Query(Query),
+    FaultPoint(String),
+}
+
+/// Answers a child's inquiries. An empty list means none or false.
+type Runtime<'a> = dyn Fn(Inquiry) -> Vec<Octets> + 'a;
+
 pub(super) struct Connection {
     socket: BufReader<UnixStream>,
     process: Option<Process>,
@@ -64,7 +73,7 @@ pub(super) struct Connection {
     /// Replies to batched activations that were read from the socket before the simulator requested them.
     early: BTreeMap<Handle, (Result<Reply, String>, Answers)>,
     /// The checks that the child evaluates after each activation. Changed only while no batch is outstanding.
-    watch: Arc<Watch>,
+    pub(super) watch: Option<Arc<Watch>>,
     /// The watch results that accompanied the most recently returned activation reply.
     pub(super) answers: Answers,
     /// Whether the current run may stop at a breakpoint.
@@ -108,7 +117,7 @@ impl Connection {
             batch: VecDeque::new(),
             batch_bytes: 0,
             early: BTreeMap::new(),
-            watch: Arc::default(),
+            watch: None,
             answers: Answers::default(),
             is_interactive: false,
             failure: None,
@@ -193,59 +202,51 @@ impl Connection {
     }
 
     /// Reads the replies to all batched activations.
-    fn drain_batch(&mut self) {
+    pub(super) fn drain_batch(&mut self) {
         while let Some(peer) = self.batch.pop_front() {
             let reply = self.reply_to_activation(peer, &|_| Vec::new());
             self.early.insert(peer, reply);
         }
     }
 
-    /// Sends a single activation outside of a batch, and returns its reply.
-    pub(super) fn activate(
-        &mut self,
-        peer: Handle,
-        command: &Command<'_>,
-        answer: &dyn Fn(Query) -> Vec<Octets>,
-    ) -> Result<Reply, String> {
-        self.drain_batch();
-        self.push(command);
+    /// Reads the reply to an activation that is not part of a batch.
+    pub(super) fn reply_to_single(&mut self, peer: Handle, runtime: &Runtime<'_>) -> Result<Reply, String> {
         let reply;
-        (reply, self.answers) = self.reply_to_activation(peer, answer);
+        (reply, self.answers) = self.reply_to_activation(peer, runtime);
         reply
     }
 
-    /// Sends a command that is not an activation, and returns its reply.
-    pub(super) fn call(&mut self, command: &impl Serialize) -> Result<Reply, String> {
-        self.drain_batch();
-        self.push(command);
+    /// Reads the reply to a command that is not an activation.
+    pub(super) fn reply_to_call(&mut self) -> Result<Reply, String> {
         self.reply(&|_| Vec::new()).map(|(reply, _)| reply)
     }
 
-    /// Adds a check or coverage item to those that the child evaluates after every activation.
-    pub(super) fn watch(&mut self, question: Question, world: &[(Handle, bool)]) {
-        self.set_watch(self.watch.with(question, world));
+    /// Sends a line of a search that the child runs itself, and returns the child's next line.
+    pub(super) fn exchange(&mut self, line: &str) -> Option<String> {
+        self.unsent.extend(line.bytes().chain([b'\n']));
+        // If the child hangs, the lock-step search that follows needs its usual timeout.
+        self.timeout = Arc::new(self.timeout.load(Ordering::Relaxed).into());
+        self.read(|line| Ok(String::from_utf8_lossy(line).into())).ok()
     }
 
-    pub(super) fn set_watch(&mut self, watch: Watch) {
-        if *self.watch != watch {
+    /// Adds a check or coverage item to those that the child evaluates after every activation.
+    pub(super) fn watch(&mut self, question: Question, check: &Check) {
+        let watch = Watch::extend(self.watch.as_deref(), question, check);
+        if self.watch.as_deref() != Some(&watch) {
             self.drain_batch();
             self.push(&ExtraCommand::Watch(&watch));
-            self.watch = Arc::new(watch);
+            self.watch = Some(Arc::new(watch));
         }
     }
 
-    fn reply_to_activation(
-        &mut self,
-        peer: Handle,
-        answer: &dyn Fn(Query) -> Vec<Octets>,
-    ) -> (Result<Reply, String>, Answers) {
-        match self.reply(answer) {
-            Ok((reply, watched)) => (Ok(reply), Answers::new(&self.watch, peer, watched)),
+    fn reply_to_activation(&mut self, peer: Handle, runtime: &Runtime<'_>) -> (Result<Reply, String>, Answers) {
+        match self.reply(runtime) {
+            Ok((reply, watched)) => (Ok(reply), Answers::new(self.watch.as_ref(), peer, watched)),
             Err(why) => (Err(why), Answers::default()),
         }
     }
 
-    fn reply(&mut self, answer: &dyn Fn(Query) -> Vec<Octets>) -> Result<(Reply, Watched), String> {
+    fn reply(&mut self, runtime: &Runtime<'_>) -> Result<(Reply, Watched), String> {
         let mut watched = Watched::default();
         loop {
             match self.read(Line::parse)? {
@@ -253,7 +254,10 @@ impl Connection {
                 Line::Extra(ExtraLine::Prompt(text)) => {
                     self.push(&ExtraCommand::Input(debugger::answer(text.as_deref(), self.is_interactive)));
                 }
-                Line::Reply(Reply::Query(query)) => self.push(&Command::Answer(answer(query))),
+                Line::Reply(Reply::Query(query)) => self.push(&Command::Answer(runtime(Inquiry::Query(query)))),
+                Line::Extra(ExtraLine::FaultPoint(name)) => {
+                    self.push(&Command::Answer(runtime(Inquiry::FaultPoint(name))));
+                }
                 Line::Reply(Reply::Error(text)) if text.trim().is_empty() => {
                     return Err("the program reported a failure without a message".into());
                 }
@@ -263,7 +267,7 @@ impl Connection {
         }
     }
 
-    /// Flushes the queued commands and reads one line.
+    /// Reads one line. Unless it has arrived already, flushes the queued commands first.
     fn read<T>(&mut self, parse: fn(&[u8]) -> serde_json::Result<T>) -> Result<T, String> {
         if let Some(failure) = &self.failure {
             return Err(failure.clone());
@@ -295,12 +299,12 @@ impl Connection {
     /// Writes queued commands, but stops early if the socket's buffer is full and a reply is readable. The child may be
     /// blocked writing replies, so a blocking write could deadlock.
     fn send(&mut self, timeout: Duration) -> std::io::Result<()> {
-        if self.unsent.is_empty() {
+        if self.unsent.is_empty() || self.socket.buffer().contains(&b'\n') {
             return Ok(());
         }
         let (mut socket, mut sent) = (self.socket.get_ref(), 0);
         // The usual case needs only one system call.
-        if self.batch.is_empty() && self.unsent.len() <= SMALL_BYTES_MAX {
+        if self.batch.is_empty() && self.unsent.len() <= SMALL_BYTES_MAX && !interleave::is_active() {
             return socket.write_all(&self.unsent).map(|()| self.unsent.clear());
         }
         socket.set_nonblocking(true)?;
@@ -366,7 +370,8 @@ mod tests {
         let command = ["sh", "-c", script].map(String::from).into();
         let invocation = Invocation { command, folder: ".".into(), environment: Vec::new() };
         let (mut connection, ..) = Connection::open(&invocation, Arc::new(10_000.into())).unwrap();
-        let error = connection.call(&Command::State(1)).err();
+        connection.push(&Command::State(1));
+        let error = connection.reply_to_call().err();
         assert_eq!(error.as_deref(), Some("the program reported a failure without a message"));
     }
 

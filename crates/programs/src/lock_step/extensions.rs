@@ -15,6 +15,8 @@ pub(super) struct Extensions {
     pub(super) coverage: Vec<CoverageInfo>,
     /// Whether the child accepts all client calls, so that the host can skip validating each one.
     pub(super) accepts_calls: bool,
+    /// Whether the child can hold several runs at once, and accepts further commands before it has replied to a query.
+    pub(super) interleaves: bool,
 }
 
 /// A coverage item: see [`Coverage`](rumormill_core::coverage::Coverage).
@@ -49,4 +51,5 @@ pub(super) enum ExtraCommand<'a> {
 pub(super) enum ExtraLine {
     Watched(Watched),
     Prompt(Option<String>),
+    FaultPoint(String),
 }

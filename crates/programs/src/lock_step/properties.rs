@@ -95,30 +95,31 @@ fn ask(
     // A watched property that is given the activated peer reads no other peer. Its check may have updated the
     // property's state, so it must not run a second time.
     let read = if peer.is_some() { &[][..] } else { &check.world };
-    if let Some(verdict) = child.answers.verdict(property, memory, read) {
+    if let Some(verdict) = child.answers.verdict(&check, read) {
         return verdict;
     }
     // In large runs most activations are not followed by a global check, so watching it would waste work.
     if config.host.extensions.watches.contains(&property) && check.world.len() <= EXACT_PEERS as usize {
-        child.watch(Question::Check { property, memory }, &check.world);
+        child.watch(Question::Check { property, memory }, &check);
     }
-    verdict(child.call(&Command::Check(check)))
+    drop(child);
+    verdict(config.object.call(&Command::Check(check)))
 }
 
 /// Reports a coverage item's values. Queries the child only if it did not send them with the last activation's reply.
 fn cover(item: usize, peer: &Peer<'_, Remote>, world: &World<'_, Remote>, report: &mut dyn FnMut(u64)) {
     let check = request(world.config, world.time, Some(peer), Some(world), item, 0);
     let mut child = lock(&world.config.object.child);
-    if let Some(values) = child.answers.values(item, &check.world) {
+    if let Some(values) = child.answers.values(&check) {
         return values.iter().copied().for_each(report);
     }
     // The child has failed, and the activation that caused the failure has already reported it.
     if child.is_broken() {
         return;
     }
-    child.watch(Question::Cover { item }, &check.world);
-    let reply = child.call(&ExtraCommand::Cover(check));
+    child.watch(Question::Cover { item }, &check);
     drop(child);
+    let reply = world.config.object.call(&ExtraCommand::Cover(check));
     let values: Option<Vec<u64>> = match reply.unwrap_or_else(|why| fail(why)) {
         Reply::State(values) => serde_json::from_value(values).ok(),
         _ => None,

@@ -14,9 +14,9 @@ use rumormill_sim::tree::Tree;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 
+use super::connection::Inquiry;
 use super::values::{Message, Text, Timer, intern};
-use super::watch::Watch;
-use super::{Host, Object, lock};
+use super::{Host, Object, interleave, lock};
 
 /// A run's configuration, stored in the child that the run has leased.
 pub struct Config {
@@ -33,11 +33,9 @@ impl Host {
     /// When the child cannot start, or rejects the parameters.
     pub fn config(self: &Arc<Self>, parameters: &Parameters, may_batch: bool) -> Result<Config, ParameterError> {
         let object = self.lease().map_err(|why| ParameterError::Range { name: "protocol".into(), why })?;
-        let mut child = lock(&object.child);
-        child.set_watch(Watch::default());
-        child.is_interactive = false;
-        drop(child);
-        Config { host: Arc::clone(self), object, batches: may_batch && self.hello.batches }.load(parameters)
+        lock(&object.child).is_interactive = false;
+        let batches = may_batch && self.hello.batches && !interleave::is_active();
+        Config { host: Arc::clone(self), object, batches }.load(parameters)
     }
 }
 
@@ -109,7 +107,7 @@ impl Remote {
             lock(&self.object.child).collect(handle)
         } else {
             self.update_environment(cx.config, cx.neighbors, |id| number(cx, id));
-            lock(&self.object.child).activate(handle, &command(handle, now, cx.rng.clone()), &|query| answer(cx, query))
+            self.object.submit(&command(handle, now, cx.rng.clone())).reply_to_single(handle, &|it| answer(cx, it))
         };
         let applied = match reply {
             Ok(Reply::Effects(effects)) => effects.into_iter().try_for_each(|effect| apply(cx, effect)),
@@ -142,7 +140,11 @@ fn entries(cx: &Context<'_, Remote>, prefix: &[u8]) -> Vec<(Octets, Octets)> {
     entries
 }
 
-fn answer(cx: &Context<'_, Remote>, query: Query) -> Vec<Octets> {
+fn answer(cx: &Context<'_, Remote>, inquiry: Inquiry) -> Vec<Octets> {
+    let query = match inquiry {
+        Inquiry::Query(query) => query,
+        Inquiry::FaultPoint(name) => return cx.fault_point(&name).then(|| Octets(Vec::new())).into_iter().collect(),
+    };
     let signature = |octets: Octets| octets.0.try_into().ok().map(Signature);
     let answer = match query {
         Query::Scan(prefix) => return entries(cx, &prefix.0).into_iter().flat_map(<[_; 2]>::from).collect(),

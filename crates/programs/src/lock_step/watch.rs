@@ -7,12 +7,14 @@
 
 use std::sync::Arc;
 
-use rumormill_sim::lock_step::wire::Handle;
+use rumormill_sim::lock_step::wire::{Check, Handle};
 use serde::{Deserialize, Serialize};
 
 /// The property checks and coverage items that a child process evaluates after every activation.
 #[derive(Clone, Default, PartialEq, Serialize)]
 pub(super) struct Watch {
+    /// The configuration of the peers to whose activations the watch applies.
+    pub(super) config: Handle,
     /// The properties to check, as (property index, handle of the property's state).
     pub(super) checks: Vec<(usize, Handle)>,
     /// The indices of coverage items.
@@ -43,9 +45,11 @@ pub(super) enum Question {
 }
 
 impl Watch {
-    /// Returns a copy of this watch with `question` added. A non-empty `world` replaces the current peer list.
-    pub(super) fn with(&self, question: Question, world: &[(Handle, bool)]) -> Self {
-        let mut watch = self.clone();
+    /// Adds `question` to the current watch, or starts a new one if the configuration has changed. A non-empty `world`
+    /// replaces the peer list.
+    pub(super) fn extend(current: Option<&Self>, question: Question, Check { config, world, .. }: &Check) -> Self {
+        let current = current.filter(|watch| watch.config == *config).cloned();
+        let mut watch = current.unwrap_or(Self { config: *config, ..Self::default() });
         match question {
             Question::Check { property, memory } => {
                 watch.checks.retain(|(known, _)| *known != property);
@@ -56,7 +60,7 @@ impl Watch {
             Question::Cover { .. } => {}
         }
         if !world.is_empty() {
-            watch.world = world.into();
+            watch.world.clone_from(world);
         }
         watch
     }
@@ -65,31 +69,30 @@ impl Watch {
 impl Answers {
     /// Discards the results if `peer` is missing from the watch's peer list (for example after a restart), because the
     /// child evaluates nothing for such a peer.
-    pub(super) fn new(watch: &Arc<Watch>, peer: Handle, watched: Watched) -> Self {
-        let is_watched = watch.world.is_empty() || watch.world.iter().any(|(handle, _)| *handle == peer);
-        Self(is_watched.then(|| (Arc::clone(watch), watched)))
+    pub(super) fn new(watch: Option<&Arc<Watch>>, peer: Handle, watched: Watched) -> Self {
+        let watch = watch.filter(|it| it.world.is_empty() || it.world.iter().any(|(handle, _)| *handle == peer));
+        Self(watch.map(|watch| (Arc::clone(watch), watched)))
     }
 
-    /// Returns the results, unless the child evaluated them against a peer list other than a non-empty `world`.
-    fn given(&self, world: &[(Handle, bool)]) -> Option<&(Arc<Watch>, Watched)> {
-        self.0.as_ref().filter(|(watch, _)| world.is_empty() || watch.world == world)
+    /// Returns the results, unless they are for another configuration, or a peer list other than a non-empty `world`.
+    fn given(&self, config: Handle, world: &[(Handle, bool)]) -> Option<&(Arc<Watch>, Watched)> {
+        self.0.as_ref().filter(|(watch, _)| watch.config == config && (world.is_empty() || watch.world == world))
     }
 
     /// Returns the result of a property check, if known. `world` is empty if the property does not read all peers.
     pub(super) fn verdict(
         &self,
-        property: usize,
-        memory: Handle,
+        &Check { property, memory, config, .. }: &Check,
         world: &[(Handle, bool)],
     ) -> Option<Result<(), String>> {
-        let (_, watched) = self.given(world).filter(|(watch, _)| watch.checks.contains(&(property, memory)))?;
+        let (_, watched) = self.given(config, world).filter(|(watch, _)| watch.checks.contains(&(property, memory)))?;
         let violation = watched.violated.iter().find(|(violated, _)| *violated == property);
         Some(violation.map_or(Ok(()), |(_, text)| Err(text.clone())))
     }
 
     /// Returns the values of a coverage item, if they are known.
-    pub(super) fn values(&self, item: usize, world: &[(Handle, bool)]) -> Option<&[u64]> {
-        let (_, watched) = self.given(world)?;
-        watched.covered.iter().find(|(covered, _)| *covered == item).map(|(_, values)| &values[..])
+    pub(super) fn values(&self, check: &Check) -> Option<&[u64]> {
+        let (_, watched) = self.given(check.config, &check.world)?;
+        watched.covered.iter().find(|(item, _)| *item == check.property).map(|(_, values)| &values[..])
     }
 }

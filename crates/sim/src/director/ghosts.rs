@@ -118,6 +118,10 @@ impl Ghosts {
         }
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.waiting.is_empty()
+    }
+
     pub(super) fn due(&self) -> Option<u64> {
         (!self.waiting.is_empty()).then(|| self.first_due.min(self.deadline).max(self.not_before))
     }

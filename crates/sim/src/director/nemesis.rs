@@ -4,11 +4,12 @@ use std::ops::Range;
 use std::time::Duration;
 
 use rumormill_core::coverage::hash;
-use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Messages, Nemesis, Peers};
+use rumormill_core::plan::{Conditions, DiskFate, Fault, FaultKind, Intercept, Messages, Nemesis, Peers};
 use rumormill_core::{Rng, time::nanos};
 
 use super::episodes::Episodes;
 use super::ghosts::{GhostCommand, Ghosts};
+use super::schedulers::{draw_scheduler, scheduler_conditions};
 use super::swarm::{Action, Injection, Reaction, SwarmConfig};
 use super::{Decided, InFlight, RunView, Signal, log_uniform, one};
 
@@ -101,8 +102,11 @@ impl ActiveNemesis {
         }
     }
 
-    /// Adds episodes of correlated faults from `time` on.
+    /// Adds episodes of correlated faults from `time` on. A run that has them from its start may also get a scheduler.
     pub(super) fn start_episodes(&mut self, time: u64) {
+        if time <= self.window.start && self.nemesis.kinds.contains(&FaultKind::Delay) {
+            self.injections.extend(draw_scheduler(&mut self.rng, &self.window, self.peers));
+        }
         let is_immediate = time > self.window.start || self.rng.chance(0.3);
         let wait = if is_immediate { 0 } else { self.rng.below(nanos(self.nemesis.duration) / 2 + 1) };
         let earliest = time.max(self.window.start) + wait;
@@ -120,6 +124,10 @@ impl ActiveNemesis {
     pub(super) fn heal_by(&mut self, time: u64) {
         self.window.end = self.window.end.min(time);
         self.ghosts.deadline = self.window.end;
+    }
+
+    pub(super) fn is_busy(&self) -> bool {
+        !self.is_over || !self.ghosts.is_empty()
     }
 
     pub(super) fn due(&self) -> Option<u64> {
@@ -165,7 +173,7 @@ impl ActiveNemesis {
             let length = self.length(time, injection);
             self.inject(time, injection.action, length, target, run_view, out);
             // Many bugs need the same fault twice in quick succession.
-            if self.rng.chance(0.2) {
+            if !matches!(injection.action, Action::Shuffle | Action::Demote) && self.rng.chance(0.2) {
                 let again = time + log_uniform(&mut self.rng, injection.length / 100, injection.length);
                 self.injections.push((again, injection, target));
             }
@@ -176,8 +184,13 @@ impl ActiveNemesis {
         }
     }
 
+    pub(super) fn watches_signals(&self, time: u64) -> bool {
+        self.window.contains(&time)
+            && (self.swarm.reactivity > 0.0 || self.episodes.is_some() || !self.ghosts.is_empty())
+    }
+
     pub(super) fn signal(&mut self, time: u64, peer: u32, signal: Signal, flight: Option<InFlight>, out: &mut Decided) {
-        if !self.window.contains(&time) {
+        if !self.watches_signals(time) {
             return;
         }
         let signal = hash(&signal);
@@ -210,6 +223,11 @@ impl ActiveNemesis {
         }
         let target = flight.filter(|_| at_receiver).map_or(peer, |flight| flight.to);
         self.injections.push((time + 1 + self.rng.below(delay + 1), injection, target));
+    }
+
+    pub(super) fn fires(&self, time: u64, peer: u32, point: &str) -> bool {
+        // The window of a nemesis that starts with the run begins at 1 ns, but peers boot at time zero.
+        self.window.contains(&time.max(1)) && self.swarm.fires(time, peer, point)
     }
 
     /// Samples a duration around `injection.length`, rounded up to milliseconds and capped at the fault window's end.
@@ -255,8 +273,16 @@ impl ActiveNemesis {
                 let action = if action == Action::Drop { Intercept::DropFor } else { Intercept::HoldFor };
                 (Fault::Intercept { messages: Messages { from, to, kind: None }, action: action(length) }, None)
             }
-            Action::Lossy | Action::Reorder | Action::Duplicate => {
-                let (from, to) = if self.rng.chance(0.5) { (Peers::All, Peers::All) } else { self.links(target) };
+            Action::Lossy | Action::Reorder | Action::Duplicate | Action::Shuffle | Action::Demote => {
+                let (from, to) = match action {
+                    Action::Shuffle => (Peers::All, Peers::All),
+                    Action::Demote => {
+                        let receiver = self.any_peer();
+                        (peers, Peers::Numbers(self.group(receiver)))
+                    }
+                    _ if self.rng.chance(0.5) => (Peers::All, Peers::All),
+                    _ => self.links(target),
+                };
                 let conditions = Some(self.conditions(action, length));
                 let reset = Fault::Link { from: from.clone(), to: to.clone(), conditions: None };
                 (Fault::Link { from, to, conditions }, Some(reset))
@@ -307,6 +333,9 @@ impl ActiveNemesis {
         match action {
             Action::Lossy => Conditions { loss: share, ..Conditions::default() },
             Action::Duplicate => Conditions { duplication: share, ..reordered },
+            Action::Shuffle | Action::Demote => {
+                scheduler_conditions(&mut self.rng, action, nanos(self.nemesis.duration))
+            }
             _ => reordered,
         }
     }

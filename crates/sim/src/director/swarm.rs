@@ -1,6 +1,7 @@
 //! The swarm configuration of a nemesis: the actions that one run uses, their rates, and the signals that trigger them.
 
 use rumormill_core::Rng;
+use rumormill_core::coverage::hash;
 use rumormill_core::plan::{FaultKind, Nemesis};
 
 use super::log_uniform;
@@ -31,6 +32,10 @@ pub(super) enum Action {
     Reorder,
     Duplicate,
     Clock,
+    /// Delays messages on all links by random amounts. Only a [scheduler](super::schedulers) uses this and `Demote`.
+    Shuffle,
+    /// Adds one delay to all messages from the target to some peers.
+    Demote,
     /// Sends the request at this index in `Nemesis::requests`.
     Request(usize),
 }
@@ -95,6 +100,13 @@ impl SwarmConfig {
 
     pub(super) fn draw_injection(&self, rng: &mut Rng) -> Option<Injection> {
         rng.choose(&self.injections).copied()
+    }
+
+    /// Returns whether a fault point fires. A run enables two thirds of the points, each with a probability of its own.
+    pub(super) fn fires(&self, time: u64, peer: u32, point: &str) -> bool {
+        let key = self.salt ^ hash(point);
+        let probability = [0.0, 0.0, 0.02, 0.1, 0.3, 0.8][Rng::new(key).below(6) as usize];
+        Rng::new(hash(&(key, time, peer))).chance(probability)
     }
 
     /// Returns this run's reaction to a signal, identified by its hash.

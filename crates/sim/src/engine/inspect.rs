@@ -10,6 +10,7 @@ use crate::peers::disk::Held;
 use crate::peers::{AWAY, BACKLOGGED, CRASHED, UP};
 use crate::recording::{Recording, name_of, text_of};
 use crate::shard::Shard;
+use crate::shard::sessions::link_text;
 
 impl<P: Simulable, F: Layout<P>> Engine<P, F> {
     /// Returns a peer's runtime state, with at most `limit` items of each kind.
@@ -20,6 +21,7 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
         let incarnation = u32::from(meta.incarnation);
         let mut coming: Vec<(u64, &EventOf<P, F>)> =
             shard.calendar.entries().into_iter().filter(|(_, event)| event.to == peerid).collect();
+        coming.extend(shard.sessions.iter().flat_map(|sessions| sessions.queued(peerid)));
         coming.sort_by_key(|(time, event)| (*time, event.from));
         let is_timer = |event: &EventOf<P, F>| matches!(event.input, Input::Timer(_)) && event.from == incarnation;
         let timers = coming.iter().filter(|(_, event)| is_timer(event) && meta.is(UP));
@@ -86,6 +88,10 @@ fn pending<P: Simulable, F: Layout<P>>(shard: &Shard<P, F>, time: Option<u64>, e
             let text = shard.timeline.get(*place as usize).map(|scheduled| scheduled.fault.to_string());
             let text = text.unwrap_or_default();
             Pending { at, what: What::Request, from: None, name: "request".into(), text, bytes: 0 }
+        }
+        &Input::Link { other, session } => {
+            let (from, text) = (Some(PeerId(other.into())), link_text(other, session));
+            Pending { at, what: What::Message, from, name: "link".into(), text, bytes: 0 }
         }
         _ => Pending { at, what: What::Timer, from: None, name: String::new(), text: String::new(), bytes: 0 },
     }

@@ -99,6 +99,7 @@ impl<P: Protocol> Effects<P> for Collector<'_, P> {
 
 pub(super) struct QueryHost<'a> {
     pub(super) ask: &'a dyn Fn(Query) -> Vec<Octets>,
+    pub(super) fault_point: &'a dyn Fn(&str) -> bool,
     pub(super) peers: u32,
     pub(super) is_rolled_back: bool,
 }
@@ -136,6 +137,10 @@ impl Host for QueryHost<'_> {
 
     fn is_rolled_back(&self, _: PeerId) -> bool {
         self.is_rolled_back
+    }
+
+    fn fault_point(&self, name: &str) -> bool {
+        (self.fault_point)(name)
     }
 
     fn peer_id(&self, number: u32) -> Option<PeerId> {

@@ -1,10 +1,10 @@
 //! The child's side of the lock-step protocol, for a Rust protocol.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Write};
 use std::os::fd::AsFd;
 use std::os::unix::net::UnixStream;
+use std::sync::{Mutex, PoisonError};
 
 use rumormill_core::dynamic::Hosted;
 use rumormill_core::property::{Invariant, Monitor, Peer, Peers, Property, Rule, World};
@@ -15,21 +15,32 @@ use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 
 use super::effects::{Collector, QueryHost, Timers};
-use super::wire::{Check, Command, Greeting, Handle, Hello, Octets, PropertyInfo, Query, Reply, Scope, VERSION};
-use crate::catch_panic;
+use super::wire::{Check, Command, Greeting, Handle, Hello, Octets, PropertyInfo, Reply, Scope, VERSION};
+use crate::search::{SEARCH_VERSION, Subject, remote};
 use crate::tree::{Tree, tree};
+use crate::{Simulate, catch_panic};
 
 /// Serves a protocol to the `rumormill` that started this program, until it disconnects. Call this from `main`,
 /// and name the program in an experiment: `protocol = lock_step(["cargo", "run", "--release"])`.
 ///
-/// A run has the same digest as an in-process run. A search is slower, and cannot use the declared coverage.
+/// A run has the same digest as an in-process run. A search runs inside this process, as fast as in a test. For a state
+/// that is not `Clone` or not `Serialize`, use [`Subject::serve`].
+///
+/// # Errors
+/// When `rumormill` did not start this program.
+pub fn serve_and_search<P: Simulate + Clone + Serialize>() -> Result<(), String> {
+    Subject::new(P::properties()).with_snapshots::<P>().with_serialized_states::<P>().serve()
+}
+
+/// Like [`serve_and_search`], for a protocol that is not `Send`. A search runs in lock step, which is many times slower
+/// and cannot use the declared coverage.
 ///
 /// # Errors
 /// When `rumormill` did not start this program.
 pub fn serve<P: Launch + Clone + Serialize>() -> Result<(), String> {
     let view = |state: &P| Some(state.debug_view().as_deref().map_or_else(|| tree(state), Tree::from_debug));
     let (type_name, properties) = (std::any::type_name::<P>(), P::properties());
-    Served { type_name, properties, configure: &P::config, clone: Some(P::clone), view: &view }.serve()
+    Served { type_name, properties, configure: &P::config, clone: Some(P::clone), view: &view, subject: None }.serve()
 }
 
 /// Like [`serve`], for a state that is not `Clone` or not `Serialize`. The lab shows the state's
@@ -40,7 +51,7 @@ pub fn serve<P: Launch + Clone + Serialize>() -> Result<(), String> {
 pub fn serve_opaque<P: Launch>() -> Result<(), String> {
     let view = |state: &P| state.debug_view().as_deref().map(Tree::from_debug);
     let (type_name, properties) = (std::any::type_name::<P>(), P::properties());
-    Served { type_name, properties, configure: &P::config, clone: None, view: &view }.serve()
+    Served { type_name, properties, configure: &P::config, clone: None, view: &view, subject: None }.serve()
 }
 
 /// A protocol to serve, which may be type-erased.
@@ -50,6 +61,8 @@ pub(crate) struct Served<'a, P: Hosted> {
     pub configure: &'a dyn Fn(&Parameters) -> Result<P::Config, ParameterError>,
     pub clone: Option<fn(&P) -> P>,
     pub view: &'a dyn Fn(&P) -> Option<Tree>,
+    /// The protocol as the subject of a search, if searches can run in this process.
+    pub subject: Option<&'a Subject>,
 }
 
 impl<P: Hosted> Served<'_, P> {
@@ -57,7 +70,8 @@ impl<P: Hosted> Served<'_, P> {
         let socket = io::stdin().as_fd().try_clone_to_owned().map(UnixStream::from);
         let socket = socket.ok().filter(|socket| socket.local_addr().is_ok());
         let socket = socket.ok_or("this program is started by an experiment; run `rumormill` in its folder instead")?;
-        let channel = Channel(RefCell::new(BufReader::new(socket)));
+        let channel = Channel(Mutex::new(BufReader::new(socket)));
+        let subject = self.subject;
         let mut server = Server {
             protocol: self,
             configs: BTreeMap::new(),
@@ -66,8 +80,16 @@ impl<P: Hosted> Served<'_, P> {
             monitors: BTreeMap::new(),
             error: None,
         };
-        channel.write(&Greeting { hello: server.hello(), warnings: Vec::new(), reports_evidence: true })?;
-        while let Some(command) = channel.read()? {
+        let searches = subject.map(|_| SEARCH_VERSION.into());
+        channel.write(&Greeting { hello: server.hello(), warnings: Vec::new(), reports_evidence: true, searches })?;
+        while let Some(line) = channel.read_line() {
+            if let Some(subject) = subject.filter(|_| line.starts_with(remote::REQUEST_PREFIX)) {
+                let exchange = Box::new(|line| channel.write_line(line).ok().and_then(|()| channel.read_line()));
+                channel.write_line(remote::serve(subject, &line, exchange).map_err(|error| error.to_string())?)?;
+                continue;
+            }
+            let command =
+                serde_json::from_str(&line).map_err(|error| format!("rumormill sent an unknown command: {error}"))?;
             let expects_reply = !matches!(
                 command,
                 Command::New { .. } | Command::Environment { .. } | Command::Copy(..) | Command::Drop(_)
@@ -83,25 +105,27 @@ impl<P: Hosted> Served<'_, P> {
     }
 }
 
-struct Channel(RefCell<BufReader<UnixStream>>);
+struct Channel(Mutex<BufReader<UnixStream>>);
 
 impl Channel {
-    fn read(&self) -> Result<Option<Command<'static>>, String> {
+    fn read_line(&self) -> Option<String> {
         let mut line = String::new();
-        if self.0.borrow_mut().read_line(&mut line).unwrap_or(0) == 0 {
-            return Ok(None);
-        }
-        serde_json::from_str(&line).map(Some).map_err(|error| format!("rumormill sent an unknown command: {error}"))
+        let length = self.0.lock().unwrap_or_else(PoisonError::into_inner).read_line(&mut line);
+        length.is_ok_and(|length| length > 0).then_some(line)
+    }
+
+    fn write_line(&self, line: String) -> Result<(), String> {
+        let mut socket = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        socket.get_mut().write_all((line + "\n").as_bytes()).map_err(|error| error.to_string())
     }
 
     fn write(&self, value: &impl Serialize) -> Result<(), String> {
-        let line = serde_json::to_string(value).map_err(|error| error.to_string())? + "\n";
-        self.0.borrow_mut().get_mut().write_all(line.as_bytes()).map_err(|error| error.to_string())
+        self.write_line(serde_json::to_string(value).map_err(|error| error.to_string())?)
     }
 
-    fn ask(&self, query: Query) -> Vec<Octets> {
-        match self.write(&Reply::Query(query)).and_then(|()| self.read()) {
-            Ok(Some(Command::Answer(answer))) => answer,
+    fn ask(&self, query: &impl Serialize) -> Vec<Octets> {
+        match self.write(query).ok().and_then(|()| serde_json::from_str(&self.read_line()?).ok()) {
+            Some(Command::Answer(answer)) => answer,
             _ => panic!("rumormill did not answer a query"),
         }
     }
@@ -213,7 +237,12 @@ impl<P: Hosted> Server<'_, P> {
     }
 
     fn dispatch(&mut self, command: Command<'_>, channel: &Channel) -> Result<Reply, String> {
-        let mut host = QueryHost { ask: &|query| channel.ask(query), peers: 0, is_rolled_back: false };
+        let mut host = QueryHost {
+            ask: &|query| channel.ask(&Reply::Query(query)),
+            fault_point: &|name| !channel.ask(&serde_json::json!({ "fault_point": name })).is_empty(),
+            peers: 0,
+            is_rolled_back: false,
+        };
         match command {
             Command::Start(peer, now, rng, disk) => {
                 host.is_rolled_back = disk.rolled_back;

@@ -36,6 +36,9 @@ pub struct Greeting {
     pub warnings: Vec<String>,
     /// Whether the child answers [`Command::State`] on a trace property's `memory` handle with the property's evidence.
     pub reports_evidence: bool,
+    /// The version of Rumormill whose searches the child can run itself.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub searches: Option<String>,
 }
 
 /// The fields of a [`Greeting`] that every host reads.

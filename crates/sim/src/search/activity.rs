@@ -41,6 +41,9 @@ pub struct Handlers {
     pub request: u64,
     /// Calls to `on_stop`.
     pub stop: u64,
+    /// Calls to `on_link`.
+    #[serde(default)]
+    pub link: u64,
 }
 
 /// Counts for one kind of operation. Operations that neither succeeded nor failed have an unknown outcome.
@@ -84,6 +87,7 @@ impl Activity {
         self.handlers.timer += other.handlers.timer;
         self.handlers.request += other.handlers.request;
         self.handlers.stop += other.handlers.stop;
+        self.handlers.link += other.handlers.link;
         other.operations.iter().for_each(|(kind, counts)| self.operations_of(kind).add(*counts));
         other.faults.iter().for_each(|(name, count)| *self.faults.entry(name.clone()).or_default() += count);
         self.ended_at_zero += other.ended_at_zero;
@@ -94,12 +98,13 @@ impl Activity {
 impl fmt::Display for Activity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let list = |items: Vec<String>, between| if items.is_empty() { "none".into() } else { items.join(between) };
-        let Handlers { start, message, timer, request, stop } = self.handlers;
-        let stop = if stop > 0 { format!(", {stop} on_stop") } else { String::new() };
+        let Handlers { start, message, timer, request, stop, link } = self.handlers;
+        let rare = [(stop, "on_stop"), (link, "on_link")].into_iter().filter(|(count, _)| *count > 0);
+        let rare: String = rare.map(|(count, name)| format!(", {count} {name}")).collect();
         writeln!(f, "simulated time: {}", span(self.virtual_time))?;
         writeln!(
             f,
-            "handler calls: {start} on_start, {message} on_message, {timer} on_timer, {request} on_request{stop}"
+            "handler calls: {start} on_start, {message} on_message, {timer} on_timer, {request} on_request{rare}"
         )?;
         let operations = self.operations.iter().map(|(kind, Operations { invoked, succeeded, failed })| {
             format!("{kind} {invoked} invoked, {succeeded} succeeded, {failed} failed")

@@ -10,7 +10,7 @@ use super::{Handlers, Operations, Search};
 use crate::testing::Summary;
 
 /// Why a search without failures is inconclusive.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Inconclusive {
     /// The kind of evidence that was missing.

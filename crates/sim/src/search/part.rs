@@ -19,7 +19,7 @@ const SEEDS_MAX: usize = 10;
 /// The result of [`Search::run_part`]. Its serialized form is not portable between builds.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Part {
-    pub(super) totals: [u64; 8],
+    pub(super) totals: [u64; 9],
     pub(super) activity: Activity,
     pub(super) witnessed: Witnessed,
     pub(super) covered: Covered,

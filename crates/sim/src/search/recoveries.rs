@@ -20,9 +20,12 @@ pub(super) enum ActiveFault {
     Hold(String),
 }
 
-/// Returns whether a plan entry is part of the workload rather than an adversarial fault.
+/// Returns whether a plan entry is part of the workload or the network model rather than an adversarial fault.
 pub(super) fn is_input(fault: &Fault) -> bool {
-    matches!(fault, Fault::Request { .. } | Fault::Join { .. } | Fault::Set { .. } | Fault::Wait)
+    matches!(
+        fault,
+        Fault::Request { .. } | Fault::Join { .. } | Fault::Set { .. } | Fault::Wait | Fault::Sessions { .. }
+    )
 }
 
 /// Returns whether a plan entry is a recovery, such as a heal or a restart, which only undoes earlier faults.

@@ -10,10 +10,11 @@ use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Latency, Neme
 use rumormill_core::{Instant, Outcome, Value};
 
 use super::corpus::Reseeding;
+use super::jobs::reseed;
 use super::liveness::{is_liveness_failure, without_faults};
 use super::part::panic_location;
 use super::recoveries::{ActiveFault, is_input, is_recovery, remove_redundant_recoveries};
-use super::rounds::{deadline, reseed};
+use super::rounds::deadline;
 use super::subject::{Purpose, advance, guarded, reason, with_grace};
 use super::{Case, Counterexample, Finding, GRACE, Progress, Search};
 use crate::machine::{CheckedEngine, Control};
@@ -329,7 +330,9 @@ impl Shrinker<'_> {
     /// recoveries, starting from the end.
     fn remove_faults(&mut self) -> bool {
         let removable = |plan: &Plan, with_recoveries: bool| -> Vec<usize> {
-            let is_removable = |fault: &Fault| *fault != Fault::Wait && (with_recoveries || !is_recovery(fault));
+            let is_removable = |fault: &Fault| {
+                !matches!(fault, Fault::Wait | Fault::Sessions { .. }) && (with_recoveries || !is_recovery(fault))
+            };
             (0..plan.faults.len()).filter(|&index| is_removable(&plan.faults[index].fault)).collect()
         };
         let (mut has_shrunk, mut chunk) = (false, removable(&self.best.plan, false).len().max(1));

@@ -5,12 +5,14 @@ pub(super) mod cargo_test;
 use std::any::Any;
 use std::sync::Arc;
 
+use rumormill_check::{RUNTIME_PROPERTIES, general};
 use rumormill_core::coverage::{Coverage, Probe};
 use rumormill_core::dynamic::{self, Config, Dynamic};
 use rumormill_core::property::{Property, Rule, label, select};
 use rumormill_core::trace::Event;
 use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Value};
 
+use super::Exchange;
 use crate::machine::{self, CheckedEngine, Control};
 use crate::shard::coverage::CoverageRecorder;
 use crate::shard::coverage::fields::{self, ReadFields};
@@ -20,7 +22,7 @@ use crate::{Checks, Report, Settings, Simulate, catch_panic, determinism};
 /// A protocol and the properties to check.
 pub struct Subject {
     pub(super) type_name: &'static str,
-    configure: Box<Configure>,
+    configure: Arc<Configure>,
     pub(super) clone: Option<fn(&Dynamic) -> Dynamic>,
     checks: Checks<Dynamic>,
     /// All checks, including the sampled properties that a normal search run skips.
@@ -35,7 +37,15 @@ pub struct Subject {
     read_fields: Option<ReadFields<Dynamic>>,
     /// The limit on the total [cost](super::shrinker::cost) of shrinking. Explaining may use another half of it.
     pub(super) shrink_budget: u64,
+    /// Opens a channel to a child process that can run the whole search itself.
+    pub(super) search_channel: Option<Box<SearchChannel>>,
+    pub(super) interleave: Option<Box<Interleave>>,
 }
+
+type SearchChannel = dyn Fn() -> Option<Exchange<'static>> + Send + Sync;
+
+/// Calls a job until it returns false, with at most this many calls in progress at once on the calling thread.
+type Interleave = dyn Fn(usize, &(dyn Fn() -> bool + Sync)) + Send + Sync;
 
 /// Converts a peer's state for display.
 pub(super) type StateView = fn(&dyn Any) -> Option<Tree>;
@@ -69,11 +79,13 @@ impl Subject {
         let (own, unchecked) = P::properties().iter().map(|property| property.name).partition(is_checked);
         Self {
             type_name: std::any::type_name::<P>(),
-            configure: Box::new(|parameters| P::config(parameters).map(Config::new::<P>)),
+            configure: Arc::new(|parameters| P::config(parameters).map(Config::new::<P>)),
             clone: None,
             view: view_of::<P>,
             read_fields: None,
             shrink_budget: SHRINK_BUDGET,
+            search_channel: None,
+            interleave: None,
             unchecked,
             own,
             audit: Checks::new(checks.properties.clone()),
@@ -92,7 +104,7 @@ impl Subject {
         let checked = self.names();
         let (own, unchecked) = properties.iter().map(|property| property.name).partition(|name| checked.contains(name));
         Self {
-            configure: Box::new(move |parameters| configure(parameters).map(Config::new::<P>)),
+            configure: Arc::new(move |parameters| configure(parameters).map(Config::new::<P>)),
             unchecked,
             own,
             ..self
@@ -122,6 +134,59 @@ impl Subject {
     #[must_use]
     pub fn in_child_process(self, view: fn(&dyn Any) -> Option<Tree>) -> Self {
         Self { view, shrink_budget: SHRINK_BUDGET / 10, ..self }
+    }
+
+    /// Lets a search with a [period](super::Search::with_period) run in a child process, if `open` returns a channel.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn searched_through(self, open: impl Fn() -> Option<Exchange<'static>> + Send + Sync + 'static) -> Self {
+        Self { search_channel: Some(Box::new(open)), ..self }
+    }
+
+    /// Lets each thread of a search interleave several runs. A run that fails is repeated alone.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn interleaved_by(self, run: impl Fn(usize, &(dyn Fn() -> bool + Sync)) + Send + Sync + 'static) -> Self {
+        Self { interleave: Some(Box::new(run)), ..self }
+    }
+
+    /// Serves the protocol to the `rumormill` that started this program, like [`serve`](crate::lock_step::serve). A
+    /// search runs inside this process.
+    ///
+    /// # Errors
+    /// When `rumormill` did not start this program.
+    #[cfg(unix)]
+    pub fn serve(&self) -> Result<(), String> {
+        let served = crate::lock_step::Served {
+            type_name: self.type_name,
+            properties: self.audit.properties.clone(),
+            configure: &*self.configure,
+            clone: self.clone,
+            view: &|state| (self.view)(state.as_any()),
+            subject: Some(self),
+        };
+        served.serve()
+    }
+
+    /// Returns a copy that checks the named properties, which are its own or those that apply to every protocol.
+    pub(super) fn checking(&self, names: &[String]) -> Self {
+        let (mut properties, known) = (self.audit.properties.clone(), self.names());
+        properties.extend(general().into_iter().filter(|property| !known.contains(&property.name)));
+        properties.retain(|property| names.iter().any(|name| name == property.name));
+        let (own, unchecked) =
+            self.own.iter().chain(&self.unchecked).partition(|own| names.iter().any(|name| name == **own));
+        let subject = Self {
+            configure: Arc::clone(&self.configure),
+            audit: Checks::new(properties.clone()),
+            checks: Checks::new(properties),
+            own,
+            unchecked,
+            coverage: Arc::clone(&self.coverage),
+            search_channel: None,
+            interleave: None,
+            ..*self
+        };
+        subject.sampling(&RUNTIME_PROPERTIES)
     }
 
     /// Overrides `Launch::coverage`. `P` must be the subject's protocol.

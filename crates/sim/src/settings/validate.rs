@@ -35,6 +35,11 @@ impl Settings {
             span(&format!("plan.faults[{index}].at"), timed.at)?;
             self.check_fault(&format!("plan.faults[{index}]"), &timed.fault)?;
             self.fits_time_limit(&format!("plan.faults[{index}]"), timed)?;
+            let is_sessions = |timed: &Timed| matches!(timed.fault, Fault::Sessions { .. });
+            if is_sessions(timed) && (!timed.at.is_zero() || self.plan.faults[..index].iter().any(is_sessions)) {
+                let why = "sessions() applies to the whole run; give it once, at time 0".into();
+                return Err(SettingsError::Value { field: format!("plan.faults[{index}]"), why });
+            }
         }
         self.plan.churn.as_ref().map_or(Ok(()), |churn| self.churn(churn))
     }
@@ -95,6 +100,7 @@ impl Settings {
                     | Fault::Nemesis(_)
                     | Fault::Clients(_)
                     | Fault::Join { .. }
+                    | Fault::Sessions { .. }
                     | Fault::Wait = fault
                     {
                         return wrong(&format!("{} cannot be triggered; give it a time", fault.name()));
@@ -129,6 +135,10 @@ impl Settings {
                 span(&format!("{field}.timeout"), *timeout)?;
                 self.peers(&format!("{field}.peers"), peers)
             }
+            Fault::Sessions { timeout } if *timeout < Duration::from_millis(1) => {
+                wrong("the timeout of sessions must be at least 1 ms")
+            }
+            Fault::Sessions { timeout } => span(&format!("{field}.timeout"), *timeout),
             Fault::Slow { peers, by } => {
                 span(&format!("{field}.by"), *by)?;
                 self.peers(&format!("{field}.peers"), peers)
@@ -152,6 +162,7 @@ impl Settings {
             | Fault::Pause { peers }
             | Fault::Resume { peers }
             | Fault::Join { peers }
+            | Fault::FaultPoint { peers, .. }
             | Fault::Request { peers, .. } => self.peers(&format!("{field}.peers"), peers),
             _ => Ok(()),
         }

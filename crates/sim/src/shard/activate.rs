@@ -54,6 +54,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 disks: &self.disks,
                 first: self.first,
                 peers: self.shared.peers,
+                fault_point: &|name| self.fault_points.reach(time, number, name, self.director.as_deref()),
             },
         };
         let wrote = if F::Recorder::ON {
@@ -62,6 +63,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             if !self.catches_panics {
                 handle();
             } else if let Err(why) = catch_panic(handle) {
+                self.record_fault_points(&trigger);
                 return self.panicked(&trigger, why);
             }
             buffer.wrote
@@ -70,6 +72,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             run(&mut cell.state, &mut Context::new(parts, &mut buffer));
             buffer.wrote
         };
+        self.record_fault_points(&trigger);
         self.notify_activation(&trigger, true);
         if F::Recorder::ON && self.monitor.is_some() {
             self.check_activation(&trigger);

@@ -51,11 +51,12 @@ impl ActivityRecorder {
     /// Counts a handler call. The digest's `entry` and `content` values identify the handler.
     #[inline]
     pub(super) fn activated(&mut self, entry: Entry, content: u64) {
-        let Handlers { start, message, timer, request, stop } = &mut self.handlers;
+        let Handlers { start, message, timer, request, stop, link } = &mut self.handlers;
         *match entry {
             Entry::Boot => start,
             Entry::Message => message,
             Entry::Timer => timer,
+            Entry::Link => link,
             _ if content == 0 => request,
             _ => stop,
         } += 1;
@@ -93,7 +94,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let table = if calls.activity.operations.is_empty() { begun } else { calls };
         let mut activity = Activity { virtual_time: end, handlers, ..table.activity };
         for (scheduled, _) in self.timeline.iter().zip(&self.happened).filter(|(_, happened)| **happened) {
-            if !matches!(scheduled.fault, Fault::Wait | Fault::Request { .. }) {
+            if !matches!(scheduled.fault, Fault::Wait | Fault::Request { .. } | Fault::Sessions { .. }) {
                 *activity.faults.entry(scheduled.fault.name().into()).or_default() += 1;
             }
         }

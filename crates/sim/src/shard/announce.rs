@@ -17,9 +17,10 @@ pub(super) const BATCH: usize = 256;
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Whether activations may be batched. An observer prevents this, as it needs each state before its activation.
+    /// So does an armed fault point, whose answer the protocol must wait for.
     #[inline]
     pub(super) fn may_announce(&self) -> bool {
-        P::takes_announcements(&self.config) && self.observer.is_none()
+        P::takes_announcements(&self.config) && self.observer.is_none() && self.fault_points.is_idle()
     }
 
     /// Sends the next messages and timers to the protocol in advance. Returns how many events that covers (at least 1).
@@ -34,6 +35,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 Input::Message(message) => Some(Announced::Message(PeerId(event.from.into()), message.value())),
                 Input::Timer(timer) => Some(Announced::Timer(timer.value())),
                 Input::Flush | Input::Wake | Input::Leave | Input::Return(_) => None,
+                Input::Link { .. } | Input::Poll(_) => None,
                 Input::Begin | Input::Fault(_) | Input::Direct => break,
             };
             count += 1;

@@ -37,6 +37,11 @@ pub(crate) enum Effect<P: Protocol> {
     Observe(Box<Observed>),
     /// An observation that is not recorded, but still consumes an event id.
     Skipped(Kind),
+    /// The peer's later messages to `other` belong to this session.
+    SendIn {
+        other: u32,
+        session: u32,
+    },
 }
 
 /// An observation for the trace.
@@ -62,6 +67,7 @@ impl<P: Protocol> Clone for Effect<P> {
             Self::Persist(write, is_awaited) => Self::Persist(write.clone(), *is_awaited),
             Self::Skipped(kind) => Self::Skipped(*kind),
             Self::Done => Self::Done,
+            &Self::SendIn { other, session } => Self::SendIn { other, session },
             Self::Observe(observed) => Self::Observe(observed.clone()),
         }
     }
@@ -190,12 +196,13 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
     }
 }
 
-/// Provides signing and disk reads to a shard's peers.
+/// Provides signing, disk reads and fault points to one activation.
 pub(crate) struct ShardHost<'a, W> {
     pub(crate) keys: &'a Keys,
     pub(crate) disks: &'a Sparse<Disk<W>>,
     pub(crate) first: u32,
     pub(crate) peers: u32,
+    pub(crate) fault_point: &'a dyn Fn(&str) -> bool,
 }
 
 impl<W> ShardHost<'_, W> {
@@ -237,6 +244,10 @@ impl<W> Host for ShardHost<'_, W> {
 
     fn is_rolled_back(&self, me: PeerId) -> bool {
         self.disk(me).is_some_and(|disk| disk.faults.is_rolled_back)
+    }
+
+    fn fault_point(&self, name: &str) -> bool {
+        (self.fault_point)(name)
     }
 
     fn peer_id(&self, number: u32) -> Option<PeerId> {

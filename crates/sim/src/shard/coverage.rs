@@ -78,7 +78,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             match effect {
                 Effect::Send { message, .. } if output.is_empty() => output = message.former_kind(),
                 Effect::Observe(observed) if observed.kind == Kind::Entered => *state = hash(&observed.name),
-                Effect::Observe(observed) if observed.name == REACHED => {
+                Effect::Observe(observed) if observed.kind == Kind::Note && observed.name == REACHED => {
                     let declared = items.iter().position(|item| item.name == observed.text);
                     declared.into_iter().for_each(|item| record(item + 1, 0));
                 }

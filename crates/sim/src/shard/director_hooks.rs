@@ -68,7 +68,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 match observed.kind {
                     Kind::Entered => director.signal(time, peer, Signal::Entered(&observed.name), None),
                     Kind::Exited => director.exited(peer, Some(&observed.name)),
-                    _ if observed.name == REACHED => director.signal(time, peer, Signal::Reached(&observed.text), None),
+                    Kind::Note if observed.name == REACHED => {
+                        director.signal(time, peer, Signal::Reached(&observed.text), None)
+                    }
                     _ => {}
                 }
             }
@@ -106,6 +108,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                     }
                 }
             }
+        }
+        if !self.director.as_ref().is_some_and(|director| director.watches_sends(packet.time)) {
+            return;
         }
         let flight = match fate {
             Fate::Arrives(at) | Fate::Duplicated(at, _) => Some(flight(at)),

@@ -49,6 +49,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             Effect::Skipped(kind) => {
                 self.recorder.write(trigger.time, self.first + trigger.index as u32, kind, trigger.cause, |_| {});
             }
+            Effect::SendIn { other, session } => self.send_in(trigger.index, other, session),
             Effect::Persist(..) => unreachable!("the disk handles writes"),
         }
     }
@@ -71,11 +72,14 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
         let fate = if to.0.wrapping_sub(1) >= u64::from(self.shared.peers) {
             Fate::Lost(Loss::UnknownReceiver)
+        } else if self.sessions.is_some() && !self.is_connected(time, from, to.0 as u32) {
+            Fate::Lost(Loss::Disconnected)
         } else if measure.bytes as usize > P::max_message_bytes(&self.config) {
             Fate::Lost(Loss::TooLong)
         } else {
             let packet = Packet { time, from, to: to.0 as u32, sequence, bytes: measure.bytes };
             let fate = self.network.fate(packet);
+            let fate = self.sessions.as_ref().map_or(fate, |sessions| sessions.in_order(packet, fate));
             if F::Recorder::ON && (self.director.is_some() || self.itemized.is_some()) && packet.to != from {
                 self.signal_send(packet, &message, fate);
             }
@@ -93,6 +97,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             Fate::Lost(loss) => {
                 self.tally.messages.dropped += 1;
                 self.record_loss(time, from, to, cause, &message, loss);
+                if !matches!(loss, Loss::UnknownReceiver | Loss::Disconnected) {
+                    self.end_session(time, from, to.0 as u32);
+                }
             }
         }
     }
@@ -101,7 +108,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     #[inline]
     fn dispatch(&mut self, at: u64, to: u32, from: u32, cause: CauseOf<P, F>, message: P::Message) {
         let event = Event { to, from, cause, input: Input::Message(F::Message::hold(message)) };
-        if to.wrapping_sub(self.first) < self.cells.len() as u32 {
+        if self.sessions.is_some() && to != from {
+            self.append_input(at, from, event);
+        } else if to.wrapping_sub(self.first) < self.cells.len() as u32 {
             self.calendar.push(at, event);
         } else {
             self.outgoing[((to - 1) / self.shared.per_shard) as usize].push((at, event));

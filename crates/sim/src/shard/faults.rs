@@ -21,16 +21,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Applies the fault at this timeline index, and returns its trace event.
     pub(crate) fn fault(&mut self, time: u64, place: usize) -> CauseOf<P, F> {
         let scheduled = Arc::clone(&self.timeline[place]);
-        self.happened[place] = true;
-        if self.is_first() {
-            // Hash the number of faults applied so far. The timeline index depends on whether a fault was injected.
-            self.tally.digest.add(Entry::Fault, time, self.faults, content(&scheduled.fault));
-        }
-        self.faults += 1;
-        let cause = self.recorder.write(time, 0, Kind::Fault, CauseOf::<P, F>::default(), |event| {
-            event.name = scheduled.fault.name().into();
-            event.text = scheduled.fault.describe(self.shared.peers);
-        });
+        let cause = self.record_fault(time, place);
         let is_scripted = self.notify(&Trigger { time, index: 0, cause }, Hook::Fault(place));
         self.network.apply(&scheduled);
         match &scheduled.fault {
@@ -41,6 +32,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             Fault::DropInFlight | Fault::Nat { .. } => {
                 self.cells.iter_mut().for_each(|cell| cell.meta.set(INTERCEPTED, true))
             }
+            Fault::Partition { .. } | Fault::Cut { .. } | Fault::Heal => self.review_sessions(time),
             Fault::Intercept { .. } => {
                 for index in 0..self.cells.len() {
                     if scheduled.sets().all()[1].contains(self.first + index as u32) {
@@ -59,6 +51,21 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             }
         }
         cause
+    }
+
+    /// Marks the fault at this timeline index as applied, and adds it to the digest and the trace.
+    pub(super) fn record_fault(&mut self, time: u64, place: usize) -> CauseOf<P, F> {
+        let fault = &self.timeline[place].fault;
+        self.happened[place] = true;
+        if self.is_first() {
+            // Hash the number of faults applied so far. The timeline index depends on whether a fault was injected.
+            self.tally.digest.add(Entry::Fault, time, self.faults, content(fault));
+        }
+        self.faults += 1;
+        self.recorder.write(time, 0, Kind::Fault, CauseOf::<P, F>::default(), |event| {
+            event.name = fault.name().into();
+            event.text = fault.describe(self.shared.peers);
+        })
     }
 
     /// Changes some parameters and rebuilds the configuration.
@@ -102,8 +109,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             }
             Fault::Request { .. } if meta.is(UP) => {
                 let (to, from) = (self.first + index as u32, u32::from(meta.incarnation));
-                let event = Event { to, from, cause, input: Input::Fault(place as u32) };
-                if meta.is(BACKLOGGED) { self.queue_or_drop(time, event) } else { self.call_handler(time, event) }
+                self.admit(time, Event { to, from, cause, input: Input::Fault(place as u32) });
             }
             _ => {}
         }

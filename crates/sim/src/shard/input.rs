@@ -3,6 +3,7 @@
 use rumormill_core::PeerId;
 
 use super::activate::Trigger;
+use super::intercept::Arrival;
 use super::{CauseOf, Shard};
 use crate::event::{Event, EventOf, Hold, Input, Layout};
 use crate::machine::Simulable;
@@ -42,23 +43,41 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             Input::Begin => self.begin(time),
             Input::Fault(place) => _ = self.fault(time, place as usize),
             Input::Direct => self.wake_director(time),
+            Input::Link { other, session } => {
+                self.admit(time, Event { to, from, cause, input: Input::Link { other, session } });
+                self.release_next(time, to, other);
+            }
+            Input::Poll(other) => self.poll_session(time, to, other),
         }
     }
 
     /// Handles a message whose receiver is down, paused, slow or subject to interception.
     #[cold]
     fn arrive(&mut self, time: u64, event: EventOf<P, F>) {
-        let index = event.to.wrapping_sub(self.first) as usize;
-        let meta = self.cells[index].meta;
-        match if meta.is(INTERCEPTED) { self.intercept(time, index, event) } else { Some(event) } {
-            Some(event) if meta.flags & (UP | BACKLOGGED) == UP => self.call_handler(time, event),
-            Some(event) => self.queue_or_drop(time, event),
-            None => {}
+        let (to, from, index) = (event.to, event.from, event.to.wrapping_sub(self.first) as usize);
+        match if self.cells[index].meta.is(INTERCEPTED) {
+            self.intercept(time, index, event)
+        } else {
+            Arrival::Now(event)
+        } {
+            Arrival::Now(event) => self.admit(time, event),
+            Arrival::Lost(event, loss) => self.lose(time, &event, loss),
+            Arrival::Later => return,
+        }
+        self.release_next(time, to, from);
+    }
+
+    /// Calls the handler for an input, unless its peer is down, paused or slow.
+    pub(super) fn admit(&mut self, time: u64, event: EventOf<P, F>) {
+        if self.cells[event.to.wrapping_sub(self.first) as usize].meta.flags & (UP | BACKLOGGED) == UP {
+            self.call_handler(time, event);
+        } else {
+            self.queue_or_drop(time, event);
         }
     }
 
-    /// Calls the handler for a message, timer or request, bypassing the backlog.
-    pub(super) fn call_handler(&mut self, time: u64, event: EventOf<P, F>) {
+    /// Calls the handler for an input, bypassing the backlog.
+    fn call_handler(&mut self, time: u64, event: EventOf<P, F>) {
         let Event { to, from, cause, input } = event;
         let index = to.wrapping_sub(self.first) as usize;
         match input {
@@ -68,6 +87,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             }
             Input::Fault(place) if self.is_current_incarnation(index, from) => {
                 self.submit_request(Trigger { time, index, cause }, place as usize);
+            }
+            Input::Link { other, session } if self.is_current_incarnation(index, from) => {
+                self.report_link(time, index, other, session);
             }
             _ => {}
         }
@@ -81,7 +103,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
 
     /// Drops the input of a peer that is down, or queues the input of one that is paused or slow.
     #[cold]
-    pub(super) fn queue_or_drop(&mut self, time: u64, event: EventOf<P, F>) {
+    fn queue_or_drop(&mut self, time: u64, event: EventOf<P, F>) {
         let index = event.to.wrapping_sub(self.first) as usize;
         let is_message = matches!(event.input, Input::Message(_));
         if !self.cells[index].meta.is(UP) {
@@ -104,6 +126,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             self.tally.messages.dropped += 1;
             let sender = PeerId(u64::from(event.from));
             self.record_loss(time, event.to, sender, event.cause, message.value(), loss);
+            self.lose_rest_of_session(time, event.to, event.from);
         }
     }
 

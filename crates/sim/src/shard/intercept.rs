@@ -18,6 +18,14 @@ pub(crate) struct Intercepts<E> {
     pub(crate) held: Vec<E>,
 }
 
+/// What happens to an arriving message.
+pub(super) enum Arrival<E> {
+    Now(E),
+    /// It is delayed or held, and will arrive again.
+    Later,
+    Lost(E, Loss),
+}
+
 impl<E> Default for Intercepts<E> {
     fn default() -> Self {
         Self { rules: Vec::new(), held: Vec::new() }
@@ -42,20 +50,22 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         intercepts.held.drain(..).for_each(|event| self.calendar.push(time, event));
     }
 
-    /// Applies cuts, NATs and intercept rules to an arriving message. Returns it if it should be delivered now.
-    pub(super) fn intercept(&mut self, time: u64, index: usize, event: EventOf<P, F>) -> Option<EventOf<P, F>> {
-        let Input::Message(message) = &event.input else { return Some(event) };
+    /// Applies ended sessions, cuts, NATs and intercept rules to an arriving message.
+    pub(super) fn intercept(&mut self, time: u64, index: usize, event: EventOf<P, F>) -> Arrival<EventOf<P, F>> {
+        let Input::Message(message) = &event.input else { return Arrival::Now(event) };
         if event.from == event.to {
-            return Some(event);
+            return Arrival::Now(event);
+        }
+        let has_sessions = self.sessions.is_some();
+        if self.sessions.as_ref().is_some_and(|sessions| sessions.is_lost(event.to, event.from)) {
+            return Arrival::Lost(event, Loss::Disconnected);
         }
         if self.network.drops_in_flight() && self.network.is_cut(event.from, event.to) {
-            self.lose(time, &event, Loss::Cut);
-            return None;
+            return Arrival::Lost(event, Loss::Cut);
         }
         let has_nats = !self.network.nats.is_empty();
         if has_nats && !self.network.nats.receive(time, event.from, event.to) {
-            self.lose(time, &event, Loss::Nat);
-            return None;
+            return Arrival::Lost(event, Loss::Nat);
         }
         let rule_at = |rule: u32| match (&self.timeline[rule as usize], &self.timeline[rule as usize].fault) {
             (scheduled, Fault::Intercept { messages, action }) => Some((scheduled, messages, *action)),
@@ -68,7 +78,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             }
             _ => true,
         });
-        if intercepts.rules.is_empty() && !self.network.drops_in_flight() && !has_nats {
+        if intercepts.rules.is_empty() && !self.network.drops_in_flight() && !has_nats && !has_sessions {
             self.cells[index].meta.set(INTERCEPTED, false);
         }
         let selected = intercepts.rules.iter().enumerate().find_map(|(place, &rule)| {
@@ -77,23 +87,24 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             let is_kind = messages.kind.as_deref().is_none_or(|kind| kinds.contains(&kind));
             (is_kind && scheduled.names(event.from)).then_some((place, scheduled.at, action))
         });
-        let Some((place, since, action)) = selected else { return Some(event) };
+        let Some((place, since, action)) = selected else { return Arrival::Now(event) };
         let rule = intercepts.rules[place];
         if matches!(action, Intercept::DropNext | Intercept::DelayNext(_) | Intercept::DuplicateNext(_)) {
             intercepts.rules.remove(place);
         }
         match action {
+            Intercept::DuplicateNext(_) if has_sessions => return Arrival::Now(event),
             Intercept::DuplicateNext(after) => {
                 self.tally.messages.duplicated += 1;
                 self.deliver_later(rule, time, after, event.clone());
-                return Some(event);
+                return Arrival::Now(event);
             }
             Intercept::DelayNext(by) => self.deliver_later(rule, time, by, event),
             Intercept::HoldFor(span) => self.calendar.push(since + nanos(span), event),
             Intercept::Hold if intercepts.held.len() < WAITING_PER_PEER => intercepts.held.push(event),
-            Intercept::Hold => self.lose(time, &event, Loss::Waiting),
-            _ => self.lose(time, &event, Loss::Intercepted),
+            Intercept::Hold => return Arrival::Lost(event, Loss::Waiting),
+            _ => return Arrival::Lost(event, Loss::Intercepted),
         }
-        None
+        Arrival::Later
     }
 }

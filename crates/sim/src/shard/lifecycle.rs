@@ -48,6 +48,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         self.tally.up += 1;
         let cause = self.recorder.write(time, number, kind, CauseOf::<P, F>::default(), |_| {});
         self.recorder.write(time, number, Kind::Joined, cause, |event| event.name = event.community.clone());
+        self.connect_all(time, index);
         self.activate(Trigger { time, index, cause }, Entry::Boot, (0, "start"), P::on_start);
         if self.cells[index].meta.is(UP)
             && let Some(disk) = self.disks.get_mut(&(index as u64))
@@ -89,6 +90,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     }
 
     pub(super) fn crash(&mut self, time: u64, index: usize, why: &str) {
+        self.crash_sessions(time, index);
         if !self.cells[index].meta.is(UP) {
             // A crash at time zero, before the first boot, keeps the peer from booting. In any other case the peer is
             // already down or has not joined yet.

@@ -2,8 +2,8 @@
 
 use std::any::Any;
 
-use rumormill_core::Protocol;
 use rumormill_core::trace::EventId;
+use rumormill_core::{Link, Protocol};
 
 use super::activate::Trigger;
 use super::buffer::Effect;
@@ -16,6 +16,10 @@ use crate::recording::Recording;
 pub(crate) enum Hook<'a, P: Protocol> {
     /// The fault at this timeline index is being applied. `event` is the fault.
     Fault(usize),
+    /// The fault point at this timeline index has fired in the current activation. `event` is the fault.
+    Fired(usize),
+    /// The next activation handles a change of the link to this peer. `event` is the note that records the change.
+    Link(u32, Link),
     /// The next activation handles the request at this timeline index. `event` is the request.
     Request(usize),
     /// The next activation handles a message from this peer. `event` is its send event.

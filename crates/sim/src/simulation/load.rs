@@ -132,11 +132,14 @@ fn check<P: Simulable>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> 
         |&place: &u32| head.timeline.get(place as usize).is_some_and(|(at, ..)| *at <= head.scheduler.now());
     ensure(head.pending.intercepts.values().flatten().all(has_happened), "an intercept is missing")?;
     ensure(!head.timeline.iter().any(|(_, fault, _)| fault.is_adaptive()), "a fault is adaptive")?;
+    let mut faults = head.timeline.iter().map(|it| &it.1).chain(settings.plan.faults.iter().map(|it| &it.fault));
+    ensure(!faults.any(|fault| matches!(fault, Fault::Sessions { .. })), "its links have sessions")?;
     ensure(body.backlogs.iter().all(|backlog| exists(backlog.peer)), "a backlog belongs to no peer")?;
     let fits = |(to, from, input): &StoredEvent<P::Message, P::Timer>| match input {
         Input::Begin => *to == 0,
         Input::Fault(place) => *to == 0 && (*place as usize) < head.timeline.len(),
         Input::Message(_) => exists(*to) && exists(*from),
+        Input::Link { .. } | Input::Poll(_) => false,
         _ => exists(*to) && *from <= MAX_PEERS,
     };
     ensure(
@@ -168,6 +171,11 @@ fn restore_head<P: Simulable, F: Layout<P>>(engine: &mut Engine<P, F>, head: Hea
         shard.waits =
             head.timeline.iter().filter(|(_, fault, happened)| *fault == Fault::Wait && !happened).count() as u32;
         shard.happened = head.timeline.iter().map(|(_, _, happened)| *happened).collect();
+        for (place, (_, fault, happened)) in (0..).zip(&head.timeline) {
+            if matches!(fault, Fault::FaultPoint { .. }) && !happened {
+                shard.fault_points.arm(place, &timeline[place as usize]);
+            }
+        }
         head.network.iter().for_each(|&place| shard.network.apply(&timeline[place as usize]));
         shard.network.set_conditions(head.conditions);
         let own = shard.first..shard.first + shard.cells.len() as u32;

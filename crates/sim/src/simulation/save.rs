@@ -41,8 +41,11 @@ pub struct SaveError {
 }
 
 impl SaveError {
-    pub(super) fn adaptive() -> Self {
-        let why = "its plan has a nemesis, clients or aimed faults; save a run of its concrete_plan()".into();
+    pub(super) fn unsupported_plan() -> Self {
+        let why =
+            "its plan has a nemesis, clients, aimed faults or sessions; take a snapshot() instead, or save a run of \
+                   its concrete_plan() without sessions"
+                .into();
         Self { why, source: None }
     }
 }

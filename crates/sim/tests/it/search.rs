@@ -1,10 +1,13 @@
 //! A search finds, shrinks, explains and replays a failure, and reports its coverage.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use rumormill_core::coverage::Coverage;
 use rumormill_core::plan::{Fault, FaultKind, Nemesis, Plan};
-use rumormill_core::property::Property;
+use rumormill_core::property::{Monitor, Property};
+use rumormill_core::trace::Event;
 use rumormill_core::{Context, Launch, Never, Outcome, ParameterError, Parameters, PeerId, Protocol, Seat, Topology};
 use rumormill_sim::search::{Counterexample, Finding, Search, Subject};
 use rumormill_sim::testing::replay;
@@ -153,4 +156,33 @@ fn the_summary_reports_coverage_and_unreached_assertions() {
     assert!(summary.to_string().ends_with("1 of 2 assertions reached\nnever reached: all are down"), "{summary}");
     let unbounded = Search::new::<Ladder<99>>(1..=u64::MAX, settings).time_budget(Some(Duration::ZERO));
     assert_eq!(unbounded.check(), Err(rumormill_sim::testing::Failure::NoSeeds));
+}
+
+/// A trace property that always holds, and counts the calls of `end`.
+#[derive(Clone)]
+struct Ends(Arc<AtomicU64>);
+
+impl Monitor for Ends {
+    fn event(&mut self, _: &Event) -> Result<(), String> {
+        Ok(())
+    }
+
+    fn end(&mut self) -> Result<(), String> {
+        self.0.fetch_add(1, Ordering::Relaxed);
+        Ok(())
+    }
+
+    fn fork(&self) -> Option<Box<dyn Monitor + Send>> {
+        Some(Box::new(self.clone()))
+    }
+}
+
+#[test]
+fn a_branch_that_is_cut_short_still_has_its_history_checked() {
+    let ends = Arc::new(AtomicU64::new(0));
+    let monitor = Ends(Arc::clone(&ends));
+    let mut properties = Ladder::<200>::properties();
+    properties.push(Property::on_trace("history", "it holds", move || monitor.clone()));
+    let summary = Search::of(Subject::new(properties), 1..=8, settings).check().unwrap();
+    assert!(summary.branches > 50 && ends.load(Ordering::Relaxed) >= summary.seeds + summary.branches, "{summary}");
 }

@@ -83,6 +83,7 @@ impl Protocol for Scripted {
             "persist" => cx.persist(b"record", b""),
             "write behind" => cx.write_behind(b"record".into(), Some(Vec::new())),
             "reach" => cx.reach("the point"),
+            "measure" => cx.measure("reached", 1),
             state => cx.enter(state),
         }
         let everyone: Vec<PeerId> = (1..).map_while(|number| cx.peer_id(number)).collect();
@@ -153,6 +154,12 @@ fn trigger_fires_only_on_nth_occurrence() {
             script([(1, crash_when(trigger, 2)), (10, ask(1, text)), (20, ask(3, text)), (30, ask(4, text))]);
         assert_eq!(down(&simulation), [3]);
     }
+}
+
+#[test]
+fn a_metric_is_not_a_point_in_the_code() {
+    // The trace names such points "reached", and a metric has no text.
+    assert!(down(&script([(1, crash_when(Trigger::Reached(String::new()), 1)), (10, ask(1, "measure"))])).is_empty());
 }
 
 #[test]

@@ -4,10 +4,10 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use rumormill_core::Wire;
 use rumormill_core::coverage::hash;
 use rumormill_core::dynamic::{Dynamic, Message, Timer};
 use rumormill_core::trace::EventId;
+use rumormill_core::{Link, Wire};
 
 use super::details::{Describer, Details, whole_text};
 use super::script::{Payload, Script};
@@ -40,6 +40,8 @@ pub(super) enum Input {
     Stop,
     Fault(usize),
     Request(usize),
+    /// A change of the link to this peer.
+    Link(u32, Link),
     Message {
         from: u32,
         kind: &'static str,
@@ -147,13 +149,16 @@ impl Observer<Dynamic> for Journal {
         let text = |input| if self.describer.is_some() { whole_text(input) } else { String::new() };
         match hook {
             _ if time > self.until => {}
-            Hook::Fault(index) => {
+            // In a replay, the script records the firing as a step of its own.
+            Hook::Fired(_) if self.script.is_some() => {}
+            Hook::Fault(index) | Hook::Fired(index) => {
                 self.next.input = Input::Fault(index);
                 self.begin(time, 0, event, 0);
             }
             Hook::Request(index) => {
                 (self.next.input, self.next.origin) = (Input::Request(index), self.ids.get(&(0, event)).copied());
             }
+            Hook::Link(other, link) => self.next.input = Input::Link(other, link),
             Hook::Stop => self.next.input = Input::Stop,
             Hook::Message(from, message) if is_recorded => {
                 self.next = Next { input: Input::message(from, message), text: text(message), ..Next::default() };

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use rumormill_core::Instant;
 use rumormill_core::explanation::{self, Change, Explanation};
 use rumormill_core::plan::words::span;
 use rumormill_core::plan::{DiskFate, Fault, Peers};
+use rumormill_core::{Instant, Link};
 
 use super::Recorded;
 use super::details::Details;
@@ -61,6 +61,8 @@ pub(super) fn narrate(run: &Recorded, whole: &Journal, shown: &[Step], step: &St
             format!("peer {peer} restarts{}", if is_empty { " with an empty disk" } else { "" })
         }
         Input::Stop => format!("peer {peer} shuts down"),
+        Input::Link(other, Link::Up) => format!("peer {peer} is connected to peer {other}"),
+        Input::Link(other, Link::Down) => format!("peer {peer} notices that it is not connected to peer {other}"),
         Input::Timer { .. } => format!("peer {peer}'s timer fires"),
         Input::Request(index) => {
             if let Fault::Request { text, .. } = &timeline[index].fault {

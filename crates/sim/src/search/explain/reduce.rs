@@ -10,8 +10,15 @@ use super::{Explainer, STEPS_MAX};
 /// Returns a subsequence of `steps` that ends in the same violation, with the same text and at the same time. Returns
 /// `None` if even the full sequence does not reproduce it.
 pub(super) fn reduce(explainer: &Explainer<'_>, steps: &[Step]) -> Option<Vec<Step>> {
-    let mut reducer =
-        Reducer { explainer, best: steps.to_vec(), matching: Matching::Exact, keeps_timers: true, spent: 0 };
+    let has_sessions = steps.iter().any(|step| matches!(explainer.fault(step), Some(Fault::Sessions { .. })));
+    let mut reducer = Reducer {
+        explainer,
+        has_sessions,
+        best: steps.to_vec(),
+        matching: Matching::Exact,
+        keeps_timers: true,
+        spent: 0,
+    };
     reducer.attempt(|_| false).then_some(())?;
     // Run the strictest stage first, because a looser one could turn the failure into a different one. For example,
     // removing a lease's timer would keep the lease from expiring. The last stage drops exact matching, under which a
@@ -19,7 +26,7 @@ pub(super) fn reduce(explainer: &Explainer<'_>, steps: &[Step]) -> Option<Vec<St
     for (keeps_timers, matching, share) in
         [(true, Matching::Exact, 24), (false, Matching::Exact, 12), (false, Matching::Similar, 6)]
     {
-        if matching == Matching::Similar && reducer.best.len() <= STEPS_MAX * 3 / 4 {
+        if matching == Matching::Similar && (has_sessions || reducer.best.len() <= STEPS_MAX * 3 / 4) {
             break;
         }
         (reducer.keeps_timers, reducer.matching, reducer.spent) = (keeps_timers, matching, 0);
@@ -32,6 +39,8 @@ pub(super) fn reduce(explainer: &Explainer<'_>, steps: &[Step]) -> Option<Vec<St
 
 struct Reducer<'a> {
     explainer: &'a Explainer<'a>,
+    /// If links have sessions, the changes of links stay, and so do the faults that caused them.
+    has_sessions: bool,
     best: Vec<Step>,
     matching: Matching,
     /// If set, a timer firing can be removed only together with the step that set the timer.
@@ -43,6 +52,8 @@ impl Reducer<'_> {
     fn is_removable(&self, step: &Step) -> bool {
         match step.input {
             Input::Timer { .. } => !self.keeps_timers,
+            Input::Link(..) => false,
+            Input::Fault(_) if self.has_sessions => matches!(self.explainer.fault(step), Some(Fault::Request { .. })),
             _ => !step.is_lifecycle() && !matches!(self.explainer.fault(step), Some(Fault::Set { .. })),
         }
     }

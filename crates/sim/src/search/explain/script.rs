@@ -1,13 +1,14 @@
 //! Replays a subsequence of a run's steps. Each step keeps its time and its random numbers, so removing one affects
 //! only the steps that depend on it.
 //!
-//! Every replay is a valid execution: it delivers only messages that it has sent, and never fires a timer early.
+//! Every replay is a valid execution: it delivers only messages that it has sent, and never fires a timer early. If
+//! links have sessions, it skips no message of a session and then delivers a later one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rumormill_core::Outcome;
 use rumormill_core::dynamic::{Message, Timer};
 use rumormill_core::trace::EventId;
+use rumormill_core::{Link, Outcome};
 
 use super::journal::{Input, Journal, Step};
 use crate::calendar::{BUCKET_BITS, Calendar};
@@ -45,6 +46,10 @@ struct Pending {
     is_delivered: bool,
 }
 
+/// The steps from which a peer's messages to another belong to a new session or to none, as (peer, other peer, step
+/// id). The other peer is 0 for a start.
+type Boundaries = BTreeSet<(u32, u32, usize)>;
+
 pub(super) struct Script {
     /// Each peer's pending messages and timers, oldest first.
     pending: BTreeMap<u64, Vec<Pending>>,
@@ -52,6 +57,8 @@ pub(super) struct Script {
     lifecycle: BTreeMap<(u64, u32, bool), Step>,
     /// The duplicated messages, as (receiver, input). Only these stay pending after their delivery.
     duplicated: Vec<(u32, Input)>,
+    /// Set if links have sessions.
+    boundaries: Option<Boundaries>,
     current: Option<Step>,
     /// Whether a peer started or stopped at a point where it did not in the original run.
     pub has_diverged: bool,
@@ -92,7 +99,17 @@ impl Script {
                 && it.input.without_content() == step.input.without_content()
                 && (is_timer || matching == Matching::Similar || likeness(it) == (true, true))
         });
-        let (index, _) = candidates.max_by_key(|(_, it)| likeness(it))?;
+        let (index, _) = match (&self.boundaries, step.input) {
+            (Some(boundaries), Input::Message { from, .. }) if from != step.peer => {
+                let (index, first) = { candidates }.next()?;
+                let is_of_same_session = |earlier: &Pending| {
+                    matches!(earlier.payload, Payload::Message(sender, _) if sender == from)
+                        && !has_boundary(boundaries, (from, step.peer), earlier.origin, first.origin)
+                };
+                (!pending[..index].iter().any(is_of_same_session)).then_some((index, first))?
+            }
+            _ => candidates.max_by_key(|(_, it)| likeness(it))?,
+        };
         if !self.duplicated.contains(&(step.peer, step.input)) {
             return Some(pending.remove(index)).map(|it| (it.cause, it.payload));
         }
@@ -112,20 +129,53 @@ fn lifecycle_key(step: &Step) -> (u64, u32, bool) {
     (step.time, step.peer, step.input == Input::Start)
 }
 
+/// Finds the boundaries of sessions. What a peer sends before its first `Link::Up` already belongs to that session.
+fn session_boundaries(steps: &[Step]) -> Boundaries {
+    let (mut boundaries, mut told) = (BTreeSet::new(), BTreeSet::new());
+    for step in steps {
+        let other = match step.input {
+            Input::Start => {
+                told.retain(|&(peer, _)| peer != step.peer);
+                0
+            }
+            Input::Link(other, link) if !told.insert((step.peer, other)) || link == Link::Down => other,
+            _ => continue,
+        };
+        boundaries.insert((step.peer, other, step.id));
+    }
+    boundaries
+}
+
+/// Returns whether the messages that two steps of `from` send to `to` belong to different sessions.
+fn has_boundary(boundaries: &Boundaries, (from, to): (u32, u32), earlier: Option<usize>, later: Option<usize>) -> bool {
+    let Some((earlier, later)) = earlier.zip(later).filter(|(earlier, later)| earlier < later) else { return false };
+    [0, to].into_iter().any(|to| boundaries.range((from, to, earlier + 1)..=(from, to, later)).next().is_some())
+}
+
 /// Executes `steps` in a new run, skipping any step whose message or timer is not pending.
 pub(super) fn replay(run: &mut CheckedEngine, mut journal: Journal, steps: &[Step], matching: Matching) -> Option<()> {
     let lifecycle = steps.iter().filter(|step| step.is_lifecycle()).map(|step| (lifecycle_key(step), *step)).collect();
     let duplicates = steps.iter().filter(|step| step.is_duplicate);
     let duplicated = duplicates.map(|step| (step.peer, step.input)).collect();
-    journal.script =
-        Some(Script { pending: BTreeMap::new(), lifecycle, duplicated, current: None, has_diverged: false });
     let shard = &mut run.shards[0];
+    let boundaries = shard.sessions.take().map(|_| session_boundaries(steps));
+    journal.script = Some(Script {
+        pending: BTreeMap::new(),
+        lifecycle,
+        duplicated,
+        boundaries,
+        current: None,
+        has_diverged: false,
+    });
     // Rebuild the event queue with only the initial starts and churn. Disk flushes are still scheduled through it.
     shard.calendar = Calendar::new();
     shard.observer = Some(Box::new(journal));
     shard.plan(&[]);
-    let mut requests = BTreeMap::new();
+    let (mut requests, mut end) = (BTreeMap::new(), u64::MAX);
     for step in steps.iter().filter(|step| !step.is_lifecycle()) {
+        if step.time > end {
+            break;
+        }
         // Faults and planned requests precede all other events with the same timestamp.
         let is_planned = matches!(step.input, Input::Fault(_) | Input::Request(_));
         step.time.checked_sub(is_planned.into()).into_iter().for_each(|time| run.shards[0].run(u64::MAX, time));
@@ -141,13 +191,16 @@ pub(super) fn replay(run: &mut CheckedEngine, mut journal: Journal, steps: &[Ste
             (Input::Request(index), _) => {
                 requests.get(&index).into_iter().for_each(|&cause| shard.submit_request(trigger(cause), index));
             }
+            (Input::Link(other, link), _) => {
+                shard.report_link(step.time, step.peer as usize - 1, other, (link == Link::Up).into());
+            }
             (_, Some((cause, Payload::Message(from, message)))) => shard.deliver(trigger(Caused(cause)), from, message),
             (_, Some((cause, Payload::Timer(timer)))) => shard.fire(trigger(Caused(cause)), Hold::hold(timer)),
             (_, None) => {}
         }
-        if shard.monitor.as_ref().is_some_and(|monitor| monitor.has_found()) {
-            break;
-        }
+        // Of simultaneous violations, a run reports that of the lowest peer, which need not be the first.
+        let is_violated = shard.monitor.as_ref().is_some_and(|monitor| monitor.has_found());
+        end = end.min(if is_violated { step.time } else { u64::MAX });
     }
     Some(())
 }

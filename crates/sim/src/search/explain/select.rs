@@ -13,12 +13,15 @@ use super::{Explainer, STEPS_MAX, rank};
 const FAULTS_MAX: usize = 10;
 
 impl Explainer<'_> {
-    /// Returns the steps that may be shown. Excludes the start steps of uninvolved peers, and faults that another step
-    /// already makes evident, such as a restart or a message loss.
+    /// Returns the steps that may be shown. Excludes the start steps of uninvolved peers, changes of links that have
+    /// no effect, and faults that another step already makes evident, such as a restart or a message loss.
     pub(super) fn candidates(&self, journal: &Journal, named: &BTreeSet<u32>) -> Vec<Step> {
         let origins: BTreeSet<usize> = journal.steps.iter().filter_map(|step| step.origin).collect();
         let active: BTreeSet<u32> = journal.steps.iter().filter(|step| step.activation > 0).map(|it| it.peer).collect();
         let is_candidate = |step: &&Step| match self.fault(step) {
+            None if matches!(step.input, Input::Link(..)) => journal.details.get(&step.id).is_some_and(|it| {
+                !(it.changes.is_empty() && it.notes.is_empty() && it.writes.is_empty() && it.sends.is_empty())
+            }),
             None => {
                 active.is_empty()
                     || active.contains(&step.peer)
@@ -28,6 +31,7 @@ impl Explainer<'_> {
             Some(Fault::Request { .. }) => !origins.contains(&step.id),
             Some(Fault::Restart { .. } | Fault::Join { .. } | Fault::Shutdown { .. }) => false,
             Some(Fault::Wait | Fault::DropInFlight | Fault::Link { .. } | Fault::Conditions(_)) => false,
+            Some(Fault::Sessions { .. } | Fault::FaultPoint { .. }) => false,
             Some(Fault::Intercept { action, .. }) => {
                 !matches!(action, Intercept::DropNext | Intercept::DelayNext(_) | Intercept::DuplicateNext(_))
             }

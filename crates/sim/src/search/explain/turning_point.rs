@@ -54,7 +54,9 @@ pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]
     let (needed, others) = faults.into_iter().partition(|(fault, _)| relevant.iter().any(|step| affects(fault, step)));
     let [needed, others] = [needed, others].map(|faults: Vec<(&Step, &Fault)>| {
         faults.into_iter().take(CANDIDATES_MAX).map(|(step, fault)| {
-            let (mut candidate, at) = (settings.clone(), Duration::from_nanos(step.time));
+            // A fault point fires some time after its entry in the plan.
+            let planned = if let Input::Fault(index) = step.input { settings.plan.faults.get(index) } else { None };
+            let (mut candidate, at) = (settings.clone(), planned.map_or(Duration::ZERO, |timed| timed.at));
             candidate.plan.faults.retain(|timed| (timed.at, &timed.fault) != (at, fault));
             let (at, fault) = (narrate::seconds(step.time), fault.describe(settings.peers));
             (candidate, format!("without the fault at {at} ({fault})"), Some(*step))

@@ -67,16 +67,7 @@ impl Subject {
         let is_checked = |property: &str| property.is_empty() || self.names().contains(&property);
         if std::env::args_os().any(|word| word.to_string_lossy().strip_prefix(&prefix).is_some_and(is_checked)) {
             #[cfg(unix)]
-            {
-                let served = crate::lock_step::Served {
-                    type_name: self.type_name,
-                    properties: self.audit.properties.clone(),
-                    configure: &*self.configure,
-                    clone: self.clone,
-                    view: &|state| (self.view)(state.as_any()),
-                };
-                std::process::exit(served.serve().is_err().into());
-            }
+            std::process::exit(self.serve().is_err().into());
         }
     }
 }

@@ -1,0 +1,295 @@
+//! The jobs of a search: a seed's own run, a run with correlated faults, and branches from a point of an earlier run.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use rumormill_core::coverage::Probe;
+use rumormill_core::dynamic::Dynamic;
+use rumormill_core::{Duration, Instant, Outcome, Rng};
+
+use super::Search;
+use super::corpus::{Path, Reseeding};
+use super::evidence::Witnessed;
+use super::part::Failed;
+use super::subject::{Purpose, advance, advance_within, guarded};
+use crate::determinism::RERUN_EVERY;
+use crate::director::log_uniform;
+use crate::machine::{CheckedEngine, Control};
+use crate::shard::coverage::Hit;
+use crate::testing::Summary;
+
+/// The maximum number of branches in one job.
+const BRANCHES_MAX: u64 = 64;
+
+/// Returns the number of events after which a branch is abandoned, given those of an average seed. Duplicates can start
+/// a message storm that would use up the whole search, and that is too long to shrink.
+pub(super) fn branch_events_max(seed_events: u64) -> u64 {
+    (100 * seed_events).max(100_000)
+}
+
+pub(super) enum Job {
+    Seed(u64),
+    /// Runs the settings of a seed with episodes of correlated faults, which are drawn from `variant`.
+    Episodes {
+        seed: u64,
+        variant: u64,
+        events_max: u64,
+    },
+    /// Runs several branches from one point of a run, with a total budget of about `events` events.
+    Branches {
+        path: Arc<Path>,
+        point: Hit,
+        rng: Rng,
+        events: u64,
+    },
+}
+
+#[derive(Default)]
+pub(super) struct JobOutput {
+    pub(super) totals: Summary,
+    pub(super) witnessed: Witnessed,
+    /// Each run's path, coverage and fault window.
+    pub(super) runs: Vec<(Path, Vec<Hit>, Range<u64>)>,
+    pub(super) failure: Option<Failed>,
+    /// The outcome to report as the seed's.
+    pub(super) outcome: Option<Outcome>,
+    /// See [`Worker::false_suspects`].
+    pub(super) false_suspects: Vec<&'static str>,
+}
+
+impl JobOutput {
+    fn record_evidence(&mut self, run: &CheckedEngine) {
+        let shard = &run.shards[0];
+        shard.monitor.iter().for_each(|monitor| self.witnessed.add(monitor.evidence(shard.tally.up)));
+    }
+}
+
+/// What the jobs of one round share.
+pub(super) struct Worker<'a> {
+    pub(super) search: &'a Search<'a>,
+    pub(super) is_over: &'a (dyn Fn() -> bool + Sync),
+    /// The properties that were violated at a cut and held at the end, so that their state at a cut means nothing.
+    pub(super) false_suspects: &'a [&'static str],
+}
+
+impl Worker<'_> {
+    /// Returns the job's seed and its output.
+    pub(super) fn run_job(&self, job: &Job) -> (u64, JobOutput) {
+        let mut output = JobOutput::default();
+        let (seed, result) = match job {
+            &Job::Seed(seed) => (seed, guarded(|| self.run_seed(seed, &mut output))),
+            &Job::Episodes { seed, variant, events_max } => {
+                (seed, guarded(|| self.run_episodes(seed, variant, events_max, &mut output)))
+            }
+            Job::Branches { path, point, rng, events } => {
+                (path.seed, guarded(|| self.branch(path, point, rng.clone(), *events, &mut output)))
+            }
+        };
+        if let Err(text) = result {
+            (output.outcome, output.failure) = (Some(Outcome::Failed), Some(Failed::Invalid { seed, text }));
+        }
+        (seed, output)
+    }
+
+    fn run_seed(&self, seed: u64, output: &mut JobOutput) -> Result<(), String> {
+        let settings = self.search.settings_of(seed);
+        let mut run = self.search.subject.start(&settings, Purpose::Search)?;
+        run.shards[0].activity = Some(Box::default());
+        let window = fault_window(&run);
+        let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, self.is_over) else { return Ok(()) };
+        let report = run.report();
+        let mut outcome = report.outcome;
+        output.record_evidence(&run);
+        if outcome != Outcome::Completed {
+            output.failure = Some(Failed::of(&run, None));
+        } else if (seed - self.search.seeds.start()).is_multiple_of(RERUN_EVERY) {
+            let mut again = self.search.subject.start(&settings, Purpose::Audit)?;
+            let Some(()) = advance(&mut again, Instant::MAX, &mut |_| {}, self.is_over) else { return Ok(()) };
+            outcome = again.report().outcome;
+            output.record_evidence(&again);
+            if outcome != Outcome::Completed {
+                output.failure = Some(Failed::of(&again, None));
+            } else if again.report().digest != report.digest {
+                let text = self.search.subject.describe_nondeterminism(&settings);
+                (outcome, output.failure) = (Outcome::Failed, Some(Failed::Nondeterminism { seed, text }));
+            }
+        }
+        output.outcome = Some(outcome);
+        output.totals.events = report.events;
+        if output.failure.is_none() {
+            let (faults, totals) = (run.fault_counts(), &mut output.totals);
+            (totals.seeds, totals.sent, totals.dropped) = (1, report.messages.sent, report.messages.dropped);
+            (totals.crashes, totals.faults_planned, totals.faults_applied) =
+                (faults.crashes, faults.planned, faults.applied);
+            totals.activity = run.shards[0].take_activity(report.virtual_time);
+            output.runs.push((
+                Path { seed, peers: settings.peers, reseedings: Vec::new() },
+                take_hits(&mut run),
+                window,
+            ));
+        }
+        Ok(())
+    }
+
+    /// Runs a branch that departs from a seed's run at time zero, and has episodes of correlated faults.
+    fn run_episodes(&self, seed: u64, variant: u64, events_max: u64, output: &mut JobOutput) -> Result<(), String> {
+        let settings = self.search.settings_of(seed);
+        let mut run = self.search.subject.start(&settings, Purpose::Search)?;
+        let window = fault_window(&run);
+        let reseeding = Reseeding { time: 0, seed: variant, focus: None, has_episodes: true };
+        let Some(()) = advance(&mut run, Instant::ZERO, &mut |_| {}, self.is_over) else { return Ok(()) };
+        reseed(&mut run, &reseeding);
+        // Invariants seldom fail long after the faults, so most of these runs leave out the settling period.
+        let is_cut_short = self.search.subject.has_invariants() && !variant.is_multiple_of(4);
+        let end =
+            Instant::from_nanos(if is_cut_short { window.end + (window.end - window.start) / 10 } else { u64::MAX });
+        let go_to = |run: &mut CheckedEngine, time| advance_within(run, time, events_max, &mut |_| {}, self.is_over);
+        let mut reached = go_to(&mut run, end);
+        let suspect = reached.and_then(|()| self.suspect(&run, output));
+        if suspect.is_some() {
+            reached = go_to(&mut run, Instant::MAX);
+        }
+        output.totals.events = run.events();
+        output.totals.abandoned = (reached.is_none() && !(self.is_over)()).into();
+        let Some(()) = reached else { return Ok(()) };
+        output.record_evidence(&run);
+        if run.scheduler.ended.is_none_or(|outcome| outcome == Outcome::Completed) {
+            output.totals.branches = 1;
+            output.false_suspects.extend(suspect);
+            let path = Path { seed, peers: settings.peers, reseedings: vec![reseeding] };
+            // Ghosts and schedulers reach so many odd abstract states that these would crowd out the protocol's own
+            // rare ones. Such a run still counts for the assertions, but offers no branch points.
+            let (mut hits, has_states) = (take_hits(&mut run), self.search.subject.has_abstract_states());
+            let is_assertion = |hit: &Hit| {
+                hit.item
+                    .checked_sub(1)
+                    .is_some_and(|item| !matches!(self.search.subject.coverage[item].probe, Probe::States(_)))
+            };
+            hits.retain(|hit| !has_states || is_assertion(hit));
+            output.runs.push((path, hits, if has_states { 0..0 } else { window }));
+        } else {
+            output.failure = Some(Failed::of(&run, Some(Duration::ZERO)));
+        }
+        Ok(())
+    }
+
+    /// Returns a property that is a reason not to cut this run short. A history, for example, is checked only at the
+    /// end, but one that is not linearizable now stays so.
+    fn suspect(&self, run: &CheckedEngine, output: &JobOutput) -> Option<&'static str> {
+        let monitor = run.shards[0].monitor.as_ref().filter(|_| run.scheduler.ended.is_none())?;
+        monitor.suspect(&[self.false_suspects, &output.false_suspects].concat())
+    }
+
+    /// Replays a path up to a branch point, and continues from there several times with different faults.
+    fn branch(
+        &self,
+        path: &Path,
+        point: &Hit,
+        mut rng: Rng,
+        budget: u64,
+        output: &mut JobOutput,
+    ) -> Result<(), String> {
+        let settings = self.search.settings_of(path.seed);
+        let replay = |totals: &mut Summary| -> Result<_, String> {
+            let mut run = self.search.subject.start(&settings, Purpose::Search)?;
+            let go_to =
+                |run: &mut CheckedEngine, time| advance(run, Instant::from_nanos(time), &mut |_| {}, self.is_over);
+            for reseeding in &path.reseedings {
+                let Some(()) = go_to(&mut run, reseeding.time) else { return Ok(None) };
+                reseed(&mut run, reseeding);
+            }
+            let reached = go_to(&mut run, point.time);
+            take_hits(&mut run);
+            totals.events += run.events();
+            Ok(reached.map(|()| run))
+        };
+        let Some(trunk) = replay(&mut output.totals)? else { return Ok(()) };
+        let events_max = trunk.events() + branch_events_max(budget);
+        let go_to = |run: &mut CheckedEngine, time| advance_within(run, time, events_max, &mut |_| {}, self.is_over);
+        let abandon = |output: &mut JobOutput| {
+            output.totals.abandoned += u64::from(!(self.is_over)());
+            None
+        };
+        let (window, budget) = (fault_window(&trunk), (budget / 2).max(3 * trunk.events()));
+        let has_states = self.search.subject.has_abstract_states();
+        let (duration, mut healing_events) = (window.end - window.start, 0);
+        while output.totals.events < budget && output.totals.branches < BRANCHES_MAX {
+            let snapshot = self.search.subject.clone.and_then(|clone| fork(&trunk, clone));
+            let Some(mut run) = snapshot.map_or_else(|| replay(&mut output.totals), |run| Ok(Some(run)))? else {
+                break;
+            };
+            let reseeding = Reseeding {
+                time: point.time,
+                seed: rng.next_u64(),
+                focus: Some(point.peer),
+                has_episodes: !has_states && rng.chance(0.3),
+            };
+            reseed(&mut run, &reseeding);
+            // Abstract states reward each step towards a bug. Other coverage is coarser, so a branch must go further.
+            let (shortest, longest) = match (has_states, reseeding.has_episodes) {
+                (true, _) => (duration / 200, duration / 6),
+                (false, false) => (duration / 200, duration / 2),
+                (false, true) => (duration / 6, duration),
+            };
+            let horizon = point.time + log_uniform(&mut rng, shortest, longest);
+            let Some(()) = go_to(&mut run, Instant::from_nanos(horizon)).or_else(|| abandon(output)) else { break };
+            let (hits, faulty_events) = (take_hits(&mut run), run.events());
+            // Checking liveness means running the branch to its end, which is expensive. If there are also invariants
+            // to check, spend at most a quarter of the events on it.
+            let is_due =
+                !self.search.subject.has_invariants() || 4 * healing_events <= output.totals.events && rng.chance(0.25);
+            let suspect = (!is_due).then(|| self.suspect(&run, output)).flatten();
+            if is_due || suspect.is_some() {
+                run.shards[0].coverage = None;
+                run.shards[0].direct(|director, _| director.heal_by(horizon + 1));
+                let Some(()) = go_to(&mut run, Instant::MAX).or_else(|| abandon(output)) else { break };
+                healing_events += run.events() - faulty_events;
+            }
+            output.totals.events += run.events().saturating_sub(trunk.events());
+            output.record_evidence(&run);
+            if run.scheduler.ended.is_some_and(|outcome| outcome != Outcome::Completed) {
+                let first_reseeding = path.reseedings.first().unwrap_or(&reseeding);
+                output.failure = Some(Failed::of(&run, Some(Duration::from_nanos(first_reseeding.time))));
+                break;
+            }
+            output.totals.branches += 1;
+            output.false_suspects.extend(suspect);
+            let reseedings = path.reseedings.iter().copied().chain([reseeding]).collect();
+            output.runs.push((Path { reseedings, ..*path }, hits, window.clone()));
+        }
+        Ok(())
+    }
+}
+
+pub(super) fn reseed(run: &mut CheckedEngine, reseeding: &Reseeding) {
+    run.shards[0].direct(|director, _| {
+        director.reseed(reseeding.seed, reseeding.time + 1, reseeding.focus);
+        if reseeding.has_episodes {
+            director.start_episodes(reseeding.time + 1);
+        }
+    });
+}
+
+/// Clones a run with its monitors. Returns `None` if a monitor cannot be cloned.
+fn fork(run: &CheckedEngine, clone: fn(&Dynamic) -> Dynamic) -> Option<Box<CheckedEngine>> {
+    let original = &run.shards[0];
+    let monitor = match &original.monitor {
+        Some(monitor) => Some(Box::new(monitor.fork()?)),
+        None => None,
+    };
+    let mut shard = original.duplicate(clone);
+    shard.coverage = original.coverage.as_ref().map(|coverage| Box::new(coverage.fork()));
+    (shard.monitor, shard.catches_panics) = (monitor, true);
+    Some(Box::new(CheckedEngine { settings: run.settings.clone(), shards: vec![shard], scheduler: run.scheduler }))
+}
+
+fn fault_window(run: &CheckedEngine) -> Range<u64> {
+    run.shards[0].director.as_ref().and_then(|director| director.fault_window()).unwrap_or_default()
+}
+
+/// Returns what a run has covered since the last call.
+fn take_hits(run: &mut CheckedEngine) -> Vec<Hit> {
+    let Some(coverage) = run.shards[0].coverage.as_deref_mut() else { return Vec::new() };
+    let fresh = coverage.fork();
+    std::mem::replace(coverage, fresh).hits
+}

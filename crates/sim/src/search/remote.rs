@@ -1,0 +1,201 @@
+//! Runs a whole search inside the lock-step child that serves its protocol, where no activation needs a round trip.
+//!
+//! The host sends one request, and then answers each line from the child until the result arrives. If the child hangs
+//! or dies instead, the host searches in lock step, which can attribute that to a handler.
+
+use std::ops::RangeInclusive;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use std::time::Instant;
+
+use rumormill_core::Outcome;
+use serde::{Deserialize, Deserializer, Serialize};
+
+use super::{Finding, Findings, Gap, Part, Progress, Search, Subject};
+use crate::{Report, Settings};
+
+/// The version that both sides must have, because the lines contain this crate's internal types.
+pub const SEARCH_VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// The start of a request's line.
+pub(crate) const REQUEST_PREFIX: &str = r#"{"search":"#;
+
+/// The interval at which the child reports its progress and learns of a cancellation.
+const REPORT_EVERY: Duration = Duration::from_millis(20);
+
+/// Sends a line to the other process and returns the next line from it, or `None` if there is none.
+pub type Exchange<'a> = Box<dyn FnMut(String) -> Option<String> + Send + 'a>;
+
+#[derive(Serialize, Deserialize)]
+struct Stored(#[serde(with = "crate::settings::StoredSettings")] Settings);
+
+#[derive(Serialize, Deserialize)]
+pub(super) enum Task {
+    Run,
+    RunPart(RangeInclusive<u64>),
+    Merge(Vec<Part>),
+}
+
+#[derive(Serialize, Deserialize)]
+struct Request {
+    search: Task,
+    properties: Vec<String>,
+    seeds: RangeInclusive<u64>,
+    /// The settings of the seeds, which repeat.
+    variants: Vec<Stored>,
+    threads: u32,
+    time_budget: Option<Duration>,
+    is_guided: bool,
+    tries_all_seeds: bool,
+    allowed: Vec<Gap>,
+}
+
+#[derive(Serialize, Deserialize)]
+enum FromChild {
+    Progress { tried: Vec<(u64, Outcome)>, shrinking: Option<Box<(u32, Stored, Report)>> },
+    Smaller(Box<Stored>),
+    Done(Output),
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) enum Output {
+    Findings(Box<Findings>),
+    Part(Box<Part>),
+}
+
+#[derive(Default, Serialize, Deserialize)]
+struct Answer {
+    is_cancelled: bool,
+    smaller: Vec<Stored>,
+}
+
+/// Deserializes a summary's few names, which must be `'static`, by leaking them.
+pub(crate) fn names<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<&'static str>, D::Error> {
+    Ok(Vec::<String>::deserialize(deserializer)?.into_iter().map(|name| &*name.leak()).collect())
+}
+
+/// Like [`names`], for names with counts.
+pub(crate) fn counts<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<(&'static str, u64)>, D::Error> {
+    Ok(Vec::<(String, u64)>::deserialize(deserializer)?
+        .into_iter()
+        .map(|(name, count)| (&*name.leak(), count))
+        .collect())
+}
+
+impl Search<'_> {
+    /// Performs a task in the subject's child process. Returns `None` if that is not possible.
+    pub(super) fn in_child(&self, task: impl FnOnce() -> Task) -> Option<Output> {
+        let (period, mut exchange) = (self.period?, (self.subject.search_channel.as_ref()?)()?);
+        let request = Request {
+            search: task(),
+            properties: self.subject.names().into_iter().map(Into::into).collect(),
+            seeds: self.seeds.clone(),
+            variants: (0..period).map(|seed| Stored(self.settings_of(seed))).collect(),
+            threads: self.threads,
+            time_budget: self.time_budget,
+            is_guided: self.is_guided,
+            tries_all_seeds: self.tries_all_seeds,
+            allowed: self.allowed.clone(),
+        };
+        let mut line = serde_json::to_string(&request).ok()?;
+        loop {
+            let mut smaller = Vec::new();
+            match serde_json::from_str(&exchange(line)?).ok()? {
+                FromChild::Progress { tried, shrinking } => {
+                    tried.into_iter().for_each(|(seed, outcome)| (self.progress)(Progress::Tried { seed, outcome }));
+                    if let Some((tries, Stored(settings), report)) = shrinking.as_deref() {
+                        (self.progress)(Progress::Shrinking { tries: *tries, settings, report });
+                    }
+                }
+                FromChild::Smaller(settings) => smaller.extend((self.smaller)(&settings.0).into_iter().map(Stored)),
+                FromChild::Done(mut output) => {
+                    if let Output::Findings(findings) = &mut output
+                        && let Some(Finding::Counterexample(found)) = &mut findings.finding
+                    {
+                        found.settings.threads = 1;
+                        found.settings.community = self.settings_of(found.settings.seed).community;
+                    }
+                    return Some(output);
+                }
+            }
+            line = serde_json::to_string(&Answer { is_cancelled: self.is_cancelled(), smaller }).ok()?;
+        }
+    }
+}
+
+/// The child's connection to the host during a search.
+struct Reporter<'a> {
+    exchange: Exchange<'a>,
+    tried: Vec<(u64, Outcome)>,
+    reported_at: Instant,
+    is_cancelled: bool,
+}
+
+impl Reporter<'_> {
+    /// Sends a line, and returns the settings in its answer. Without an answer, the search is cancelled.
+    fn ask(&mut self, line: &FromChild) -> Vec<Settings> {
+        let answer = serde_json::to_string(line).ok().and_then(&mut self.exchange);
+        let answer: Option<Answer> = answer.and_then(|answer| serde_json::from_str(&answer).ok());
+        self.is_cancelled |= answer.as_ref().is_none_or(|answer| answer.is_cancelled);
+        self.reported_at = Instant::now();
+        answer.unwrap_or_default().smaller.into_iter().map(|stored| stored.0).collect()
+    }
+
+    fn is_due(&self) -> bool {
+        self.reported_at.elapsed() >= REPORT_EVERY
+    }
+
+    fn report(&mut self, shrinking: Option<Box<(u32, Stored, Report)>>) {
+        let tried = std::mem::take(&mut self.tried);
+        self.ask(&FromChild::Progress { tried, shrinking });
+    }
+}
+
+/// The child's side: performs the host's request, and returns the last line for the host.
+pub(crate) fn serve(subject: &Subject, request: &str, exchange: Exchange<'_>) -> serde_json::Result<String> {
+    let Request {
+        search: task,
+        properties,
+        seeds,
+        variants,
+        threads,
+        time_budget,
+        is_guided,
+        tries_all_seeds,
+        allowed,
+    } = serde_json::from_str(request)?;
+    let reporter =
+        Mutex::new(Reporter { exchange, tried: Vec::new(), reported_at: Instant::now(), is_cancelled: false });
+    let reporter = || -> MutexGuard<'_, Reporter<'_>> { reporter.lock().unwrap_or_else(PoisonError::into_inner) };
+    let settings = |seed: u64| variants[(seed % variants.len() as u64) as usize].0.clone();
+    let search = Search {
+        smaller: Box::new(|settings| reporter().ask(&FromChild::Smaller(Stored(settings.clone()).into()))),
+        progress: Box::new(|progress| match (progress, &mut reporter()) {
+            (Progress::Tried { seed, outcome }, reporter) => reporter.tried.push((seed, outcome)),
+            (Progress::Shrinking { tries, settings, report }, reporter) if tries == 0 || reporter.is_due() => {
+                reporter.report(Some((tries, Stored(settings.clone()), report.clone()).into()));
+            }
+            _ => {}
+        }),
+        is_cancelled: Box::new(|| {
+            let mut reporter = reporter();
+            if reporter.is_due() {
+                reporter.report(None);
+            }
+            reporter.is_cancelled
+        }),
+        threads,
+        time_budget,
+        is_guided,
+        tries_all_seeds,
+        allowed,
+        ..Search::of(subject.checking(&properties), seeds, settings)
+    };
+    let output = match task {
+        Task::Run => Output::Findings(search.run().into()),
+        Task::RunPart(seeds) => Output::Part(search.run_part(seeds).into()),
+        Task::Merge(parts) => Output::Findings(search.merge(parts).into()),
+    };
+    reporter().report(None);
+    serde_json::to_string(&FromChild::Done(output))
+}
