@@ -68,6 +68,8 @@ export type Fault =
   | { slow: { peers: Peers; by: Span } }
   | { clock: { peers: Peers; offset_ns: number; drift_ppm: number } }
   | { nat: { peers: Peers; kind: string; timeout: Span } }
+  | { sessions: { timeout: Span } }
+  | { fault_point: { peers: Peers; name: string } }
   | { join: { peers: Peers } }
   | { request: { peers: Peers; text: string } }
   | { set: { parameters: Record<string, Parameter> } };

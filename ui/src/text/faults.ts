@@ -191,6 +191,10 @@ export function describeFault(fault: Fault, size = Number.POSITIVE_INFINITY): st
     const nat = kind === "public" ? "no" : `a ${kind.replace("_", "-")}`;
     return clause(peers, ["are", "is"], ` behind ${nat} NAT`);
   }
+  if ("sessions" in fault)
+    return `links have sessions, with a timeout of ${formatDuration(secondsOf(fault.sessions.timeout))}`;
+  if ("fault_point" in fault)
+    return `the fault point "${fault.fault_point.name}" fires at ${describePeers(fault.fault_point.peers)}`;
   if ("join" in fault) return clause(fault.join.peers, ["join", "joins"]);
   if ("request" in fault)
     return clause(fault.request.peers, ["receive", "receives"], ` request: ${fault.request.text}`);
