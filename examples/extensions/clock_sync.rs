@@ -178,10 +178,13 @@ impl Protocol for ClockSync {
 impl ClockSync {
     /// Reads the oscillator, and advances the hybrid logical clock.
     fn begin_event(&mut self, cx: &Context<'_, Self>, received: Option<Hlc>) {
-        let now = micros(cx.now);
-        self.oscillator = now + self.offset + now * self.drift_ppm / 1_000_000;
+        self.oscillator = self.oscillator_at(cx.now);
         (self.physical, self.causes) = (self.clock(), [self.hlc, received.unwrap_or_default()]);
         self.hlc.advance(self.physical, received);
+    }
+
+    fn oscillator_at(&self, now: Instant) -> i64 {
+        micros(now) + self.offset + micros(now) * self.drift_ppm / 1_000_000
     }
 
     /// Reads the corrected clock. Unlike the hybrid logical clock, it can jump backwards.
@@ -209,8 +212,8 @@ impl ClockSync {
 
     /// Returns the clock's error relative to the reference time, and the error bound; `None` until it is synchronized.
     fn error(&self, config: &Config, now: Instant) -> Option<(i64, i64)> {
-        let best = self.best?;
-        Some(((self.clock() - micros(now) - best.reference).abs(), best.bound(config, self.oscillator)))
+        let (best, oscillator) = (self.best?, self.oscillator_at(now));
+        Some(((oscillator + best.offset - micros(now) - best.reference).abs(), best.bound(config, oscillator)))
     }
 
     fn show(&self, cx: &mut Context<'_, Self>) {
