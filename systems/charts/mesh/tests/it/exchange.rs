@@ -13,10 +13,11 @@ const PEERS: u32 = 9;
 fn simulation(seed: u64) -> Simulation<Exchange> {
     let latency = Latency::Uniform { min: Duration::from_millis(1), max: Duration::from_millis(40) };
     let parameters = Parameters([("peers".into(), Value::Count(PEERS.into()))].into());
+    let plan = Plan { network: Network { latency, ..Network::default() }, ..Plan::default() };
     let settings = Settings {
         // Each peer initially knows only two others.
         topology: Topology::Ring { reach: 1 },
-        plan: Plan { network: Network { latency, ..Network::default() }, ..Plan::default() },
+        plan: if seed.is_multiple_of(2) { plan.with_sessions() } else { plan },
         parameters,
         time_limit: Duration::from_secs(100),
         stop: StopRule::TimeLimit,

@@ -155,6 +155,9 @@ fn a_stream_survives_crashes_of_intermediate_nodes() {
         let mut rng = Rng::new(seed ^ 0x57e4);
         let mut world = World::new(seed, 12).with("degree", 2);
         world.plan.network.conditions.loss = if seed.is_multiple_of(3) { 0.05 } else { 0.0 };
+        if seed.is_multiple_of(2) {
+            world.plan = world.plan.with_sessions();
+        }
         // One node is down at a time, so that a path always remains.
         for turn in 0..10 {
             let (at, peers) = (200_030 + turn * 400, one(2 + rng.below(10) as u32));
