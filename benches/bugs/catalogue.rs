@@ -26,6 +26,8 @@ pub enum Strategy {
     Random,
     /// Random faults from a nemesis, plus correlated faults and branching from rarely covered states.
     Guided,
+    /// Like `Guided`, over links with sessions.
+    Sessions,
 }
 
 /// A protocol and its bugs.
@@ -175,7 +177,14 @@ impl System {
                 settings.collect()
             }
         };
-        let settings = move |seed: u64| variants[(seed % variants.len() as u64) as usize].clone();
-        Search::of((self.subject)(), seeds, settings).guided(strategy == Strategy::Guided)
+        let settings = move |seed: u64| {
+            let settings = variants[(seed % variants.len() as u64) as usize].clone();
+            if strategy == Strategy::Sessions {
+                Settings { plan: settings.plan.with_sessions(), ..settings }
+            } else {
+                settings
+            }
+        };
+        Search::of((self.subject)(), seeds, settings).guided(matches!(strategy, Strategy::Guided | Strategy::Sessions))
     }
 }

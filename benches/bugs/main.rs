@@ -1,10 +1,10 @@
 //! Measures how long each search strategy takes to find each known bug, and checks for false positives.
 //!
 //! Usage: `cargo bench -p rumormill-bugs -- [FILTER..] [--listed=S] [--random=S] [--guided=S] [--starts=N] [--explain]
-//! [--save] [--deep]`. A filter is part of a name such as `raft/forgets-votes`. S is the time budget of one search in
-//! seconds, 60 by default; 0 skips the strategy. `--save` writes the first counterexample of each bug to
+//! [--save] [--deep] [--sessions]`. A filter is part of a name such as `raft/forgets-votes`. S is the time budget of
+//! one search in seconds, 60 by default; 0 skips the strategy. `--save` writes the first counterexample of each bug to
 //! `counterexamples/`. The tests replay these files for bugs that are slow to find. `--deep` searches for the bugs of
-//! `benches/deep` instead.
+//! `benches/deep` instead. `--sessions` searches the correct versions over links with sessions.
 
 mod catalogue;
 
@@ -145,7 +145,8 @@ fn main() {
     }
     for system in systems.iter().filter(|system| is_wanted(&format!("{}/none", system.name))) {
         let (seconds, threads) = (budget("guided"), std::thread::available_parallelism().map_or(1, usize::from));
-        match search(system, "none", Strategy::Guided, 0, seconds) {
+        let has_sessions = std::env::args().any(|word| word == "--sessions");
+        match search(system, "none", if has_sessions { Strategy::Sessions } else { Strategy::Guided }, 0, seconds) {
             Ok(_) => has_alarm = true,
             Err(events) => {
                 let rate = events as f64 / seconds / threads as f64 / 1e6;

@@ -114,6 +114,14 @@ fn search_reports_no_violation_in_correct_protocols() {
     }
 }
 
+#[test]
+fn search_reports_no_violation_in_correct_protocols_with_sessions() {
+    for system in systems() {
+        let summary = system.search("none", Strategy::Sessions, 1..=scaled(2, 500)).check();
+        assert!(summary.as_ref().is_ok_and(|it| it.activity.handlers.link > 0), "{}: {summary:?}", system.name);
+    }
+}
+
 /// With this seed, a front end crashes between persisting a call's completion and persisting its client's token.
 #[test]
 fn torn_client_state_write_causes_no_false_positive() {

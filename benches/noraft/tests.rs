@@ -7,12 +7,16 @@ mod replica;
 #[path = "../real-bugs/src"]
 mod buggy {
     use noraft_0_4 as library;
+    #[path = "api/noraft_0_4.rs"]
+    mod api;
     pub mod noraft;
 }
 
 #[path = "../real-bugs/src"]
 mod fixed {
     use noraft_0_5 as library;
+    #[path = "api/noraft_0_4.rs"]
+    mod api;
     pub mod noraft;
 }
 
