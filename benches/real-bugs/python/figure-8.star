@@ -11,6 +11,7 @@ experiment(
     allow = ["no-clients"],
     # A clock that jumps ahead starts an election. The steps are too short for any other election to begin.
     faults = [
+        at("0s", sessions(timeout = "1ms")),
         # Peer 1 leads in term 1, and appends entries that reach no other peer.
         at("10ms", clock(1, offset = "2s")),
         at("80ms", cut(1, [2, 3])),

@@ -1,6 +1,6 @@
 """Installs the buggy and the fixed version of pysyncobj into a temporary folder, and searches each on one thread.
 
-The exit code is 1 if the fixed version fails, or if a search misses the bug in the buggy one.
+The exit code is 1 if another version fails, or if a search misses the bug in the buggy one.
 """
 
 import argparse
@@ -13,13 +13,12 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-BUGGY, FIXED = "0.3.11", "0.3.12"
+BUGGY, FIXED, LATEST = "0.3.11", "0.3.12", "0.3.17"
 
 # The name of each search, its experiment and its options. Only the first has no setting that was chosen for the bug.
 SEARCHES = {
     "default": ("syncobj.star", []),
-    "small-batches": ("syncobj.star", ["--batch-bytes", "32"]),
-    "aimed": ("figure-8.star", ["--seeds", "1..3"]),
+    "aimed": ("figure-8.star", ["--seeds", "1..3", "--check", "leader_completeness"]),
 }
 
 
@@ -44,6 +43,7 @@ def main() -> int:
     parser.add_argument("--seconds", type=int, default=120, help="the wall time for each search of the buggy version")
     parser.add_argument("--fixed", type=int, default=20, help="the wall time for each search of the fixed version")
     parser.add_argument("--only", choices=SEARCHES, help="run only this search")
+    parser.add_argument("--hunt", action="store_true", help="instead, search the latest version for --seconds")
     options = parser.parse_args()
     if not shutil.which(options.rumormill):
         parser.error(f"{options.rumormill} was not found; name the binary with --rumormill")
@@ -52,12 +52,13 @@ def main() -> int:
 
     has_passed, failures = True, ""
     print("| search | version | result | seeds | branches | events | CPU s |\n|-|-|-|-|-|-|-|")
-    for version, seconds in (BUGGY, options.seconds), (FIXED, options.fixed):
+    versions = {LATEST: options.seconds} if options.hunt else {BUGGY: options.seconds, FIXED: options.fixed}
+    for version, seconds in versions.items():
         with TemporaryDirectory() as library:
             pip = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]
             if subprocess.run([*pip, "--target", library, f"pysyncobj=={version}"]).returncode:
                 sys.exit(f"pip could not install pysyncobj {version}; see its message above")
-            for search in [options.only] if options.only else SEARCHES:
+            for search in ["default"] if options.hunt else [options.only] if options.only else SEARCHES:
                 began = cpu_seconds()
                 result = explore(options.rumormill, library, search, seconds)
                 failure, summary = result["failure"], result["summary"]

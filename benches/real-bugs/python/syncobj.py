@@ -10,7 +10,7 @@ from typing import Any
 
 from pysyncobj import node, syncobj, transport  # type: ignore[import-not-found, unused-ignore]
 
-from rumormill import Call, Context, Protocol, incremental
+from rumormill import Call, Context, Protocol, always_each, incremental
 
 ROLES = ("follower", "candidate", "leader")
 
@@ -48,14 +48,12 @@ class Replica(Protocol):
 
     def on_start(self, cx: Context) -> None:
         self.me, self.role, self.shown = cx.me, "", (0, 0, 0)
-        self.sent, self.newest = 0, dict.fromkeys(cx.peers, 0)
         self.transport = transport.Transport(None, None, None)
         self.bind(cx)
         others = [node.Node(str(peer)) for peer in cx.peers if peer != cx.me]
         conf = syncobj.SyncObjConf(autoTick=False, appendEntriesBatchSizeBytes=cx.config["batch_bytes"])
         self.raft = Registers(node.Node(str(cx.me)), others, conf, transport=self.transport)
-        for other in others:
-            self.transport._onNodeConnected(other)
+        self.committed = self.committed_before = self.raft.raftCommitIndex
         self.on_timer(cx, "tick")
         cx.done()
 
@@ -65,13 +63,13 @@ class Replica(Protocol):
         cx.set_timer(self.raft.conf.autoTickPeriod, timer)
 
     def on_message(self, cx: Context, sender: int, message: Any) -> None:
-        _, number, body = message
-        # TCP never reorders. A message that was overtaken is discarded, as if its connection had been replaced.
-        if number > self.newest[sender]:
-            self.newest[sender] = number
-            self.bind(cx)
-            self.transport._onMessageReceived(node.Node(str(sender)), body)
-            self.tick(cx)
+        self.bind(cx)
+        self.transport._onMessageReceived(node.Node(str(sender)), message)
+        self.tick(cx)
+
+    def on_link(self, cx: Context, peer: int, is_up: bool) -> None:
+        notify = self.transport._onNodeConnected if is_up else self.transport._onNodeDisconnected
+        notify(node.Node(str(peer)))
 
     def on_request(self, cx: Context, call: Call) -> None:
         key, value = call.value
@@ -93,8 +91,7 @@ class Replica(Protocol):
         self.transport.send, self.complete = partial(self.send, cx), cx.complete
 
     def send(self, cx: Context, to: Any, body: dict[str, Any]) -> bool:
-        self.sent += 1
-        cx.send(int(to.id), [body["type"], self.sent, body])
+        cx.send(int(to.id), body)
         return True
 
     def tick(self, cx: Context) -> None:
@@ -108,6 +105,7 @@ class Replica(Protocol):
             cx.enter(role)
             cx.show_role(role)
         log, committed = self.log(), self.raft.raftCommitIndex
+        self.committed_before, self.committed = self.committed, committed
         self.just_applied = log[applied : self.raft.raftLastApplied]
         if (shown := (len(log), log[-1][2], committed)) != self.shown:
             self.shown = shown
@@ -116,6 +114,13 @@ class Replica(Protocol):
     def log(self) -> list[Entry]:
         entries: list[Entry] = self.raft._SyncObj__raftLog[:]
         return entries
+
+    @always_each
+    def commits_own_term(self) -> None:
+        """a leader commits an entry of an older term only together with one of its own (Raft, section 5.4.2)"""
+        if self.role == "leader" and self.committed > self.committed_before:
+            (_, index, term), now = self.log()[self.committed - 1], self.raft.raftCurrentTerm
+            assert term == now, f"peer {self.me} leads in term {now}, and committed up to entry {index} of term {term}"
 
     @incremental
     def state_machine_safety(self, applied: dict[int, tuple[int, Entry]]) -> None:

@@ -1,14 +1,16 @@
 //! The known bugs, each with the version and the configuration in which it is searched for. `docs/real-bugs.md`
 //! describes them under the same numbers.
 
-use rumormill_core::plan::{Nemesis, Plan};
+use rumormill_core::plan::{FaultKind, Nemesis, Plan};
 use rumormill_core::{Duration, Launch, Parameters, Value};
 use rumormill_sim::search::Subject;
 use rumormill_sim::{Settings, Simulate};
 
 use crate::raft::Raft;
 use crate::replica::{self, nemesis};
-use crate::versions::{foca_0_11, foca_0_12, noraft_0_4, noraft_0_5, omnipaxos_0_2_3, omnipaxos_0_2_4};
+use crate::versions::{
+    foca_0_11, foca_0_12, foca_2, noraft_0_4, noraft_0_5, noraft_0_7, omnipaxos_0_2_3, omnipaxos_0_2_4,
+};
 
 pub struct Bug {
     pub number: u32,
@@ -35,12 +37,34 @@ fn usual(seed: u64) -> Settings {
     replica::settings(seed, nemesis())
 }
 
+fn with_sessions(seed: u64) -> Settings {
+    let settings = usual(seed);
+    Settings { plan: settings.plan.with_sessions(), ..settings }
+}
+
+/// Foca needs seconds to declare a member down, so its faults last longer.
+fn for_foca(seed: u64) -> Settings {
+    let plan = Plan::default().with_nemesis(Nemesis::new(Duration::from_secs(30)));
+    Settings { plan, time_limit: Duration::from_secs(120), ..Settings::new(seed, 3) }
+}
+
+/// The latest version of each library, in a configuration that avoids its known bugs.
+pub const LATEST: [(Version, fn(u64) -> Settings); 4] = [
+    (("omnipaxos 0.2.4", subject::<omnipaxos_0_2_4::omnipaxos::Omnipaxos<false>>), with_sessions),
+    (("noraft 0.7.1", with_snapshots::<noraft_0_7::noraft::Noraft>), usual),
+    (("raft 0.7.0", subject::<Raft>), |seed| {
+        let kinds = nemesis().kinds.into_iter().filter(|kind| *kind != FaultKind::Duplicate).collect();
+        replica::settings(seed, Nemesis { kinds, ..nemesis() })
+    }),
+    (("foca 2.0.0", subject::<foca_2::foca::Member>), for_foca),
+];
+
 pub const BUGS: [Bug; 7] = [
     Bug {
         number: 1,
         effect: "decided entries are lost",
         symptoms: &["replicas_agree", "linearizable"],
-        settings: usual,
+        settings: with_sessions,
         buggy: ("omnipaxos 0.2.4, snapshots", subject::<omnipaxos_0_2_4::omnipaxos::Omnipaxos<true>>),
         fixed: None,
     },
@@ -48,7 +72,7 @@ pub const BUGS: [Bug; 7] = [
         number: 2,
         effect: "the decided index falls",
         symptoms: &["decided_index_falls"],
-        settings: usual,
+        settings: with_sessions,
         buggy: ("omnipaxos 0.2.3", subject::<omnipaxos_0_2_3::omnipaxos::Omnipaxos<false>>),
         fixed: Some(("omnipaxos 0.2.4", subject::<omnipaxos_0_2_4::omnipaxos::Omnipaxos<false>>)),
     },
@@ -99,11 +123,7 @@ pub const BUGS: [Bug; 7] = [
         number: 7,
         effect: "an endless exchange of messages",
         symptoms: &["message_flood"],
-        // Foca needs seconds to declare a member down, so its faults last longer.
-        settings: |seed| {
-            let plan = Plan::default().with_nemesis(Nemesis::new(Duration::from_secs(30)));
-            Settings { plan, time_limit: Duration::from_secs(120), ..Settings::new(seed, 3) }
-        },
+        settings: for_foca,
         buggy: ("foca 0.11.0", subject::<foca_0_11::foca::Member>),
         fixed: Some(("foca 0.12.0", subject::<foca_0_12::foca::Member>)),
     },

@@ -1,35 +1,24 @@
 //! Wraps [foca](https://docs.rs/foca) with its configuration for a LAN. The parent module chooses its version, as
-//! `library`.
+//! `library`, and has the parts that differ between versions, as `api`.
 
 use std::collections::BTreeSet;
 use std::num::NonZeroU32;
 
-use rand::SeedableRng;
-use rand::rngs::StdRng;
 use rumormill_core::property::Property;
 use rumormill_core::{Context, Duration, Init, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Wire};
 use serde::{Deserialize, Serialize};
 
-use super::library::{self, Foca, Identity, NoCustomBroadcast, Notification, PostcardCodec, Runtime};
+use super::api::{Generator, generator};
+use super::library::{self, Foca, NoCustomBroadcast, Notification, PostcardCodec, Runtime};
 
 const ANNOUNCE_EVERY: Duration = Duration::from_secs(2);
 
 /// The most messages that a member may send between two announcements. Periodic gossip accounts for at most 30.
 const MESSAGES_MAX: u32 = 300;
 
-/// A peer id and a generation, which is random at a start and increases when the member must rejoin.
+/// A peer id and a generation, which increases at each start and when the member must rejoin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Id(PeerId, u64);
-
-impl Identity for Id {
-    fn renew(&self) -> Option<Self> {
-        Some(Self(self.0, self.1 + 1))
-    }
-
-    fn has_same_prefix(&self, other: &Self) -> bool {
-        self.0 == other.0
-    }
-}
+pub struct Id(pub PeerId, pub u64);
 
 /// A datagram in foca's own encoding.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -38,7 +27,7 @@ pub struct Datagram(Vec<u8>);
 impl Wire for Datagram {}
 
 pub struct Member {
-    foca: Foca<Id, PostcardCodec, StdRng, NoCustomBroadcast>,
+    foca: Foca<Id, PostcardCodec, Generator, NoCustomBroadcast>,
     /// The number of messages sent since the last announcement.
     sent: u32,
 }
@@ -70,6 +59,9 @@ impl Protocol for Member {
     type Indication = Never;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
+        let starts = cx.load::<u64>(b"starts").unwrap_or(0) + 1;
+        cx.save(b"starts", &starts);
+        self.foca = Foca::new(Id(cx.me, starts << 32), cx.config.clone(), generator(cx.rng.next_u64()), PostcardCodec);
         cx.done();
         self.on_timer(cx, None);
     }
@@ -101,9 +93,8 @@ impl Launch for Member {
         Ok(library::Config::new_lan(NonZeroU32::new(parameters.peers()?).expect("a run has peers")))
     }
 
-    fn init(config: &library::Config, mut init: Init) -> Self {
-        let (id, rng) = (Id(init.me, init.rng.below(1 << 32)), StdRng::seed_from_u64(init.rng.next_u64()));
-        Self { foca: Foca::new(id, config.clone(), rng, PostcardCodec), sent: 0 }
+    fn init(config: &library::Config, init: Init) -> Self {
+        Self { foca: Foca::new(Id(init.me, 0), config.clone(), generator(0), PostcardCodec), sent: 0 }
     }
 
     fn properties() -> Vec<Property<Self>> {

@@ -1,7 +1,6 @@
 //! Searches unmodified published libraries for their known bugs, and checks that the fixed versions raise no such alarm.
 
 mod catalogue;
-mod ordered;
 mod raft;
 mod replica;
 #[cfg(test)]
@@ -12,15 +11,18 @@ use std::process::ExitCode;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use catalogue::{BUGS, Bug, Version};
+use catalogue::{BUGS, Bug, LATEST, Version};
+use rumormill_sim::Settings;
 use rumormill_sim::search::{Finding, Progress, Search};
 use rustix::time::{ClockId, clock_gettime};
 
 const USAGE: &str = "\
 usage: cargo run --release -- [NUMBER..] [--seconds=S] [--fixed=S] [--seed=N] [--explain]
+       cargo run --release -- --hunt=LIBRARY [--seconds=S] [--seed=N] [--explain]
   NUMBER       search only for these bugs, 1 to 7
   --seconds=S  the CPU seconds for each buggy version (120)
   --fixed=S    the CPU seconds for each fixed version (20); 0 skips these versions
+  --hunt=LIBRARY  search the latest version of omnipaxos, noraft, raft or foca for S seconds, and list its failures
   --seed=N     the first seed (1)
   --explain    shrink and explain each failure, which is not counted as search time";
 
@@ -30,10 +32,13 @@ struct Options {
     fixed_seconds: f64,
     seed: u64,
     explain: bool,
+    /// The index in `LATEST` of the library to search instead of the known bugs.
+    hunt: Option<usize>,
 }
 
 fn parse(arguments: impl Iterator<Item = String>) -> Result<Options, String> {
-    let mut options = Options { numbers: Vec::new(), seconds: 120.0, fixed_seconds: 20.0, seed: 1, explain: false };
+    let mut options =
+        Options { numbers: Vec::new(), seconds: 120.0, fixed_seconds: 20.0, seed: 1, explain: false, hunt: None };
     for argument in arguments {
         let invalid = || format!("invalid argument {argument:?}\n{USAGE}");
         let seconds = |text: &str| text.parse().ok().filter(|seconds| *seconds >= 0.0).ok_or_else(invalid);
@@ -42,6 +47,10 @@ fn parse(arguments: impl Iterator<Item = String>) -> Result<Options, String> {
             Some(("--fixed", text)) => options.fixed_seconds = seconds(text)?,
             Some(("--seed", text)) => {
                 options.seed = text.parse().ok().filter(|seed| *seed < 1 << 62).ok_or_else(invalid)?
+            }
+            Some(("--hunt", library)) => {
+                let is_named = |((name, _), _): &(Version, _)| name.split(' ').next() == Some(library);
+                options.hunt = Some(LATEST.iter().position(is_named).ok_or_else(invalid)?);
             }
             None if argument == "--explain" => options.explain = true,
             _ => {
@@ -69,8 +78,14 @@ struct Outcome {
     seconds: f64,
 }
 
-/// Runs the default search on one thread until it finds the bug or has used `budget` CPU seconds.
-fn search(bug: &Bug, (name, subject): Version, budget: f64, options: &Options) -> Result<Outcome, String> {
+/// Runs the default search on one thread until a failure has one of the symptoms, or for `budget` CPU seconds.
+fn search(
+    (name, subject): Version,
+    settings: fn(u64) -> Settings,
+    symptoms: &[&str],
+    budget: f64,
+    options: &Options,
+) -> Result<Outcome, String> {
     let (mut outcome, mut seed) = (Outcome::default(), options.seed);
     while outcome.found.is_none() && outcome.seconds < budget {
         let (began, failed, cancel) = (cpu_seconds(), OnceLock::new(), AtomicBool::new(false));
@@ -83,7 +98,7 @@ fn search(bug: &Bug, (name, subject): Version, budget: f64, options: &Options) -
             };
             cancel.store(is_over, Ordering::Relaxed);
         };
-        let findings = Search::of(subject(), seed..=1 << 63, bug.settings).threads(1).watch(progress, &cancel).run();
+        let findings = Search::of(subject(), seed..=1 << 63, settings).threads(1).watch(progress, &cancel).run();
         outcome.seconds += failed.get().copied().unwrap_or_else(cpu_seconds) - began;
         outcome.events += findings.summary.events;
         match (findings.finding, findings.inconclusive) {
@@ -92,7 +107,7 @@ fn search(bug: &Bug, (name, subject): Version, budget: f64, options: &Options) -
                     eprintln!("{name}, seed {}: {failure}\n", failure.settings.seed);
                 }
                 seed = failure.settings.seed + 1;
-                if bug.symptoms.iter().any(|symptom| failure.reason.contains(symptom)) {
+                if symptoms.iter().any(|symptom| failure.reason.contains(symptom)) {
                     outcome.found = Some((failure.settings.seed, failure.reason));
                 } else {
                     outcome.others.push((failure.settings.seed, failure.reason));
@@ -115,7 +130,8 @@ fn run(options: &Options) -> Result<bool, String> {
     for bug in BUGS.iter().filter(|bug| options.numbers.is_empty() || options.numbers.contains(&bug.number)) {
         let fixed = bug.fixed.filter(|_| options.fixed_seconds > 0.0).map(|it| (it, options.fixed_seconds, false));
         for (version, budget, is_buggy) in [(bug.buggy, options.seconds, true)].into_iter().chain(fixed) {
-            let Outcome { found, others, events, seconds } = search(bug, version, budget, options)?;
+            let Outcome { found, others, events, seconds } =
+                search(version, bug.settings, bug.symptoms, budget, options)?;
             let result = match (is_buggy, found.is_some()) {
                 (true, true) => "found",
                 (true, false) => "MISSED",
@@ -134,8 +150,18 @@ fn run(options: &Options) -> Result<bool, String> {
     Ok(has_passed)
 }
 
+/// Searches a library for the whole time, prints every failure, and returns whether there was none.
+fn hunt((version, settings): (Version, fn(u64) -> Settings), options: &Options) -> Result<bool, String> {
+    let Outcome { others, events, seconds, .. } = search(version, settings, &[], options.seconds, options)?;
+    others.iter().for_each(|(seed, reason)| println!("seed {seed}: {reason}"));
+    println!("{}: {} failures in {events} events and {seconds:.0} CPU seconds", version.0, others.len());
+    Ok(others.is_empty())
+}
+
 fn main() -> ExitCode {
-    match parse(std::env::args().skip(1)).and_then(|options| run(&options)) {
+    match parse(std::env::args().skip(1))
+        .and_then(|options| options.hunt.map_or_else(|| run(&options), |index| hunt(LATEST[index], &options)))
+    {
         Ok(has_passed) => ExitCode::from(u8::from(!has_passed)),
         Err(error) => {
             eprintln!("{error}");

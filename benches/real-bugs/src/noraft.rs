@@ -1,4 +1,5 @@
-//! Wraps [noraft](https://docs.rs/noraft) as a register. The parent module chooses its version, as `library`.
+//! Wraps [noraft](https://docs.rs/noraft) as a register. The parent module chooses its version, as `library`, and has
+//! the calls that differ between versions, as `api`.
 //!
 //! The library's log has no payloads, so the wrapper stores the calls and sends them beside the library's messages.
 
@@ -10,6 +11,7 @@ use rumormill_core::wrapping::{DurableStore, Opaque};
 use rumormill_core::{Context, Duration, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Rng, Seat};
 use serde::{Deserialize, Serialize};
 
+use super::api;
 use super::library::{
     Action, ClusterConfig, Log, LogEntries, LogEntry, LogPosition, Message, Node, NodeId, Role, Term,
 };
@@ -67,7 +69,7 @@ impl Noraft {
         let log = Log::new(ClusterConfig::new(), LogEntries::from_iter(LogPosition::ZERO, entries));
         let &State { generation, term, voted_for } = store.state();
         let id = NodeId::new(seat.peerid.into());
-        let node = Node::restart(id, generation.into(), term.into(), voted_for.map(NodeId::new), log);
+        let node = api::restart(id, generation, term.into(), voted_for.map(NodeId::new), log);
         Self { seat, node, store, replica: Replica::default(), timer: 0, shown: Shown::default() }
     }
 
@@ -164,7 +166,7 @@ impl Protocol for Noraft {
     fn on_message(&mut self, cx: &mut Context<'_, Self>, _: PeerId, packet: Opaque<Packet>) {
         match packet.message {
             Packet::Raft(message, calls) => {
-                self.node.handle_message(&message);
+                api::handle_message(&mut self.node, &message);
                 self.drive(cx, calls);
             }
             Packet::Forward(call) => self.propose(cx, call),

@@ -1,5 +1,5 @@
 //! Wraps [omnipaxos](https://docs.rs/omnipaxos) as a key-value store. The parent module chooses its version, as
-//! `library`. The links are [ordered](crate::ordered), because peers decide different entries if they are not.
+//! `library`. Its links need sessions, because peers decide different entries if messages overtake each other.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use rumormill_check::workload::{Call, KeyValue, KeyValueOp, RegisterOp, Workload};
 use rumormill_core::property::Property;
 use rumormill_core::wrapping::{DurableStore, Opaque};
-use rumormill_core::{Context, Duration, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Rng, Seat};
+use rumormill_core::{Context, Duration, Launch, Link, Never, ParameterError, Parameters, PeerId, Protocol, Rng, Seat};
 use serde::{Deserialize, Serialize};
 
 use super::library::ballot_leader_election::Ballot;
@@ -17,7 +17,6 @@ use super::library::messages::sequence_paxos::PaxosMsg;
 use super::library::storage::{self, StopSign, StorageOp, StorageResult};
 use super::library::util::LogEntry;
 use super::library::{ClusterConfig, OmniPaxos, ServerConfig};
-use crate::ordered::{Header, Links};
 use crate::replica::{self, Replica, Shown};
 
 const TICK: Duration = Duration::from_millis(20);
@@ -62,7 +61,6 @@ fn ballot((config_id, n, priority, pid): StoredBallot) -> Ballot {
 
 #[derive(Default, Serialize, Deserialize)]
 struct State {
-    starts: u64,
     promise: Option<StoredBallot>,
     accepted_round: Option<StoredBallot>,
     decided: usize,
@@ -207,15 +205,12 @@ pub struct Omnipaxos<const SNAPSHOTS: bool> {
     seat: Seat,
     node: OmniPaxos<Entry<SNAPSHOTS>, Storage<SNAPSHOTS>>,
     storage: Storage<SNAPSHOTS>,
-    links: Links,
     replica: Replica<KeyValue>,
     shown: Shown,
 }
 
 impl<const S: bool> Omnipaxos<S> {
-    fn new(seat: Seat, mut store: Store<S>) -> Self {
-        let links = Links::new(store.state().starts);
-        store.state_mut().starts += 1;
+    fn new(seat: Seat, store: Store<S>) -> Self {
         let storage = Storage(Arc::new(Mutex::new(store)));
         let nodes = (1..=seat.peers.into()).collect();
         let server = ServerConfig {
@@ -227,7 +222,7 @@ impl<const S: bool> Omnipaxos<S> {
         };
         let cluster = ClusterConfig { configuration_id: 1, nodes, flexible_quorum: None };
         let node = cluster.build_for_server(server, storage.clone()).expect("the configuration is valid");
-        Self { seat, node, storage, links, replica: Replica::default(), shown: Shown::default() }
+        Self { seat, node, storage, replica: Replica::default(), shown: Shown::default() }
     }
 
     /// Performs the effects that the library has collected. Every handler ends with this.
@@ -237,7 +232,7 @@ impl<const S: bool> Omnipaxos<S> {
         self.node.take_outgoing_messages(&mut messages);
         for message in messages {
             let to = message.get_receiver();
-            cx.send_to(to as u32, Opaque { kind: kind(&message), message: (self.links.header(to), message) });
+            cx.send_to(to as u32, Opaque { kind: kind(&message), message });
         }
         for entry in self.node.read_decided_suffix(self.replica.applied as usize).into_iter().flatten() {
             match entry {
@@ -256,7 +251,7 @@ impl<const S: bool> Omnipaxos<S> {
 
 impl<const S: bool> Protocol for Omnipaxos<S> {
     type Config = ();
-    type Message = Opaque<(Header, Message<Entry<S>>)>;
+    type Message = Opaque<Message<Entry<S>>>;
     type Timer = ();
     type Request = Call<KeyValue>;
     type Indication = Never;
@@ -269,9 +264,13 @@ impl<const S: bool> Protocol for Omnipaxos<S> {
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, _: PeerId, packet: Self::Message) {
-        let (header, message) = packet.message;
-        if self.links.accepts(message.get_sender(), header) {
-            self.node.handle_incoming(message);
+        self.node.handle_incoming(packet.message);
+        self.drive(cx);
+    }
+
+    fn on_link(&mut self, cx: &mut Context<'_, Self>, peer: PeerId, link: Link) {
+        if let (Some(number), Link::Up) = (cx.peer_number(peer), link) {
+            self.node.reconnected(number.into());
             self.drive(cx);
         }
     }
