@@ -33,7 +33,8 @@ fn a_passing_search_reports_its_activity_statistics() {
     let [reads, writes] = ["read", "write"].map(|kind| &activity["operations"][kind]);
     assert!([reads, writes].iter().all(|it| it["succeeded"] == it["invoked"] && it["failed"] == 0), "{found:#}");
     let calls = reads["invoked"].as_u64().unwrap() + writes["invoked"].as_u64().unwrap();
-    assert_eq!(activity["handlers"], json!({"start": 3, "message": 0, "timer": 0, "request": calls, "stop": 0}));
+    let handlers = json!({"start": 3, "message": 0, "timer": 0, "request": calls, "stop": 0, "link": 0});
+    assert_eq!(activity["handlers"], handlers);
     assert_eq!(activity["virtual_time"], json!({"secs": 4, "nanos": 500_000_000}));
     assert_eq!((&activity["faults"], &found["faults_applied"]), (&json!({"heal": 3}), &json!(3)));
     assert_eq!(found["checked"], json!(["linearizable"]));

@@ -103,7 +103,8 @@ fn experiment_round_trips_through_its_text_form() {
          at(\"6s\", link(1, 2)), at(\"6s\", conditions(delay(\"1s\"))), at(\"7s\", crash(3)), at(\"8s\", restart(3, \"lost\")), \
          at(\"9s\", pause(4)), at(\"9500ms\", resume(4)), at(\"10s\", slow(5, \"3us\")), at(\"1m\", join(6))], \
          churn = churn(up = \"10s\", down = \"1s\", until = \"30s\", peers = share(0.5, 1))",
-        "faults = [at(\"1s\", nemesis(\"2s\", kinds = [\"kill\"], down_max = 1, lose_disks = 2, requests = [\"a {peer}\"])), \
+        "faults = [at(\"0s\", sessions(\"2s\")), \
+         at(\"1s\", nemesis(\"2s\", kinds = [\"kill\"], down_max = 1, lose_disks = 2, requests = [\"a {peer}\"])), \
          at(\"1s\", clients(3, \"2s\", timeout = \"9ms\", peers = [1, 2])), at(\"2s\", pause(role(\"leader\"))), \
          at(\"2s\", when(before_send(\"vote\"), crash(that_peer()), at(\"1s\", restart(that_peer())), nth = 2)), \
          at(\"2s\", when(after_write(), heal())), at(\"2s\", when(reached(\"a\"), heal(), peers = 1)), \
@@ -111,7 +112,7 @@ fn experiment_round_trips_through_its_text_form() {
          at(\"3s\", hold(messages(), \"1s\")), at(\"3s\", drop(messages(1))), at(\"3s\", drop(messages(1), \"1s\")), \
          at(\"4s\", release()), at(\"4s\", delay_next(messages(), \"5ms\")), \
          at(\"4s\", duplicate_next(messages(), \"5ms\")), at(\"5s\", wait()), \
-         at(\"0s\", sessions(\"2s\")), at(\"5s\", fault_point(\"slow \\\"disk\\\"\", [1, 2])), \
+         at(\"5s\", fault_point(\"slow \\\"disk\\\"\", [1, 2])), \
          at(\"6s\", nat([1, 2], \"port-restricted\", timeout = \"9s\"))]",
         "churn = absences([(1, \"1s\", \"2s\"), (2, \"3s\", \"4s\")], disk = \"lost\"), topology = grid(), network = latency(constant = \"7ms\")",
     ];
