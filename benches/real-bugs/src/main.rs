@@ -153,6 +153,9 @@ fn run(options: &Options) -> Result<bool, String> {
 /// Searches a library for the whole time, prints every failure, and returns whether there was none.
 fn hunt((version, settings): (Version, fn(u64) -> Settings), options: &Options) -> Result<bool, String> {
     let Outcome { others, events, seconds, .. } = search(version, settings, &[], options.seconds, options)?;
+    if events == 0 {
+        return Err(format!("{}: nothing was searched; give --seconds a value above 0", version.0));
+    }
     others.iter().for_each(|(seed, reason)| println!("seed {seed}: {reason}"));
     println!("{}: {} failures in {events} events and {seconds:.0} CPU seconds", version.0, others.len());
     Ok(others.is_empty())
