@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Messages, Peers, Timed, Trigger};
+use rumormill_core::trace::Event;
 use rumormill_core::{Context, Instant, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat};
 use rumormill_sim::{Settings, Simulation};
 
@@ -158,8 +159,11 @@ fn trigger_fires_only_on_nth_occurrence() {
 
 #[test]
 fn a_metric_is_not_a_point_in_the_code() {
-    // The trace names such points "reached", and a metric has no text.
-    assert!(down(&script([(1, crash_when(Trigger::Reached(String::new()), 1)), (10, ask(1, "measure"))])).is_empty());
+    // The trace names such points "reached". A metric has no text, and only a recorded run observes it.
+    let settings = with([(1, crash_when(Trigger::Reached(String::new()), 1)), (10, ask(1, "measure"))]);
+    let mut simulation = Simulation::<Scripted, Vec<Event>>::recorded((), settings, Vec::new()).unwrap();
+    simulation.run();
+    assert!(simulation.is_up(1));
 }
 
 #[test]
