@@ -26,10 +26,11 @@ def cpu_seconds() -> float:
     return os.times().children_user + os.times().children_system
 
 
-def explore(binary: str, library: str, search: str, seconds: int) -> Any:
+def explore(binary: str, library: str, search: str, seconds: int, seed: int) -> Any:
     """Returns the result of `rumormill explore` with the library that is installed in this folder."""
     file, options = SEARCHES[search]
-    command = [binary, "explore", str(Path(__file__).with_name(file)), *options]
+    command = [binary, "explore", str(Path(__file__).with_name(file))]
+    command += options or ["--seeds", f"{seed}..{seed + 10**9}"]
     command += ["--threads", "1", "--time-budget", f"{seconds}s", "--json"]
     done = subprocess.run(command, env=os.environ | {"PYTHONPATH": library}, capture_output=True, text=True)
     if done.returncode not in (0, 1) or (result := json.loads(done.stdout))["nondeterminism"]:
@@ -44,6 +45,7 @@ def main() -> int:
     parser.add_argument("--fixed", type=int, default=20, help="the wall time for each search of the fixed version")
     parser.add_argument("--only", choices=SEARCHES, help="run only this search")
     parser.add_argument("--hunt", action="store_true", help="instead, search the latest version for --seconds")
+    parser.add_argument("--seed", type=int, default=1, help="the first seed of the default search")
     options = parser.parse_args()
     if not shutil.which(options.rumormill):
         parser.error(f"{options.rumormill} was not found; name the binary with --rumormill")
@@ -60,7 +62,7 @@ def main() -> int:
                 sys.exit(f"pip could not install pysyncobj {version}; see its message above")
             for search in ["default"] if options.hunt else [options.only] if options.only else SEARCHES:
                 began = cpu_seconds()
-                result = explore(options.rumormill, library, search, seconds)
+                result = explore(options.rumormill, library, search, seconds, options.seed)
                 failure, summary = result["failure"], result["summary"]
                 counts = " | ".join(str(summary[name]) for name in ("seeds", "branches", "events"))
                 verdict = "violated" if failure else "no failure"
