@@ -141,6 +141,10 @@ impl Host for PrefixedHost<'_> {
         self.host.fault_point(name)
     }
 
+    fn clock_steps(&self, me: PeerId) -> i64 {
+        self.host.clock_steps(me)
+    }
+
     fn sign(&self, me: PeerId, bytes: &[u8]) -> Signature {
         self.host.sign(me, bytes)
     }

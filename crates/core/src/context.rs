@@ -95,6 +95,12 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
+    /// Returns the time on the clock that timers follow: [`Context::now`] without the jumps of simulated clock faults.
+    #[must_use]
+    pub fn monotonic(&self) -> Instant {
+        Instant::from_nanos(self.now.as_nanos().saturating_sub_signed(self.host.clock_steps(self.me)))
+    }
+
     /// Schedules one call of [`Protocol::on_timer`] with `timer`, `after` from now. Timers are monotonic: they follow
     /// the clock's drift, but not its jumps. A restart cancels them.
     #[inline]

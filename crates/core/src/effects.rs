@@ -152,6 +152,12 @@ pub trait Host {
         false
     }
 
+    /// Returns the sum of the steps by which the clock of `me` has been set forward, in nanoseconds.
+    fn clock_steps(&self, me: PeerId) -> i64 {
+        let _ = me;
+        0
+    }
+
     /// Returns whether this is a real server: a standalone node, as opposed to a peer of a test or an experiment.
     fn is_server(&self) -> bool {
         false

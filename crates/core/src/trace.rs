@@ -100,6 +100,12 @@ pub const REACHED: &str = "reached";
 /// operation's id, and its text is the full result.
 pub const COMPLETED: &str = "completed";
 
+/// The message kind of a simulated TCP segment that carries only an acknowledgement or a probe. Explanations omit it.
+pub const TCP_CONTROL: &str = "TCP control";
+
+/// The message kind of a simulated TCP segment that is sent again. Explanations show it only if it has an effect.
+pub const TCP_RETRANSMISSION: &str = "TCP retransmission";
+
 /// The maximum number of ranges in one note.
 pub const RANGES_MAX: usize = 256;
 

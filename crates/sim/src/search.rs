@@ -37,6 +37,7 @@ mod corpus;
 mod events;
 mod evidence;
 mod explain;
+mod isolation;
 mod jobs;
 mod liveness;
 mod part;
@@ -50,6 +51,8 @@ pub use activity::{Activity, Handlers, Operations};
 #[doc(hidden)]
 pub use case::{Case, shell_word};
 pub use evidence::Inconclusive;
+#[doc(hidden)]
+pub use isolation::Fork;
 pub use part::{Cause, Part};
 #[doc(hidden)]
 pub use remote::{Exchange, SEARCH_VERSION};
@@ -192,6 +195,15 @@ impl<'a> Search<'a> {
 
     /// Like [`Search::new`], but the caller selects the properties, and the protocol need not be `Clone`.
     pub fn of(subject: Subject, seeds: RangeInclusive<u64>, settings: impl Fn(u64) -> Settings + Sync + 'a) -> Self {
+        Self::with_threads(subject, seeds, settings, available_threads())
+    }
+
+    fn with_threads(
+        subject: Subject,
+        seeds: RangeInclusive<u64>,
+        settings: impl Fn(u64) -> Settings + Sync + 'a,
+        threads: u32,
+    ) -> Self {
         Self {
             subject,
             seeds,
@@ -200,7 +212,7 @@ impl<'a> Search<'a> {
             progress: Box::new(|_| {}),
             is_cancelled: Box::new(|| false),
             period: None,
-            threads: available_threads(),
+            threads,
             time_budget: None,
             is_guided: true,
             tries_all_seeds: false,

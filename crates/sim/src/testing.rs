@@ -4,7 +4,7 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
-use rumormill_core::property::labels;
+use rumormill_core::property::{Property, labels};
 use serde::{Deserialize, Serialize};
 
 use crate::search::{Activity, Case, Inconclusive, Search, Subject};
@@ -54,9 +54,19 @@ pub fn check_seeds<P: Simulate>(
 /// # Errors
 /// When the run fails, or the file is not a counterexample for `P`.
 pub fn replay<P: Simulate>(file: impl AsRef<Path>) -> Result<Report, Failure> {
-    let failure = |reason| Failure::Replay { file: file.as_ref().into(), reason };
-    let case = Case::read(file.as_ref()).map_err(failure)?;
-    let subject = case.subject::<P>().map_err(failure)?;
+    replay_with(file.as_ref(), P::properties(), Subject::new)
+}
+
+/// Like [`replay`], for a subject that is built from those of the `properties` that the search checked.
+#[doc(hidden)]
+pub fn replay_with<P: Simulate>(
+    file: &Path,
+    properties: Vec<Property<P>>,
+    subject: impl FnOnce(Vec<Property<P>>) -> Subject,
+) -> Result<Report, Failure> {
+    let failure = |reason| Failure::Replay { file: file.into(), reason };
+    let case = Case::read(file).map_err(failure)?;
+    let subject = case.subject(properties, subject).map_err(failure)?;
     subject.serve_if_requested();
     case.replay(&subject).map_err(failure)
 }

@@ -51,6 +51,7 @@ impl Line {
 pub(super) enum Inquiry {
     Query(Query),
     FaultPoint(String),
+    ClockSteps,
 }
 
 /// Answers a child's inquiries. An empty list means none or false.
@@ -258,6 +259,7 @@ impl Connection {
                 Line::Extra(ExtraLine::FaultPoint(name)) => {
                     self.push(&Command::Answer(runtime(Inquiry::FaultPoint(name))));
                 }
+                Line::Extra(ExtraLine::ClockSteps) => self.push(&Command::Answer(runtime(Inquiry::ClockSteps))),
                 Line::Reply(Reply::Error(text)) if text.trim().is_empty() => {
                     return Err("the program reported a failure without a message".into());
                 }

@@ -52,4 +52,5 @@ pub(super) enum ExtraLine {
     Watched(Watched),
     Prompt(Option<String>),
     FaultPoint(String),
+    ClockSteps,
 }

@@ -144,6 +144,10 @@ fn answer(cx: &Context<'_, Remote>, inquiry: Inquiry) -> Vec<Octets> {
     let query = match inquiry {
         Inquiry::Query(query) => query,
         Inquiry::FaultPoint(name) => return cx.fault_point(&name).then(|| Octets(Vec::new())).into_iter().collect(),
+        Inquiry::ClockSteps => {
+            let steps = cx.now.as_nanos().wrapping_sub(cx.monotonic().as_nanos()) as i64;
+            return vec![Octets(steps.to_string().into())];
+        }
     };
     let signature = |octets: Octets| octets.0.try_into().ok().map(Signature);
     let answer = match query {

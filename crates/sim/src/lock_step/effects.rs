@@ -99,7 +99,8 @@ impl<P: Protocol> Effects<P> for Collector<'_, P> {
 
 pub(super) struct QueryHost<'a> {
     pub(super) ask: &'a dyn Fn(Query) -> Vec<Octets>,
-    pub(super) fault_point: &'a dyn Fn(&str) -> bool,
+    /// Sends a query that is not a [`Query`], as the name and the value of its only field.
+    pub(super) ask_extra: &'a dyn Fn(&str, Option<&str>) -> Vec<Octets>,
     pub(super) peers: u32,
     pub(super) is_rolled_back: bool,
 }
@@ -140,7 +141,12 @@ impl Host for QueryHost<'_> {
     }
 
     fn fault_point(&self, name: &str) -> bool {
-        (self.fault_point)(name)
+        !(self.ask_extra)("fault_point", Some(name)).is_empty()
+    }
+
+    fn clock_steps(&self, _: PeerId) -> i64 {
+        let answer = (self.ask_extra)("clock_steps", None).pop();
+        answer.and_then(|digits| String::from(digits).parse().ok()).unwrap_or(0)
     }
 
     fn peer_id(&self, number: u32) -> Option<PeerId> {

@@ -239,7 +239,7 @@ impl<P: Hosted> Server<'_, P> {
     fn dispatch(&mut self, command: Command<'_>, channel: &Channel) -> Result<Reply, String> {
         let mut host = QueryHost {
             ask: &|query| channel.ask(&Reply::Query(query)),
-            fault_point: &|name| !channel.ask(&serde_json::json!({ "fault_point": name })).is_empty(),
+            ask_extra: &|name, value| channel.ask(&serde_json::json!({ name: value })),
             peers: 0,
             is_rolled_back: false,
         };

@@ -1,6 +1,11 @@
 //! Skewed clocks, with an offset and a drift relative to the run's clock.
 
+use std::sync::Arc;
+
+use rumormill_core::plan::Fault;
 use serde::{Deserialize, Serialize};
+
+use crate::faults::ScheduledFault;
 
 /// A peer's clock, which had the offset `offset_ns` at time `since` and drifts from then on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,7 +21,28 @@ const MILLION: i128 = 1_000_000;
 /// The maximum absolute drift in parts per million.
 pub(crate) const DRIFT_PPM_MAX: u32 = 500_000;
 
+/// Returns the sum of the jumps that the applied faults have caused in a peer's clock.
+pub(crate) fn steps(timeline: &[Arc<ScheduledFault>], happened: &[bool], peer: u32) -> i64 {
+    let applied = timeline.iter().zip(happened).filter_map(|(it, &happened)| match it.fault {
+        Fault::Clock { offset_ns, drift_ppm, .. } if happened && it.names(peer) => {
+            Some(Clock::new(it.at, offset_ns, drift_ppm))
+        }
+        _ => None,
+    });
+    let (mut clocks, mut previous) = (Vec::from_iter(applied), Clock::new(0, 0, 0));
+    clocks.sort_by_key(|clock| clock.since);
+    clocks.into_iter().fold(0, |sum, clock| {
+        let before = std::mem::replace(&mut previous, clock).local_time(clock.since);
+        sum.wrapping_add(clock.local_time(clock.since).wrapping_sub(before) as i64)
+    })
+}
+
 impl Clock {
+    /// Creates a clock whose offset is clamped so that local time is never negative.
+    pub(crate) fn new(since: u64, offset_ns: i64, drift_ppm: i32) -> Self {
+        Self { since, offset_ns: offset_ns.max(-(since as i64)), drift_ppm }
+    }
+
     /// Returns whether the drift is within bounds, which also keeps the clock moving forward.
     pub(crate) fn is_valid(&self) -> bool {
         self.drift_ppm.unsigned_abs() <= DRIFT_PPM_MAX

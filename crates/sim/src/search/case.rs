@@ -6,12 +6,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use rumormill_core::plan::Plan;
-use rumormill_core::{Instant, Outcome, Parameters, Topology, Value};
+use rumormill_core::property::Property;
+use rumormill_core::{Parameters, Topology, Value};
 use serde::{Deserialize, Serialize};
 
-use super::subject::{Purpose, advance, guarded, reason};
 use super::{CargoTest, Subject};
-use crate::machine::Control;
 use crate::{Report, Settings, Simulate, StopRule};
 
 const FORMAT: u32 = 1;
@@ -131,10 +130,13 @@ impl Case {
     }
 
     /// Builds a subject with the properties that the original search checked, plus any added to `P` since.
-    pub(crate) fn subject<P: Simulate>(&self) -> Result<Subject, String> {
-        let mut properties = P::properties();
+    pub(crate) fn subject<P: Simulate>(
+        &self,
+        mut properties: Vec<Property<P>>,
+        build: impl FnOnce(Vec<Property<P>>) -> Subject,
+    ) -> Result<Subject, String> {
         properties.retain(|property| !self.unchecked.iter().any(|name| name == property.name));
-        let subject = Subject::new(properties);
+        let subject = build(properties);
         match self.property() {
             Some(name) if !subject.names().contains(&name) => {
                 Err(format!("it violated {name}, which is not a property of {}", subject.type_name))
@@ -146,15 +148,7 @@ impl Case {
     /// Runs the case, and explains it if it fails.
     pub(crate) fn replay(self, subject: &Subject) -> Result<Report, String> {
         let settings = self.settings();
-        guarded(|| {
-            let mut run = subject.start(&settings, Purpose::Audit)?;
-            advance(&mut run, Instant::MAX, &mut |_| {}, &|| false);
-            if run.report().outcome == Outcome::Completed {
-                return Ok(run.report());
-            }
-            let (reason, lines) = (reason(&run), subject.story(&settings, &|| false).lines());
-            Err(format!("{reason}\n{}{}", lines.join("\n"), self.save(None, subject)))
-        })
+        subject.run_or(&settings, || self.save(None, subject))
     }
 
     /// Saves the counterexample and the current test's name, by default under `target`. Returns a user-facing message.

@@ -8,6 +8,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rumormill_core::Rng;
+use serde::{Deserialize, Serialize};
 
 use crate::peers::Sparse;
 use crate::shard::coverage::Hit;
@@ -25,7 +26,7 @@ const CANDIDATES_MAX: u64 = 12;
 const CHOICE_WEIGHT: u64 = 16;
 
 /// A recipe for reproducing a run: its seed, and the points at which its fault generator (the director) was reseeded.
-#[derive(Clone)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Path {
     pub(super) seed: u64,
     pub(super) peers: u32,
@@ -33,7 +34,7 @@ pub(super) struct Path {
 }
 
 /// A reseeding of the director after all events up to `time`.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Serialize, Deserialize)]
 pub(super) struct Reseeding {
     pub(super) time: u64,
     pub(super) seed: u64,

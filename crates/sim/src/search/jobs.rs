@@ -6,12 +6,14 @@ use std::sync::Arc;
 use rumormill_core::coverage::Probe;
 use rumormill_core::dynamic::Dynamic;
 use rumormill_core::{Duration, Instant, Outcome, Rng};
+use serde::{Deserialize, Serialize};
 
-use super::Search;
 use super::corpus::{Path, Reseeding};
 use super::evidence::Witnessed;
 use super::part::Failed;
 use super::subject::{Purpose, advance, advance_within, guarded};
+use super::{Fork, Search};
+use crate::Digest;
 use crate::determinism::RERUN_EVERY;
 use crate::director::log_uniform;
 use crate::machine::{CheckedEngine, Control};
@@ -27,6 +29,7 @@ pub(super) fn branch_events_max(seed_events: u64) -> u64 {
     (100 * seed_events).max(100_000)
 }
 
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) enum Job {
     Seed(u64),
     /// Runs the settings of a seed with episodes of correlated faults, which are drawn from `variant`.
@@ -44,7 +47,16 @@ pub(super) enum Job {
     },
 }
 
-#[derive(Default)]
+impl Job {
+    pub(super) fn seed(&self) -> u64 {
+        match self {
+            Self::Seed(seed) | Self::Episodes { seed, .. } => *seed,
+            Self::Branches { path, .. } => path.seed,
+        }
+    }
+}
+
+#[derive(Default, Serialize, Deserialize)]
 pub(super) struct JobOutput {
     pub(super) totals: Summary,
     pub(super) witnessed: Witnessed,
@@ -54,10 +66,24 @@ pub(super) struct JobOutput {
     /// The outcome to report as the seed's.
     pub(super) outcome: Option<Outcome>,
     /// See [`Worker::false_suspects`].
+    #[serde(deserialize_with = "super::remote::names")]
     pub(super) false_suspects: Vec<&'static str>,
+    /// The digest of a seed's own run, if that passed.
+    digest: Option<[u64; 2]>,
+    /// The events that branches have spent on running to their end.
+    healing_events: u64,
+    /// Whether the process of a branch has died.
+    pub(super) is_incomplete: bool,
 }
 
 impl JobOutput {
+    /// Records an error or a panic of `run` as the seed's failure.
+    fn guard(&mut self, seed: u64, run: impl FnOnce(&mut Self) -> Result<(), String>) {
+        if let Err(text) = guarded(|| run(self)) {
+            (self.outcome, self.failure) = (Some(Outcome::Failed), Some(Failed::Invalid { seed, text }));
+        }
+    }
+
     fn record_evidence(&mut self, run: &CheckedEngine) {
         let shard = &run.shards[0];
         shard.monitor.iter().for_each(|monitor| self.witnessed.add(monitor.evidence(shard.tally.up)));
@@ -70,25 +96,28 @@ pub(super) struct Worker<'a> {
     pub(super) is_over: &'a (dyn Fn() -> bool + Sync),
     /// The properties that were violated at a cut and held at the end, so that their state at a cut means nothing.
     pub(super) false_suspects: &'a [&'static str],
+    /// Set in the process of an isolated job, where each branch runs in a fork.
+    pub(super) fork: Option<Fork>,
 }
 
 impl Worker<'_> {
-    /// Returns the job's seed and its output.
-    pub(super) fn run_job(&self, job: &Job) -> (u64, JobOutput) {
-        let mut output = JobOutput::default();
-        let (seed, result) = match job {
-            &Job::Seed(seed) => (seed, guarded(|| self.run_seed(seed, &mut output))),
-            &Job::Episodes { seed, variant, events_max } => {
-                (seed, guarded(|| self.run_episodes(seed, variant, events_max, &mut output)))
-            }
-            Job::Branches { path, point, rng, events } => {
-                (path.seed, guarded(|| self.branch(path, point, rng.clone(), *events, &mut output)))
-            }
-        };
-        if let Err(text) = result {
-            (output.outcome, output.failure) = (Some(Outcome::Failed), Some(Failed::Invalid { seed, text }));
+    pub(super) fn run_job(&self, job: &Job) -> JobOutput {
+        let mut output = self.run_isolated(job).unwrap_or_else(|| self.run_here(job));
+        let (seed, digest) = (job.seed(), output.digest);
+        if let Some(digest) = digest.filter(|_| (seed - self.search.seeds.start()).is_multiple_of(RERUN_EVERY)) {
+            output.guard(seed, |output| self.rerun(seed, Digest(digest), output));
         }
-        (seed, output)
+        output
+    }
+
+    pub(super) fn run_here(&self, job: &Job) -> JobOutput {
+        let mut output = JobOutput::default();
+        output.guard(job.seed(), |output| match job {
+            &Job::Seed(seed) => self.run_seed(seed, output),
+            &Job::Episodes { seed, variant, events_max } => self.run_episodes(seed, variant, events_max, output),
+            Job::Branches { path, point, rng, events } => self.branch(path, point, rng.clone(), *events, output),
+        });
+        output
     }
 
     fn run_seed(&self, seed: u64, output: &mut JobOutput) -> Result<(), String> {
@@ -98,35 +127,40 @@ impl Worker<'_> {
         let window = fault_window(&run);
         let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, self.is_over) else { return Ok(()) };
         let report = run.report();
-        let mut outcome = report.outcome;
         output.record_evidence(&run);
-        if outcome != Outcome::Completed {
+        (output.outcome, output.totals.events) = (Some(report.outcome), report.events);
+        if report.outcome != Outcome::Completed {
             output.failure = Some(Failed::of(&run, None));
-        } else if (seed - self.search.seeds.start()).is_multiple_of(RERUN_EVERY) {
-            let mut again = self.search.subject.start(&settings, Purpose::Audit)?;
-            let Some(()) = advance(&mut again, Instant::MAX, &mut |_| {}, self.is_over) else { return Ok(()) };
-            outcome = again.report().outcome;
-            output.record_evidence(&again);
-            if outcome != Outcome::Completed {
-                output.failure = Some(Failed::of(&again, None));
-            } else if again.report().digest != report.digest {
-                let text = self.search.subject.describe_nondeterminism(&settings);
-                (outcome, output.failure) = (Outcome::Failed, Some(Failed::Nondeterminism { seed, text }));
-            }
+            return Ok(());
         }
-        output.outcome = Some(outcome);
-        output.totals.events = report.events;
-        if output.failure.is_none() {
-            let (faults, totals) = (run.fault_counts(), &mut output.totals);
-            (totals.seeds, totals.sent, totals.dropped) = (1, report.messages.sent, report.messages.dropped);
-            (totals.crashes, totals.faults_planned, totals.faults_applied) =
-                (faults.crashes, faults.planned, faults.applied);
-            totals.activity = run.shards[0].take_activity(report.virtual_time);
-            output.runs.push((
-                Path { seed, peers: settings.peers, reseedings: Vec::new() },
-                take_hits(&mut run),
-                window,
-            ));
+        let (faults, totals) = (run.fault_counts(), &mut output.totals);
+        (totals.seeds, totals.sent, totals.dropped) = (1, report.messages.sent, report.messages.dropped);
+        (totals.crashes, totals.faults_planned, totals.faults_applied) =
+            (faults.crashes, faults.planned, faults.applied);
+        totals.activity = run.shards[0].take_activity(report.virtual_time);
+        output.runs.push((Path { seed, peers: settings.peers, reseedings: Vec::new() }, take_hits(&mut run), window));
+        output.digest = Some(report.digest.0);
+        Ok(())
+    }
+
+    /// Runs a seed that has passed again, with the sampled properties. It counts as passed only if it passes again,
+    /// with the same digest.
+    fn rerun(&self, seed: u64, digest: Digest, output: &mut JobOutput) -> Result<(), String> {
+        let (totals, runs) = (std::mem::take(&mut output.totals), std::mem::take(&mut output.runs));
+        let settings = self.search.settings_of(seed);
+        output.outcome = None;
+        let mut again = self.search.subject.start(&settings, Purpose::Audit)?;
+        let Some(()) = advance(&mut again, Instant::MAX, &mut |_| {}, self.is_over) else { return Ok(()) };
+        let report = again.report();
+        output.record_evidence(&again);
+        (output.outcome, output.totals.events) = (Some(report.outcome), totals.events);
+        if report.outcome != Outcome::Completed {
+            output.failure = Some(Failed::of(&again, None));
+        } else if report.digest != digest {
+            let text = self.search.subject.describe_nondeterminism(&settings);
+            (output.outcome, output.failure) = (Some(Outcome::Failed), Some(Failed::Nondeterminism { seed, text }));
+        } else {
+            (output.totals, output.runs) = (totals, runs);
         }
         Ok(())
     }
@@ -203,61 +237,87 @@ impl Worker<'_> {
             totals.events += run.events();
             Ok(reached.map(|()| run))
         };
-        let Some(trunk) = replay(&mut output.totals)? else { return Ok(()) };
-        let events_max = trunk.events() + branch_events_max(budget);
-        let go_to = |run: &mut CheckedEngine, time| advance_within(run, time, events_max, &mut |_| {}, self.is_over);
-        let abandon = |output: &mut JobOutput| {
-            output.totals.abandoned += u64::from(!(self.is_over)());
-            None
-        };
-        let (window, budget) = (fault_window(&trunk), (budget / 2).max(3 * trunk.events()));
-        let has_states = self.search.subject.has_abstract_states();
-        let (duration, mut healing_events) = (window.end - window.start, 0);
-        while output.totals.events < budget && output.totals.branches < BRANCHES_MAX {
-            let snapshot = self.search.subject.clone.and_then(|clone| fork(&trunk, clone));
-            let Some(mut run) = snapshot.map_or_else(|| replay(&mut output.totals), |run| Ok(Some(run)))? else {
-                break;
+        let Some(mut trunk) = replay(&mut output.totals)? else { return Ok(()) };
+        let (events_max, budget) = (trunk.events() + branch_events_max(budget), (budget / 2).max(3 * trunk.events()));
+        let mut goes_on = true;
+        while goes_on && output.totals.events < budget && output.totals.branches < BRANCHES_MAX {
+            let Some(fork_process) = self.fork else {
+                let snapshot = self.search.subject.clone.and_then(|clone| fork(&trunk, clone));
+                let run = snapshot.map_or_else(|| replay(&mut output.totals), |run| Ok(Some(run)))?;
+                goes_on =
+                    run.and_then(|mut it| self.diverge(&mut it, path, point, events_max, &mut rng, output)).is_some();
+                continue;
             };
-            let reseeding = Reseeding {
-                time: point.time,
-                seed: rng.next_u64(),
-                focus: Some(point.peer),
-                has_episodes: !has_states && rng.chance(0.3),
-            };
-            reseed(&mut run, &reseeding);
-            // Abstract states reward each step towards a bug. Other coverage is coarser, so a branch must go further.
-            let (shortest, longest) = match (has_states, reseeding.has_episodes) {
-                (true, _) => (duration / 200, duration / 6),
-                (false, false) => (duration / 200, duration / 2),
-                (false, true) => (duration / 6, duration),
-            };
-            let horizon = point.time + log_uniform(&mut rng, shortest, longest);
-            let Some(()) = go_to(&mut run, Instant::from_nanos(horizon)).or_else(|| abandon(output)) else { break };
-            let (hits, faulty_events) = (take_hits(&mut run), run.events());
-            // Checking liveness means running the branch to its end, which is expensive. If there are also invariants
-            // to check, spend at most a quarter of the events on it.
-            let is_due =
-                !self.search.subject.has_invariants() || 4 * healing_events <= output.totals.events && rng.chance(0.25);
-            let suspect = (!is_due).then(|| self.suspect(&run, output)).flatten();
-            if is_due || suspect.is_some() {
-                run.shards[0].coverage = None;
-                run.shards[0].direct(|director, _| director.heal_by(horizon + 1));
-                let Some(()) = go_to(&mut run, Instant::MAX).or_else(|| abandon(output)) else { break };
-                healing_events += run.events() - faulty_events;
+            let earlier_runs = std::mem::take(&mut output.runs);
+            let result = fork_process(&mut || {
+                let goes_on = self.diverge(&mut trunk, path, point, events_max, &mut rng, output).is_some();
+                postcard::to_stdvec(&(goes_on, &rng, &*output)).unwrap_or_default()
+            });
+            match result.and_then(|result| postcard::from_bytes(&result).ok()) {
+                Some(result) => (goes_on, rng, *output) = result,
+                None => (goes_on, output.is_incomplete) = (false, true),
             }
-            output.totals.events += run.events().saturating_sub(trunk.events());
-            output.record_evidence(&run);
-            if run.scheduler.ended.is_some_and(|outcome| outcome != Outcome::Completed) {
-                let first_reseeding = path.reseedings.first().unwrap_or(&reseeding);
-                output.failure = Some(Failed::of(&run, Some(Duration::from_nanos(first_reseeding.time))));
-                break;
-            }
-            output.totals.branches += 1;
-            output.false_suspects.extend(suspect);
-            let reseedings = path.reseedings.iter().copied().chain([reseeding]).collect();
-            output.runs.push((Path { reseedings, ..*path }, hits, window.clone()));
+            output.runs.splice(0..0, earlier_runs);
         }
         Ok(())
+    }
+
+    /// Continues a run from a branch point with other faults. Returns `None` if the job should end.
+    fn diverge(
+        &self,
+        run: &mut CheckedEngine,
+        path: &Path,
+        point: &Hit,
+        events_max: u64,
+        rng: &mut Rng,
+        output: &mut JobOutput,
+    ) -> Option<()> {
+        let go_to = |run: &mut CheckedEngine, time, output: &mut JobOutput| {
+            let reached = advance_within(run, time, events_max, &mut |_| {}, self.is_over);
+            output.totals.abandoned += u64::from(reached.is_none() && !(self.is_over)());
+            reached
+        };
+        let (window, trunk_events) = (fault_window(run), run.events());
+        let (duration, has_states) = (window.end - window.start, self.search.subject.has_abstract_states());
+        let reseeding = Reseeding {
+            time: point.time,
+            seed: rng.next_u64(),
+            focus: Some(point.peer),
+            has_episodes: !has_states && rng.chance(0.3),
+        };
+        reseed(run, &reseeding);
+        // Abstract states reward each step towards a bug. Other coverage is coarser, so a branch must go further.
+        let (shortest, longest) = match (has_states, reseeding.has_episodes) {
+            (true, _) => (duration / 200, duration / 6),
+            (false, false) => (duration / 200, duration / 2),
+            (false, true) => (duration / 6, duration),
+        };
+        let horizon = point.time + log_uniform(rng, shortest, longest);
+        go_to(run, Instant::from_nanos(horizon), output)?;
+        let (hits, faulty_events) = (take_hits(run), run.events());
+        // Checking liveness means running the branch to its end, which is expensive. If there are also invariants to
+        // check, spend at most a quarter of the events on it.
+        let is_due = !self.search.subject.has_invariants()
+            || 4 * output.healing_events <= output.totals.events && rng.chance(0.25);
+        let suspect = (!is_due).then(|| self.suspect(run, output)).flatten();
+        if is_due || suspect.is_some() {
+            run.shards[0].coverage = None;
+            run.shards[0].direct(|director, _| director.heal_by(horizon + 1));
+            go_to(run, Instant::MAX, output)?;
+            output.healing_events += run.events() - faulty_events;
+        }
+        output.totals.events += run.events().saturating_sub(trunk_events);
+        output.record_evidence(run);
+        if run.scheduler.ended.is_some_and(|outcome| outcome != Outcome::Completed) {
+            let first_reseeding = path.reseedings.first().unwrap_or(&reseeding);
+            output.failure = Some(Failed::of(run, Some(Duration::from_nanos(first_reseeding.time))));
+            return None;
+        }
+        output.totals.branches += 1;
+        output.false_suspects.extend(suspect);
+        let reseedings = path.reseedings.iter().copied().chain([reseeding]).collect();
+        output.runs.push((Path { reseedings, ..*path }, hits, window));
+        Some(())
     }
 }
 

@@ -72,7 +72,7 @@ pub(super) fn run(search: &Search<'_>, mut seeds: RangeInclusive<u64>) -> Part {
             };
             seeds.by_ref().take(count as usize).map(Job::Seed).collect()
         };
-        let worker = Worker { search, is_over: &is_over, false_suspects: &false_suspects };
+        let worker = Worker { search, is_over: &is_over, false_suspects: &false_suspects, fork: None };
         for mut output in run_jobs(&worker, &jobs, &mut may_interleave) {
             false_suspects.extend(output.false_suspects);
             summary.add(&mut output.totals);
@@ -109,7 +109,7 @@ fn run_jobs(worker: &Worker<'_>, jobs: &[Job], may_interleave: &mut bool) -> Vec
         if results[index].get().is_some() || (worker.is_over)() {
             return SeedResult::Holds;
         }
-        let (seed, output) = worker.run_job(&jobs[index]);
+        let (seed, output) = (jobs[index].seed(), worker.run_job(&jobs[index]));
         let stops = output.failure.is_some() && (is_interleaved || !search.tries_all_seeds);
         if stops && is_interleaved {
             has_failed[index].store(true, Ordering::Relaxed);

@@ -13,6 +13,7 @@ use rumormill_core::trace::Event;
 use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Value};
 
 use super::Exchange;
+use super::isolation::Isolate;
 use crate::machine::{self, CheckedEngine, Control};
 use crate::shard::coverage::CoverageRecorder;
 use crate::shard::coverage::fields::{self, ReadFields};
@@ -40,6 +41,9 @@ pub struct Subject {
     /// Opens a channel to a child process that can run the whole search itself.
     pub(super) search_channel: Option<Box<SearchChannel>>,
     pub(super) interleave: Option<Box<Interleave>>,
+    pub(super) isolate: Option<Arc<Isolate>>,
+    /// Whether explanations omit the timers and TCP control segments that have no visible effect.
+    pub(super) hides_idle_steps: bool,
 }
 
 type SearchChannel = dyn Fn() -> Option<Exchange<'static>> + Send + Sync;
@@ -86,6 +90,8 @@ impl Subject {
             shrink_budget: SHRINK_BUDGET,
             search_channel: None,
             interleave: None,
+            isolate: None,
+            hides_idle_steps: false,
             unchecked,
             own,
             audit: Checks::new(checks.properties.clone()),
@@ -150,6 +156,23 @@ impl Subject {
         Self { interleave: Some(Box::new(run)), ..self }
     }
 
+    /// Lets a search run each job in a fresh process, to which `run` passes the request for [`Subject::run_job`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn isolated_by(
+        self,
+        run: impl Fn(&[u8], &dyn Fn() -> bool) -> Option<Vec<u8>> + Send + Sync + 'static,
+    ) -> Self {
+        Self { isolate: Some(Arc::new(run)), shrink_budget: SHRINK_BUDGET / 4, ..self }
+    }
+
+    /// Declares that the peers are simulated machines, whose kernels take steps that an explanation should omit.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn hiding_idle_steps(self) -> Self {
+        Self { hides_idle_steps: true, ..self }
+    }
+
     /// Serves the protocol to the `rumormill` that started this program, like [`serve`](crate::lock_step::serve). A
     /// search runs inside this process.
     ///
@@ -184,6 +207,7 @@ impl Subject {
             coverage: Arc::clone(&self.coverage),
             search_channel: None,
             interleave: None,
+            isolate: self.isolate.clone(),
             ..*self
         };
         subject.sampling(&RUNTIME_PROPERTIES)
@@ -259,6 +283,27 @@ impl Subject {
         // Without a monitor, a panic or a timer loop is reported as a failed run rather than a violation.
         shard.monitor.take_if(|_| self.audit.properties.is_empty());
         Ok(engine)
+    }
+
+    /// Runs these settings once.
+    ///
+    /// # Errors
+    /// When the run fails or cannot start. The text includes an explanation.
+    pub fn run(&self, settings: &Settings) -> Result<Report, String> {
+        self.run_or(settings, String::new)
+    }
+
+    /// Like [`Subject::run`], but calls `on_failure` if the run fails, and appends its text.
+    pub(super) fn run_or(&self, settings: &Settings, on_failure: impl FnOnce() -> String) -> Result<Report, String> {
+        guarded(|| {
+            let mut run = self.start(settings, Purpose::Audit)?;
+            advance(&mut run, Instant::MAX, &mut |_| {}, &|| false);
+            if run.report().outcome == Outcome::Completed {
+                return Ok(run.report());
+            }
+            let (reason, lines) = (reason(&run), self.story(settings, &|| false).lines());
+            Err(format!("{reason}\n{}{}", lines.join("\n"), on_failure()))
+        })
     }
 
     /// Makes a new run check only one property. Unless `record` is set, only the events that it reads are built.

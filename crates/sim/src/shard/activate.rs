@@ -12,7 +12,7 @@ use crate::event::{Event, Hold, Input, Layout};
 use crate::limits::WRITE_BEHIND_LAG;
 use crate::machine::Simulable;
 use crate::peers::disk::Held;
-use crate::peers::{HELD, SKEWED};
+use crate::peers::{HELD, SKEWED, clock};
 use crate::recording::{Kinds, Recording};
 
 /// The time, peer and cause of an activation.
@@ -41,7 +41,8 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         cell.meta.activations = activation.wrapping_add(1);
         self.tally.events += 1;
         self.tally.digest.add(entry, time, u64::from(number) << 32 | u64::from(activation), content);
-        let now = if cell.meta.is(SKEWED) { self.clocks[&(index as u64)].local_time(time) } else { time };
+        let is_skewed = cell.meta.is(SKEWED);
+        let now = if is_skewed { self.clocks[&(index as u64)].local_time(time) } else { time };
         let me = PeerId(u64::from(number));
         let parts = Activation {
             me,
@@ -55,6 +56,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 first: self.first,
                 peers: self.shared.peers,
                 fault_point: &|name| self.fault_points.reach(time, number, name, self.director.as_deref()),
+                clock_steps: &|| if is_skewed { clock::steps(&self.timeline, &self.happened, number) } else { 0 },
             },
         };
         let wrote = if F::Recorder::ON {

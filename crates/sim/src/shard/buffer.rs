@@ -203,6 +203,7 @@ pub(crate) struct ShardHost<'a, W> {
     pub(crate) first: u32,
     pub(crate) peers: u32,
     pub(crate) fault_point: &'a dyn Fn(&str) -> bool,
+    pub(crate) clock_steps: &'a dyn Fn() -> i64,
 }
 
 impl<W> ShardHost<'_, W> {
@@ -248,6 +249,10 @@ impl<W> Host for ShardHost<'_, W> {
 
     fn fault_point(&self, name: &str) -> bool {
         (self.fault_point)(name)
+    }
+
+    fn clock_steps(&self, _: PeerId) -> i64 {
+        (self.clock_steps)()
     }
 
     fn peer_id(&self, number: u32) -> Option<PeerId> {

@@ -22,7 +22,7 @@ use fields::{FieldChanges, ReadFields};
 const HITS_MAX: usize = 1 << 16;
 
 /// The first time that a run reached a given value of a coverage item.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Hit {
     /// The coverage item's 1-based position in the protocol's list, or 0 for message orderings. Changes of fields
     /// come after the list.

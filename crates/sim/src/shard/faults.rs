@@ -102,9 +102,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 self.drain_backlog(time, index);
             }
             Fault::Clock { offset_ns, drift_ppm, .. } => {
-                // Clamp the offset so that local time is never negative.
-                let clock = Clock { since: time, offset_ns: (*offset_ns).max(-(time as i64)), drift_ppm: *drift_ppm };
-                self.clocks.insert(index as u64, clock);
+                self.clocks.insert(index as u64, Clock::new(time, *offset_ns, *drift_ppm));
                 self.cells[index].meta.set(SKEWED, true);
             }
             Fault::Request { .. } if meta.is(UP) => {

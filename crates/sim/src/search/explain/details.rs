@@ -82,6 +82,7 @@ impl Describer {
         self.states.insert(peer, after);
         for effect in effects {
             match effect {
+                Effect::Send { message, .. } if Input::message(peer, message).is_transport() => {}
                 Effect::Send { to, message } => {
                     details.sends.push((to.0, Input::message(peer, message), whole_text(message)));
                 }

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use rumormill_core::coverage::hash;
 use rumormill_core::dynamic::{Dynamic, Message, Timer};
-use rumormill_core::trace::EventId;
+use rumormill_core::trace::{EventId, TCP_CONTROL, TCP_RETRANSMISSION};
 use rumormill_core::{Link, Wire};
 
 use super::details::{Describer, Details, whole_text};
@@ -62,6 +62,11 @@ impl Input {
     pub fn timer(timer: &Timer) -> Self {
         let text = text_of(timer);
         Self::Timer { kind: hash(&text.replace(|c: char| c.is_ascii_digit(), "")), content: hash(&text) }
+    }
+
+    /// Whether this is an acknowledgement, a probe or a retransmission of simulated TCP.
+    pub fn is_transport(self) -> bool {
+        matches!(self, Self::Message { kind: TCP_CONTROL | TCP_RETRANSMISSION, .. })
     }
 
     pub fn without_content(mut self) -> Self {

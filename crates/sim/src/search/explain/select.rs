@@ -13,13 +13,13 @@ use super::{Explainer, STEPS_MAX, rank};
 const FAULTS_MAX: usize = 10;
 
 impl Explainer<'_> {
-    /// Returns the steps that may be shown. Excludes the start steps of uninvolved peers, changes of links that have
-    /// no effect, and faults that another step already makes evident, such as a restart or a message loss.
+    /// Returns the steps that may be shown. Excludes the start steps of uninvolved peers, changes of links and steps of a
+    /// kernel that have no effect, and faults that another step already makes evident, such as a restart or a message loss.
     pub(super) fn candidates(&self, journal: &Journal, named: &BTreeSet<u32>) -> Vec<Step> {
         let origins: BTreeSet<usize> = journal.steps.iter().filter_map(|step| step.origin).collect();
         let active: BTreeSet<u32> = journal.steps.iter().filter(|step| step.activation > 0).map(|it| it.peer).collect();
         let is_candidate = |step: &&Step| match self.fault(step) {
-            None if matches!(step.input, Input::Link(..)) => journal.details.get(&step.id).is_some_and(|it| {
+            None if self.is_shown_only_for_effects(step) => journal.details.get(&step.id).is_some_and(|it| {
                 !(it.changes.is_empty() && it.notes.is_empty() && it.writes.is_empty() && it.sends.is_empty())
             }),
             None => {
@@ -38,6 +38,14 @@ impl Explainer<'_> {
             Some(_) => true,
         };
         journal.steps.iter().filter(is_candidate).copied().collect()
+    }
+
+    fn is_shown_only_for_effects(&self, step: &Step) -> bool {
+        match step.input {
+            Input::Link(..) => true,
+            Input::Timer { .. } => self.subject.hides_idle_steps,
+            input => input.is_transport(),
+        }
     }
 
     /// For each of the last few intercept faults, returns the first matching delivery after it: the delayed message,

@@ -1,0 +1,269 @@
+//! A host's files. They are a function of a journal of changes, which the caller keeps on the simulator's disk.
+
+mod image;
+mod power_cut;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use libc::{EBUSY, EEXIST, EINVAL, EISDIR, ENAMETOOLONG, ENOENT, ENOTDIR, ENOTEMPTY, EPERM};
+use serde::{Deserialize, Serialize};
+
+use crate::Errno;
+use image::{Change, Entry, Image};
+
+/// The number of a file or a directory.
+pub type Node = u64;
+
+/// The root directory.
+pub const ROOT: Node = 1;
+
+/// `/tmp`, the only other node of a new file system.
+const TMP: Node = 2;
+
+/// The maximum size of a file.
+pub const FILE_BYTES_MAX: u64 = 256 << 20;
+
+const NAME_MAX: usize = 255;
+
+/// An entry of the journal, in the form of a key and a value for the simulator's disk.
+#[derive(Serialize, Deserialize)]
+pub struct Record {
+    /// The record's position and a description. Keys sort in the order of the journal.
+    pub key: String,
+    /// The encoded event.
+    pub value: Vec<u8>,
+    /// Whether it must be durable before the program goes on.
+    pub is_awaited: bool,
+}
+
+#[derive(Serialize, Deserialize)]
+enum Event {
+    /// A change, with its description.
+    Change(Change, String),
+    /// An `fsync` of one node, or of all.
+    Sync(Option<Node>),
+    /// After a failed `fsync`, Linux marks the pages as clean, so that no later one writes them.
+    FailedSync(Node),
+    PowerCut(u64),
+}
+
+/// A file system that promises only what POSIX does: `fsync` of a file makes its contents durable, and `fsync` of a
+/// directory its entries.
+pub struct FileSystem {
+    current: Image,
+    durable: Image,
+    unsynced: Vec<(Change, String)>,
+    /// The number of records so far.
+    position: u64,
+    last_node: Node,
+    /// The last name of each node, for descriptions.
+    names: BTreeMap<Node, String>,
+    /// The new records, which the caller takes.
+    pub journal: Vec<Record>,
+}
+
+/// The result of resolving a path whose last component may be missing.
+struct Found {
+    entry: Entry,
+    node: Option<Node>,
+    /// Whether the path ends with a slash.
+    needs_directory: bool,
+}
+
+#[allow(missing_docs, reason = "the methods without comments are the system calls of the same names")]
+impl FileSystem {
+    /// Replays a journal and cuts the power. Returns the file system, and a description of each loss.
+    #[must_use]
+    pub fn recover(records: &[Vec<u8>], seed: u64) -> (Self, Vec<String>) {
+        let (current, durable, unsynced, journal) = Default::default();
+        let (position, names) = (records.len() as u64, [(TMP, "/tmp".into())].into());
+        let mut files = Self { current, durable, unsynced, position, last_node: TMP, names, journal };
+        // A fault of the simulator's disk can leave a record that cannot be decoded.
+        records.iter().filter_map(|record| postcard::from_bytes(record).ok()).for_each(|it| drop(files.apply(it)));
+        let is_dirty = !files.unsynced.is_empty();
+        let losses = if is_dirty { files.record(Event::PowerCut(seed), "power cut") } else { Vec::new() };
+        files.current.clone_from(&files.durable); // also without a cut, because of a failed `fsync`
+        (files, losses)
+    }
+
+    fn record(&mut self, event: Event, text: &str) -> Vec<String> {
+        self.position += 1;
+        let (value, is_awaited) =
+            (postcard::to_stdvec(&event).unwrap_or_default(), !matches!(event, Event::Change(..)));
+        self.journal.push(Record { key: format!("{:07} {text}", self.position), value, is_awaited });
+        self.apply(event)
+    }
+
+    fn change(&mut self, change: Change, text: String) {
+        self.record(Event::Change(change, text.clone()), &text);
+    }
+
+    fn apply(&mut self, event: Event) -> Vec<String> {
+        match event {
+            Event::Change(change, text) => {
+                if let Change::Entries { node, added: Some(entry), .. } = &change {
+                    self.last_node = self.last_node.max(*node);
+                    self.names.insert(*node, self.describe(entry));
+                }
+                self.current.apply(&change);
+                self.unsynced.push((change, text));
+            }
+            Event::Sync(node) => self.take_unsynced(node).iter().for_each(|change| self.durable.apply(change)),
+            Event::FailedSync(node) => {
+                self.unsynced.retain(|(it, _)| !matches!(it, Change::Write(file, ..) if *file == node))
+            }
+            Event::PowerCut(seed) => {
+                let losses = power_cut::apply(&mut self.durable, &std::mem::take(&mut self.unsynced), seed);
+                self.current.clone_from(&self.durable);
+                return losses;
+            }
+        }
+        Vec::new()
+    }
+
+    /// Removes the changes that an `fsync` covers. A rename is atomic, so it brings the other directory along.
+    fn take_unsynced(&mut self, node: Option<Node>) -> Vec<Change> {
+        let (mut nodes, mut taken, mut rest) = (BTreeSet::from_iter(node), Vec::new(), Vec::new());
+        while let Some((change, text)) = self.unsynced.pop() {
+            if node.is_none() || change.nodes().any(|node| nodes.contains(&node)) {
+                nodes.extend(change.nodes());
+                taken.push(change);
+            } else {
+                rest.push((change, text));
+            }
+        }
+        self.unsynced.extend(rest.into_iter().rev());
+        taken.reverse();
+        taken
+    }
+
+    fn name(&self, node: Node) -> &str {
+        self.names.get(&node).map_or("/", String::as_str)
+    }
+
+    fn describe(&self, (directory, name): &Entry) -> String {
+        format!("{}/{}", self.name(*directory).trim_end_matches('/'), name.escape_ascii())
+    }
+
+    fn find(&self, start: Node, path: &[u8]) -> Result<Found, Errno> {
+        let mut node = Some(if *path.first().ok_or(ENOENT)? == b'/' { ROOT } else { start });
+        let mut entry = (ROOT, &b"."[..]);
+        for name in path.split(|byte| *byte == b'/').filter(|name| !name.is_empty()) {
+            let directory = node.ok_or(ENOENT)?;
+            let entries = self.entries(directory)?;
+            node = match name {
+                b"." => Some(directory),
+                b".." => Some(self.current.parent(directory)),
+                _ if name.len() > NAME_MAX => return Err(ENAMETOOLONG),
+                _ => entries.get(name).copied(),
+            };
+            entry = (directory, name);
+        }
+        Ok(Found { entry: (entry.0, entry.1.into()), node, needs_directory: path.ends_with(b"/") })
+    }
+
+    /// Returns the node at a path, which is relative to `start` unless it is absolute.
+    pub fn lookup(&self, start: Node, path: &[u8]) -> Result<Node, Errno> {
+        let Found { node, needs_directory, .. } = self.find(start, path)?;
+        node.ok_or(ENOENT).and_then(|node| if needs_directory { self.entries(node).map(|_| node) } else { Ok(node) })
+    }
+
+    /// Returns a directory's entries, without `.` and `..`.
+    pub fn entries(&self, directory: Node) -> Result<&BTreeMap<Vec<u8>, Node>, Errno> {
+        self.current.directories.get(&directory).ok_or(ENOTDIR)
+    }
+
+    /// Returns a file's contents.
+    pub fn contents(&self, file: Node) -> Result<&[u8], Errno> {
+        if self.entries(file).is_ok() {
+            Err(EISDIR)
+        } else {
+            Ok(self.current.files.get(&file).map_or(&[], Vec::as_slice))
+        }
+    }
+
+    /// Creates an empty file or directory.
+    pub fn create(&mut self, start: Node, path: &[u8], is_directory: bool) -> Result<Node, Errno> {
+        match self.find(start, path)? {
+            Found { needs_directory: true, .. } if !is_directory => Err(EISDIR),
+            Found { node: Some(_), .. } => Err(EEXIST),
+            Found { entry, .. } => {
+                let (node, text) = (self.last_node + 1, format!("create {}", self.describe(&entry)));
+                self.change(Change::Entries { node, is_directory, removed: None, added: Some(entry) }, text);
+                Ok(node)
+            }
+        }
+    }
+
+    pub fn link(&mut self, node: Node, start: Node, path: &[u8]) -> Result<(), Errno> {
+        let Found { entry, node: None, .. } = self.find(start, path)? else { return Err(EEXIST) };
+        self.contents(node).or(Err(EPERM))?;
+        let text = format!("link {} as {}", self.name(node), self.describe(&entry));
+        self.change(Change::Entries { node, is_directory: false, removed: None, added: Some(entry) }, text);
+        Ok(())
+    }
+
+    /// `unlink`, or `rmdir` if `is_directory`.
+    pub fn remove(&mut self, start: Node, path: &[u8], is_directory: bool) -> Result<(), Errno> {
+        let (node, entry) = (self.lookup(start, path)?, self.find(start, path)?.entry);
+        self.check_replaceable(node, is_directory)?;
+        if entry.1 == b"." {
+            return Err(EINVAL);
+        }
+        let text = format!("remove {}", self.describe(&entry));
+        self.change(Change::Entries { node, is_directory, removed: Some(entry), added: None }, text);
+        Ok(())
+    }
+
+    fn check_replaceable(&self, node: Node, by_directory: bool) -> Result<(), Errno> {
+        match by_directory {
+            true if self.entries(node)?.is_empty() => Ok(()),
+            true => Err(ENOTEMPTY),
+            false => self.contents(node).map(drop),
+        }
+    }
+
+    pub fn rename(&mut self, from: (Node, &[u8]), to: (Node, &[u8])) -> Result<(), Errno> {
+        let (source, target) = (self.find(from.0, from.1)?, self.find(to.0, to.1)?);
+        let node = self.lookup(from.0, from.1)?;
+        let is_directory = self.entries(node).is_ok();
+        let is_within = |inner: Node, outer: Node| self.current.ancestors(inner).any(|it| it == outer);
+        match target.node {
+            _ if [&source, &target].iter().any(|it| matches!(&*it.entry.1, b"." | b"..")) => return Err(EBUSY),
+            _ if target.needs_directory && !is_directory => return Err(ENOTDIR),
+            _ if is_within(target.entry.0, node) => return Err(EINVAL),
+            Some(old) if is_within(source.entry.0, old) => return Err(ENOTEMPTY),
+            Some(old) if old == node => return Ok(()),
+            Some(old) => self.check_replaceable(old, is_directory)?,
+            None => {}
+        }
+        let text = format!("rename {} to {}", self.describe(&source.entry), self.describe(&target.entry));
+        self.change(
+            Change::Entries { node, is_directory, removed: Some(source.entry), added: Some(target.entry) },
+            text,
+        );
+        Ok(())
+    }
+
+    /// Writes to a file. The caller keeps it within [`FILE_BYTES_MAX`], as for [`FileSystem::truncate`].
+    pub fn write(&mut self, file: Node, offset: u64, data: &[u8]) {
+        let text = format!("write {} bytes at {offset} of {}", data.len(), self.name(file));
+        self.change(Change::Write(file, offset as usize, data.into()), text);
+    }
+
+    pub fn truncate(&mut self, file: Node, length: u64) {
+        if self.contents(file).is_ok_and(|contents| contents.len() as u64 != length) {
+            self.change(Change::Resize(file, length as usize), format!("resize {} to {length} bytes", self.name(file)));
+        }
+    }
+
+    /// `fsync`, or `sync` without a node.
+    pub fn sync(&mut self, node: Option<Node>) {
+        self.record(Event::Sync(node), &node.map_or("sync".into(), |node| format!("fsync {}", self.name(node))));
+    }
+
+    /// Records that an `fsync` has failed. What it should have written stays readable, but never becomes durable.
+    pub fn fail_sync(&mut self, node: Node) {
+        self.record(Event::FailedSync(node), &format!("failed fsync {}", self.name(node)));
+    }
+}

@@ -1,0 +1,106 @@
+//! `epoll` and `poll`.
+
+use std::rc::{Rc, Weak};
+
+use libc::{
+    EEXIST, EINVAL, ENOENT, EPERM, EPOLL_CTL_ADD, EPOLL_CTL_DEL, EPOLLERR, EPOLLET, EPOLLHUP, EPOLLIN, EPOLLONESHOT,
+    EPOLLOUT, EPOLLRDHUP,
+};
+
+use super::descriptors::{Object, Open};
+use super::threads::Wait;
+use super::{Call, Kernel, Process, Result, unsupported};
+use crate::MILLISECOND;
+
+/// The size of an `epoll_event`, which is packed.
+const EVENT_BYTES: u64 = 12;
+
+/// A descriptor in an epoll set.
+pub(super) struct Interest {
+    open: Weak<Open>,
+    /// The events that are wanted, or none after a one-shot event.
+    events: i32,
+    data: u64,
+    /// The count of the descriptor's changes when it was last looked at.
+    seen: Option<u64>,
+}
+
+pub(super) fn milliseconds(timeout: u64) -> Option<u64> {
+    u64::try_from(timeout as i32).ok().map(|timeout| timeout * MILLISECOND)
+}
+
+impl Kernel {
+    /// Returns a descriptor's events, whose values are the same for `poll`, and a count of its changes.
+    fn events(&self, open: &Open) -> (i32, u64) {
+        let event = |is_set: bool, event: i32| if is_set { event } else { 0 };
+        match &open.object {
+            Object::Socket(socket) => {
+                let (it, changes) = self.network.poll(socket.id);
+                let ends =
+                    event(it.read_ended, EPOLLRDHUP) | event(it.hung_up, EPOLLHUP) | event(it.has_error, EPOLLERR);
+                (event(it.readable, EPOLLIN) | event(it.writable, EPOLLOUT) | ends, changes)
+            }
+            Object::Event { value, writes } => (event(value.get() > 0, EPOLLIN) | EPOLLOUT, writes.get()),
+            Object::Foreign | Object::Epoll(_) => (0, 0),
+            _ => (EPOLLIN | EPOLLOUT, 0),
+        }
+    }
+
+    pub(super) fn epoll_ctl(
+        &mut self,
+        process: &dyn Process,
+        [epoll, operation, target, event, ..]: [u64; 6],
+    ) -> Result {
+        let (epoll, open) = (self.descriptors.get(epoll)?, self.descriptors.get(target)?);
+        let Object::Epoll(interests) = &epoll.object else { return Err(EINVAL.into()) };
+        let mut interests = interests.borrow_mut();
+        let is_known = interests.get(&(target as i32)).is_some_and(|it| it.open.as_ptr() == Rc::as_ptr(&open));
+        match (operation as i32, is_known, &open.object) {
+            (.., Object::Node(_) | Object::Null) => return Err(EPERM.into()),
+            (.., Object::Epoll(_)) => return unsupported("an epoll set within another"),
+            (EPOLL_CTL_ADD, true, _) => return Err(EEXIST.into()),
+            (EPOLL_CTL_DEL, true, _) => _ = interests.remove(&(target as i32)),
+            (EPOLL_CTL_ADD, ..) | (_, true, _) => {
+                let (events, data) = (process.int(event)? | EPOLLERR | EPOLLHUP, process.word(event + 4)?);
+                interests.insert(target as i32, Interest { open: Rc::downgrade(&open), events, data, seen: None });
+                self.changes += 1;
+            }
+            _ => return Err(ENOENT.into()),
+        }
+        Ok(0)
+    }
+
+    pub(super) fn epoll_wait(&mut self, process: &mut dyn Process, call: Call, timeout: Option<u64>) -> Result {
+        let [epoll, address, capacity, ..] = call.1;
+        let (epoll, mut count) = (self.descriptors.get(epoll)?, 0);
+        let Object::Epoll(interests) = &epoll.object else { return Err(EINVAL.into()) };
+        for interest in interests.borrow_mut().values_mut() {
+            let Some(open) = interest.open.upgrade().filter(|_| count < u64::from(capacity as u32)) else { continue };
+            let (events, changes) = self.events(&open);
+            let is_new = interest.seen.replace(changes) != Some(changes);
+            if events & interest.events != 0 && (is_new || interest.events & EPOLLET == 0) {
+                process.write(address + count * EVENT_BYTES, &(events & interest.events).to_ne_bytes())?;
+                process.put_words(address + count * EVENT_BYTES + 4, &[interest.data])?;
+                interest.events = if interest.events & EPOLLONESHOT == 0 { interest.events } else { 0 };
+                count += 1;
+            }
+        }
+        if count == 0 { self.block(Wait::Retry(call), timeout, 0) } else { Ok(count as i64) }
+    }
+
+    pub(super) fn poll(&mut self, process: &mut dyn Process, call: Call, timeout: Option<u64>) -> Result {
+        let mut count = 0;
+        for entry in (call.1[0]..).step_by(8).take(call.1[1] as usize) {
+            let (descriptor, wanted) = (process.int(entry)?, i16::from_ne_bytes(process.array(entry + 4)?));
+            let events = match self.descriptors.get(descriptor as u64) {
+                _ if descriptor < 0 => 0,
+                Ok(open) => self.events(&open).0 as i16 & (wanted | libc::POLLERR | libc::POLLHUP),
+                Err(super::Error::Errno(_)) => libc::POLLNVAL,
+                Err(error) => return Err(error),
+            };
+            process.write(entry + 6, &events.to_ne_bytes())?;
+            count += i64::from(events != 0);
+        }
+        if count == 0 { self.block(Wait::Retry(call), timeout, 0) } else { Ok(count) }
+    }
+}

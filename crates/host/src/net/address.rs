@@ -1,0 +1,28 @@
+//! The addresses of hosts. Host number 1 is `10.0.0.1` and `fd00::1`.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+
+const FIRST_V4: u32 = 10 << 24;
+const FIRST_V6: u128 = 0xfd << 120;
+
+/// Returns a host's IPv4 or IPv6 address.
+#[must_use]
+pub fn address_of(host: u32, is_v6: bool) -> IpAddr {
+    if is_v6 { Ipv6Addr::from(FIRST_V6 + u128::from(host)).into() } else { Ipv4Addr::from(FIRST_V4 + host).into() }
+}
+
+/// Returns the number that a host with this address would have.
+pub(super) fn host_of(address: IpAddr) -> Option<u32> {
+    match address {
+        IpAddr::V4(address) => u32::from(address).checked_sub(FIRST_V4),
+        IpAddr::V6(address) => u128::from(address).checked_sub(FIRST_V6)?.try_into().ok(),
+    }
+}
+
+pub(super) fn loopback(is_v6: bool) -> IpAddr {
+    if is_v6 { Ipv6Addr::LOCALHOST.into() } else { Ipv4Addr::LOCALHOST.into() }
+}
+
+pub(super) fn unspecified(is_v6: bool) -> IpAddr {
+    if is_v6 { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() }
+}

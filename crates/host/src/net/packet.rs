@@ -1,0 +1,159 @@
+//! The messages between hosts, and how traces show them.
+
+use std::fmt::{self, Debug, Display};
+
+use rumormill_core::trace::{TCP_CONTROL, TCP_RETRANSMISSION};
+use rumormill_core::{Bytes, Wire};
+use serde::{Deserialize, Serialize};
+
+/// The maximum number of bytes shown of a binary payload.
+const SHOWN_MAX: usize = 32;
+
+/// The kinds of HTTP requests. Each ends with its method.
+const REQUESTS: [&str; 7] =
+    ["HTTP GET", "HTTP PUT", "HTTP POST", "HTTP DELETE", "HTTP PATCH", "HTTP HEAD", "HTTP OPTIONS"];
+const RESPONSE: &str = "HTTP response";
+
+/// An IP packet from one host to another.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Packet {
+    pub(super) is_v6: bool,
+    pub(super) source_port: u16,
+    pub(super) destination_port: u16,
+    pub(super) body: Body,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) enum Body {
+    /// A datagram. Only a connected socket learns that the port was unreachable.
+    Datagram {
+        data: Bytes,
+        is_connected: bool,
+    },
+    PortUnreachable,
+    Segment(Segment),
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Segment {
+    /// A random number that tells connections between the same ports apart, as initial sequence numbers do.
+    pub connection: u32,
+    pub flag: Flag,
+    /// The position of `data` in the stream, from 0. A FIN takes one position.
+    pub sequence: u64,
+    pub acknowledged: u64,
+    /// The position at which the sender's receive window ends.
+    pub window_end: u64,
+    pub is_retransmission: bool,
+    pub data: Bytes,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Flag {
+    Syn,
+    SynAck,
+    Ack,
+    Fin,
+    /// A keepalive or zero-window probe, which asks for an acknowledgement.
+    Probe,
+    Reset,
+}
+
+impl Segment {
+    pub(super) fn bare(connection: u32, flag: Flag) -> Self {
+        let data = Bytes::new();
+        Self { connection, flag, sequence: 0, acknowledged: 0, window_end: 0, is_retransmission: false, data }
+    }
+}
+
+impl Wire for Packet {
+    const MAX_BYTES: usize = 66 * 1024;
+
+    fn kind(&self) -> &'static str {
+        let segment = match &self.body {
+            Body::Datagram { .. } => return "UDP datagram",
+            Body::PortUnreachable => return "UDP port unreachable",
+            Body::Segment(segment) => segment,
+        };
+        match segment.flag {
+            _ if segment.is_retransmission => TCP_RETRANSMISSION,
+            _ if !segment.data.is_empty() => http_kind(&segment.data).unwrap_or("TCP data"),
+            Flag::Syn => "TCP connect",
+            Flag::SynAck => "TCP accept",
+            Flag::Fin | Flag::Reset => "TCP close",
+            Flag::Ack | Flag::Probe => TCP_CONTROL,
+        }
+    }
+}
+
+fn http_kind(data: &[u8]) -> Option<&'static str> {
+    let is_request = |kind: &&str| data.strip_prefix(&kind.as_bytes()[5..]).is_some_and(|it| it.starts_with(b" /"));
+    REQUESTS.into_iter().find(is_request).or(data.starts_with(b"HTTP/1.").then_some(RESPONSE))
+}
+
+impl Debug for Packet {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (from, to) = (self.source_port, self.destination_port);
+        match &self.body {
+            Body::Datagram { data, .. } => write!(f, "{} (UDP {from}→{to})", payload(data)),
+            Body::PortUnreachable => write!(f, "UDP port {from} is unreachable"),
+            Body::Segment(Segment { flag, data, .. }) => {
+                match flag {
+                    Flag::Syn => f.write_str("connect"),
+                    Flag::SynAck => f.write_str("accept"),
+                    Flag::Probe => f.write_str("probe"),
+                    Flag::Reset => f.write_str("reset"),
+                    Flag::Ack if data.is_empty() => f.write_str("acknowledgement"),
+                    Flag::Fin if data.is_empty() => f.write_str("close"),
+                    Flag::Ack => payload(data).fmt(f),
+                    Flag::Fin => write!(f, "{}, then close", payload(data)),
+                }?;
+                write!(f, " (TCP {from}→{to})")
+            }
+        }
+    }
+}
+
+/// Shows HTTP/1 as its first line and its body, and anything else as quoted text with escapes.
+fn payload(data: &[u8]) -> impl Display {
+    fmt::from_fn(move |f| {
+        let end_of_head = http_kind(data).and_then(|_| data.windows(4).position(|it| it == b"\r\n\r\n"));
+        let Some((head, body)) = end_of_head.map(|end| (String::from_utf8_lossy(&data[..end]), &data[end + 4..]))
+        else {
+            return quoted(data, f);
+        };
+        let words = head.lines().next().unwrap_or_default().split(' ').filter(|word| !word.starts_with("HTTP/1."));
+        write!(f, "{}", words.collect::<Vec<_>>().join(" ").escape_debug())?;
+        if body.is_empty() { Ok(()) } else { f.write_str(" ").and_then(|()| quoted(body, f)) }
+    })
+}
+
+fn quoted(data: &[u8], f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    match str::from_utf8(data) {
+        Ok(text) if !text.contains(|letter: char| letter.is_control() && !letter.is_whitespace()) => {
+            Debug::fmt(text, f)
+        }
+        _ if data.len() <= SHOWN_MAX => write!(f, "b\"{}\"", data.escape_ascii()),
+        _ => write!(f, "b\"{}\"… ({} bytes)", data[..SHOWN_MAX].escape_ascii(), data.len()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn payloads_are_shown_as_http_text_or_escaped_bytes() {
+        for (data, kind, text) in [
+            (&b"PUT /a?b HTTP/1.1\r\nhost: x\r\n\r\n7"[..], "HTTP PUT", r#"PUT /a?b "7""#),
+            (b"HTTP/1.1 404 Not Found\r\ndate: x\r\n\r\n", RESPONSE, "404 Not Found"),
+            (b"GET /\x1b[2J HTTP/1.1\r\n\r\n", "HTTP GET", r"GET /\u{1b}[2J"),
+            (b"GET key\r\n", "TCP data", r#""GET key\r\n""#),
+            (b"\x00\xff", "TCP data", r#"b"\x00\xff""#),
+        ] {
+            let body = Body::Segment(Segment { data: data.into(), ..Segment::bare(0, Flag::Ack) });
+            let packet = Packet { is_v6: false, source_port: 1, destination_port: 80, body };
+            assert_eq!((packet.kind(), format!("{packet:?}")), (kind, format!("{text} (TCP 1→80)")));
+        }
+    }
+}

@@ -1,0 +1,302 @@
+//! One end of a TCP connection (RFC 9293), with the timeouts and error numbers of Linux and no congestion control.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use libc::{EAGAIN, ECONNREFUSED, ECONNRESET, ENOTCONN, EPIPE, ETIMEDOUT};
+
+use super::packet::{Flag, Segment};
+use super::{Options, Readiness};
+use crate::{Errno, MILLISECOND, SECOND};
+
+/// The size of the send buffer, and of the receive buffer.
+const BUFFER: usize = 128 << 10;
+const SEGMENT_MAX: u64 = 16 << 10;
+const DELAYED_ACK: u64 = 40 * MILLISECOND;
+const TIMEOUT_MAX: u64 = 120 * SECOND;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum State {
+    SynSent,
+    SynReceived,
+    Established,
+    Closed,
+}
+
+pub(super) struct Connection {
+    pub id: u32,
+    pub state: State,
+    pub error: Option<Errno>,
+    /// The stream from the position `acknowledged` on. Positions before `sent` are in flight.
+    outgoing: VecDeque<u8>,
+    acknowledged: u64,
+    sent: u64,
+    /// The first position that was never sent.
+    highest: u64,
+    /// The position at which the peer's receive window ends.
+    limit: u64,
+    /// The position of this end's FIN, once it is shut down for writing.
+    fin: Option<u64>,
+    incoming: VecDeque<u8>,
+    /// The next position that is expected, and the segments that came before their turn.
+    expected: u64,
+    early: BTreeMap<u64, Segment>,
+    /// The end of the window that the peer last heard of.
+    advertised: u64,
+    has_peer_closed: bool,
+    is_read_shut: bool,
+    /// A segment without data that must be sent now.
+    control: Option<Flag>,
+    ack_at: Option<u64>,
+    /// When to retransmit or probe, and how often that was done since the peer last answered.
+    retry_at: Option<u64>,
+    retries: u32,
+    /// When the peer last answered, or this end began to wait for that.
+    heard_at: u64,
+}
+
+impl Connection {
+    pub fn new(id: u32, state: State, now: u64) -> Self {
+        Self {
+            id,
+            state,
+            error: None,
+            outgoing: VecDeque::new(),
+            acknowledged: 0,
+            sent: 0,
+            highest: 0,
+            limit: BUFFER as u64,
+            fin: None,
+            incoming: VecDeque::new(),
+            expected: 0,
+            early: BTreeMap::new(),
+            advertised: BUFFER as u64,
+            has_peer_closed: false,
+            is_read_shut: false,
+            control: handshake(state),
+            ack_at: None,
+            retry_at: None,
+            retries: 0,
+            heard_at: now,
+        }
+    }
+
+    pub fn write(&mut self, data: &[u8]) -> Result<usize, Errno> {
+        if self.state == State::Closed || self.fin.is_some() {
+            return Err(self.error.take().unwrap_or(EPIPE));
+        }
+        let length = data.len().min(BUFFER - self.outgoing.len());
+        if self.state != State::Established || length == 0 && !data.is_empty() {
+            return Err(EAGAIN);
+        }
+        self.outgoing.extend(&data[..length]);
+        Ok(length)
+    }
+
+    pub fn read(&mut self, length: usize, peeks: bool) -> Result<Vec<u8>, Errno> {
+        if self.incoming.is_empty() && !self.has_peer_closed {
+            self.error.take().map_or(Ok(()), Err)?;
+            return if self.is_read_shut || self.state == State::Closed { Ok(Vec::new()) } else { Err(EAGAIN) };
+        }
+        let length = length.min(self.incoming.len());
+        let data = self.incoming.make_contiguous()[..length].to_vec();
+        if !peeks {
+            self.incoming.drain(..length);
+        }
+        if self.state == State::Established && self.window_end() - self.advertised >= BUFFER as u64 / 2 {
+            self.control.get_or_insert(Flag::Ack);
+        }
+        Ok(data)
+    }
+
+    pub fn shut_down(&mut self, reading: bool, writing: bool) -> Result<(), Errno> {
+        self.is_read_shut |= reading;
+        match self.state {
+            State::Closed => return Err(ENOTCONN),
+            State::SynSent => self.end(Some(ECONNRESET)),
+            _ if writing => _ = self.fin.get_or_insert(self.acknowledged + self.outgoing.len() as u64),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Closes the socket. Unread data resets the connection; otherwise it stays to deliver what was written.
+    pub fn close(&mut self, aborts: bool) {
+        if self.state == State::Established && (aborts || !self.incoming.is_empty()) {
+            self.abort();
+        } else if self.state == State::Established {
+            _ = self.shut_down(true, true);
+        } else {
+            self.end(None);
+        }
+    }
+
+    fn abort(&mut self) {
+        self.end(Some(ECONNRESET));
+        self.control = Some(Flag::Reset);
+    }
+
+    fn end(&mut self, error: Option<Errno>) {
+        (self.state, self.error, self.ack_at, self.retry_at) = (State::Closed, error, None, None);
+        self.control.take_if(|flag| *flag != Flag::Ack || error.is_some());
+    }
+
+    pub fn readiness(&self) -> Readiness {
+        let is_closed = self.state == State::Closed;
+        let read_ended = is_closed || self.has_peer_closed || self.is_read_shut;
+        let write_ended = is_closed || self.fin.is_some();
+        Readiness {
+            readable: read_ended || !self.incoming.is_empty(),
+            writable: write_ended || self.state == State::Established && self.outgoing.len() <= BUFFER / 3 * 2,
+            read_ended,
+            hung_up: read_ended && write_ended,
+            has_error: self.error.is_some(),
+        }
+    }
+
+    fn window_end(&self) -> u64 {
+        self.expected + (BUFFER - self.incoming.len()) as u64
+    }
+
+    /// Handles a segment, and returns whether a program that waits for the socket should look again.
+    pub fn receive(&mut self, segment: Segment, now: u64) -> bool {
+        let before = (self.readiness(), self.expected);
+        match (self.state, segment.flag) {
+            (State::SynSent, Flag::Reset) => self.end(Some(ECONNREFUSED)),
+            // After both FINs, a reset only says that the peer has forgotten the connection.
+            (_, Flag::Reset) if self.has_peer_closed => self.end(self.fin.is_none().then_some(EPIPE)),
+            (_, Flag::Reset) => self.end(Some(ECONNRESET)),
+            (State::SynReceived, Flag::Syn) => self.control = Some(Flag::SynAck),
+            (_, Flag::Syn) => {}
+            _ => self.accept(segment, now),
+        }
+        before != (self.readiness(), self.expected)
+    }
+
+    fn accept(&mut self, segment: Segment, now: u64) {
+        let is_probing = self.sent == self.acknowledged;
+        if self.state != State::Established || segment.acknowledged > self.acknowledged || is_probing {
+            (self.state, self.retry_at, self.retries, self.heard_at) = (State::Established, None, 0, now);
+        }
+        let newly_acknowledged = segment.acknowledged.saturating_sub(self.acknowledged);
+        self.outgoing.drain(..self.outgoing.len().min(newly_acknowledged as usize));
+        self.acknowledged += newly_acknowledged;
+        (self.sent, self.limit) = (self.sent.max(self.acknowledged), self.limit.max(segment.window_end));
+        if matches!(segment.flag, Flag::SynAck | Flag::Probe) {
+            self.control = Some(Flag::Ack);
+        } else if !segment.data.is_empty() || segment.flag == Flag::Fin {
+            let is_new = !segment.data.is_empty() && segment.sequence + segment.data.len() as u64 > self.expected;
+            if is_new && self.is_read_shut && self.fin.is_some() {
+                return self.abort();
+            }
+            let is_routine = segment.sequence == self.expected && self.early.is_empty() && segment.flag == Flag::Ack;
+            self.reassemble(segment);
+            // As in RFC 1122, every second segment is acknowledged at once.
+            match self.ack_at {
+                None if is_routine => self.ack_at = Some(now + DELAYED_ACK),
+                _ => self.control = Some(Flag::Ack),
+            }
+        }
+        if self.has_peer_closed && self.fin.is_some_and(|fin| self.acknowledged > fin) {
+            self.end(None);
+        }
+    }
+
+    fn reassemble(&mut self, segment: Segment) {
+        self.early.insert(segment.sequence, segment);
+        while let Some(first) = self.early.first_entry().filter(|first| *first.key() <= self.expected) {
+            let Segment { sequence, data, flag, .. } = first.remove();
+            let Some(new) = data.get((self.expected - sequence) as usize..) else { continue };
+            self.incoming.extend(new);
+            self.has_peer_closed |= flag == Flag::Fin;
+            self.expected += new.len() as u64 + u64::from(flag == Flag::Fin);
+        }
+    }
+
+    /// Returns the time of the next retransmission, delayed acknowledgement or keepalive probe.
+    pub fn deadline(&self, options: &Options) -> Option<u64> {
+        [self.ack_at, self.retry_at.or(self.keepalive_at(options))].into_iter().flatten().min()
+    }
+
+    fn keepalive_at(&self, options: &Options) -> Option<u64> {
+        let at = self.heard_at + options.keepalive_idle + u64::from(self.retries) * options.keepalive_interval;
+        (options.keeps_alive && self.state == State::Established).then_some(at)
+    }
+
+    /// Handles the deadlines that have passed, and returns whether the connection has timed out.
+    pub fn expire(&mut self, now: u64, options: &Options) -> bool {
+        if self.ack_at.take_if(|at| *at <= now).is_some() {
+            self.control.get_or_insert(Flag::Ack);
+        }
+        if self.retry_at.or(self.keepalive_at(options)).is_none_or(|at| at > now) {
+            return false;
+        }
+        let retries_max = match self.retry_at.take() {
+            None => options.keepalive_probes,
+            Some(_) if self.state == State::Established => 15,
+            Some(_) => 6,
+        };
+        let has_timed_out = match options.user_timeout {
+            0 => self.retries >= retries_max,
+            timeout => self.retries > 0 && now - self.heard_at >= timeout,
+        };
+        if has_timed_out {
+            self.end(Some(ETIMEDOUT));
+        } else {
+            self.control = handshake(self.state).or((self.sent == self.acknowledged).then_some(Flag::Probe));
+            (self.sent, self.retries) = (self.acknowledged, self.retries + 1);
+        }
+        has_timed_out
+    }
+
+    /// Emits the segments that are due. `splits` decides whether new data is cut into two segments.
+    pub fn transmit(&mut self, now: u64, splits: &mut dyn FnMut() -> bool, emit: &mut dyn FnMut(Segment)) {
+        let end = self.acknowledged + self.outgoing.len() as u64;
+        while self.state == State::Established {
+            let (mut length, is_new) = (end.min(self.limit).saturating_sub(self.sent), self.sent >= self.highest);
+            length = length.min(if is_new { SEGMENT_MAX } else { SEGMENT_MAX.min(self.highest - self.sent) });
+            if is_new && length > 1 && splits() {
+                length = 1 + rumormill_core::rng::mix(now ^ self.sent) % (length - 1);
+            }
+            let has_fin = self.fin == Some(self.sent + length);
+            if length == 0 && !has_fin {
+                break;
+            }
+            let start = (self.sent - self.acknowledged) as usize;
+            let data = self.outgoing.make_contiguous()[start..start + length as usize].into();
+            emit(Segment {
+                data,
+                is_retransmission: !is_new,
+                ..self.header(if has_fin { Flag::Fin } else { Flag::Ack })
+            });
+            self.sent += length + u64::from(has_fin);
+            self.highest = self.highest.max(self.sent);
+            self.control.take_if(|flag| *flag == Flag::Ack);
+        }
+        if let Some(flag) = self.control.take() {
+            emit(Segment { is_retransmission: self.retries > 0 && flag != Flag::Reset, ..self.header(flag) });
+        }
+        let first_timeout = match self.state {
+            State::SynSent | State::SynReceived => SECOND,
+            State::Established if self.sent > self.acknowledged || !self.outgoing.is_empty() => 300 * MILLISECOND,
+            _ => return,
+        };
+        if self.retry_at.is_none() {
+            self.retry_at = Some(now + (first_timeout << self.retries.min(16)).min(TIMEOUT_MAX));
+            self.heard_at = if self.retries == 0 { now } else { self.heard_at };
+        }
+    }
+
+    fn header(&mut self, flag: Flag) -> Segment {
+        (self.ack_at, self.advertised) = (None, self.window_end());
+        let (sequence, acknowledged, window_end) = (self.sent, self.expected, self.advertised);
+        Segment { sequence, acknowledged, window_end, ..Segment::bare(self.id, flag) }
+    }
+}
+
+fn handshake(state: State) -> Option<Flag> {
+    match state {
+        State::SynSent => Some(Flag::Syn),
+        State::SynReceived => Some(Flag::SynAck),
+        _ => None,
+    }
+}

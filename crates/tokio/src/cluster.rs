@@ -1,0 +1,273 @@
+//! The description of a test: its hosts, clients, properties and faults.
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::ops::RangeInclusive;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rumormill_check::workload::{Call, Workload};
+use rumormill_core::plan::{Clients, Disk, Fault, Nemesis, Peers, Plan};
+use rumormill_core::property::{CheckResult, Property, World};
+use rumormill_core::{Launch, Rng, Topology};
+use rumormill_sim::Settings;
+use serde::de::DeserializeOwned;
+use tracing_core::LevelFilter;
+
+use crate::guest::{self, Service, ask};
+use crate::{Host, Result, Setup};
+
+/// The maximum number of hosts and clients.
+const HOSTS_MAX: usize = 250;
+
+/// The states that the running hosts have [published](crate::publish), by the hosts' names.
+pub type Published<S> = BTreeMap<String, S>;
+
+/// The hosts of a test, with its properties and options.
+///
+/// Hosts are numbered from 1 in the order in which they are added. Number 1 has the addresses `10.0.0.1` and `fd00::1`,
+/// and its name resolves to the first.
+#[non_exhaustive]
+pub struct Cluster {
+    /// The seeds that [`check`](crate::check) tries. The default is `1..=100`.
+    pub seeds: RangeInclusive<u64>,
+    /// Ends the search after this much wall time, even if seeds are left.
+    pub time_budget: Option<Duration>,
+    /// Whether the search also branches from rare states and correlates faults. The default is true.
+    pub guided: bool,
+    /// The number of runs at a time. The default is one for each core.
+    pub threads: Option<u32>,
+    /// The random faults. The default has all kinds for 5 s. It crashes, pauses and skews hosts, but not clients.
+    pub nemesis: Option<Nemesis>,
+    /// The latency of the network, and faults at fixed times.
+    pub plan: Plan,
+    /// The least virtual time that a run lasts, and how long [`Cluster::clients`] call. The default is 10 s.
+    pub duration: Duration,
+    /// How much longer than `duration` a [`Cluster::client`] may take. The default is 2 minutes.
+    pub client_timeout: Duration,
+    /// Whether the nemesis makes writes fail with `ENOSPC`, and reads and `fsync` with `EIO`. The default is false.
+    pub disk_errors: bool,
+    /// The `tracing` events that become notes. The default is `INFO`. With `OFF`, a host can install its own subscriber.
+    pub log_level: LevelFilter,
+    /// The CPU time after which a thread that makes no system call is in an endless loop. The default is 5 s.
+    pub loop_timeout: Duration,
+    pub(crate) hosts: Vec<Program>,
+    workload: Option<Calls>,
+    properties: Vec<Property<Host>>,
+}
+
+pub(crate) struct Program {
+    pub name: String,
+    role: Role,
+    pub main: Box<dyn Fn() -> Result + Send + Sync>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Role {
+    Server,
+    /// A client that must finish.
+    Script,
+    /// A client that performs the operations of a workload.
+    Caller,
+}
+
+/// What a simulator must know of a cluster.
+pub(crate) struct Layout {
+    pub hosts: Vec<(String, Role)>,
+    pub workload: Option<Calls>,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Calls {
+    pub draw: fn(&mut Rng, u64) -> Option<String>,
+    pub is_call: fn(&str) -> bool,
+}
+
+/// Runs `main` on a current-thread runtime, which then goes on with the tasks that are left.
+fn run_async(main: impl Future<Output = Result>) -> Result {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    tokio::task::LocalSet::new().block_on(&runtime, async {
+        main.await.unwrap_or_else(|error| guest::fail(&*error));
+        ask(Service::Done);
+        std::future::pending().await
+    })
+}
+
+impl Cluster {
+    pub(crate) fn of(setup: Setup) -> Self {
+        let mut cluster = Self {
+            seeds: 1..=100,
+            time_budget: None,
+            guided: true,
+            threads: None,
+            nemesis: Some(Nemesis::new(Duration::from_secs(5))),
+            plan: Plan::default(),
+            duration: Duration::from_secs(10),
+            client_timeout: Duration::from_secs(120),
+            disk_errors: false,
+            log_level: LevelFilter::INFO,
+            loop_timeout: Duration::from_secs(5),
+            hosts: Vec::new(),
+            workload: None,
+            properties: Vec::new(),
+        };
+        setup(&mut cluster);
+        assert!(!cluster.hosts.is_empty(), "the cluster has no hosts; add one with Cluster::host");
+        cluster
+    }
+
+    #[track_caller]
+    fn add(&mut self, name: &str, role: Role, main: impl Fn() -> Result + Send + Sync + 'static) -> u32 {
+        let is_valid = name.starts_with(|letter: char| letter.is_ascii_alphabetic())
+            && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte))
+            && name.len() <= 63
+            && !name.eq_ignore_ascii_case("localhost");
+        assert!(
+            is_valid,
+            "{name:?} is not a host name; use up to 63 ASCII letters, digits, '-' and '.', as in \"db-1\""
+        );
+        assert!(
+            self.hosts.iter().all(|it| !it.name.eq_ignore_ascii_case(name)),
+            "two hosts are named {name:?}; rename one"
+        );
+        assert!(self.hosts.len() < HOSTS_MAX, "a cluster has at most {HOSTS_MAX} hosts and clients; use fewer");
+        self.hosts.push(Program { name: name.into(), role, main: Box::new(main) });
+        self.hosts.len() as u32
+    }
+
+    /// Adds a host that runs `main` on a current-thread runtime, again after each crash. Returns its number.
+    ///
+    /// # Panics
+    /// When the name is invalid or taken, as in the other methods that add hosts.
+    #[track_caller]
+    pub fn host(&mut self, name: &str, main: impl AsyncFn() -> Result + Send + Sync + 'static) -> u32 {
+        self.add(name, Role::Server, move || run_async(main()))
+    }
+
+    /// Like [`Cluster::host`], for a `main` that builds its own runtime, as `#[tokio::main]` does, or needs none.
+    #[track_caller]
+    pub fn process(&mut self, name: &str, main: impl Fn() -> Result + Send + Sync + 'static) -> u32 {
+        self.add(name, Role::Server, main)
+    }
+
+    /// Adds a host that never crashes, and whose `main` must return before the run can pass. Returns its number.
+    #[track_caller]
+    pub fn client(&mut self, name: &str, main: impl AsyncFn() -> Result + Send + Sync + 'static) -> u32 {
+        self.add(name, Role::Script, move || run_async(main()))
+    }
+
+    /// Adds the hosts `client1` and so on, which perform random operations of the workload `W`. Each calls `connect`
+    /// once, and `call` in a new task for each operation. After an error, an operation may or may not take effect.
+    ///
+    /// Check the history with a [`Cluster::property`] such as [`linearizable`](crate::workload::linearizable).
+    #[track_caller]
+    pub fn clients<W: Workload, C: 'static>(
+        &mut self,
+        count: u32,
+        connect: impl Fn() -> C + Send + Sync + 'static,
+        call: impl AsyncFn(&C, W::Operation) -> Result<W::Reply> + Send + Sync + 'static,
+    ) {
+        self.workload = Some(Calls { draw: Call::<W>::draw, is_call: |text| Call::<W>::parse(text).is_some() });
+        let functions = Arc::new((connect, call));
+        for number in 1..=count {
+            let functions = Arc::clone(&functions);
+            let serve = async move || {
+                let (sender, mut calls) = tokio::sync::mpsc::unbounded_channel();
+                std::thread::spawn(move || while sender.send(guest::next_call()).is_ok() {});
+                let client = Rc::new(functions.0());
+                while let Some(Call { id, operation }) = calls.recv().await.and_then(|text| Call::<W>::parse(&text)) {
+                    let (functions, client) = (Arc::clone(&functions), Rc::clone(&client));
+                    tokio::task::spawn_local(async move { report(id, functions.1(&client, operation).await) });
+                }
+                Ok(())
+            };
+            self.add(&format!("client{number}"), Role::Caller, move || run_async(serve()));
+        }
+    }
+
+    /// Checks the published states whenever one changes. `check` may keep a history in the values that it captures:
+    /// each run has its own clone.
+    pub fn always<S: DeserializeOwned, R: CheckResult>(
+        &mut self,
+        name: &'static str,
+        check: impl FnMut(&Published<S>) -> R + Clone + Send + Sync + 'static,
+    ) {
+        self.property(Property::<Host>::incremental(name, name, move |own: &mut Option<_>, host, world| {
+            if host.state.has_published {
+                own.get_or_insert_with(|| check.clone())(&published(world)?).verdict()
+            } else {
+                Ok(())
+            }
+        }));
+    }
+
+    /// Checks the published states at the end of each run.
+    pub fn eventually<S: DeserializeOwned, R: CheckResult>(
+        &mut self,
+        name: &'static str,
+        check: impl Fn(&Published<S>) -> R + Send + Sync + 'static,
+    ) {
+        self.property(Property::<Host>::eventually(name, name, move |world| check(&published(world)?).verdict()));
+    }
+
+    /// Adds a property, such as a checker of the clients' history.
+    ///
+    /// # Panics
+    /// When its name is taken.
+    #[track_caller]
+    pub fn property(&mut self, property: Property<Host>) {
+        let name = property.name;
+        assert!(self.properties().iter().all(|it| it.name != name), "two properties are named {name:?}; rename one");
+        self.properties.push(property);
+    }
+
+    pub(crate) fn properties(&self) -> Vec<Property<Host>> {
+        [Host::properties(), self.properties.clone()].concat()
+    }
+
+    pub(crate) fn layout(&self) -> Layout {
+        Layout { hosts: self.hosts.iter().map(|it| (it.name.clone(), it.role)).collect(), workload: self.workload }
+    }
+
+    pub(crate) fn settings(&self, seed: u64) -> Settings {
+        let numbers =
+            |role| (1..).zip(&self.hosts).filter(|(_, it)| it.role == role).map(|it| it.0).collect::<Vec<u32>>();
+        // A host's kernel models the disk's latency, so the simulator's disk has none.
+        let mut plan = Plan { disk: Disk { latency: Duration::ZERO, ..self.plan.disk }, ..self.plan.clone() };
+        if let Some(mut nemesis) = self.nemesis.clone() {
+            nemesis.peers =
+                if nemesis.peers == Peers::All { Peers::Numbers(numbers(Role::Server)) } else { nemesis.peers };
+            plan = plan.with_nemesis(nemesis);
+        }
+        if let callers @ [_, ..] = &*numbers(Role::Caller) {
+            let peers = Peers::Numbers(callers.into());
+            plan = plan.with_clients(Clients { peers, ..Clients::new(callers.len() as u32, self.duration) });
+        }
+        let faults = self.nemesis.as_ref().map_or(Duration::ZERO, |nemesis| nemesis.duration + nemesis.settle);
+        Settings {
+            topology: Topology::Full,
+            plan: plan.with_fault(self.duration, Fault::Wait),
+            time_limit: self.duration.max(faults) + self.client_timeout,
+            ..Settings::new(seed, self.hosts.len() as u32)
+        }
+    }
+}
+
+fn report(id: u64, result: std::result::Result<impl serde::Serialize, impl Display>) {
+    match result.map(|reply| serde_json::to_string(&reply)) {
+        Ok(Ok(reply)) => ask(Service::Complete(id, &reply)),
+        Ok(Err(error)) => ask(Service::Fail(&format!("got a reply that has no JSON form: {error}"))),
+        Err(error) => ask(Service::Note(&format!("the outcome of #{id} is unknown: {error}"))),
+    };
+}
+
+fn published<S: DeserializeOwned>(world: &World<'_, Host>) -> std::result::Result<Published<S>, String> {
+    let states = world.peers().filter_map(|host| {
+        let name = &world.config.layout.hosts[host.seat.peerid as usize - 1].0;
+        let wrong =
+            |error| format!("the state that {name} has published is not of the type that this property reads: {error}");
+        Some(S::deserialize(host.state.published.as_ref()?).map(|state| (name.clone(), state)).map_err(wrong))
+    });
+    states.collect()
+}

@@ -1,0 +1,134 @@
+//! The code that runs on a host's threads: its entry point, and what it can ask of the simulator.
+
+use std::fmt::{Debug, Write};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::sync::OnceLock;
+
+use rumormill_assert::Event;
+use rumormill_host::net::address_of;
+use serde::Serialize;
+use tracing_core::{Dispatch, Field, Level, LevelFilter, Metadata, span};
+
+use crate::Cluster;
+use crate::sys::{self, Request};
+
+/// The cluster, in a zygote and its forks.
+pub(crate) static CLUSTER: OnceLock<Cluster> = OnceLock::new();
+
+/// A request that is no system call. It borrows, so that memory is freed on the heap that it came from.
+pub(crate) enum Service<'a> {
+    Note(&'a str),
+    Reach(&'static str),
+    FaultPoint(&'a str),
+    Publish(&'a str),
+    /// Waits for a client's next call, and copies as much of its text as fits. The result is its length.
+    NextCall(&'a mut [u8]),
+    Complete(u64, &'a str),
+    Done,
+    /// These two never return.
+    Fail(&'a str),
+    Violate(&'a str),
+}
+
+pub(crate) fn ask(service: Service<'_>) -> i64 {
+    sys::request(Request::Service(service)).unwrap_or(0)
+}
+
+/// The main thread of the host with this index.
+pub(crate) fn main(index: usize) {
+    if let Some(Err(error)) = CLUSTER.get().map(|cluster| (cluster.hosts[index].main)()) {
+        fail(&*error);
+    }
+}
+
+pub(crate) fn fail(error: &dyn std::error::Error) {
+    let causes = std::iter::successors(Some(error), |error| error.source()).map(ToString::to_string);
+    ask(Service::Fail(&format!("returned the error: {}", causes.collect::<Vec<_>>().join(": "))));
+}
+
+/// Waits for the text of a client's next call.
+pub(crate) fn next_call() -> String {
+    let mut text = Vec::new();
+    loop {
+        let (capacity, length) = (text.len(), ask(Service::NextCall(&mut text)) as usize);
+        text.resize(length, 0);
+        if (1..=capacity).contains(&length) {
+            return String::from_utf8_lossy(&text).into();
+        }
+    }
+}
+
+pub(crate) fn resolve(name: &str, is_v6: bool) -> Option<IpAddr> {
+    let name = name.strip_suffix('.').unwrap_or(name);
+    let index = CLUSTER.get()?.hosts.iter().position(|host| host.name.eq_ignore_ascii_case(name));
+    let loopback = if is_v6 { Ipv6Addr::LOCALHOST.into() } else { Ipv4Addr::LOCALHOST.into() };
+    index
+        .map(|index| address_of(index as u32 + 1, is_v6))
+        .or(name.eq_ignore_ascii_case("localhost").then_some(loopback))
+}
+
+/// Replaces this host's published state, which [`Cluster::always`] and [`Cluster::eventually`] check. Explanations and
+/// the lab show it, and the search branches from its rare changes. Does nothing outside a host.
+///
+/// # Panics
+/// When the state has no JSON form.
+pub fn publish(state: &impl Serialize) {
+    if sys::is_guest() {
+        let json = serde_json::to_string(state).unwrap_or_else(|error| panic!("cannot publish the state: {error}"));
+        ask(Service::Publish(&json));
+    }
+}
+
+/// Routes panics, assertions and `tracing` events to the simulator.
+pub(crate) fn install_hooks(level: LevelFilter) {
+    let previous = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |panic| {
+        let location = panic.location().map(ToString::to_string).unwrap_or_default();
+        ask(Service::Fail(&format!("panicked at {location}: {}", panic.payload_as_str().unwrap_or("no message"))));
+        previous(panic);
+    }));
+    _ = rumormill_assert::SIMULATOR.set(|event| {
+        1 == match event {
+            Event::Violated(text) => ask(Service::Violate(&text.to_string())),
+            Event::Reached(name) => ask(Service::Reach(name)),
+            Event::FaultPoint(name) => ask(Service::FaultPoint(name)),
+        }
+    });
+    if level != LevelFilter::OFF {
+        _ = tracing_core::dispatcher::set_global_default(Dispatch::new(Notes(level)));
+    }
+}
+
+/// Turns `tracing` events into notes, and ignores spans.
+struct Notes(LevelFilter);
+
+impl tracing_core::Subscriber for Notes {
+    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
+        metadata.is_event() && *metadata.level() <= self.0
+    }
+
+    fn max_level_hint(&self) -> Option<LevelFilter> {
+        Some(self.0)
+    }
+
+    fn event(&self, event: &tracing_core::Event<'_>) {
+        let level = event.metadata().level();
+        let mut text = if *level == Level::INFO { String::new() } else { level.to_string() };
+        event.record(&mut |field: &Field, value: &dyn Debug| {
+            _ = match field.name() {
+                "message" => write!(text, " {value:?}"),
+                name => write!(text, " {name}={value:?}"),
+            };
+        });
+        ask(Service::Note(text.trim_start()));
+    }
+
+    fn new_span(&self, _: &span::Attributes<'_>) -> span::Id {
+        span::Id::from_u64(1)
+    }
+
+    fn record(&self, _: &span::Id, _: &span::Record<'_>) {}
+    fn record_follows_from(&self, _: &span::Id, _: &span::Id) {}
+    fn enter(&self, _: &span::Id) {}
+    fn exit(&self, _: &span::Id) {}
+}

@@ -1,0 +1,53 @@
+//! Tests unmodified tokio code in Rumormill's deterministic simulator. The guide is `docs/tokio.md`.
+//!
+//! ```no_run
+//! use tokio::io::{AsyncReadExt, AsyncWriteExt};
+//! use tokio::net::{TcpListener, TcpStream};
+//!
+//! rumormill_tokio::check(|cluster| {
+//!     cluster.host("server", async || {
+//!         let listener = TcpListener::bind("0.0.0.0:80").await?;
+//!         loop {
+//!             _ = listener.accept().await?.0.write_u8(7).await;
+//!         }
+//!     });
+//!     cluster.client("client", async || {
+//!         // The search will show that this fails if the server crashes.
+//!         assert_eq!(TcpStream::connect("server:80").await?.read_u8().await?, 7);
+//!         Ok(())
+//!     });
+//! })
+//! .unwrap();
+//! ```
+//!
+//! Use this crate only as a development dependency: it replaces some of libc's functions in the executable.
+
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu", not(target_feature = "crt-static"))))]
+compile_error!(
+    "rumormill-tokio needs Linux on x86-64 with a dynamically linked glibc. List it under \
+     [target.x86_64-unknown-linux-gnu.dev-dependencies], and run these tests there"
+);
+
+mod cluster;
+mod guest;
+mod machines;
+mod peer;
+mod runs;
+mod search;
+#[allow(unsafe_code, reason = "switching stacks and trapping system calls have no safe form")]
+mod sys;
+
+pub use cluster::{Cluster, Published};
+pub use guest::publish;
+pub use peer::Host;
+pub use rumormill_assert::{always, fault_point, sometimes};
+pub use rumormill_check::workload;
+pub use rumormill_core::plan;
+pub use rumormill_sim::testing::{Failure, Summary};
+pub use search::{check, replay, run};
+
+/// The result of a host's or a client's code. An error fails the run.
+pub type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error>>;
+
+/// A function that describes a cluster. It captures nothing, because the process that simulates calls it again.
+pub type Setup = fn(&mut Cluster);

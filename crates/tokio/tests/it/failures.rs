@@ -1,0 +1,85 @@
+//! The ways in which a program can fail, and what is refused.
+
+use std::hint::black_box;
+
+use rumormill_tokio::{Cluster, Result};
+
+use crate::{fails, faults, ms};
+
+/// Runs `main` on a host named `it`, one second after its start.
+fn later(cluster: &mut Cluster, main: fn() -> Result) {
+    faults(cluster, []);
+    (cluster.seeds, cluster.loop_timeout) = (7..=7, ms(500));
+    cluster.host("it", async move || (tokio::time::sleep(ms(1000)).await, main()).1);
+}
+
+#[test]
+fn a_panic_in_a_task_fails_the_run_even_with_another_panic_hook() {
+    fails(&["seed 7", "no_error", "at 1s", "it panicked at crates/tokio/tests/it/failures.rs:", ": lost"], |cluster| {
+        later(cluster, || Ok(_ = tokio::spawn(async { panic!("lost") })));
+    });
+    fails(&["no_error", "it panicked; its own panic hook", "note: hooked"], |cluster| {
+        later(cluster, || {
+            std::panic::set_hook(Box::new(|_| eprintln!("hooked")));
+            Ok(_ = tokio::spawn(async { panic!("lost") }))
+        });
+    });
+}
+
+#[test]
+fn errors_aborts_and_exits_fail_the_run() {
+    fails(&["seed 7", "it returned the error: No such file"], |it| later(it, || Ok(_ = std::fs::read("/etc/passwd")?)));
+    fails(&["seed 7", "it aborted"], |it| later(it, || std::process::abort()));
+    fails(&["seed 7", "it exited with the code 3"], |it| later(it, || std::process::exit(3)));
+}
+
+#[test]
+fn endless_loops_and_recursion_fail_the_run() {
+    fn recurse(depth: u64) -> u64 {
+        if black_box(true) { black_box(recurse(depth + 1)) + 1 } else { depth }
+    }
+    fails(&["seed 7", "it overflowed its stack"], |it| later(it, || Ok(_ = recurse(0))));
+    fails(&["seed 7", "it is in a loop that makes no system call"], |it| later(it, || Ok(while black_box(true) {})));
+    fails(&["seed 7", "it is in a loop: it logged"], |it| {
+        later(it, || {
+            Ok(while black_box(true) {
+                tracing::info!("")
+            })
+        })
+    });
+}
+
+#[test]
+fn what_is_not_simulated_is_refused_by_name() {
+    let text = fails(&["seed 7", "it used the system call symlink, which is not simulated"], |cluster| {
+        later(cluster, || Ok(_ = std::os::unix::fs::symlink("a", "b")));
+    });
+    assert!(!text.contains("violated"), "{text}");
+    fails(&["it used a child process"], |it| later(it, || Ok(_ = std::process::Command::new("/bin/true").status())));
+    fails(&["it used a Unix socket"], |it| later(it, || Ok(_ = std::os::unix::net::UnixListener::bind("socket"))));
+}
+
+#[test]
+fn a_host_reaches_neither_real_files_nor_real_sockets_nor_the_environment() {
+    const ESCAPE: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/made-by-a-host");
+    crate::passes(|cluster| {
+        faults(cluster, []);
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap();
+        cluster.client("it", async move || {
+            assert_eq!(
+                std::net::TcpStream::connect(address).unwrap_err().kind(),
+                std::io::ErrorKind::ConnectionRefused
+            );
+            assert!(!std::fs::exists(env!("CARGO_MANIFEST_DIR"))? && std::env::vars_os().next().is_none());
+            Ok(_ = (std::fs::create_dir_all(ESCAPE)?, black_box(&listener)))
+        });
+    });
+    assert!(!std::fs::exists(ESCAPE).unwrap());
+}
+
+#[test]
+#[should_panic = "two hosts are named \"A\"; rename one"]
+fn a_repeated_host_name_is_refused() {
+    _ = rumormill_tokio::check(|cluster| _ = ["a", "A"].map(|name| cluster.host(name, async || Ok(()))));
+}

@@ -1,0 +1,43 @@
+//! Runs tokio and std code on simulated hosts.
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+mod determinism;
+mod differential;
+mod failures;
+mod files;
+mod network;
+mod properties;
+
+use std::time::Duration;
+
+use rumormill_tokio::plan::{Fault, Latency, Peers};
+use rumormill_tokio::{Cluster, Setup};
+
+const fn ms(milliseconds: u64) -> Duration {
+    Duration::from_millis(milliseconds)
+}
+
+fn peer(number: u32) -> Peers {
+    Peers::Numbers(vec![number])
+}
+
+/// Replaces the nemesis with these faults, at times in milliseconds, and makes every packet take 10 ms.
+fn faults<const N: usize>(cluster: &mut Cluster, faults: [(u64, Fault); N]) {
+    (cluster.nemesis, cluster.plan.network.latency) = (None, Latency::Constant(ms(10)));
+    for (time, fault) in faults {
+        cluster.plan = cluster.plan.clone().with_fault(ms(time), fault);
+    }
+}
+
+#[track_caller]
+fn passes(setup: Setup) {
+    rumormill_tokio::run(1, setup).unwrap();
+}
+
+/// Returns the text of the failure that a search finds, which must have these parts.
+#[track_caller]
+fn fails(parts: &[&str], setup: Setup) -> String {
+    let text = rumormill_tokio::check(setup).unwrap_err().to_string();
+    assert!(parts.iter().all(|part| text.contains(part)), "expected {parts:?} in:\n{text}");
+    text
+}

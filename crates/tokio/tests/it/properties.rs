@@ -1,0 +1,121 @@
+//! Assertions, published states and histories.
+
+use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
+
+use rumormill_tokio::workload::{Register, RegisterOp, linearizable};
+use rumormill_tokio::{Cluster, Published, always, check, fault_point, publish, replay, sometimes};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+
+use crate::{fails, faults, ms};
+
+#[test]
+fn the_macros_do_nothing_outside_a_simulation() {
+    let evaluations = AtomicU64::new(0);
+    always!(evaluations.fetch_add(1, SeqCst) == 9);
+    sometimes!(evaluations.fetch_add(1, SeqCst) == 0, "outside");
+    assert_eq!((evaluations.into_inner(), fault_point("any")), (0, false));
+}
+
+#[test]
+fn a_fault_point_leads_to_a_failed_assertion_with_the_log_before_it() {
+    let parts =
+        ["assertions", "it: always! failed at", "3 is too many", "note: WARN retrying attempt=3", "\"retry\" fires"];
+    let text = fails(&parts, |cluster| {
+        cluster.host("it", async || {
+            for attempt in (1..).take_while(|_| fault_point("retry")) {
+                tracing::warn!(attempt, "retrying");
+                tracing::debug!("too detailed");
+                always!(attempt < 3, "{attempt} is too many");
+                tokio::time::sleep(ms(10)).await;
+            }
+            Ok(())
+        });
+    });
+    assert!(!text.contains("too detailed"), "{text}");
+}
+
+#[test]
+fn the_summary_lists_what_was_never_reached() {
+    let summary = check(|cluster| {
+        (cluster.seeds, cluster.guided) = (1..=3, false);
+        cluster.client("it", async || {
+            tokio::time::sleep(ms(10)).await;
+            sometimes!(std::hint::black_box(true), "reached");
+            sometimes!(std::hint::black_box(false), "missed");
+            Ok(())
+        });
+    });
+    let assertions = summary.unwrap().assertions;
+    assert!(assertions.contains(&("reached", 3)) && assertions.contains(&("missed", 0)), "{assertions:?}");
+}
+
+/// Two hosts that publish the seconds since their starts.
+fn uptimes(cluster: &mut Cluster) {
+    for name in ["a", "b"] {
+        cluster.host(name, async || {
+            for seconds in 0_u64.. {
+                (publish(&seconds), tokio::time::sleep(ms(1000)).await).1
+            }
+            Ok(())
+        });
+    }
+}
+
+#[test]
+fn published_states_are_checked_across_hosts_and_over_time() {
+    fails(&["never_falls", "peer 2 restarts"], |cluster| {
+        uptimes(cluster);
+        let mut highest = 0;
+        cluster.always("never_falls", move |states: &Published<u64>| {
+            states.get("b").is_none_or(|now| *now >= std::mem::replace(&mut highest, *now))
+        });
+    });
+    fails(&["same_uptime"], |cluster| {
+        uptimes(cluster);
+        cluster.eventually("same_uptime", |states: &Published<u64>| states["a"] == states["b"]);
+    });
+    fails(&["that a has published is not of the type"], |cluster| {
+        uptimes(cluster);
+        cluster.always("typed", |_: &Published<String>| true);
+    });
+}
+
+/// A register in memory, which a crash empties.
+fn register(cluster: &mut Cluster) {
+    cluster.duration = ms(3000);
+    cluster.host("register", async || {
+        let (listener, mut value) = (TcpListener::bind("0.0.0.0:80").await?, 0);
+        loop {
+            let mut stream = listener.accept().await?.0;
+            value = Some(stream.read_u64().await.unwrap_or(0)).filter(|written| *written > 0).unwrap_or(value);
+            _ = stream.write_u64(value).await;
+        }
+    });
+    cluster.clients::<Register, _>(
+        2,
+        || "register:80",
+        async |address, operation| {
+            let mut stream = TcpStream::connect(address).await?;
+            stream.write_u64(if let RegisterOp::Write(value) = operation { value + 1 } else { 0 }).await?;
+            Ok(stream.read_u64().await?.checked_sub(1))
+        },
+    );
+    cluster.property(linearizable::<_, Register>());
+}
+
+#[test]
+fn a_lost_write_is_shrunk_to_two_operations_and_replays() {
+    let text = fails(&["linearizable", "peer 1 restarts"], register);
+    assert_eq!(text.matches("is asked").count(), 2, "{text}");
+    let file = text.split("rumormill run ").nth(1).unwrap().split(" --watch").next().unwrap().trim_matches('\'');
+    assert!(replay(file, register).unwrap_err().to_string().contains("property linearizable was violated"));
+    let error = replay(file, |cluster| (register(cluster), uptimes(cluster)).1).unwrap_err().to_string();
+    assert!(error.contains("the run has 3, but the cluster has 5 hosts"), "{error}");
+
+    let summary = check(|cluster| {
+        (register(cluster), faults(cluster, []));
+        cluster.seeds = 1..=3;
+    });
+    assert!(summary.unwrap().properties.contains(&"linearizable"));
+}
