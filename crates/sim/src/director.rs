@@ -134,7 +134,7 @@ impl Director {
             match fault.clone() {
                 Fault::Nemesis(mut nemesis) => {
                     nemesis.kinds.retain(|&kind| !has_sessions || kind != FaultKind::Duplicate);
-                    director.nemeses.push(ActiveNemesis::new(nemesis, nanos(*at), seed, peers));
+                    director.nemeses.push(ActiveNemesis::new(nemesis, nanos(*at), seed, peers, has_sessions));
                 }
                 Fault::Clients(clients) => {
                     let end = nanos(*at + clients.duration + clients.timeout);

@@ -20,6 +20,7 @@ pub(super) struct ActiveNemesis {
     nemesis: std::sync::Arc<Nemesis>,
     window: Range<u64>,
     peers: u32,
+    has_sessions: bool,
     /// The peers that may crash, and those that may lose their disks. Both are sorted.
     victims: Vec<u32>,
     may_lose_disk: Vec<u32>,
@@ -42,11 +43,12 @@ pub(super) struct ActiveNemesis {
 }
 
 impl ActiveNemesis {
-    pub(super) fn new(nemesis: Nemesis, from: u64, seed: u64, peers: u32) -> Self {
+    pub(super) fn new(nemesis: Nemesis, from: u64, seed: u64, peers: u32, has_sessions: bool) -> Self {
         Self {
             window: from.max(1)..from + nanos(nemesis.duration),
             ghosts: Ghosts::until(from + nanos(nemesis.duration)),
             peers,
+            has_sessions,
             victims: nemesis.peers.resolve(seed, peers),
             may_lose_disk: nemesis.lose_disks.resolve(seed, peers),
             nemesis: nemesis.into(),
@@ -214,6 +216,11 @@ impl ActiveNemesis {
         let Reaction { injection, delay, at_receiver, .. } = *reaction;
         let action = match injection.action {
             Action::Drop => Some(Intercept::DropNext),
+            // A session's messages arrive one by one, so their delays would add up and stall it long after the window.
+            Action::Hold if self.has_sessions => {
+                let start = flight.map_or(time, |flight| flight.arrives).min(self.window.end - 1);
+                Some(Intercept::HoldFor(self.length(start, injection)))
+            }
             Action::Hold => Some(Intercept::DelayNext(self.length(time, injection))),
             Action::Duplicate => Some(Intercept::DuplicateNext(self.length(time, injection))),
             _ => None,

@@ -133,6 +133,25 @@ fn concrete_plan_reproduces_a_run_with_sessions() {
 }
 
 #[test]
+fn a_nemesis_stalls_no_session_after_its_end() {
+    let mut holds = 0;
+    for seed in 1..=60 {
+        let plan = Plan::default().with_sessions().with_nemesis(Nemesis::new(ms(1_000)));
+        let mut simulation = Simulation::<Stream>::new((), streams(seed, plan)).unwrap();
+        simulation.run();
+        for timed in simulation.concrete_plan().faults {
+            let Fault::Intercept { messages, action } = timed.fault else { continue };
+            assert!(!matches!(action, Intercept::DelayNext(_)), "seed {seed}: such delays add up in a session");
+            if let (Intercept::HoldFor(span), Some(_)) = (action, messages.kind) {
+                assert!(timed.at + span <= ms(1_000).max(timed.at + Duration::from_nanos(1)), "seed {seed}");
+                holds += 1;
+            }
+        }
+    }
+    assert!(holds > 10, "{holds}");
+}
+
+#[test]
 fn on_link_is_called_only_with_sessions_and_each_side_learns_in_its_own_time() {
     let changes = |plan: Plan, millis| {
         let settings = Settings { stop: StopRule::TimeLimit, time_limit: ms(millis), ..streams(1, plan) };
