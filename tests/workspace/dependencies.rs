@@ -9,10 +9,13 @@ use serde_json::Value;
 use crate::code::{files, root};
 
 /// The workbench's crates, and which of the others each may depend on.
-const WORKBENCH: [(&str, &[&str]); 13] = [
+const WORKBENCH: [(&str, &[&str]); 16] = [
     ("core", &[]),
     ("check", &["core"]),
     ("sim", &["core", "check"]),
+    ("assert", &[]),
+    ("host", &["core"]),
+    ("tokio", &["assert", "core", "check", "sim", "host"]),
     ("fs", &[]),
     ("table", &[]),
     ("trace", &["core", "check", "fs"]),
@@ -117,6 +120,14 @@ fn the_sdk_and_the_protocols_link_no_runtime() {
 fn sdk_depends_on_fewer_than_60_crates() {
     let sdk = compiled("rumormill", &["--no-default-features"]);
     assert!(sdk.len() < 60 && sdk.iter().any(|name| name.starts_with("rumormill-sim ")), "{sdk:#?}");
+}
+
+#[test]
+fn the_tokio_crate_adds_at_most_10_crates_to_the_sdk_and_is_not_in_the_binary() {
+    let (tokio, sdk) = (compiled("rumormill-tokio", &[]), compiled("rumormill-sim", &[]));
+    let added: Vec<_> = tokio.difference(&sdk).collect();
+    assert!((3..=10).contains(&added.len()), "{added:#?}");
+    assert!(!compiled("rumormill", &["--all-features"]).iter().any(|name| name.starts_with("rumormill-tokio ")));
 }
 
 #[test]

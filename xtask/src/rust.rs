@@ -15,7 +15,14 @@ use crate::tally::{Tally, nextest_status};
 
 /// Every step selects the same packages, so that features resolve identically and nothing is compiled twice. The
 /// benches are excluded because their baseline libraries enable extra features of shared dependencies.
-const PACKAGES: [&str; 3] = ["--workspace", "--exclude", "rumormill-benches"];
+const PACKAGES: &[&str] = if SIMULATES_TOKIO {
+    &["--workspace", "--exclude=rumormill-benches"]
+} else {
+    &["--workspace", "--exclude=rumormill-benches", "--exclude=rumormill-tokio", "--exclude=gossip-tokio"]
+};
+
+/// Whether `rumormill-tokio` compiles here.
+const SIMULATES_TOKIO: bool = cfg!(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"));
 
 /// How many of the slowest tests are listed.
 const SLOWEST: usize = 20;
@@ -43,6 +50,10 @@ pub fn tests(runner: &mut Runner, tally: &mut Tally, full: bool) -> Result<bool>
             durations.insert(name.to_owned(), seconds);
         }
     })?;
+    if !SIMULATES_TOKIO {
+        tally.skipped += 1;
+        tally.skips.push("rumormill-tokio: it needs Linux on x86-64".into());
+    }
     let mut durations: Vec<(String, f64)> = durations.into_iter().collect();
     durations.sort_by(|a, b| b.1.total_cmp(&a.1));
     runner.print("\nSlowest tests:");

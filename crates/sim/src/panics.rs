@@ -30,7 +30,8 @@ pub fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, String> {
     })
 }
 
-/// Returns the source location in the text of a panic or of a failed `always!`, or the innermost one in a Python traceback.
+/// Returns the source location in the text of a panic or of a failed `always!`, or the innermost one in a Python
+/// traceback.
 pub(crate) fn location(text: &str) -> Option<String> {
     if let Some((_, rest)) = text.split_once("panicked at ").or(text.split_once("always! failed at ")) {
         return rest.split(": ").next().map(Into::into);

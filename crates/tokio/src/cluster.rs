@@ -48,7 +48,8 @@ pub struct Cluster {
     pub client_timeout: Duration,
     /// Whether the nemesis makes writes fail with `ENOSPC`, and reads and `fsync` with `EIO`. The default is false.
     pub disk_errors: bool,
-    /// The `tracing` events that become notes. The default is `INFO`. With `OFF`, a host can install its own subscriber.
+    /// The `tracing` events that become notes. The default is `INFO`. With `OFF`, a host can install its own
+    /// subscriber.
     pub log_level: LevelFilter,
     /// The CPU time after which a thread that makes no system call is in an endless loop. The default is 5 s.
     pub loop_timeout: Duration,

@@ -1,6 +1,7 @@
 //! The code that runs on a host's threads: its entry point, and what it can ask of the simulator.
 
 use std::fmt::{Debug, Write};
+use std::hash::{BuildHasher, RandomState};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::OnceLock;
 
@@ -77,6 +78,15 @@ pub fn publish(state: &impl Serialize) {
         let json = serde_json::to_string(state).unwrap_or_else(|error| panic!("cannot publish the state: {error}"));
         ask(Service::Publish(&json));
     }
+}
+
+/// Returns a random item, such as the replica that a client calls. In a host the choice depends only on the seed.
+///
+/// # Panics
+/// When there are no items.
+pub fn choose<T>(items: &[T]) -> &T {
+    assert!(!items.is_empty(), "there is nothing to choose from");
+    &items[RandomState::new().hash_one(()) as usize % items.len()]
 }
 
 /// Routes panics, assertions and `tracing` events to the simulator.

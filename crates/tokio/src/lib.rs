@@ -38,13 +38,14 @@ mod search;
 mod sys;
 
 pub use cluster::{Cluster, Published};
-pub use guest::publish;
+pub use guest::{choose, publish};
 pub use peer::Host;
 pub use rumormill_assert::{always, fault_point, sometimes};
 pub use rumormill_check::workload;
 pub use rumormill_core::plan;
 pub use rumormill_sim::testing::{Failure, Summary};
 pub use search::{check, replay, run};
+pub use tracing_core::LevelFilter;
 
 /// The result of a host's or a client's code. An error fails the run.
 pub type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error>>;

@@ -84,7 +84,10 @@ impl Machines {
         kernel.set_clocks(monotonic, realtime);
         match input {
             Input::Packet(from, packet) => kernel.network.receive(from, packet),
-            Input::Call(text) => (program.calls.push_back(text), kernel.unpark()).1,
+            Input::Call(text) => {
+                program.calls.push_back(text);
+                kernel.unpark();
+            }
             Input::Boot { .. } | Input::Timer => {}
         }
         let mut running = Running { program, effects, notes: 0, fault_point };
@@ -147,7 +150,9 @@ impl Process for Running<'_> {
             let service = match self.program.threads[index].resume(std::mem::take(&mut result)) {
                 Request::Call(call) => return Step::Call(call),
                 Request::Spawned(thread) => {
-                    return (Step::Spawned(thread.identity), self.program.threads.push(thread)).0;
+                    let step = Step::Spawned(thread.identity);
+                    self.program.threads.push(thread);
+                    return step;
                 }
                 Request::Signal(libc::SIGSEGV) => {
                     return Step::Failed("overflowed its stack or used an invalid address".into());
@@ -156,7 +161,8 @@ impl Process for Running<'_> {
                 Request::Hung => {
                     self.effects.push(Effect::LongestStep(sys::longest_step()));
                     return Step::Failed(format!(
-                        "is in a loop that makes no system call ({HUNG}); if it is only slow, raise Cluster::loop_timeout"
+                        "is in a loop that makes no system call ({HUNG}); \
+                         if it is only slow, raise Cluster::loop_timeout"
                     ));
                 }
                 Request::Service(service) => service,
@@ -181,7 +187,8 @@ impl Process for Running<'_> {
                 Service::Done => self.effects.push(Effect::Done),
                 Service::Fail(why) => return Step::Failed(why.into()),
                 Service::Violate(why) => {
-                    return (self.effects.push(Effect::Violate(why.into())), Step::Failed(why.into())).1;
+                    self.effects.push(Effect::Violate(why.into()));
+                    return Step::Failed(why.into());
                 }
             }
         }

@@ -37,7 +37,10 @@ pub(super) fn apply(image: &mut Image, changes: &[(Change, String)], seed: u64) 
                 let before = image.files.get(file).map_or(0, Vec::len);
                 let (length, is_detached) = lengths.entry(*file).or_insert((before, false));
                 match (change, has_reached(index, *file, None)) {
-                    (Change::Resize(_, new), true) => (*length, kept, ()) = (*new, true, image.apply(change)),
+                    (Change::Resize(_, new), true) => {
+                        image.apply(change);
+                        (*length, kept) = (*new, true);
+                    }
                     (Change::Write(_, offset, data), is_extended) if !*is_detached => {
                         let end = offset + data.len();
                         *length = if is_extended { end.max(*length) } else { *length };

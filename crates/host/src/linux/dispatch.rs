@@ -130,7 +130,7 @@ fn name(number: i64) -> String {
     }
     let calls = named!(
         SYS_pipe SYS_pipe2 SYS_select SYS_pselect6 SYS_dup2 SYS_dup3 SYS_kill SYS_tgkill SYS_wait4 SYS_waitid SYS_execve
-        SYS_symlink SYS_symlinkat SYS_chown SYS_fchown SYS_utimensat SYS_statfs SYS_fstatfs SYS_umask SYS_fchdir SYS_msync
+        SYS_symlink SYS_symlinkat SYS_chown SYS_fchown SYS_utimensat SYS_statfs SYS_fstatfs SYS_umask SYS_fchdir
         SYS_sendmmsg SYS_recvmmsg SYS_timerfd_create SYS_signalfd4 SYS_inotify_init1 SYS_memfd_create SYS_io_uring_setup
         SYS_io_setup SYS_getrusage SYS_sysinfo SYS_prctl SYS_prlimit64 SYS_eventfd2 SYS_mlock SYS_pidfd_open SYS_getppid
     );

@@ -170,7 +170,8 @@ impl Kernel {
         Ok(0)
     }
 
-    /// Writes entries as `linux_dirent64`. Their order differs between hosts' starts, since programs must not rely on it.
+    /// Writes entries as `linux_dirent64`. Their order differs between hosts' starts, since programs must not rely on
+    /// it.
     fn read_directory(&mut self, process: &mut dyn Process, directory: &OpenNode, buffer: Buffer) -> Result {
         let after = (Bound::Excluded(directory.last_name.borrow().clone()), Bound::Unbounded);
         let (mut records, mut total) = (Vec::new(), 0);

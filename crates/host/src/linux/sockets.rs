@@ -143,7 +143,8 @@ impl Kernel {
         if flags & MSG_DONTWAIT == 0 { self.or_wait(result, &open, call, socket.timeout(SO_SNDTIMEO)) } else { result }
     }
 
-    /// Fills the buffers. The last argument says where to put the sender, its length and the message's flags, if at all.
+    /// Fills the buffers. The last argument says where to put the sender, its length and the message's flags, if at
+    /// all.
     pub(super) fn receive(
         &mut self,
         process: &mut dyn Process,

@@ -13,7 +13,7 @@ use super::evidence::Witnessed;
 use super::part::Failed;
 use super::subject::{Purpose, advance, advance_within, guarded};
 use super::{Fork, Search};
-use crate::Digest;
+use crate::Report;
 use crate::determinism::RERUN_EVERY;
 use crate::director::log_uniform;
 use crate::machine::{CheckedEngine, Control};
@@ -32,6 +32,8 @@ pub(super) fn branch_events_max(seed_events: u64) -> u64 {
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) enum Job {
     Seed(u64),
+    /// Runs a seed again, with the sampled properties.
+    Audit(u64),
     /// Runs the settings of a seed with episodes of correlated faults, which are drawn from `variant`.
     Episodes {
         seed: u64,
@@ -50,7 +52,7 @@ pub(super) enum Job {
 impl Job {
     pub(super) fn seed(&self) -> u64 {
         match self {
-            Self::Seed(seed) | Self::Episodes { seed, .. } => *seed,
+            Self::Seed(seed) | Self::Audit(seed) | Self::Episodes { seed, .. } => *seed,
             Self::Branches { path, .. } => path.seed,
         }
     }
@@ -77,11 +79,14 @@ pub(super) struct JobOutput {
 }
 
 impl JobOutput {
-    /// Records an error or a panic of `run` as the seed's failure.
-    fn guard(&mut self, seed: u64, run: impl FnOnce(&mut Self) -> Result<(), String>) {
-        if let Err(text) = guarded(|| run(self)) {
-            (self.outcome, self.failure) = (Some(Outcome::Failed), Some(Failed::Invalid { seed, text }));
-        }
+    /// Records how a seed's own run has ended.
+    fn record_end(&mut self, run: &CheckedEngine) -> Report {
+        let report = run.report();
+        let has_passed = report.outcome == Outcome::Completed;
+        self.record_evidence(run);
+        (self.outcome, self.digest) = (Some(report.outcome), has_passed.then_some(report.digest.0));
+        self.failure = (!has_passed).then(|| Failed::of(run, None));
+        report
     }
 
     fn record_evidence(&mut self, run: &CheckedEngine) {
@@ -101,22 +106,39 @@ pub(super) struct Worker<'a> {
 }
 
 impl Worker<'_> {
+    /// Runs a job. Some seeds that pass run again, and count as passed only if they pass again with the same digest.
     pub(super) fn run_job(&self, job: &Job) -> JobOutput {
-        let mut output = self.run_isolated(job).unwrap_or_else(|| self.run_here(job));
-        let (seed, digest) = (job.seed(), output.digest);
-        if let Some(digest) = digest.filter(|_| (seed - self.search.seeds.start()).is_multiple_of(RERUN_EVERY)) {
-            output.guard(seed, |output| self.rerun(seed, Digest(digest), output));
+        let run = |job: &Job| self.run_isolated(job).unwrap_or_else(|| self.run_here(job));
+        let (seed, mut first) = (job.seed(), run(job));
+        if first.digest.is_none() || !(seed - self.search.seeds.start()).is_multiple_of(RERUN_EVERY) {
+            return first;
         }
-        output
+        let mut again = run(&Job::Audit(seed));
+        again.witnessed.merge(std::mem::take(&mut first.witnessed));
+        if again.digest == first.digest {
+            return JobOutput { witnessed: again.witnessed, ..first };
+        }
+        again.totals.events = if again.outcome.is_some() { first.totals.events } else { 0 };
+        if again.digest.is_some() {
+            let text = guarded(|| Ok(self.search.subject.describe_nondeterminism(&self.search.settings_of(seed))));
+            let failure = Failed::Nondeterminism { seed, text: text.unwrap_or_else(|why| why) };
+            (again.outcome, again.failure) = (Some(Outcome::Failed), Some(failure));
+        }
+        again
     }
 
     pub(super) fn run_here(&self, job: &Job) -> JobOutput {
         let mut output = JobOutput::default();
-        output.guard(job.seed(), |output| match job {
-            &Job::Seed(seed) => self.run_seed(seed, output),
-            &Job::Episodes { seed, variant, events_max } => self.run_episodes(seed, variant, events_max, output),
-            Job::Branches { path, point, rng, events } => self.branch(path, point, rng.clone(), *events, output),
+        let result = guarded(|| match job {
+            &Job::Seed(seed) => self.run_seed(seed, &mut output),
+            &Job::Audit(seed) => self.audit(seed, &mut output),
+            &Job::Episodes { seed, variant, events_max } => self.run_episodes(seed, variant, events_max, &mut output),
+            Job::Branches { path, point, rng, events } => self.branch(path, point, rng.clone(), *events, &mut output),
         });
+        if let Err(text) = result {
+            (output.outcome, output.failure) =
+                (Some(Outcome::Failed), Some(Failed::Invalid { seed: job.seed(), text }));
+        }
         output
     }
 
@@ -126,11 +148,9 @@ impl Worker<'_> {
         run.shards[0].activity = Some(Box::default());
         let window = fault_window(&run);
         let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, self.is_over) else { return Ok(()) };
-        let report = run.report();
-        output.record_evidence(&run);
-        (output.outcome, output.totals.events) = (Some(report.outcome), report.events);
-        if report.outcome != Outcome::Completed {
-            output.failure = Some(Failed::of(&run, None));
+        let report = output.record_end(&run);
+        output.totals.events = report.events;
+        if output.failure.is_some() {
             return Ok(());
         }
         let (faults, totals) = (run.fault_counts(), &mut output.totals);
@@ -139,29 +159,13 @@ impl Worker<'_> {
             (faults.crashes, faults.planned, faults.applied);
         totals.activity = run.shards[0].take_activity(report.virtual_time);
         output.runs.push((Path { seed, peers: settings.peers, reseedings: Vec::new() }, take_hits(&mut run), window));
-        output.digest = Some(report.digest.0);
         Ok(())
     }
 
-    /// Runs a seed that has passed again, with the sampled properties. It counts as passed only if it passes again,
-    /// with the same digest.
-    fn rerun(&self, seed: u64, digest: Digest, output: &mut JobOutput) -> Result<(), String> {
-        let (totals, runs) = (std::mem::take(&mut output.totals), std::mem::take(&mut output.runs));
-        let settings = self.search.settings_of(seed);
-        output.outcome = None;
-        let mut again = self.search.subject.start(&settings, Purpose::Audit)?;
-        let Some(()) = advance(&mut again, Instant::MAX, &mut |_| {}, self.is_over) else { return Ok(()) };
-        let report = again.report();
-        output.record_evidence(&again);
-        (output.outcome, output.totals.events) = (Some(report.outcome), totals.events);
-        if report.outcome != Outcome::Completed {
-            output.failure = Some(Failed::of(&again, None));
-        } else if report.digest != digest {
-            let text = self.search.subject.describe_nondeterminism(&settings);
-            (output.outcome, output.failure) = (Some(Outcome::Failed), Some(Failed::Nondeterminism { seed, text }));
-        } else {
-            (output.totals, output.runs) = (totals, runs);
-        }
+    fn audit(&self, seed: u64, output: &mut JobOutput) -> Result<(), String> {
+        let mut run = self.search.subject.start(&self.search.settings_of(seed), Purpose::Audit)?;
+        let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, self.is_over) else { return Ok(()) };
+        output.record_end(&run);
         Ok(())
     }
 

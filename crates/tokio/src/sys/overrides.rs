@@ -16,7 +16,11 @@ unsafe fn system_call(call: Call) -> i64 {
     // SAFETY: the caller vouches for the arguments, and every thread has an `errno`.
     unsafe {
         let result = request(Request::Call(call)).unwrap_or_else(|| real(call));
-        if (-4095..0).contains(&result) { (*libc::__errno_location() = -result as i32, -1).1 } else { result }
+        if (-4095..0).contains(&result) {
+            *libc::__errno_location() = -result as i32;
+            return -1;
+        }
+        result
     }
 }
 
@@ -43,6 +47,13 @@ replace! {
 // These only avoid the cost of a signal.
 replace! {
     epoll_wait(epoll events capacity timeout) = SYS_epoll_wait;
+    epoll_ctl(epoll operation file event) = SYS_epoll_ctl;
+    socket(family kind protocol) = SYS_socket;
+    connect(socket address size) = SYS_connect;
+    accept4(socket address size flags) = SYS_accept4;
+    setsockopt(socket level name value size) = SYS_setsockopt;
+    getsockopt(socket level name value size) = SYS_getsockopt;
+    close(file) = SYS_close;
     read(file buffer length) = SYS_read;
     write(file buffer length) = SYS_write;
     writev(file buffers count) = SYS_writev;

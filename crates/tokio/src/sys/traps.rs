@@ -101,7 +101,11 @@ unsafe extern "C" fn on_system_call(_: i32, _: *mut c_void, context: *mut libc::
         let call = Call(registers[REG_RAX as usize], arguments);
         registers[REG_RAX as usize] = match Thread::cloned(call, registers) {
             Some(thread) if is_guest() => request(Request::Spawned(thread)).unwrap_or(0),
-            Some(thread) => (thread.identity.id.into(), CREATED.set(Some(thread))).0,
+            Some(thread) => {
+                let id = thread.identity.id;
+                CREATED.set(Some(thread));
+                id.into()
+            }
             None => request(Request::Call(call)).unwrap_or_else(|| real(call)),
         };
     }

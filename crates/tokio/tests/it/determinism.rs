@@ -54,8 +54,10 @@ fn source<const SOURCE: u8>(cluster: &mut Cluster) {
 #[test]
 fn a_seed_repeats_its_digest_in_another_process() {
     // A real runtime advances the process-wide counters with which tokio seeds itself.
-    let digests =
-        || (tokio::runtime::Runtime::new().unwrap(), [1, 2].map(|seed| run(seed, source::<0>).unwrap().digest)).1;
+    let digests = || {
+        drop(tokio::runtime::Runtime::new().unwrap());
+        [1, 2].map(|seed| run(seed, source::<0>).unwrap().digest)
+    };
     assert_eq!(digests(), digests());
 }
 
@@ -76,7 +78,8 @@ fn each_run_and_each_branch_starts_from_fresh_statics() {
         cluster.client("counter", async || {
             for count in 0..10 {
                 assert_eq!(STARTS.fetch_add(1, SeqCst), count);
-                (reveal(count)?, tokio::time::sleep(ms(500)).await).1
+                reveal(count)?;
+                tokio::time::sleep(ms(500)).await;
             }
             Ok(())
         });
@@ -122,7 +125,7 @@ fn threads_wait_for_each_other_in_virtual_time() {
         });
         assert_eq!((receiver.try_iter().collect::<Vec<_>>(), start.elapsed()), (vec![1, 2, 3], ms(3000)));
         assert!(receiver.recv_timeout(ms(500)).is_err() && start.elapsed() == ms(3500));
-        let worker = tokio::spawn(async { (tokio::time::sleep(ms(500)).await, thread::current().id()).1 }).await?;
+        let worker = tokio::spawn(tokio::time::sleep(ms(500)).map(|()| thread::current().id())).await?;
         assert_ne!(worker, thread::current().id());
         while start.elapsed() < ms(5000) {}
         rumormill_tokio::publish(&true);

@@ -70,7 +70,7 @@ fn file_calls(mut rng: Rng) -> Vec<String> {
             }
             (14, Some(file)) => shown(call, file.set_len(number)),
             (15, Some(file)) if number < 8 => shown(call, file.try_lock().map_err(Into::into)),
-            (15, Some(_)) => shown(call, Ok(drop(files.remove(index)))),
+            (15, Some(_)) => shown(call, files.remove(index).flush()),
             _ => {
                 let [read, write, append, truncate, create, new] =
                     [0.6, 0.8, 0.2, 0.2, 0.7, 0.1].map(|it| rng.chance(it));

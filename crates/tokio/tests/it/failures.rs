@@ -10,18 +10,32 @@ use crate::{fails, faults, ms};
 fn later(cluster: &mut Cluster, main: fn() -> Result) {
     faults(cluster, []);
     (cluster.seeds, cluster.loop_timeout) = (7..=7, ms(500));
-    cluster.host("it", async move || (tokio::time::sleep(ms(1000)).await, main()).1);
+    cluster.host("it", async move || {
+        tokio::time::sleep(ms(1000)).await;
+        main()
+    });
+}
+
+fn spawn_a_panic() -> Result {
+    tokio::spawn(async { panic!("lost") });
+    Ok(())
+}
+
+fn forever(step: fn()) -> Result {
+    loop {
+        step();
+    }
 }
 
 #[test]
 fn a_panic_in_a_task_fails_the_run_even_with_another_panic_hook() {
     fails(&["seed 7", "no_error", "at 1s", "it panicked at crates/tokio/tests/it/failures.rs:", ": lost"], |cluster| {
-        later(cluster, || Ok(_ = tokio::spawn(async { panic!("lost") })));
+        later(cluster, spawn_a_panic);
     });
     fails(&["no_error", "it panicked; its own panic hook", "note: hooked"], |cluster| {
         later(cluster, || {
             std::panic::set_hook(Box::new(|_| eprintln!("hooked")));
-            Ok(_ = tokio::spawn(async { panic!("lost") }))
+            spawn_a_panic()
         });
     });
 }
@@ -39,14 +53,8 @@ fn endless_loops_and_recursion_fail_the_run() {
         if black_box(true) { black_box(recurse(depth + 1)) + 1 } else { depth }
     }
     fails(&["seed 7", "it overflowed its stack"], |it| later(it, || Ok(_ = recurse(0))));
-    fails(&["seed 7", "it is in a loop that makes no system call"], |it| later(it, || Ok(while black_box(true) {})));
-    fails(&["seed 7", "it is in a loop: it logged"], |it| {
-        later(it, || {
-            Ok(while black_box(true) {
-                tracing::info!("")
-            })
-        })
-    });
+    fails(&["seed 7", "it is in a loop that makes no system call"], |it| later(it, || forever(std::hint::spin_loop)));
+    fails(&["seed 7", "it is in a loop: it logged"], |it| later(it, || forever(|| tracing::info!(""))));
 }
 
 #[test]

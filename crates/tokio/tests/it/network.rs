@@ -40,7 +40,10 @@ fn a_stream_arrives_whole_and_half_closes_whatever_happens_to_its_packets() {
             let (sent, mut received) = (Vec::from_iter((0..=250).cycle().take(600_000)), Vec::new());
             let write = async { writer.write_all(&sent).await.and(writer.shutdown().await) };
             // The reader starts late, so that every buffer fills up first.
-            let read = async { (sleep(ms(900)).await, reader.read_to_end(&mut received).await).1 };
+            let read = async {
+                sleep(ms(900)).await;
+                reader.read_to_end(&mut received).await
+            };
             tokio::try_join!(write, read)?;
             assert!(sent == received);
             Ok(())

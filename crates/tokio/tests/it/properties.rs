@@ -55,7 +55,8 @@ fn uptimes(cluster: &mut Cluster) {
     for name in ["a", "b"] {
         cluster.host(name, async || {
             for seconds in 0_u64.. {
-                (publish(&seconds), tokio::time::sleep(ms(1000)).await).1
+                publish(&seconds);
+                tokio::time::sleep(ms(1000)).await;
             }
             Ok(())
         });
@@ -110,11 +111,13 @@ fn a_lost_write_is_shrunk_to_two_operations_and_replays() {
     assert_eq!(text.matches("is asked").count(), 2, "{text}");
     let file = text.split("rumormill run ").nth(1).unwrap().split(" --watch").next().unwrap().trim_matches('\'');
     assert!(replay(file, register).unwrap_err().to_string().contains("property linearizable was violated"));
-    let error = replay(file, |cluster| (register(cluster), uptimes(cluster)).1).unwrap_err().to_string();
+    let error =
+        replay(file, |cluster| [register, uptimes].iter().for_each(|add| add(cluster))).unwrap_err().to_string();
     assert!(error.contains("the run has 3, but the cluster has 5 hosts"), "{error}");
 
     let summary = check(|cluster| {
-        (register(cluster), faults(cluster, []));
+        register(cluster);
+        faults(cluster, []);
         cluster.seeds = 1..=3;
     });
     assert!(summary.unwrap().properties.contains(&"linearizable"));

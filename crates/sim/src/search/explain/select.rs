@@ -13,8 +13,9 @@ use super::{Explainer, STEPS_MAX, rank};
 const FAULTS_MAX: usize = 10;
 
 impl Explainer<'_> {
-    /// Returns the steps that may be shown. Excludes the start steps of uninvolved peers, changes of links and steps of a
-    /// kernel that have no effect, and faults that another step already makes evident, such as a restart or a message loss.
+    /// Returns the steps that may be shown. Excludes the start steps of uninvolved peers, changes of links and steps of
+    /// a kernel that have no effect, and faults that another step already makes evident, such as a restart or a message
+    /// loss.
     pub(super) fn candidates(&self, journal: &Journal, named: &BTreeSet<u32>) -> Vec<Step> {
         let origins: BTreeSet<usize> = journal.steps.iter().filter_map(|step| step.origin).collect();
         let active: BTreeSet<u32> = journal.steps.iter().filter(|step| step.activation > 0).map(|it| it.peer).collect();
