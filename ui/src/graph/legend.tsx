@@ -1,6 +1,6 @@
 // Legend of message kinds and neighbor relations, with colours and counts. A click toggles an entry.
 
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { measuresBytes } from "../model/message-metrics";
 import type { RunModel } from "../model/run";
 import { kindSlots } from "../state/colors";
@@ -8,7 +8,13 @@ import { watchRun } from "../state/open-run";
 import { theme } from "../state/preferences";
 import { count, plural } from "../text/format";
 import { kindColor, relationColor } from "./colors";
-import { hiddenKinds, hiddenRelations, toggleKind, toggleRelation } from "./settings";
+import {
+  hiddenKinds,
+  hiddenRelations,
+  toggleKind,
+  toggleRelation,
+  transportKinds,
+} from "./settings";
 
 /** Number of entries that fit on the legend's single line. */
 const FEW = 3;
@@ -18,6 +24,10 @@ export function Legend({ model }: { model: RunModel }) {
   watchRun();
   const dark = theme.value === "dark";
   const slots = kindSlots(model);
+  const transport = transportKinds(model.kinds);
+  useEffect(() => {
+    if (transport.length > 0) hiddenKinds.value = new Set([...hiddenKinds.peek(), ...transport]);
+  }, [model, transport.length]);
   if (model.kinds.length === 0 && model.relations.names.length === 0) return null;
   return (
     <div class={isOpen ? "legend open" : "legend"}>

@@ -35,6 +35,12 @@ export const fitRequests = signal(0);
 /** The peer to bring into view. An object, so that requesting the same peer twice has an effect. */
 export const peerToReveal = signal<{ peer: number } | null>(null);
 
+/** The kinds of simulated TCP's acknowledgements and retransmissions, which are hidden at first. */
+const TRANSPORT_KINDS = ["TCP control", "TCP retransmission"];
+
+export const transportKinds = (kinds: readonly string[]): number[] =>
+  TRANSPORT_KINDS.map((name) => kinds.indexOf(name)).filter((kind) => kind >= 0);
+
 export const toggleKind = (kind: number) => toggle(hiddenKinds, kind);
 export const toggleRelation = (name: number) => toggle(hiddenRelations, name);
 

@@ -12,7 +12,7 @@ import { GraphCanvas, GraphLoading } from "./canvas";
 import { Legend } from "./legend";
 import { PeerList } from "./peer-list";
 import { followPlan } from "./plan";
-import { goal, hiddenKinds, hiddenRelations, layout, opened } from "./settings";
+import { goal, hiddenKinds, hiddenRelations, layout, opened, transportKinds } from "./settings";
 import { layoutOf, showsSpread, Toolbar } from "./toolbar";
 import { useTree } from "./tree";
 import type { Layout } from "./worker-messages";
@@ -23,7 +23,7 @@ const TILES_MAX = 4;
 export function GraphView({ model }: { model: RunModel }) {
   watchRun();
   useEffect(() => {
-    hiddenKinds.value = new Set();
+    hiddenKinds.value = new Set(transportKinds(model.kinds));
     hiddenRelations.value = new Set();
     opened.value = [];
     goal.value = null;
