@@ -28,15 +28,19 @@ fn guide_index_lists_every_page() {
     }
 }
 
-/// The guide's code needs raft-rs, which only `benches/real-bugs` compiles, so it is quoted from there, not doctested.
+/// These guides' code needs crates that the facade's doctests lack, so it is quoted from files that are compiled.
 #[test]
-fn wrapping_guide_excerpts_match_the_raft_rs_wrapper() {
+fn excerpts_match_their_sources() {
     let words = |code: &str| code.split_whitespace().collect::<Vec<_>>().join(" ");
-    let (page, wrapper) = (text(Path::new("docs/wrapping.md")), text(Path::new("benches/real-bugs/src/raft.rs")));
-    let excerpts: Vec<&str> = page.split("```rs\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
-    assert!(!excerpts.is_empty());
-    for excerpt in excerpts {
-        assert!(words(&wrapper).contains(&words(excerpt)), "the wrapper no longer contains:\n{excerpt}");
+    for (page, file) in
+        [("docs/wrapping.md", "benches/real-bugs/src/raft.rs"), ("docs/tokio.md", "tests/template-tokio/simulation.rs")]
+    {
+        let (page, source) = (text(Path::new(page)), text(Path::new(file)));
+        let excerpts: Vec<&str> = page.split("```rs\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
+        assert!(!excerpts.is_empty());
+        for excerpt in excerpts {
+            assert!(words(&source).contains(&words(excerpt)), "{file} no longer contains:\n{excerpt}");
+        }
     }
 }
 

@@ -76,6 +76,17 @@ const PYTHON_TEMPLATE: [(&str, &str); 5] = [
     ("experiments/gossip.star", include_str!("python/experiments/gossip.star")),
 ];
 
+/// `tests/template-tokio` compiles these.
+const TOKIO_TEMPLATE: [(&str, &str); 7] = [
+    ("Cargo.toml", include_str!("tokio/Cargo.toml.in")),
+    ("README.md", include_str!("tokio/README.md")),
+    (".gitignore", include_str!("tokio/gitignore")),
+    ("src/client.rs", include_str!("tokio/src/client.rs")),
+    ("src/lib.rs", include_str!("tokio/src/lib.rs")),
+    ("src/main.rs", include_str!("tokio/src/main.rs")),
+    ("tests/simulation.rs", include_str!("tokio/tests/simulation.rs")),
+];
+
 /// Creates a crate atomically, and returns its folder.
 ///
 /// # Errors
@@ -91,6 +102,11 @@ pub fn create(options: &Options) -> Result<PathBuf, NewError> {
 /// Same as [`create`].
 pub fn create_from(source: &Source, name: &str, parent: &Path) -> Result<PathBuf, NewError> {
     instantiate(&TEMPLATE, &source.to_string(), name, parent)
+}
+
+fn create_tokio_service(source: &Source, name: &str, parent: &Path) -> Result<PathBuf, NewError> {
+    let source = if let Source::Path(facade) = source { &Source::Path(facade.with_file_name("tokio")) } else { source };
+    instantiate(&TOKIO_TEMPLATE, &source.to_string(), name, parent)
 }
 
 fn instantiate(template: &[(&str, &str)], dependency: &str, name: &str, parent: &Path) -> Result<PathBuf, NewError> {
@@ -121,13 +137,17 @@ fn instantiate(template: &[(&str, &str)], dependency: &str, name: &str, parent: 
 Examples:
   rumormill new gossip
   cd gossip && cargo test
-  rumormill new gossip --python")]
+  rumormill new gossip --python
+  rumormill new register --tokio")]
 pub(crate) struct NewArgs {
     /// The project's name, which is also the protocol's and the experiment's
     name: String,
     /// Write the protocol in Python, with nothing to compile
     #[arg(long, conflicts_with_all = ["path", "git"])]
     python: bool,
+    /// Write an ordinary tokio service, with a test that simulates it (Linux only)
+    #[arg(long, conflicts_with = "python")]
+    tokio: bool,
     /// The folder in which to create the project
     #[arg(long = "in", value_name = "DIR", default_value = ".")]
     parent: PathBuf,
@@ -160,7 +180,8 @@ impl Run for NewArgs {
             (None, Some(checkout)) => Source::checkout(checkout).map_err(Failure::input)?,
             (None, None) => Source::of_this_program().map_err(Failure::input)?,
         };
-        let folder = create_from(&source, &self.name, &self.parent).map_err(Failure::input)?;
+        let create = if self.tokio { create_tokio_service } else { create_from };
+        let folder = create(&source, &self.name, &self.parent).map_err(Failure::input)?;
         output::line(&format!("wrote {0}; next: cd {0} && cargo test", folder.display()));
         if self.path.is_none() && matches!(source, Source::Path(_)) {
             output::note("it depends on the checkout that this program was built in; to share it, use --git URL");
@@ -204,6 +225,17 @@ mod tests {
         }
         assert!(matches!(create(&options(parent.path(), "mine")), Err(NewError::Exists { .. })));
         assert_eq!(fs::read_dir(parent.path()).unwrap().count(), 1, "the staging folder was left behind");
+    }
+
+    #[test]
+    fn a_tokio_service_depends_on_the_crate_that_simulates_it() {
+        let (parent, source) = (tempfile::tempdir().unwrap(), Source::Path("/srv/crates/rumormill".into()));
+        let folder = create_tokio_service(&source, "my-service", parent.path()).unwrap();
+        let text = |file| fs::read_to_string(folder.join(file)).unwrap();
+        assert!(text("Cargo.toml").contains("rumormill-tokio = { path = \"/srv/crates/tokio\" }"));
+        assert!(
+            text("tests/simulation.rs").contains("my_service::serve") && text("src/main.rs").contains("my_service::")
+        );
     }
 
     #[test]

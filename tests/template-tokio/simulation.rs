@@ -1,0 +1,1 @@
+../../crates/cli/src/new/tokio/tests/simulation.rs
