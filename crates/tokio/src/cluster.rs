@@ -54,6 +54,8 @@ pub struct Cluster {
     /// The CPU time after which a thread that makes no system call is in an endless loop. The default is 5 s.
     pub loop_timeout: Duration,
     pub(crate) hosts: Vec<Program>,
+    /// Whether a property reads the published states.
+    pub(crate) reads_published: bool,
     workload: Option<Calls>,
     properties: Vec<Property<Host>>,
 }
@@ -110,6 +112,7 @@ impl Cluster {
             log_level: LevelFilter::INFO,
             loop_timeout: Duration::from_secs(5),
             hosts: Vec::new(),
+            reads_published: false,
             workload: None,
             properties: Vec::new(),
         };
@@ -194,6 +197,7 @@ impl Cluster {
         name: &'static str,
         check: impl FnMut(&Published<S>) -> R + Clone + Send + Sync + 'static,
     ) {
+        self.reads_published = true;
         self.property(Property::<Host>::incremental(name, name, move |own: &mut Option<_>, host, world| {
             if host.state.has_published {
                 own.get_or_insert_with(|| check.clone())(&published(world)?).verdict()
@@ -209,6 +213,7 @@ impl Cluster {
         name: &'static str,
         check: impl Fn(&Published<S>) -> R + Send + Sync + 'static,
     ) {
+        self.reads_published = true;
         self.property(Property::<Host>::eventually(name, name, move |world| check(&published(world)?).verdict()));
     }
 

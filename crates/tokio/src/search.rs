@@ -3,8 +3,9 @@
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
-use rumormill_core::ParameterError;
+use rumormill_core::coverage::Coverage;
 use rumormill_core::property::Property;
+use rumormill_core::{Launch, ParameterError};
 use rumormill_sim::Report;
 use rumormill_sim::search::{Search, Subject};
 use rumormill_sim::testing::{Failure, Summary, replay_with};
@@ -12,6 +13,9 @@ use rumormill_sim::testing::{Failure, Summary, replay_with};
 use crate::peer::Config;
 use crate::runs::{Run, Runs};
 use crate::{Cluster, Host, Setup};
+
+/// The coverage item that shows whether the properties of published states had anything to check.
+const PUBLISHES: &str = "a host publishes its state";
 
 /// Searches a cluster's seeds for a failure. A failure is shrunk, explained, and saved for the lab and for [`replay`].
 ///
@@ -24,7 +28,12 @@ pub fn check(setup: Setup) -> Result<Summary, Failure> {
     // Every host is needed, so shrinking removes none.
     let search = search.smaller(|_| Vec::new()).guided(cluster.guided).time_budget(cluster.time_budget);
     let result = if let Some(threads) = cluster.threads { search.threads(threads).check() } else { search.check() };
-    result.map_err(|failure| with_names(&cluster, failure))
+    let summary = result.map_err(|failure| with_names(&cluster, failure))?;
+    if summary.never_reached().contains(&PUBLISHES) {
+        let reason = "no host has called publish, so Cluster::always and Cluster::eventually checked nothing".into();
+        return Err(Failure::Seed { seed: *cluster.seeds.start(), reason });
+    }
+    Ok(summary)
 }
 
 /// Runs one seed, and returns its report, which has its digest.
@@ -69,7 +78,9 @@ pub(crate) fn subject(
         }
     };
     let subject = Subject::new(properties).configured_by(configure, &cluster.properties());
-    subject.with_serialized_states::<Host>().hiding_idle_steps()
+    let publishes = Coverage::<Host>::sometimes(PUBLISHES, |world| world.all().any(|host| host.state.has_published));
+    let coverage = Host::coverage().into_iter().chain(cluster.reads_published.then_some(publishes)).collect();
+    subject.with_coverage(coverage).with_serialized_states::<Host>().hiding_idle_steps()
 }
 
 /// Adds the hosts' names to a failure that has an explanation, since that refers to peers by number.

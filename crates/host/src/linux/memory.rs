@@ -53,7 +53,7 @@ impl dyn Process + '_ {
 
     /// Reads an array of `iovec`.
     pub(super) fn buffers(&self, address: u64, count: u64) -> Result<Vec<Buffer>> {
-        (0..count)
+        (0..u64::from(count as u32))
             .map(|index| address + 16 * index)
             .map(|at| Ok((self.word(at)?, self.word(at + 8)? as usize)))
             .collect()

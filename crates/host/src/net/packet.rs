@@ -131,7 +131,7 @@ fn payload(data: &[u8]) -> impl Display {
 fn quoted(data: &[u8], f: &mut fmt::Formatter<'_>) -> fmt::Result {
     match str::from_utf8(data) {
         Ok(text) if !text.contains(|letter: char| letter.is_control() && !letter.is_whitespace()) => {
-            Debug::fmt(text, f)
+            write!(f, "`{}`", text.escape_debug().to_string().replace("\\\"", "\""))
         }
         _ if data.len() <= SHOWN_MAX => write!(f, "b\"{}\"", data.escape_ascii()),
         _ => write!(f, "b\"{}\"… ({} bytes)", data[..SHOWN_MAX].escape_ascii(), data.len()),
@@ -145,10 +145,10 @@ mod tests {
     #[test]
     fn payloads_are_shown_as_http_text_or_escaped_bytes() {
         for (data, kind, text) in [
-            (&b"PUT /a?b HTTP/1.1\r\nhost: x\r\n\r\n7"[..], "HTTP PUT", r#"PUT /a?b "7""#),
+            (&b"PUT /a?b HTTP/1.1\r\nhost: x\r\n\r\n7"[..], "HTTP PUT", "PUT /a?b `7`"),
             (b"HTTP/1.1 404 Not Found\r\ndate: x\r\n\r\n", RESPONSE, "404 Not Found"),
             (b"GET /\x1b[2J HTTP/1.1\r\n\r\n", "HTTP GET", r"GET /\u{1b}[2J"),
-            (b"GET key\r\n", "TCP data", r#""GET key\r\n""#),
+            (b"GET \"key\"\r\n", "TCP data", r#"`GET "key"\r\n`"#),
             (b"\x00\xff", "TCP data", r#"b"\x00\xff""#),
         ] {
             let body = Body::Segment(Segment { data: data.into(), ..Segment::bare(0, Flag::Ack) });

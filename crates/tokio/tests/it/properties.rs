@@ -2,6 +2,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 
+use futures_util::FutureExt;
 use rumormill_tokio::workload::{Register, RegisterOp, linearizable};
 use rumormill_tokio::{Cluster, Published, always, check, fault_point, publish, replay, sometimes};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -75,6 +76,11 @@ fn published_states_are_checked_across_hosts_and_over_time() {
     fails(&["same_uptime"], |cluster| {
         uptimes(cluster);
         cluster.eventually("same_uptime", |states: &Published<u64>| states["a"] == states["b"]);
+    });
+    fails(&["no host has called publish"], |cluster| {
+        cluster.seeds = 1..=2;
+        cluster.client("silent", async || tokio::time::sleep(ms(1)).map(Ok).await);
+        cluster.always("vacuous", |_: &Published<u64>| true);
     });
     fails(&["that a has published is not of the type"], |cluster| {
         uptimes(cluster);
