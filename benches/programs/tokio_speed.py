@@ -1,0 +1,54 @@
+"""Compares the speed of rumormill-tokio, madsim and turmoil on one program, and measures the cost of starting a run.
+
+Usage: python3 benches/programs/tokio_speed.py
+
+The figures are datagrams received per CPU second, including the start of each run: medians of three rounds.
+"""
+
+import os
+import resource
+import statistics
+import subprocess
+from pathlib import Path
+
+BENCHES = Path(__file__).resolve().parents[1]
+
+# The name, the hosts, the milliseconds between heartbeats, and the runs of each simulator.
+LOADS = [
+    ("2 hosts, ping-pong", 2, 0, {"rumormill": 96, "madsim": 96, "turmoil": 16}),
+    ("5 hosts, heartbeats every 100 ms", 5, 100, {"rumormill": 96, "madsim": 96, "turmoil": 8}),
+    ("25 hosts, heartbeats every second", 25, 1000, {"rumormill": 32, "madsim": 32, "turmoil": 1}),
+]
+
+
+def build(simulator: str) -> Path:
+    workspace, flags = ("madsim", "--cfg madsim") if simulator == "madsim" else ("tokio", "")
+    target = BENCHES.parent / "target" / f"benches-{workspace}"
+    command = ["cargo", "build", "--quiet", "--release", f"--bin=on_{simulator}", f"--target-dir={target}"]
+    subprocess.run(command, cwd=BENCHES / workspace, env=os.environ | {"RUSTFLAGS": flags}, check=True)
+    return target / "release" / f"on_{simulator}"
+
+
+def measure(program: Path, hosts: int, period: int, runs: int) -> tuple[int, float]:
+    """Returns the datagrams and the CPU seconds of the runs."""
+    load = {"HOSTS": str(hosts), "PERIOD": str(period), "RUNS": str(runs)}
+    before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+    datagrams = int(subprocess.run([program], env=load, check=True, stdout=subprocess.PIPE).stdout)
+    return datagrams, sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before
+
+
+def main() -> None:
+    programs = {simulator: build(simulator) for simulator in ("rumormill", "madsim", "turmoil")}
+    print("| load | rumormill-tokio | madsim | turmoil | ratio to madsim | ratio to turmoil |\n|-|-|-|-|-|-|")
+    for name, hosts, period, runs in LOADS:
+        rounds = [[measure(programs[it], hosts, period, runs[it]) for it in programs] for _ in range(3)]
+        ours, *theirs = (statistics.median(count / cpu for count, cpu in it) for it in zip(*rounds, strict=True))
+        cells = [f"{speed:,.0f}" for speed in (ours, *theirs)] + [f"{ours / speed:.2f}" for speed in theirs]
+        print(f"| {name} | {' | '.join(cells)} |", flush=True)
+    for hosts in (2, 5, 25):
+        seconds = measure(programs["rumormill"], hosts, 9000, 160)[1]
+        print(f"A run of {hosts} hosts with one heartbeat each costs {seconds / 160 * 1000:.1f} ms.")
+
+
+if __name__ == "__main__":
+    main()
