@@ -76,7 +76,8 @@ const PYTHON_TEMPLATE: [(&str, &str); 5] = [
     ("experiments/gossip.star", include_str!("python/experiments/gossip.star")),
 ];
 
-/// `tests/template-tokio` compiles these.
+/// `tests/template-tokio` compiles these. Their library is `my_service`, because a workspace cannot have two of one
+/// name.
 const TOKIO_TEMPLATE: [(&str, &str); 7] = [
     ("Cargo.toml", include_str!("tokio/Cargo.toml.in")),
     ("README.md", include_str!("tokio/README.md")),
@@ -122,6 +123,7 @@ fn instantiate(template: &[(&str, &str)], dependency: &str, name: &str, parent: 
     let staging = StagingDir(parent.join(format!(".{name}-{}", std::process::id())));
     for (path, text) in template {
         let fill = |text: &str| {
+            let text = text.replace("my_service::", "gossip::");
             let parts: Vec<String> = text.split("gossip::").map(|part| part.replace("gossip", name)).collect();
             parts.join(&format!("{library}::")).replace("{{dependency}}", dependency)
         };
@@ -230,11 +232,11 @@ mod tests {
     #[test]
     fn a_tokio_service_depends_on_the_crate_that_simulates_it() {
         let (parent, source) = (tempfile::tempdir().unwrap(), Source::Path("/srv/crates/rumormill".into()));
-        let folder = create_tokio_service(&source, "my-service", parent.path()).unwrap();
+        let folder = create_tokio_service(&source, "our-store", parent.path()).unwrap();
         let text = |file| fs::read_to_string(folder.join(file)).unwrap();
         assert!(text("Cargo.toml").contains("rumormill-tokio = { path = \"/srv/crates/tokio\" }"));
         assert!(
-            text("tests/simulation.rs").contains("my_service::serve") && text("src/main.rs").contains("my_service::")
+            text("tests/simulation.rs").contains("our_store::serve") && text("src/main.rs").contains("our_store::")
         );
     }
 

@@ -8,7 +8,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         return Err(USAGE.into());
     }
     std::fs::create_dir_all(folder)?;
-    Ok(gossip::serve(address, folder.into(), replicas.into()).await?)
+    Ok(my_service::serve(address, folder.into(), replicas.into()).await?)
 }
 
 const USAGE: &str = "usage: gossip ADDRESS FOLDER ADDRESS_OF_EACH_REPLICA...";

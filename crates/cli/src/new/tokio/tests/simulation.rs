@@ -8,9 +8,9 @@ const REPLICAS: [&str; 3] = ["a:80", "b:80", "c:80"];
 fn cluster(cluster: &mut Cluster) {
     for name in ["a", "b", "c"] {
         let replicas = Vec::from(REPLICAS.map(String::from));
-        cluster.host(name, async move || Ok(gossip::serve("0.0.0.0:80", "/".into(), replicas.clone()).await?));
+        cluster.host(name, async move || Ok(my_service::serve("0.0.0.0:80", "/".into(), replicas.clone()).await?));
     }
-    cluster.clients::<Register, _>(3, gossip::Client::default, async |http, operation| {
+    cluster.clients::<Register, _>(3, my_service::Client::default, async |http, operation| {
         let replica = rumormill_tokio::choose(&REPLICAS);
         match operation {
             RegisterOp::Read => http.call("GET", &format!("http://{replica}/value"), ()).await,
