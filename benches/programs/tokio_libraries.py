@@ -2,7 +2,8 @@
 
 Usage: python3 benches/programs/tokio_libraries.py [digests | LIBRARY VERSION [SECONDS]]
 
-Without arguments it does both, for the versions in BUGS. It fails if a digest differs or a fixed version fails.
+Without arguments it does both, for the versions in BUGS. The exit code is then 1 if a digest differs, a version with a
+bug passes, or a fixed version fails.
 """
 
 import os
@@ -67,8 +68,7 @@ def main(arguments: list[str]) -> bool:
         sys.exit(__doc__)
     results = [repeats(name) for name in PROGRAMS]
     for name, buggy, fixed in [] if arguments else BUGS:
-        passes(name, buggy)
-        results.append(passes(name, fixed, "20"))
+        results += [not passes(name, buggy), passes(name, fixed, "20")]
     return all(results)
 
 
