@@ -3,6 +3,7 @@
 //! One thread runs at a time, until its next system call. The kernel then draws the next one from those that are ready.
 //! Running takes no virtual time, unless a host never becomes idle.
 
+mod cell;
 mod descriptors;
 mod dispatch;
 mod files;
@@ -171,6 +172,13 @@ impl Kernel {
             busy_time: 0,
             machine,
         }
+    }
+
+    /// Lets each thread run until it waits, for programs that may hold real locks during their other calls.
+    #[must_use]
+    pub fn without_preemption(mut self) -> Self {
+        self.schedule.1 = 1.0;
+        self
     }
 
     /// Sets the clocks, in nanoseconds since the run's start. The monotonic one never goes back.

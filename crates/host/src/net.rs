@@ -155,7 +155,7 @@ impl Network {
 
     /// Returns two connected stream sockets. They use port 0, which no other socket has.
     pub fn socketpair(&mut self) -> [SocketId; 2] {
-        let (ids, connection) = ([self.socket(false, true), self.socket(false, true)], self.next_id as u32);
+        let (ids, connection) = ([self.socket(false, true), self.socket(false, true)], [self.next_id as u32; 2]);
         let addresses = [1, 2].map(|last| Some(SocketAddr::from(([127, 0, 0, last], 0))));
         for (end, socket) in self.sockets.values_mut().rev().take(2).enumerate() {
             (socket.local, socket.remote) = (addresses[end], addresses[1 - end]);
@@ -262,7 +262,7 @@ impl Network {
             _ => {}
         }
         let (from, to) = self.route(id, to)?;
-        let connection = Connection::new(self.rng.next_u64() as u32, State::SynSent, self.now);
+        let connection = Connection::new([self.rng.next_u64() as u32, 0], State::SynSent, self.now);
         let socket = self.get(id)?;
         (socket.local, socket.remote) = (Some(from), Some(to));
         if socket.is_datagram() {

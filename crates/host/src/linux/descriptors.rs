@@ -1,11 +1,11 @@
 //! The descriptor table, and the calls that apply to several kinds of descriptor.
 
-use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
-use std::rc::Rc;
+use std::sync::Arc;
 
 use libc::{EAGAIN, EBADF, EINVAL, EMFILE, ENOTTY, ESPIPE, O_APPEND, O_NONBLOCK, O_RDWR};
 
+use super::cell::Cell;
 use super::memory::Buffer;
 use super::poll::Interest;
 use super::sockets::OpenSocket;
@@ -24,7 +24,7 @@ pub(super) struct Open {
 
 pub(super) enum Object {
     Socket(OpenSocket),
-    Epoll(RefCell<BTreeMap<i32, Interest>>),
+    Epoll(Cell<BTreeMap<i32, Interest>>),
     /// An `eventfd`, with its value and the number of writes to it.
     Event {
         value: Cell<u64>,
@@ -42,18 +42,18 @@ pub(super) struct OpenNode {
     pub node: Node,
     pub position: Cell<u64>,
     /// The name of the last directory entry that was read.
-    pub last_name: RefCell<Vec<u8>>,
+    pub last_name: Cell<Vec<u8>>,
     /// The kind of `flock` that is held, or 0.
     pub lock: Cell<i32>,
 }
 
 pub(super) struct Descriptors {
     first: i32,
-    table: Vec<Option<Rc<Open>>>,
+    table: Vec<Option<Arc<Open>>>,
 }
 
-fn open(object: Object, flags: i32) -> Rc<Open> {
-    Rc::new(Open { object, flags: Cell::new(flags) })
+fn open(object: Object, flags: i32) -> Arc<Open> {
+    Arc::new(Open { object, flags: Cell::new(flags) })
 }
 
 impl Descriptors {
@@ -65,7 +65,7 @@ impl Descriptors {
         self.insert(open(object, flags))
     }
 
-    fn insert(&mut self, open: Rc<Open>) -> Result {
+    fn insert(&mut self, open: Arc<Open>) -> Result {
         let index = self.table.iter().position(Option::is_none).unwrap_or(self.table.len());
         if index == DESCRIPTORS_MAX {
             return Err(EMFILE.into());
@@ -79,7 +79,7 @@ impl Descriptors {
         descriptor > 2 && !(self.first..self.first + DESCRIPTORS_MAX as i32).contains(&descriptor)
     }
 
-    pub fn get(&self, descriptor: u64) -> Result<Rc<Open>> {
+    pub fn get(&self, descriptor: u64) -> Result<Arc<Open>> {
         match descriptor as i32 {
             0 => Ok(open(Object::Null, O_RDWR)),
             1 | 2 => Ok(open(Object::Output, O_RDWR)),
@@ -90,7 +90,7 @@ impl Descriptors {
         }
     }
 
-    pub fn all(&self) -> impl Iterator<Item = &Rc<Open>> {
+    pub fn all(&self) -> impl Iterator<Item = &Arc<Open>> {
         self.table.iter().flatten()
     }
 }
@@ -99,7 +99,7 @@ impl Kernel {
     pub(super) fn close(&mut self, descriptor: u64) -> Result {
         drop(self.descriptors.get(descriptor)?);
         let index = (descriptor as i32).wrapping_sub(self.descriptors.first) as usize;
-        let last = self.descriptors.table.get_mut(index).and_then(Option::take).and_then(Rc::into_inner);
+        let last = self.descriptors.table.get_mut(index).and_then(Option::take).and_then(Arc::into_inner);
         match last.map(|open| open.object) {
             Some(Object::Socket(socket)) => self.network.close(socket.id),
             _ => self.changes += 1,

@@ -4,6 +4,7 @@
 
 use libc::*;
 
+use super::cell::Cell;
 use super::descriptors::Object;
 use super::files::HERE;
 use super::poll::milliseconds;
@@ -50,7 +51,7 @@ impl Kernel {
             SYS_poll => self.poll(process, call, milliseconds(c)),
             SYS_ppoll => process.duration(c, 1).and_then(|timeout| self.poll(process, call, timeout)),
             SYS_eventfd2 if b as i32 & EFD_SEMAPHORE == 0 => {
-                let event = Object::Event { value: u64::from(a as u32).into(), writes: 0.into() };
+                let event = Object::Event { value: Cell::new((a as u32).into()), writes: Cell::new(0) };
                 self.descriptors.add(event, O_RDWR | b as i32 & O_NONBLOCK)
             }
 

@@ -173,7 +173,7 @@ impl Kernel {
     /// Writes entries as `linux_dirent64`. Their order differs between hosts' starts, since programs must not rely on
     /// it.
     fn read_directory(&mut self, process: &mut dyn Process, directory: &OpenNode, buffer: Buffer) -> Result {
-        let after = (Bound::Excluded(directory.last_name.borrow().clone()), Bound::Unbounded);
+        let after = (Bound::Excluded(directory.last_name.lock().clone()), Bound::Unbounded);
         let (mut records, mut total) = (Vec::new(), 0);
         for (name, &node) in self.files.entries(directory.node)?.range(after) {
             let length = (20 + name.len()).next_multiple_of(8);
@@ -185,7 +185,7 @@ impl Kernel {
             let mut record = [&node.to_ne_bytes()[..], &[0; 8], &(length as u16).to_ne_bytes(), &[kind], name].concat();
             record.resize(length, 0);
             records.push(record);
-            directory.last_name.replace(name.clone());
+            directory.last_name.set(name.clone());
         }
         self.entropy.shuffle(&mut records);
         process.scatter(&[buffer], &records.concat())

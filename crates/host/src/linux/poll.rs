@@ -1,6 +1,6 @@
 //! `epoll` and `poll`.
 
-use std::rc::{Rc, Weak};
+use std::sync::{Arc, Weak};
 
 use libc::{
     EEXIST, EINVAL, ENOENT, EPERM, EPOLL_CTL_ADD, EPOLL_CTL_DEL, EPOLLERR, EPOLLET, EPOLLHUP, EPOLLIN, EPOLLONESHOT,
@@ -53,8 +53,8 @@ impl Kernel {
     ) -> Result {
         let (epoll, open) = (self.descriptors.get(epoll)?, self.descriptors.get(target)?);
         let Object::Epoll(interests) = &epoll.object else { return Err(EINVAL.into()) };
-        let mut interests = interests.borrow_mut();
-        let is_known = interests.get(&(target as i32)).is_some_and(|it| it.open.as_ptr() == Rc::as_ptr(&open));
+        let mut interests = interests.lock();
+        let is_known = interests.get(&(target as i32)).is_some_and(|it| it.open.as_ptr() == Arc::as_ptr(&open));
         match (operation as i32, is_known, &open.object) {
             (.., Object::Node(_) | Object::Null) => return Err(EPERM.into()),
             (.., Object::Epoll(_)) => return unsupported("an epoll set within another"),
@@ -62,7 +62,7 @@ impl Kernel {
             (EPOLL_CTL_DEL, true, _) => _ = interests.remove(&(target as i32)),
             (EPOLL_CTL_ADD, ..) | (_, true, _) => {
                 let (events, data) = (process.int(event)? | EPOLLERR | EPOLLHUP, process.word(event + 4)?);
-                interests.insert(target as i32, Interest { open: Rc::downgrade(&open), events, data, seen: None });
+                interests.insert(target as i32, Interest { open: Arc::downgrade(&open), events, data, seen: None });
                 self.changes += 1;
             }
             _ => return Err(ENOENT.into()),
@@ -74,7 +74,7 @@ impl Kernel {
         let [epoll, address, capacity, ..] = call.1;
         let (epoll, mut count) = (self.descriptors.get(epoll)?, 0);
         let Object::Epoll(interests) = &epoll.object else { return Err(EINVAL.into()) };
-        for interest in interests.borrow_mut().values_mut() {
+        for interest in interests.lock().values_mut() {
             let Some(open) = interest.open.upgrade().filter(|_| count < u64::from(capacity as u32)) else { continue };
             let (events, changes) = self.events(&open);
             let is_new = interest.seen.replace(changes) != Some(changes);

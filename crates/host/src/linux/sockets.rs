@@ -1,6 +1,5 @@
 //! The socket calls.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
@@ -10,6 +9,7 @@ use libc::{
     SOL_SOCKET,
 };
 
+use super::cell::Cell;
 use super::descriptors::{Object, Open};
 use super::memory::Buffer;
 use super::{Call, Error, Kernel, Process, Result, unsupported};
@@ -24,7 +24,7 @@ pub(super) struct OpenSocket {
     is_v6: bool,
     is_stream: bool,
     /// The values that were set, by level and name.
-    options: RefCell<BTreeMap<(i32, i32), [u8; 16]>>,
+    options: Cell<BTreeMap<(i32, i32), [u8; 16]>>,
 }
 
 /// Returns the size and the default of an option, if it is simulated or has no effect on a program.
@@ -53,7 +53,7 @@ impl Open {
 
 impl OpenSocket {
     fn timeout(&self, name: i32) -> Option<u64> {
-        let value = u128::from_le_bytes(*self.options.borrow().get(&(SOL_SOCKET, name))?);
+        let value = u128::from_le_bytes(*self.options.lock().get(&(SOL_SOCKET, name))?);
         (value > 0).then(|| (value as u64).saturating_mul(SECOND).saturating_add((value >> 64) as u64 * 1000))
     }
 
@@ -66,7 +66,7 @@ impl OpenSocket {
 
 impl Kernel {
     fn add_socket(&mut self, id: SocketId, is_v6: bool, kind: i32) -> Result {
-        let socket = OpenSocket { id, is_v6, is_stream: kind & 0xf == SOCK_STREAM, options: RefCell::default() };
+        let socket = OpenSocket { id, is_v6, is_stream: kind & 0xf == SOCK_STREAM, options: Cell::default() };
         self.descriptors.add(Object::Socket(socket), O_RDWR | kind & O_NONBLOCK).inspect_err(|_| self.network.close(id))
     }
 
@@ -197,7 +197,7 @@ impl Kernel {
         let (open, option, mut bytes) = (self.descriptors.get(descriptor)?, (level as i32, name as i32), [0; 16]);
         let (socket, (size, _)) = (open.socket()?, known_option(option)?);
         process.read(at, bytes.get_mut(..size).filter(|_| length as u32 >= size as u32).ok_or(EINVAL)?)?;
-        socket.options.borrow_mut().insert(option, bytes);
+        socket.options.lock().insert(option, bytes);
         let (options, value) = (self.network.options(socket.id)?, u128::from_le_bytes(bytes) as u64);
         match option {
             (SOL_SOCKET, libc::SO_REUSEADDR) => options.reuses_address = value != 0,
@@ -225,7 +225,7 @@ impl Kernel {
             (SOL_SOCKET, libc::SO_TYPE) => (4, if socket.is_stream { SOCK_STREAM } else { SOCK_DGRAM }),
             _ => known_option(option)?,
         };
-        let value = socket.options.borrow().get(&option).copied().unwrap_or((default as u128).to_le_bytes());
+        let value = socket.options.lock().get(&option).copied().unwrap_or((default as u128).to_le_bytes());
         process.put_sized([at, length], &value[..size])
     }
 }

@@ -144,7 +144,9 @@ impl Kernel {
         self.block(Wait::Sync(node), Some(latency), result)
     }
 
-    pub(super) fn clock(&self, id: i32) -> u64 {
+    /// Returns the nanoseconds that `clock_gettime` gives for a clock.
+    #[must_use]
+    pub fn clock(&self, id: i32) -> u64 {
         match id {
             CLOCK_REALTIME | CLOCK_REALTIME_COARSE => REALTIME_START + self.realtime,
             _ => MONOTONIC_START + self.monotonic,

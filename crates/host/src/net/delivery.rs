@@ -117,10 +117,8 @@ impl Network {
 
     fn deliver_segment(&mut self, from: SocketAddr, to: SocketAddr, segment: Segment) -> Option<SocketId> {
         let found = self.sockets.iter_mut().find_map(|(id, socket)| match &mut socket.kind {
-            Kind::Stream(it)
-                if it.id == segment.connection && (socket.remote, socket.local) == (Some(from), Some(to)) =>
-            {
-                (it.state != State::Closed).then_some((*id, it, socket.owner))
+            Kind::Stream(it) if it.owns(&segment) && (socket.remote, socket.local) == (Some(from), Some(to)) => {
+                Some((*id, it, socket.owner))
             }
             _ => None,
         });
@@ -156,8 +154,49 @@ impl Network {
             }
             return None;
         };
-        let kind = Kind::Stream(Connection::new(segment.connection, State::SynReceived, self.now).into());
+        let id = [segment.connection[0], self.rng.next_u64() as u32 | 1];
+        let kind = Kind::Stream(Connection::new(id, State::SynReceived, self.now).into());
         let (local, remote, owner) = (Some(to), Some(from), Owner::Opening(listener));
         (!is_full).then(|| self.add(Socket { is_v6, local, remote, options, owner, changes: 0, kind }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rumormill_core::Rng;
+
+    use super::*;
+
+    /// Delivers packets until none is left, and returns those of the client.
+    fn exchange(client: &mut Network, server: &mut Network) -> Vec<Packet> {
+        let mut sent = Vec::new();
+        for _ in 0..5 {
+            client.flush(&mut || false);
+            sent.extend(client.outbox.iter().map(|(_, packet)| packet.clone()));
+            client.outbox.drain(..).for_each(|(_, packet)| server.receive(1, packet));
+            server.flush(&mut || false);
+            server.outbox.drain(..).for_each(|(_, packet)| client.receive(2, packet));
+        }
+        sent
+    }
+
+    #[test]
+    fn old_duplicates_do_not_open_a_connection_again() {
+        let [mut client, mut server] = [1, 2].map(|host| Network::new(host, 2, Rng::new(host.into())));
+        let (socket, listener) = (client.socket(false, true), server.socket(false, true));
+        let address = (address_of(2, false), 80).into();
+        server.bind(listener, address).and(server.listen(listener, 8)).unwrap();
+        assert_eq!(client.connect(socket, address), Err(libc::EINPROGRESS));
+        let mut sent = exchange(&mut client, &mut server);
+        client.send(socket, b"once", None).unwrap();
+        client.close(socket);
+        sent.extend(exchange(&mut client, &mut server));
+        let (accepted, _) = server.accept(listener).unwrap();
+        assert_eq!(&*server.recv(accepted, 9, false).unwrap().0, b"once");
+        server.close(accepted);
+        exchange(&mut client, &mut server);
+
+        sent.into_iter().for_each(|packet| server.receive(1, packet));
+        assert_eq!(server.accept(listener), Err(libc::EAGAIN));
     }
 }

@@ -36,8 +36,9 @@ pub(super) enum Body {
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Segment {
-    /// A random number that tells connections between the same ports apart, as initial sequence numbers do.
-    pub connection: u32,
+    /// The random numbers of the connecting and the accepting end, which is 0 in a SYN. Like initial sequence numbers,
+    /// they tell connections between the same ports apart, so that old duplicates cannot open one again.
+    pub connection: [u32; 2],
     pub flag: Flag,
     /// The position of `data` in the stream, from 0. A FIN takes one position.
     pub sequence: u64,
@@ -60,7 +61,7 @@ pub(super) enum Flag {
 }
 
 impl Segment {
-    pub(super) fn bare(connection: u32, flag: Flag) -> Self {
+    pub(super) fn bare(connection: [u32; 2], flag: Flag) -> Self {
         let data = Bytes::new();
         Self { connection, flag, sequence: 0, acknowledged: 0, window_end: 0, is_retransmission: false, data }
     }
@@ -117,14 +118,17 @@ impl Debug for Packet {
 /// Shows HTTP/1 as its first line and its body, and anything else as quoted text with escapes.
 fn payload(data: &[u8]) -> impl Display {
     fmt::from_fn(move |f| {
-        let end_of_head = http_kind(data).and_then(|_| data.windows(4).position(|it| it == b"\r\n\r\n"));
-        let Some((head, body)) = end_of_head.map(|end| (String::from_utf8_lossy(&data[..end]), &data[end + 4..]))
-        else {
+        let find = |text: &[u8]| data.windows(text.len()).position(|it| it == text);
+        let Some(line) = http_kind(data).and(find(b"\r\n")).map(|end| String::from_utf8_lossy(&data[..end])) else {
             return quoted(data, f);
         };
-        let words = head.lines().next().unwrap_or_default().split(' ').filter(|word| !word.starts_with("HTTP/1."));
+        let words = line.split(' ').filter(|word| !word.starts_with("HTTP/1."));
         write!(f, "{}", words.collect::<Vec<_>>().join(" ").escape_debug())?;
-        if body.is_empty() { Ok(()) } else { f.write_str(" ").and_then(|()| quoted(body, f)) }
+        match find(b"\r\n\r\n").map(|end| &data[end + 4..]) {
+            None => f.write_str(" …"),
+            Some([]) => Ok(()),
+            Some(body) => f.write_str(" ").and_then(|()| quoted(body, f)),
+        }
     })
 }
 
@@ -147,11 +151,12 @@ mod tests {
         for (data, kind, text) in [
             (&b"PUT /a?b HTTP/1.1\r\nhost: x\r\n\r\n7"[..], "HTTP PUT", "PUT /a?b `7`"),
             (b"HTTP/1.1 404 Not Found\r\ndate: x\r\n\r\n", RESPONSE, "404 Not Found"),
+            (b"GET /a HTTP/1.1\r\nho", "HTTP GET", "GET /a …"),
             (b"GET /\x1b[2J HTTP/1.1\r\n\r\n", "HTTP GET", r"GET /\u{1b}[2J"),
             (b"GET \"key\"\r\n", "TCP data", r#"`GET "key"\r\n`"#),
             (b"\x00\xff", "TCP data", r#"b"\x00\xff""#),
         ] {
-            let body = Body::Segment(Segment { data: data.into(), ..Segment::bare(0, Flag::Ack) });
+            let body = Body::Segment(Segment { data: data.into(), ..Segment::bare([0; 2], Flag::Ack) });
             let packet = Packet { is_v6: false, source_port: 1, destination_port: 80, body };
             assert_eq!((packet.kind(), format!("{packet:?}")), (kind, format!("{text} (TCP 1→80)")));
         }

@@ -23,7 +23,7 @@ pub(super) enum State {
 }
 
 pub(super) struct Connection {
-    pub id: u32,
+    id: [u32; 2],
     pub state: State,
     pub error: Option<Errno>,
     /// The stream from the position `acknowledged` on. Positions before `sent` are in flight.
@@ -55,7 +55,7 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    pub fn new(id: u32, state: State, now: u64) -> Self {
+    pub fn new(id: [u32; 2], state: State, now: u64) -> Self {
         Self {
             id,
             state,
@@ -157,6 +157,12 @@ impl Connection {
         self.expected + (BUFFER - self.incoming.len()) as u64
     }
 
+    /// Returns whether a segment between this connection's ports belongs to it.
+    pub fn owns(&self, Segment { connection, flag, .. }: &Segment) -> bool {
+        let is_handshake = *flag == Flag::Syn || (self.state, *flag) == (State::SynSent, Flag::SynAck);
+        self.state != State::Closed && connection[0] == self.id[0] && (connection[1] == self.id[1] || is_handshake)
+    }
+
     /// Handles a segment, and returns whether a program that waits for the socket should look again.
     pub fn receive(&mut self, segment: Segment, now: u64) -> bool {
         let before = (self.readiness(), self.expected);
@@ -173,6 +179,7 @@ impl Connection {
     }
 
     fn accept(&mut self, segment: Segment, now: u64) {
+        self.id = segment.connection;
         let is_probing = self.sent == self.acknowledged;
         if self.state != State::Established || segment.acknowledged > self.acknowledged || is_probing {
             (self.state, self.retry_at, self.retries, self.heard_at) = (State::Established, None, 0, now);
