@@ -11,7 +11,10 @@ import signal
 import socket
 import sys
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
+from importlib import import_module
+from pathlib import Path
 from random import Random
 from time import monotonic
 from types import MappingProxyType
@@ -123,9 +126,9 @@ class Child:
         # Whether the commands that are being executed may hold values that need `restore`.
         self.has_tags = False
 
-    def hello(self) -> str:
+    def hello(self) -> dict[str, object]:
         """Returns the first line."""
-        hello = {
+        return {
             "lock_step": 1,
             "properties": [{"name": it.name, "about": it.about, "scope": it.scope} for it in self.checks],
             "watches": [index for index, check in enumerate(self.checks) if check.can_be_watched()],
@@ -138,7 +141,10 @@ class Child:
             "test": 'def test_regression(): rumormill.testing.run("{file}.star")',
             "warnings": [_printable(warning) for warning in self.warnings],
         }
-        return encode(hello)
+
+    def receive(self) -> str:
+        """Returns the next commands."""
+        return self.channel.receive()
 
     def configure(self, fields: list[Any]) -> str:
         config = MappingProxyType({name: parameter(it) for name, it in fields[1].items()})
@@ -325,6 +331,21 @@ class Child:
         return describe(error) + (printed and f"\nIt printed: {_printable(printed)}")
 
 
+def load_child(target: str, channel: Channel) -> Child:
+    """Loads the protocol. Only a program that has hosts pays for importing asyncio."""
+    with suppress(OSError):
+        # The file's own imports must already find the simulated clock, because they may keep a reference to it.
+        if b"rumormill.asyncio" in Path(target.partition(":")[0]).read_bytes():
+            import_module("rumormill.asyncio._child")
+    protocol = load(target)
+    if "rumormill.asyncio" in sys.modules:
+        from rumormill.asyncio._child import HostsChild, has_hosts
+
+        if has_hosts(protocol):
+            return HostsChild(protocol, channel)
+    return Child(protocol, channel)
+
+
 def main(target: str) -> None:
     """Serves the protocol until the host closes the socket that is the standard input."""
     channel = Channel(socket.socket(fileno=os.dup(0)))
@@ -332,18 +353,18 @@ def main(target: str) -> None:
     signal.signal(signal.SIGINT, signal.default_int_handler)
     sys.breakpointhook = refuse_breakpoint
     try:
-        child = Child(load(target), channel)
+        child = load_child(target, channel)
     except Refusal as refusal:
         sys.exit(str(refusal))
     sys.stdout, sys.breakpointhook = child.printed, child.terminal.breakpoint
     # Full collections would walk the states of all peers again and again.
     gc.set_threshold(50_000, 20, 100)
-    methods: dict[str, Callable[[Any], str | None]] = {name: getattr(child, name) for name in vars(Child)}
+    methods: dict[str, Callable[[Any], str | None]] = {name: getattr(child, name) for name in dir(child)}
     replies = channel.unsent
-    replies.append(child.hello())
+    replies.append(encode(child.hello()))
     while True:
         channel.flush()
-        lines = channel.receive()
+        lines = child.receive()
         child.has_tags = TAG_IN_JSON in lines
         due = monotonic() + FLUSH_EVERY
         for command in parse("[" + lines.replace("\n", ",") + "]")[0]:

@@ -28,7 +28,7 @@ def load(target: str) -> type[Protocol]:
     except Exception as error:
         raise Refusal(describe(error)) from None
     classes = {key: it for key, it in vars(module).items() if isinstance(it, type) and issubclass(it, Protocol)}
-    classes = {key: it for key, it in classes.items() if it not in (Protocol, Roles, Byzantine)}
+    classes = {key: it for key, it in classes.items() if it.__module__ not in ("rumormill", "rumormill.asyncio")}
     if name:
         found = {it for key, it in classes.items() if key == name}
     else:

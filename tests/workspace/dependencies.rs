@@ -22,7 +22,7 @@ const WORKBENCH: [(&str, &[&str]); 16] = [
     ("net", &["core", "fs"]),
     ("service", &["core", "fs", "net"]),
     ("experiment", &["core", "table", "trace"]),
-    ("programs", &["core", "check", "sim", "fs"]),
+    ("programs", &["core", "check", "sim", "host", "fs"]),
     ("run", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs"]),
     ("lab", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs", "run"]),
     ("cli", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs", "run", "lab"]),

@@ -14,14 +14,15 @@ pub const PIP_INSTALL: [&str; 5] = ["-m", "pip", "install", "--quiet", "--disabl
 /// The pinned pytest version, also used to check the wheel.
 pub const PYTEST: &str = "pytest==9.2.0";
 
-const TOOLS: [&str; 4] = ["mypy==2.5.0", "pyipv8==3.2.1", PYTEST, "ruff==0.17.8"];
+const TOOLS: [&str; 5] = ["aiohttp==3.14.5", "mypy==2.5.0", "pyipv8==3.2.1", PYTEST, "ruff==0.17.8"];
 
 /// The sources that mypy checks. ruff checks these and the tests.
-const SOURCES: [&str; 8] = [
+const SOURCES: [&str; 9] = [
     "python/rumormill",
     "benches/programs",
     "benches/real-bugs/python",
     "benches/communities/ipv8_peer.py",
+    "examples/asyncio",
     "examples/ipv8",
     "examples/python",
     "examples/maelstrom",

@@ -8,6 +8,8 @@ mod connection;
 mod debugger;
 mod extensions;
 mod interleave;
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), path = "lock_step/no_machine.rs")]
+mod machine;
 mod properties;
 mod remote;
 mod values;
@@ -83,6 +85,12 @@ impl Host {
     #[must_use]
     pub fn warnings(&self) -> &[String] {
         &self.warnings
+    }
+
+    /// Whether the peers are processes on simulated machines.
+    #[must_use]
+    pub fn has_machines(&self) -> bool {
+        self.extensions.machines
     }
 
     /// Returns a line of code that replays a counterexample as a test. `file` is the saved path without its extension.

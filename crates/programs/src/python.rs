@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Invocation;
 
-/// The Python SDK's modules, embedded in dependency order. A child loads this copy, so it needs no installed package
+/// The Python SDK's modules, which are embedded. A child loads this copy, so it needs no installed package
 /// and its SDK version always matches the host's.
 const MODULES: [(&str, &str); 10] = [
     ("rumormill._codec", include_str!("../python/_codec.py")),
@@ -23,18 +23,35 @@ const MODULES: [(&str, &str); 10] = [
     ("rumormill.testing", include_str!("../python/testing.py")),
 ];
 
+/// The package for asyncio programs, which only their children load. It has an environment variable of its own, since
+/// one holds at most 128 KiB.
+const ASYNCIO_MODULES: [(&str, &str); 7] = [
+    ("rumormill.asyncio", include_str!("../python/asyncio/__init__.py")),
+    ("rumormill.asyncio._child", include_str!("../python/asyncio/_child.py")),
+    ("rumormill.asyncio._files", include_str!("../python/asyncio/_files.py")),
+    ("rumormill.asyncio._loop", include_str!("../python/asyncio/_loop.py")),
+    ("rumormill.asyncio._machine", include_str!("../python/asyncio/_machine.py")),
+    ("rumormill.asyncio._patches", include_str!("../python/asyncio/_patches.py")),
+    ("rumormill.asyncio._sockets", include_str!("../python/asyncio/_sockets.py")),
+];
+
 const BOOTSTRAP: &str = "\
 import sys
 sys.path[:] = filter(None, sys.path)
-import json, os, types
+import importlib.machinery, json, os
 if sys.version_info < (3, 10):
     sys.exit('Python 3.10 or later is needed; name its interpreter in RUMORMILL_PYTHON')
-sys.modules['rumormill'] = types.ModuleType('rumormill')
-for name, source in json.loads(os.environ.pop('RUMORMILL_SDK')):
-    module = sys.modules.setdefault(name, types.ModuleType(name))
-    exec(compile(source, '<' + name + '>', 'exec'), vars(module))
-    setattr(sys.modules['rumormill'], name.split('.')[-1], module)
-sys.modules['rumormill._child'].main(sys.argv[1])
+sources = dict(json.loads(os.environ.pop('RUMORMILL_SDK')) + json.loads(os.environ.pop('RUMORMILL_SDK_ASYNCIO')))
+class Embedded:
+    def find_spec(self, name, *_):
+        return importlib.machinery.ModuleSpec(name, self, is_package=True) if name in sources else None
+    def create_module(self, spec):
+        return None
+    def exec_module(self, module):
+        exec(compile(sources[module.__name__], '<' + module.__name__ + '>', 'exec'), vars(module))
+sys.meta_path.insert(0, Embedded())
+import rumormill._child, rumormill.testing
+rumormill._child.main(sys.argv[1])
 ";
 
 /// A script that prints the Python version and, inside a virtual environment, the interpreter's path.
@@ -130,7 +147,11 @@ impl Interpreter {
 /// `$RUMORMILL_PYTHON`, the activated virtual environment, this binary's own environment, and `python3` on `PATH`.
 #[must_use]
 pub fn invocation(target: &str, folder: &Path) -> Invocation {
-    let environment = [("PYTHONHASHSEED", "0".into()), ("RUMORMILL_SDK", serde_json::json!(MODULES).to_string())];
+    let environment = [
+        ("PYTHONHASHSEED", "0".into()),
+        ("RUMORMILL_SDK", serde_json::json!(MODULES).to_string()),
+        ("RUMORMILL_SDK_ASYNCIO", serde_json::json!(ASYNCIO_MODULES).to_string()),
+    ];
     Invocation {
         command: vec![interpreter(), "-c".into(), BOOTSTRAP.into(), target.into()],
         folder: folder.into(),

@@ -17,6 +17,8 @@ pub(super) struct Extensions {
     pub(super) accepts_calls: bool,
     /// Whether the child can hold several runs at once, and accepts further commands before it has replied to a query.
     pub(super) interleaves: bool,
+    /// Whether each peer is a process on a [simulated machine](super::machine).
+    pub(super) machines: bool,
 }
 
 /// A coverage item: see [`Coverage`](rumormill_core::coverage::Coverage).

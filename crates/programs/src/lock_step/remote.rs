@@ -1,7 +1,7 @@
 //! A proxy protocol whose peer states and handlers live in a lock-step child.
 
 use std::borrow::Cow;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use rumormill_core::coverage::hash;
 use rumormill_core::view::NOTES;
@@ -15,6 +15,7 @@ use serde::{Serialize, Serializer};
 use serde_json::Value;
 
 use super::connection::Inquiry;
+use super::machine::Machine;
 use super::values::{Message, Text, Timer, intern};
 use super::{Host, Object, interleave, lock};
 
@@ -23,6 +24,9 @@ pub struct Config {
     pub(super) host: Arc<Host>,
     pub(super) object: Object,
     batches: bool,
+    pub(super) peers: u32,
+    /// Whether the disks of simulated machines can fail.
+    pub(super) has_disk_errors: bool,
 }
 
 impl Host {
@@ -35,7 +39,8 @@ impl Host {
         let object = self.lease().map_err(|why| ParameterError::Range { name: "protocol".into(), why })?;
         lock(&object.child).is_interactive = false;
         let batches = may_batch && self.hello.batches && !interleave::is_active();
-        Config { host: Arc::clone(self), object, batches }.load(parameters)
+        let (peers, has_disk_errors) = (parameters.peers().unwrap_or(0), parameters.flag("disk_errors") == Ok(true));
+        Config { host: Arc::clone(self), object, batches, peers, has_disk_errors }.load(parameters)
     }
 }
 
@@ -66,6 +71,17 @@ pub struct Remote {
     environment: (Handle, u64),
     /// If the next activation was already sent to the child in a batch, its time and its first random number.
     announced: Option<(u64, u64)>,
+    number: u32,
+    /// A program that has machines refuses to copy its peers, so a clone never uses this.
+    machine: Option<Arc<Mutex<Machine>>>,
+}
+
+/// What starts an activation of a machine.
+pub(super) enum Input<'a> {
+    Start,
+    Message(u32, &'a Message),
+    Timer(&'a Timer),
+    Request,
 }
 
 /// Unwinds like a panic, but without reporting a source location in this crate.
@@ -77,7 +93,7 @@ fn number(cx: &Context<'_, Remote>, id: PeerId) -> u32 {
     cx.peer_number(id).unwrap_or(0)
 }
 
-fn id(cx: &Context<'_, Remote>, number: u64) -> PeerId {
+pub(super) fn id(cx: &Context<'_, Remote>, number: u64) -> PeerId {
     number.try_into().ok().and_then(|number| cx.peer_id(number)).unwrap_or(PeerId(number))
 }
 
@@ -109,13 +125,23 @@ impl Remote {
             self.update_environment(cx.config, cx.neighbors, |id| number(cx, id));
             self.object.submit(&command(handle, now, cx.rng.clone())).reply_to_single(handle, &|it| answer(cx, it))
         };
-        let applied = match reply {
-            Ok(Reply::Effects(effects)) => effects.into_iter().try_for_each(|effect| apply(cx, effect)),
-            Ok(_) => Err("the program's reply to an activation is not a list of effects".into()),
-            Err(why) => Err(why),
-        };
-        applied.unwrap_or_else(|why| fail(why));
+        apply_reply(cx, reply);
     }
+
+    /// Runs the peer's machine, and returns whether it has one.
+    fn run_machine(&self, cx: &mut Context<'_, Self>, input: Input<'_>) -> bool {
+        let reply = self.machine.as_ref().map(|machine| lock(machine).activate(cx, &self.object, input));
+        reply.map(|reply| apply_reply(cx, reply)).is_some()
+    }
+}
+
+fn apply_reply(cx: &mut Context<'_, Remote>, reply: Result<Reply, String>) {
+    let applied = match reply {
+        Ok(Reply::Effects(effects)) => effects.into_iter().try_for_each(|effect| apply(cx, effect)),
+        Ok(_) => Err("the program's reply to an activation is not a list of effects".into()),
+        Err(why) => Err(why),
+    };
+    applied.unwrap_or_else(|why| fail(why));
 }
 
 /// Converts a child's JSON state to a display tree, truncating long lists and objects.
@@ -140,7 +166,7 @@ fn entries(cx: &Context<'_, Remote>, prefix: &[u8]) -> Vec<(Octets, Octets)> {
     entries
 }
 
-fn answer(cx: &Context<'_, Remote>, inquiry: Inquiry) -> Vec<Octets> {
+pub(super) fn answer(cx: &Context<'_, Remote>, inquiry: Inquiry) -> Vec<Octets> {
     let query = match inquiry {
         Inquiry::Query(query) => query,
         Inquiry::FaultPoint(name) => return cx.fault_point(&name).then(|| Octets(Vec::new())).into_iter().collect(),
@@ -213,19 +239,28 @@ impl Protocol for Remote {
         let entries = if cx.config.host.hello.batches { entries(cx, &[]) } else { Vec::new() };
         let disk = Disk { entries, rolled_back: cx.is_rolled_back() };
         self.activate(cx, |peer, now, rng| Command::Start(peer, now, rng, disk));
+        if cx.config.host.has_machines() {
+            self.machine = Some(Arc::new(Machine::boot(cx, self.number).unwrap_or_else(|why| fail(why)).into()));
+            self.run_machine(cx, Input::Start);
+        }
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
         let from = number(cx, from);
-        self.activate(cx, |peer, now, rng| Command::Message(peer, now, rng, from, Cow::Borrowed(message.body())));
+        if !self.run_machine(cx, Input::Message(from, &message)) {
+            self.activate(cx, |peer, now, rng| Command::Message(peer, now, rng, from, Cow::Borrowed(message.body())));
+        }
     }
 
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
-        self.activate(cx, |peer, now, rng| Command::Timer(peer, now, rng, Cow::Owned(timer.body)));
+        if !self.run_machine(cx, Input::Timer(&timer)) {
+            self.activate(cx, |peer, now, rng| Command::Timer(peer, now, rng, Cow::Owned(timer.body)));
+        }
     }
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Text) {
         self.activate(cx, |peer, now, rng| Command::Request(peer, now, rng, request.0.into()));
+        self.run_machine(cx, Input::Request);
     }
 
     fn on_link(&mut self, cx: &mut Context<'_, Self>, other: PeerId, link: Link) {
@@ -251,7 +286,7 @@ impl Launch for Remote {
         let object = Object::new(&config.object.child);
         let (peer, number) = (object.handle, init.seat.peerid);
         object.push(&Command::New { peer, config: config.object.handle, number, random: init.rng });
-        Self { object, environment: (0, 0), announced: None }
+        Self { object, environment: (0, 0), announced: None, number, machine: None }
     }
 
     fn request_with(config: &Config, text: &str) -> Option<Text> {

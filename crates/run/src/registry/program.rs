@@ -185,11 +185,13 @@ impl Runnable for External {
         let (own, coverage) = (host.properties(), host.coverage());
         // Coverage items, like global invariants, inspect all peers during the run.
         let may_batch = allow_batches(&chosen) && coverage.is_empty();
+        let has_machines = host.has_machines();
         let [searcher, interleaver] = [Arc::clone(&host), Arc::clone(&host)];
         let configure = move |parameters: &Parameters| host.config(parameters, may_batch);
         let subject = Subject::new(chosen).configured_by(configure, &own).sampling(&RUNTIME_PROPERTIES);
         let subject = subject.searched_through(move || searcher.search_channel());
         let subject = subject.interleaved_by(move |width, job| interleaver.interleave(width, job));
+        let subject = if has_machines { subject.hiding_idle_steps() } else { subject };
         Some(subject.with_coverage(coverage).in_child_process(|state| state.downcast_ref().map(Remote::tree)))
     }
 

@@ -1,0 +1,73 @@
+"""Runs unmodified asyncio programs as peers, each on a simulated Linux host (docs/asyncio.md).
+
+Subclass `Host`, and name the file in an experiment: `protocol = python("mine.py")`.
+"""
+
+from __future__ import annotations
+
+import importlib
+import sys
+from collections.abc import Mapping
+from types import ModuleType
+from typing import Any, ClassVar
+
+from rumormill import Context, Protocol, eventually_each
+from rumormill.asyncio._loop import unretrieved
+from rumormill.asyncio._machine import MACHINES
+
+__all__ = ["Host"]
+
+
+class Host(Protocol):
+    """A program with its own sockets, files and clocks. Its attributes are the state that properties check.
+
+    Peer number 1 has the name "n1" and the address 10.0.0.1. A restart creates a new object; only the files survive.
+    """
+
+    must_return: ClassVar[bool] = False
+    """Whether a run lasts until `main` has returned, as for a client that follows a script."""
+
+    call_errors: ClassVar[tuple[type[BaseException], ...]] = ()
+    """The exceptions besides `OSError` and timeouts after which a call's outcome is unknown. Others fail the run."""
+
+    def main(self) -> Any:
+        """The program, usually an `async def`. Its tasks go on after it has returned."""
+
+    async def call(self, f: str, value: Any) -> Any:
+        """Performs a client's operation in a new task, and returns the result."""
+        raise NotImplementedError
+
+    @property
+    def me(self) -> int:
+        """This peer's number, from 1."""
+        return MACHINES[id(self)].peer.number
+
+    @property
+    def config(self) -> Mapping[str, Any]:
+        """The experiment's parameters."""
+        return MACHINES[id(self)].peer.config
+
+    @property
+    def cx(self) -> Context:
+        """The context for notes, roles, points and fault points. Do not keep it across an `await`."""
+        return MACHINES[id(self)].cx
+
+    def import_module(self, name: str) -> ModuleType:
+        """Imports a package again, so that this host has its own global variables until it crashes."""
+
+        def names() -> list[str]:
+            return [key for key in sys.modules if f"{key}.".startswith(f"{name.partition('.')[0]}.")]
+
+        modules = MACHINES[id(self)].modules
+        for key in set(names()) - set(modules):
+            del sys.modules[key]
+        module = importlib.import_module(name)
+        modules.update({key: sys.modules[key] for key in names()})
+        return module
+
+    @eventually_each
+    def no_task_has_failed(self) -> bool:
+        """No task has ended with an exception that nothing retrieved."""
+        if failure := unretrieved(MACHINES[id(self)]):
+            raise AssertionError(failure)
+        return True

@@ -1,0 +1,182 @@
+"""The lock-step child of a program that has hosts. Each run gets a fork, so that it starts from the same state."""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import inspect
+import os
+import random
+import signal
+import sys
+from typing import Any
+
+from rumormill import Call, Context, Protocol, _printable
+from rumormill._child import Channel, Child, parse_call
+from rumormill._lint import HANDLERS, Refusal
+from rumormill._loader import overrides, roles_of
+from rumormill._reason import describe
+from rumormill.asyncio import Host, _machine, _patches
+from rumormill.asyncio._loop import NETWORK_ERRORS
+from rumormill.asyncio._machine import MACHINES, Machine, outside, running, to_main
+
+CONFIGURE = '{"configure"'
+
+if sys.platform != "linux" or os.uname().machine != "x86_64":
+    raise Refusal("rumormill.asyncio needs Linux on x86-64")
+_patches.install()
+
+
+def has_hosts(protocol: type[Protocol]) -> bool:
+    """Returns whether the peers are hosts, after checking them."""
+    classes = roles_of(protocol) or [protocol]
+    hosts = [it for it in classes if issubclass(it, Host)]
+    for it in classes if hosts else ():
+        if not issubclass(it, Host):
+            raise Refusal(f"{it.__name__} must be a subclass of Host, as the other roles are")
+        if handler := next((name for name in HANDLERS if overrides(it, name)), None):
+            raise Refusal(f"{it.__name__}.{handler} would never be called; a host has main and call")
+        if it.main is Host.main and it.call is Host.call:
+            raise Refusal(f"{it.__name__} has no program; define async def main(self)")
+        if not inspect.iscoroutinefunction(it.call):
+            raise Refusal(f"{it.__name__}.call must be an async def")
+    return bool(hosts)
+
+
+def run_host(host: Host) -> None:
+    """The main thread of a host."""
+    loop, machine = asyncio.new_event_loop(), running()
+    expected: tuple[type[BaseException], ...] = (OSError, *NETWORK_ERRORS, *host.call_errors)
+
+    async def perform(call: Call) -> None:
+        try:
+            result = await host.call(call.f, call.value)
+        except expected as error:
+            host.cx.note(f"the outcome of #{call.id} is unknown: {type(error).__name__}")
+        except Exception as error:
+            machine.fail(outside(describe, error))
+        else:
+            host.cx.complete(call, result)
+
+    def forward_calls() -> None:
+        while True:
+            while machine.calls:
+                loop.call_soon_threadsafe(loop.create_task, perform(machine.calls.popleft()))
+            machine.step("parked")
+
+    if type(host).call is not Host.call:
+        machine.spawn(forward_calls)
+    asyncio.set_event_loop(loop)
+    if inspect.isawaitable(main := host.main()):
+        loop.run_until_complete(main)
+    if host.must_return:
+        host.cx.done()
+    loop.run_forever()
+
+
+class HostsChild(Child):
+    """Executes the commands for hosts. An activation consists of `resume` commands, and ends with `idle`."""
+
+    def __init__(self, protocol: type[Protocol], channel: Channel) -> None:
+        super().__init__(protocol, channel)
+        classes: list[Any] = list(self.roles or [protocol])
+        self.accepts_calls = any(it.call is not Host.call for it in classes)
+        # The machine whose state the `random` module has.
+        self.last: Machine | None = None
+        # In a fork, the pipe through which it returns the commands of the next run.
+        self.to_parent: int | None = None
+
+    def hello(self) -> dict[str, object]:
+        return super().hello() | {"batches": False, "interleaves": False, "machines": True}
+
+    def receive(self) -> str:
+        lines = super().receive()
+        if self.to_parent is None:
+            return self.fork(lines)
+        # The host drops all objects of a run before it configures the next.
+        if (start := lines.find(CONFIGURE)) >= 0 and all(f'{{"drop":{it}}}' in lines[:start] for it in self.runs):
+            with open(self.to_parent, "wb") as pipe:
+                pipe.write(f"{lines[start:]}\n".encode() + self.channel.unread)
+            os._exit(0)
+        return lines
+
+    def fork(self, lines: str) -> str:
+        """Returns in each fork, with its first commands. The parent only waits."""
+        # When the collector runs depends on the checks, and its finalizers would run on the wrong host.
+        gc.disable()
+        fork = 0
+        signal.signal(signal.SIGINT, lambda *_: os.kill(fork, signal.SIGINT))
+        while True:
+            reader, writer = os.pipe()
+            if not (fork := os.fork()):
+                signal.signal(signal.SIGINT, signal.default_int_handler)
+                self.to_parent = writer
+                return lines
+            os.close(writer)
+            with open(reader, "rb") as pipe:
+                self.channel.unread = pipe.read()
+            code = os.waitstatus_to_exitcode(os.waitpid(fork, 0)[1])
+            if not self.channel.unread:
+                sys.exit(f"the process of the run ended with {'signal' if code < 0 else 'code'} {abs(code)}")
+            lines = super().receive()
+
+    def copy(self, fields: list[int]) -> None:
+        if fields[0] in self.peers:
+            self.copy_errors[fields[1]] = TypeError("it is a running program")
+        else:
+            super().copy(fields)
+
+    def start(self, fields: list[Any]) -> str:
+        peer = self.peer(fields[0])
+        host: Any = self.class_of(peer)()
+        peer.state, cx = host, Context(peer, fields[1], fields[2])
+        MACHINES[id(host)] = Machine(peer, self.channel, cx, lambda: run_host(host))
+        if self.roles:
+            cx.show_role(type(host).__name__)
+        if not host.must_return:
+            cx.done()
+        return self.ignore(fields, "")
+
+    def request(self, fields: list[Any]) -> str:
+        host: Any = self.peer(fields[0]).state
+        if type(host).call is Host.call:
+            host.cx.note(f"the role {type(host).__name__} ignores requests")
+        else:
+            MACHINES[id(host)].calls.append(parse_call(fields[3]))
+        return self.ignore(fields, "")
+
+    def ignore(self, fields: list[Any], why: str) -> str:
+        """The effects and the checks follow at the end of the activation."""
+        return '{"effects":[]}'
+
+    def resume(self, fields: list[Any]) -> str:
+        machine = MACHINES[id(self.peer(fields[0]).state)]
+        if machine is not self.last:
+            if self.last:
+                self.last.random_state = random.getstate()
+            random.setstate(machine.random_state)
+            sys.modules.update(machine.modules)
+        self.last = _machine.current = machine
+        machine.cx._nanos = fields[1]
+        machine.resume(fields)
+        try:
+            command = to_main.get()
+        except KeyboardInterrupt:
+            command = {"error": machine.stack()}
+        _machine.current = None
+        if "error" in command:
+            printed = self.take_printed()
+            raise Failure(command["error"] + (printed and f"\nIt printed: {printed}"))
+        return self.idle(command["idle"])
+
+    def idle(self, fields: list[Any]) -> str:
+        machine = MACHINES[id(self.peer(fields[0]).state)]
+        cx, machine.cx = machine.cx, Context(machine.peer, fields[1], machine.entropy.getrandbits(64))
+        return self.effects(fields[0], cx)
+
+    def failure(self, error: BaseException) -> str:
+        return _printable(str(error)) if isinstance(error, Failure) else super().failure(error)
+
+
+class Failure(Exception):
+    """A host has failed, for the reason that this holds."""
