@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use rumormill_run::cluster::Work;
-use rumormill_run::{Effort, Search, Step};
+use rumormill_run::{Effort, Order, Search, Step, Workbench};
 
 use super::args::{Choice, JsonArgs, Seeds, positive_duration, seed_range, seeds, threads};
 use super::bar::Bar;
@@ -29,9 +29,16 @@ Examples:
 pub(crate) struct ExploreArgs {
     #[command(flatten)]
     choice: Choice,
+    #[command(flatten)]
+    search: SearchArgs,
+}
+
+/// The options of a search.
+#[derive(clap::Args)]
+pub(crate) struct SearchArgs {
     /// The seeds to try, as in 1..1000 (inclusive) [default: 1..100, or as many as the time budget allows]
     #[arg(long, value_name = "FIRST..LAST", value_parser = seeds)]
-    seeds: Option<Seeds>,
+    pub(crate) seeds: Option<Seeds>,
     /// Try only this seed
     #[arg(long, value_name = "N", conflicts_with = "seeds")]
     seed: Option<u64>,
@@ -55,17 +62,21 @@ pub(crate) struct ExploreArgs {
 
 impl Run for ExploreArgs {
     fn run(self, context: &Context) -> CommandResult {
-        let workbench = &context.workbench()?;
-        let order = chosen(&self.choice)?;
+        self.search.run(&context.workbench()?, &chosen(&self.choice)?, self.choice.threads)
+    }
+}
+
+impl SearchArgs {
+    pub(crate) fn run(self, workbench: &Workbench, order: &Order, thread_count: Option<u32>) -> CommandResult {
         let seeds = self.seeds.map(seed_range).or(self.seed.map(|seed| (seed, seed)));
         let (first, last) = seeds.unwrap_or((1, if self.time_budget.is_some() { u64::MAX } else { 100 }));
         workbench.gallery.find(&order.experiment).iter().for_each(|it| print_notes(it, &order.values));
         if self.cluster.on.is_some() || self.cluster.shard.is_some() {
             let work =
                 Work::Explore { is_guided: !self.no_guidance, all: self.keep_going, time_budget: self.time_budget };
-            let job = workbench.job(&order, first..=last, work)?;
+            let job = workbench.job(order, first..=last, work)?;
             let report = ReportArgs { failures: self.failures.clone(), csv: None, json: self.json };
-            return cluster::run(job, &self.cluster, self.choice.threads, &report, workbench);
+            return cluster::run(job, &self.cluster, thread_count, &report, workbench);
         }
         let (interrupt, bar, tried) = (Interrupt::listen(), Bar::new(), AtomicU64::new(0));
         let progress = |step| {
@@ -77,11 +88,11 @@ impl Run for ExploreArgs {
                 None => bar.set(tried, (last - first).saturating_add(1), words),
             }
         };
-        let threads = threads(self.choice.threads);
+        let threads = threads(thread_count);
         let search = Search { seeds: first..=last, threads, folder: &self.failures, all: self.keep_going };
         let mut effort = Effort::default();
         (effort.time_budget, effort.is_guided) = (self.time_budget, !self.no_guidance);
-        let found = workbench.explore_with(&order, &search, effort, progress, interrupt.flag());
+        let found = workbench.explore_with(order, &search, effort, progress, interrupt.flag());
         bar.clear();
         report(&found?, self.json, &interrupt)
     }

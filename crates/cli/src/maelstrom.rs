@@ -1,6 +1,7 @@
 //! `rumormill maelstrom`: Maelstrom's commands, flags and exit codes.
 
 mod args;
+mod explore;
 
 use std::path::Path;
 
@@ -27,6 +28,7 @@ impl Run for Maelstrom {
     fn run(self, context: &Context) -> CommandResult {
         let tested = match self {
             Self::Serve(args) => return args.lab().run(context),
+            Self::Explore(args) => return args.run(context),
             Self::Test(args) => match args.options() {
                 Ok(options) => test_all(&args, options, &context.folders.runs).map_err(|error| (error, INTERNAL_ERROR)),
                 Err(error) => Err((error, BAD_ARGUMENTS)),

@@ -37,6 +37,12 @@ pub trait Hosted: Protocol {
     /// See [`Launch::operation`].
     fn draw_operation(config: &Self::Config, rng: &mut Rng, id: u64) -> Option<String>;
 
+    /// See [`Launch::think_time`].
+    fn client_think_time(config: &Self::Config) -> Option<crate::Duration> {
+        let _ = config;
+        None
+    }
+
     /// See [`Launch::config`].
     ///
     /// # Errors
@@ -70,6 +76,10 @@ impl<P: Launch> Hosted for P {
 
     fn draw_operation(config: &P::Config, rng: &mut Rng, id: u64) -> Option<String> {
         P::operation(config, rng, id)
+    }
+
+    fn client_think_time(config: &P::Config) -> Option<crate::Duration> {
+        P::think_time(config)
     }
 
     fn reconfigure(config: &P::Config, parameters: &Parameters) -> Result<P::Config, ParameterError> {
@@ -247,6 +257,10 @@ impl<T: Threading> Hosted for Dynamic<T> {
 
     fn draw_operation(config: &Config<T>, rng: &mut Rng, id: u64) -> Option<String> {
         config.0.draw_operation(rng, id)
+    }
+
+    fn client_think_time(config: &Config<T>) -> Option<crate::Duration> {
+        config.0.think_time()
     }
 
     fn reconfigure(config: &Config<T>, parameters: &Parameters) -> Result<Config<T>, ParameterError> {

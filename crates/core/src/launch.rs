@@ -44,6 +44,13 @@ pub trait Launch: Protocol {
         None
     }
 
+    /// Returns the mean time between a reply and a [client](crate::plan::Clients)'s next call. By default each seed
+    /// draws its own.
+    fn think_time(config: &Self::Config) -> Option<Duration> {
+        let _ = config;
+        None
+    }
+
     /// Returns the statechart to draw. Peers report their states with [`Context::enter`](crate::Context::enter).
     #[must_use]
     fn chart() -> Option<Chart> {

@@ -35,7 +35,7 @@ pub use gallery::{Embedded, Entry, Experiments, Gallery, PLANETLAB, read_text};
 pub use mode::Mode;
 pub use parameter::{COUNT_MAX, Kind, Parameter};
 pub use problem::{Problem, Problems, did_you_mean};
-pub use program::{Program, ProgramKind};
+pub use program::{Program, ProgramKind, literal};
 pub use resolve::{Notes, Setup, Stop, Values};
 pub use write::Written;
 
@@ -94,8 +94,10 @@ impl Experiment {
         for mode in &definition.modes {
             modes.push(mode.parse().map_err(|problem| Problem { file: Some(file.clone()), ..problem })?);
         }
-        if definition.program.is_some_and(|program| program.kind == ProgramKind::Reporter) {
-            modes = vec![Mode::Processes];
+        match definition.program.map(|program| program.kind) {
+            Some(ProgramKind::Reporter) => modes = vec![Mode::Processes],
+            Some(ProgramKind::Servers | ProgramKind::Maelstrom) => modes = vec![Mode::Sim],
+            _ => {}
         }
         let mut experiment = Self {
             name: name.into(),

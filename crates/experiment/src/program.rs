@@ -4,11 +4,12 @@ use std::path::{Component, Path, PathBuf};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 
 use crate::write::{quote, span};
 use crate::{Experiment, Written, language};
 
-/// An external program, as declared by `python(..)`, `lock_step(..)` or `program(..)` in an experiment file.
+/// An external program, as declared by a function such as `python(..)` in an experiment file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Program {
@@ -22,6 +23,9 @@ pub struct Program {
     pub folder: PathBuf,
     /// The timeout for each handler call; `None` for the default.
     pub timeout: Option<Duration>,
+    /// The other arguments of `servers(..)` or `maelstrom(..)`.
+    #[serde(default, skip_serializing_if = "Map::is_empty")]
+    pub arguments: Map<String, Value>,
 }
 
 /// How a [`Program`] is run.
@@ -34,13 +38,18 @@ pub enum ProgramKind {
     LockStep,
     /// One process per peer, which uses its own sockets and sends its events over the reporter protocol.
     Reporter,
+    /// A program for each host, supervised in virtual time.
+    Servers,
+    /// A Maelstrom node for each peer, supervised in virtual time.
+    Maelstrom,
 }
 
 impl Program {
     /// Creates a lock-step program with the default timeout.
     #[must_use]
     pub fn lock_step(name: &str, command: Vec<String>, folder: &Path) -> Self {
-        Self { kind: ProgramKind::LockStep, name: name.into(), command, folder: resolved(folder), timeout: None }
+        let (name, folder) = (name.into(), resolved(folder));
+        Self { kind: ProgramKind::LockStep, name, command, folder, timeout: None, arguments: Map::new() }
     }
 
     /// Whether this experiment source declares an external program.
@@ -51,7 +60,9 @@ impl Program {
 
     fn named_by(source: &str) -> Option<Self> {
         // Search for the function names first, because evaluating the file takes longer than most runs.
-        ["python", "lock_step", "program"].iter().find(|function| source.contains(**function))?;
+        ["python", "lock_step", "program", "servers", "maelstrom"]
+            .iter()
+            .find(|function| source.contains(**function))?;
         language::define("", source).ok()?.program
     }
 }
@@ -72,10 +83,14 @@ impl Written {
     #[must_use]
     pub fn naming(self, program: &Program, folder: &Path) -> Self {
         let words = program.command.iter().map(|word| quote(word)).collect::<Vec<_>>().join(", ");
+        let arguments = program.arguments.iter().map(|(name, value)| format!("{name} = {}", literal(value)));
+        let arguments = arguments.collect::<Vec<_>>().join(", ");
         let call = match program.kind {
             ProgramKind::Python => format!("python({words}"),
             ProgramKind::LockStep => format!("lock_step([{words}]"),
             ProgramKind::Reporter => format!("program([{words}]"),
+            ProgramKind::Servers => format!("servers({arguments}"),
+            ProgramKind::Maelstrom => format!("maelstrom([{words}], {arguments}"),
         };
         let folder = resolved(folder);
         let shared =
@@ -87,6 +102,22 @@ impl Written {
         let [old, new] = [name.clone(), format!("{call}, folder = {folder}, name = {name}{timeout})")]
             .map(|value| format!("\n    protocol = {value},\n"));
         Self { text: self.text.replacen(&old, &new, 1), ..self }
+    }
+}
+
+/// Writes a JSON value in Starlark.
+#[must_use]
+pub fn literal(value: &Value) -> String {
+    match value {
+        Value::Null => "None".into(),
+        Value::Bool(flag) => if *flag { "True" } else { "False" }.into(),
+        Value::Number(number) => number.to_string(),
+        Value::String(text) => quote(text),
+        Value::Array(items) => format!("[{}]", items.iter().map(literal).collect::<Vec<_>>().join(", ")),
+        Value::Object(entries) => {
+            let entries = entries.iter().map(|(key, value)| format!("{}: {}", quote(key), literal(value)));
+            format!("{{{}}}", entries.collect::<Vec<_>>().join(", "))
+        }
     }
 }
 

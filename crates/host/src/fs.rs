@@ -6,9 +6,11 @@ mod power_cut;
 use std::collections::{BTreeMap, BTreeSet};
 
 use libc::{EBUSY, EEXIST, EINVAL, EISDIR, ENAMETOOLONG, ENOENT, ENOTDIR, ENOTEMPTY, EPERM};
+use rumormill_core::{Context, Protocol};
 use serde::{Deserialize, Serialize};
 
 use crate::Errno;
+pub use image::Contents;
 use image::{Change, Entry, Image};
 
 /// The number of a file or a directory.
@@ -34,6 +36,14 @@ pub struct Record {
     pub value: Vec<u8>,
     /// Whether it must be durable before the program goes on.
     pub is_awaited: bool,
+}
+
+impl Record {
+    /// Writes the record to a peer's disk.
+    pub fn store<P: Protocol>(self, cx: &mut Context<'_, P>) {
+        let write = if self.is_awaited { Context::write } else { Context::write_behind };
+        write(cx, self.key.into(), Some(self.value));
+    }
 }
 
 #[derive(Serialize, Deserialize)]
@@ -75,15 +85,37 @@ impl FileSystem {
     /// Replays a journal and cuts the power. Returns the file system, and a description of each loss.
     #[must_use]
     pub fn recover(records: &[Vec<u8>], seed: u64) -> (Self, Vec<String>) {
-        let (current, durable, unsynced, journal) = Default::default();
-        let (position, names) = (records.len() as u64, [(TMP, "/tmp".into())].into());
-        let mut files = Self { current, durable, unsynced, position, last_node: TMP, names, journal };
+        let mut files = Self::replay(&[], records);
+        let losses = files.cut_power(seed);
+        (files, losses)
+    }
+
+    /// Replays a journal on a file system that starts with these files, given by absolute paths and contents. A path
+    /// that ends with a slash is a directory.
+    #[must_use]
+    pub fn replay(initial: &[(String, String)], records: &[Vec<u8>]) -> Self {
+        let ((current, durable, unsynced, journal), names) = (Default::default(), [(TMP, "/tmp".into())].into());
+        let mut files = Self { current, durable, unsynced, position: 0, last_node: TMP, names, journal };
+        for (path, contents) in initial {
+            path.match_indices('/').for_each(|(end, _)| _ = files.create(ROOT, &path.as_bytes()[..end], true));
+            files
+                .create(ROOT, path.as_bytes(), false)
+                .into_iter()
+                .for_each(|it| files.write(it, 0, contents.as_bytes()));
+        }
+        files.apply(Event::Sync(None));
+        (files.position, files.journal) = (records.len() as u64, Vec::new());
         // A fault of the simulator's disk can leave a record that cannot be decoded.
         records.iter().filter_map(|record| postcard::from_bytes(record).ok()).for_each(|it| drop(files.apply(it)));
-        let is_dirty = !files.unsynced.is_empty();
-        let losses = if is_dirty { files.record(Event::PowerCut(seed), "power cut") } else { Vec::new() };
-        files.current.clone_from(&files.durable); // also without a cut, because of a failed `fsync`
-        (files, losses)
+        files
+    }
+
+    /// Loses or tears some of what was not synced, and returns a description of each loss.
+    pub fn cut_power(&mut self, seed: u64) -> Vec<String> {
+        let is_dirty = !self.unsynced.is_empty();
+        let losses = if is_dirty { self.record(Event::PowerCut(seed), "power cut") } else { Vec::new() };
+        self.current.clone_from(&self.durable); // also without a cut, because of a failed `fsync`
+        losses
     }
 
     fn record(&mut self, event: Event, text: &str) -> Vec<String> {
@@ -174,11 +206,11 @@ impl FileSystem {
     }
 
     /// Returns a file's contents.
-    pub fn contents(&self, file: Node) -> Result<&[u8], Errno> {
+    pub fn contents(&self, file: Node) -> Result<&Contents, Errno> {
         if self.entries(file).is_ok() {
             Err(EISDIR)
         } else {
-            Ok(self.current.files.get(&file).map_or(&[], Vec::as_slice))
+            Ok(self.current.files.get(&file).unwrap_or(Contents::EMPTY))
         }
     }
 
@@ -252,7 +284,7 @@ impl FileSystem {
     }
 
     pub fn truncate(&mut self, file: Node, length: u64) {
-        if self.contents(file).is_ok_and(|contents| contents.len() as u64 != length) {
+        if self.contents(file).is_ok_and(|contents| contents.size() as u64 != length) {
             self.change(Change::Resize(file, length as usize), format!("resize {} to {length} bytes", self.name(file)));
         }
     }

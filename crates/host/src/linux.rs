@@ -1,16 +1,24 @@
-//! The system calls of Linux on x86-64, for one process on one host.
+//! The system calls of Linux on x86-64, for one host.
 //!
 //! One thread runs at a time, until its next system call. The kernel then draws the next one from those that are ready.
 //! Running takes no virtual time, unless a host never becomes idle.
+//!
+//! A host usually has one process. With a [`Tracer`] it runs whole programs, which also have child processes, signals and
+//! the real machine's read-only files.
 
 mod cell;
 mod descriptors;
 mod dispatch;
 mod files;
 mod memory;
+mod pipes;
 mod poll;
+mod processes;
+mod real_files;
+mod signals;
 mod sockets;
 mod threads;
+mod traced;
 
 use std::collections::BTreeMap;
 
@@ -21,6 +29,8 @@ use crate::net::Network;
 use crate::{Errno, MILLISECOND, SECOND};
 use descriptors::Descriptors;
 use threads::{Blocked, Thread};
+use traced::Traced;
+pub use traced::{HOME, INTERRUPTED, NATIVE, Tracer};
 
 /// The fault point at which a connection sends new data in two segments.
 pub const SPLIT_WRITE: &str = "TCP splits a write";
@@ -38,6 +48,9 @@ const BUSY_TIME_MAX: u64 = 128 * MILLISECOND;
 const REALTIME_START: u64 = 1_735_689_600 * SECOND;
 const MONOTONIC_START: u64 = 86_400 * SECOND;
 
+/// The id of the user and of the group.
+const USER: u64 = 1000;
+
 /// The program that a kernel runs, and its connection to the simulator.
 pub trait Process {
     /// Lets a thread go on with the result of its last step, and returns its next one.
@@ -49,6 +62,18 @@ pub trait Process {
     /// `EFAULT` if the address is invalid.
     fn read(&self, address: u64, buffer: &mut [u8]) -> Result<(), Errno>;
 
+    /// Copies a string from the program's memory, up to its zero byte or at least `limit` bytes.
+    ///
+    /// # Errors
+    /// `EFAULT` if the address is invalid.
+    fn string(&self, address: u64, limit: usize) -> Result<Vec<u8>, Errno> {
+        let (mut text, mut byte) = (Vec::new(), [0]);
+        while text.len() < limit && self.read(address + text.len() as u64, &mut byte).map(|()| byte != [0])? {
+            text.extend(byte);
+        }
+        Ok(text)
+    }
+
     /// Copies to the program's memory.
     ///
     /// # Errors
@@ -58,8 +83,13 @@ pub trait Process {
     /// Returns whether a fault point fires.
     fn fault_point(&mut self, name: &str) -> bool;
 
-    /// Takes what the program has written to its standard output or error.
-    fn output(&mut self, text: &[u8]);
+    /// Takes what the program has written to its standard output (1) or error (2).
+    fn output(&mut self, stream: u8, text: &[u8]);
+
+    /// Returns the control over real processes, for a kernel [that runs them](Kernel::for_programs).
+    fn tracer(&mut self) -> Option<&mut dyn Tracer> {
+        None
+    }
 }
 
 /// What a thread did when it was resumed.
@@ -68,6 +98,14 @@ pub enum Step {
     Call(Call),
     /// It started a thread, whose id is its result.
     Spawned(NewThread),
+    /// It started a process with this id. With `true`, it waits until that one executes a program or exits.
+    Forked(u32, bool),
+    /// Its process executes another program.
+    Executed,
+    /// This signal has killed its process.
+    Killed(i32),
+    /// It has tried this operation, which is not simulated.
+    Unsupported(String),
     /// It waits for [`Kernel::unpark`].
     Parked,
     /// The program cannot go on.
@@ -142,8 +180,11 @@ pub struct Kernel {
     /// The source of the schedule, and the probability that a thread keeps running after a system call.
     schedule: (Rng, f64),
     threads: Vec<Thread>,
+    /// The id of the current process, with its descriptors and its working directory, which is `None` if it is real.
+    process: u32,
     descriptors: Descriptors,
-    directory: Node,
+    directory: Option<Node>,
+    traced: Option<Traced>,
     /// When the nodes were last changed. For the others it is the start of the run.
     modified: BTreeMap<Node, u64>,
     /// Counts the changes, apart from those of sockets, that may end a wait.
@@ -163,9 +204,11 @@ impl Kernel {
             realtime: 0,
             entropy: Rng::new(rng.next_u64()),
             schedule: (Rng::new(rng.next_u64()), [0.0, 0.8, 0.99][rng.below(3) as usize]),
-            threads: vec![Thread::new(main)],
+            threads: vec![Thread::new(main, main.id)],
+            process: main.id,
+            traced: None,
             descriptors: Descriptors::new(machine.first_descriptor),
-            directory: ROOT,
+            directory: Some(ROOT),
             modified: BTreeMap::new(),
             changes: 0,
             busy_until: 0,
@@ -183,7 +226,8 @@ impl Kernel {
 
     /// Sets the clocks, in nanoseconds since the run's start. The monotonic one never goes back.
     pub fn set_clocks(&mut self, monotonic: u64, realtime: u64) {
-        (self.monotonic, self.realtime) = (self.monotonic.max(monotonic), realtime);
+        self.monotonic = self.monotonic.max(monotonic);
+        self.realtime = realtime + (self.monotonic - monotonic);
         self.network.advance(self.monotonic);
     }
 
@@ -192,13 +236,14 @@ impl Kernel {
     /// # Errors
     /// When the program cannot go on.
     pub fn run(&mut self, process: &mut dyn Process) -> Result<Option<u64>, Stop> {
+        self.fire_alarms(process);
         if self.monotonic >= self.busy_until {
             let is_busy = self.run_threads(process)?;
             self.busy_time = if is_busy { (2 * self.busy_time).clamp(MILLISECOND, BUSY_TIME_MAX) } else { 0 };
             self.busy_until = self.monotonic + self.busy_time;
         }
         self.network.flush(&mut || process.fault_point(SPLIT_WRITE));
-        let threads = self.threads.iter().filter_map(Thread::deadline).min();
+        let threads = self.threads.iter().filter_map(Thread::deadline).chain(self.timer_deadline()).min();
         let threads = if self.busy_until > self.monotonic { Some(self.busy_until) } else { threads };
         Ok(threads.into_iter().chain(self.network.deadline()).min())
     }

@@ -14,5 +14,7 @@ pub mod maelstrom;
 mod process;
 pub mod python;
 pub mod reporter;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub mod supervised;
 
 pub use process::Invocation;

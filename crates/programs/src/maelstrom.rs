@@ -13,6 +13,8 @@ mod options;
 mod report;
 mod runner;
 mod services;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub(crate) mod simulated;
 mod witness;
 mod workloads;
 

@@ -164,7 +164,11 @@ impl Prepared {
             .all_seeds(search.all)
             .guided(effort.is_guided)
             .time_budget(effort.time_budget)
-            .smaller(|settings| self.variants.smaller(settings)))
+            .smaller(|settings| {
+                let mut smaller = self.variants.smaller(settings);
+                smaller.iter_mut().for_each(|settings| self.protocol.aim(&mut settings.plan));
+                smaller
+            }))
     }
 }
 
@@ -232,7 +236,7 @@ impl Workbench {
         let (mut failure, mut nondeterminism) = (None, None);
         match findings.finding {
             Some(Finding::Counterexample(found)) => {
-                let file = save(&variants.of_settings(&found.settings), &found, search.folder)?;
+                let file = save(&variants.of_settings(&found.settings), protocol.program(), &found, search.folder)?;
                 let now = Size::of(&found.settings, &found.report);
                 failure = Some(Failure {
                     seed: found.settings.seed,

@@ -155,6 +155,7 @@ impl Resolved {
             }
             setup.stop.time_limit = time_limit;
         }
+        protocol.aim(&mut setup.plan);
         let resolved = Self { order, experiment, setup };
         if protocol.program().is_some_and(|program| program.kind == ProgramKind::Reporter) {
             crate::launched_programs::check(&resolved, registry.cluster.is_some())?;

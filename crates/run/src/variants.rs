@@ -6,7 +6,7 @@ use std::sync::{Mutex, PoisonError};
 use rumormill_core::Value;
 use rumormill_core::plan::Fault;
 use rumormill_core::property::label;
-use rumormill_experiment::{Experiment, Kind, Parameter, Problem, Setup};
+use rumormill_experiment::{Experiment, Kind, Parameter, Problem, Program, Setup};
 use rumormill_sim::search::{Case, Counterexample, shell_word};
 use rumormill_sim::{Report, Settings};
 use serde::Serialize;
@@ -136,7 +136,12 @@ fn simpler(parameter: &Parameter, value: &serde_json::Value) -> Vec<serde_json::
 }
 
 /// Saves a counterexample as an experiment file, along with the JSON file that `testing::replay` reads.
-pub(super) fn save(resolved: &Resolved, found: &Counterexample, folder: &Path) -> Result<PathBuf, Problem> {
+pub(super) fn save(
+    resolved: &Resolved,
+    program: Option<&Program>,
+    found: &Counterexample,
+    folder: &Path,
+) -> Result<PathBuf, Problem> {
     let (name, seed) = (&resolved.experiment.name, found.settings.seed);
     let ends = match found.report.violations.first() {
         Some(violation) => format!("violates {}: {}", label(&violation.property), violation.text),
@@ -160,7 +165,7 @@ pub(super) fn save(resolved: &Resolved, found: &Counterexample, folder: &Path) -
     let written = |stem: &str, file: &Path| {
         let head = format!("{comment}\nrumormill run {}", shell_word(&file.to_string_lossy()));
         let written = small.write_seeded(&head, stem, &resolved.order.values, &setup, Some(seed));
-        resolved.experiment.program().iter().fold(written, |written, program| written.naming(program, folder))
+        program.iter().fold(written, |written, program| written.naming(program, folder))
     };
     // Never overwrite a file with other contents, which the user may have edited. An identical file is reused.
     for number in 1..=NAME_SUFFIX_MAX {

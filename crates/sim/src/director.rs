@@ -28,6 +28,8 @@ pub(crate) trait RunView {
     fn is_pending(&self, time: u64, source: u32) -> bool;
     /// See [`Launch::operation`](rumormill_core::Launch::operation).
     fn operation(&self, rng: &mut Rng, id: u64) -> Option<String>;
+    /// See [`Launch::think_time`](rumormill_core::Launch::think_time).
+    fn think_time(&self) -> Option<std::time::Duration>;
 }
 
 /// An action that a peer has just performed.

@@ -207,7 +207,7 @@ impl Process for Running<'_> {
         (self.fault_point)(name)
     }
 
-    fn output(&mut self, text: &[u8]) {
+    fn output(&mut self, _: u8, text: &[u8]) {
         for part in text.split_inclusive(|byte| *byte == b'\n') {
             self.program.line.extend(part);
             if part.ends_with(b"\n") || self.program.line.len() >= LINE_MAX {

@@ -47,8 +47,7 @@ impl Host {
         for effect in config.run.activate(activation, &mut |point| cx.fault_point(point)) {
             match effect {
                 Effect::Send(to, packet) => cx.send_to(to, packet),
-                Effect::Write(it) if it.is_awaited => cx.write(it.key.into(), Some(it.value)),
-                Effect::Write(it) => cx.write_behind(it.key.into(), Some(it.value)),
+                Effect::Write(record) => record.store(cx),
                 Effect::WakeAt(time) if self.timers.iter().all(|set| *set > time) => {
                     self.timers.push(time);
                     cx.set_timer(Duration::from_nanos(time.saturating_sub(monotonic)), Deadline(time));

@@ -5,10 +5,11 @@
 use rumormill_core::plan::words::REQUEST;
 use rumormill_core::property::{Evidence, Monitor, Property};
 use rumormill_core::trace::{COMPLETED, Event, Kind};
+use rumormill_core::view::INVOKED;
 use rumormill_core::{Protocol, Rng};
 use serde::Deserialize;
 
-use super::{Checker, Datum, History, Model, Operation, Outcome, RAISE_LIMIT};
+use super::{Analysis, Checker, Datum, History, Model, Operation, Outcome, RAISE_LIMIT};
 
 impl Model {
     /// Generates the text of a random call for [`Launch::operation`](rumormill_core::Launch::operation), such as
@@ -127,40 +128,66 @@ struct Completion {
     value: Datum,
 }
 
-impl Monitor for Recorder {
-    fn event(&mut self, event: &Event) -> Result<(), String> {
+impl History {
+    /// Adds the invocation or the completion that an event of a simulation holds, if any. Calls have the form of
+    /// [`Model::draw`], and each is a process of its own. A peer can also [publish](rumormill_core::Context::publish)
+    /// one as [`INVOKED`]. Operations for which `has_result` is false complete with their arguments.
+    ///
+    /// # Errors
+    /// When a reply is unreadable.
+    pub fn observe(&mut self, event: &Event, has_result: fn(&Operation) -> bool) -> Result<(), String> {
         let time = event.time.as_nanos();
-        if event.kind == Kind::Note && event.name == COMPLETED {
-            let unreadable = |error| format!("the reply to #{} is unreadable: {error}", event.value);
-            let Completion { r#type, value } = serde_json::from_str(&event.text).map_err(unreadable)?;
-            // Record an update's argument as its value, and ignore the value in the reply.
-            let update = self.history.in_flight(event.value as i64).filter(|it| !it.is_read() && it.f != "txn");
-            let value = update.map_or(value, |update| update.argument.clone());
-            self.history.complete(event.value as i64, r#type, value, time);
-        } else if event.kind == Kind::Fault
-            && let Some((_, call)) = event.text.split_once(REQUEST)
-            && let Some((id, call)) = call.strip_prefix('#').and_then(|call| call.split_once(' '))
-            && let (Ok(id), Ok(Invocation { f, value })) = (id.parse(), serde_json::from_str(call))
-        {
-            self.history.invoke(id, &f, value, time).id = id as u64;
+        let call = match (event.kind, &*event.name) {
+            (Kind::Note, COMPLETED) => {
+                let unreadable = |error| format!("the reply to #{} is unreadable: {error}", event.value);
+                let Completion { r#type, value } = serde_json::from_str(&event.text).map_err(unreadable)?;
+                let update = self.in_flight(event.value as i64).filter(|it| !has_result(it));
+                let value = update.map_or(value, |update| update.argument.clone());
+                self.complete(event.value as i64, r#type, value, time);
+                None
+            }
+            (Kind::Note, INVOKED) => Some((event.value as i64, &*event.text)),
+            (Kind::Fault, _) => event.text.split_once(REQUEST).and_then(|(_, call)| {
+                let (id, call) = call.strip_prefix('#')?.split_once(' ')?;
+                Some((id.parse().ok()?, call))
+            }),
+            _ => None,
+        };
+        if let Some((id, Ok(Invocation { f, value }))) = call.map(|(id, call)| (id, serde_json::from_str(call))) {
+            self.invoke(id, &f, value, time).id = id as u64;
         }
         Ok(())
+    }
+}
+
+impl Analysis {
+    /// Returns the verdict of a property: the first anomaly with its operations as `#ID`. With `is_set` it omits the
+    /// results of reads, most of whose elements are unrelated.
+    ///
+    /// # Errors
+    /// When there is an anomaly, or the checker has exceeded its limit. A history that only lacks reads passes.
+    pub fn verdict(&self, history: &History, is_set: bool) -> Result<(), String> {
+        if let Some(anomaly) = self.anomalies.first() {
+            let operations = anomaly.operations.iter().map(|&index| &history.operations[index]);
+            let label = |it: &Operation| if is_set && it.is_read() { it.f.clone() } else { it.label() };
+            let calls: Vec<String> = operations.map(|it| format!("#{} {}", it.id, label(it))).collect();
+            return Err(format!("{}: {}: {}", anomaly.name, anomaly.text, calls.join(", ")));
+        }
+        let why = self.undecided.as_ref().filter(|_| self.is_over_limit);
+        why.map_or(Ok(()), |why| Err(format!("undecided: {}", why.trim_end_matches(RAISE_LIMIT))))
+    }
+}
+
+impl Monitor for Recorder {
+    fn event(&mut self, event: &Event) -> Result<(), String> {
+        // Record an update's argument as its value, and ignore the value in the reply.
+        self.history.observe(event, |operation| operation.is_read() || operation.f == "txn")
     }
 
     fn end(&mut self) -> Result<(), String> {
         let analysis = self.checker.check(&self.history).map_err(|error| error.to_string())?;
         self.is_decided = analysis.undecided.is_none();
-        if let Some(anomaly) = analysis.anomalies.first() {
-            let operations = anomaly.operations.iter().map(|&index| &self.history.operations[index]);
-            // Omit the result of a set read, because most of its elements are unrelated to the anomaly.
-            let is_set = matches!(self.checker.model, Model::Set | Model::SetFull);
-            let label = |it: &Operation| if is_set && it.is_read() { it.f.clone() } else { it.label() };
-            let calls: Vec<String> = operations.map(|it| format!("#{} {}", it.id, label(it))).collect();
-            return Err(format!("{}: {}: {}", anomaly.name, anomaly.text, calls.join(", ")));
-        }
-        // An undecided verdict fails the run only if the search exceeded its limit, not if the history lacks reads.
-        let why = analysis.undecided.filter(|_| analysis.is_over_limit);
-        why.map_or(Ok(()), |why| Err(format!("undecided: {}", why.trim_end_matches(RAISE_LIMIT))))
+        analysis.verdict(&self.history, matches!(self.checker.model, Model::Set | Model::SetFull))
     }
 
     fn evidence(&self) -> Evidence {

@@ -21,6 +21,7 @@ const NODES_FILE_BYTES_MAX: u64 = 1 << 20;
 #[command(after_help = "\
 Examples:
   rumormill maelstrom test -w echo --bin echo.py --node-count 1 --time-limit 10
+  rumormill maelstrom explore -w broadcast --bin ./node --nemesis partition
   rumormill maelstrom serve")]
 pub(crate) enum Maelstrom {
     /// Run a workload against nodes, check the history, and record the run
@@ -39,6 +40,21 @@ Examples:
   rumormill maelstrom test -w g-set --bin ./node -- --my-flag"
     )]
     Test(Box<TestArgs>),
+    /// Search many seeds in virtual time, then shrink, explain and save the failure
+    #[command(
+        args_override_self = true,
+        after_help = "\
+The exit code is 0 when every seed completed, 1 when one failed, 2 when none could be tried, 3 when
+the runs exercised too little to count as a pass, and 254 for an unknown flag.
+
+Messages are always delayed at times. --nemesis-interval and the --log flags have no effect: each
+seed draws its own intervals, and the trace has all messages and output.
+
+Examples:
+  rumormill maelstrom explore -w broadcast --bin ./node --nemesis partition
+  rumormill maelstrom explore -w lin-kv --bin raft.py --node-count 3 --time-budget 5m"
+    )]
+    Explore(Box<super::explore::ExploreArgs>),
     /// Open the lab, which lists the recorded tests
     #[command(after_help = "\
 Examples:
@@ -88,6 +104,28 @@ struct IgnoredArgs {
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct TestArgs {
+    #[command(flatten)]
+    nodes: NodeArgs,
+    /// Repeat the test this often, or until it does not pass
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = value_parser!(u32).range(1..))]
+    pub(super) test_count: u32,
+    /// The random seed for operations and faults; it does not fix their timing [default: random]
+    #[arg(long, value_name = "N")]
+    seed: Option<u64>,
+    #[command(flatten)]
+    pub(super) json: JsonArgs,
+}
+
+impl TestArgs {
+    pub(super) fn options(&self) -> anyhow::Result<Options> {
+        let random = || SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().subsec_micros().into();
+        self.nodes.options(self.seed.unwrap_or_else(random))
+    }
+}
+
+/// The flags that `test` and `explore` share.
+#[derive(clap::Args, Debug)]
+pub(super) struct NodeArgs {
     /// The workload
     #[arg(long, short, default_value = "lin-kv", value_parser = named(Workload::ALL))]
     workload: Workload,
@@ -154,14 +192,6 @@ pub(crate) struct TestArgs {
     /// Print each message that is delivered
     #[arg(long)]
     log_net_recv: bool,
-    /// Repeat the test this often, or until it does not pass
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = value_parser!(u32).range(1..))]
-    pub(super) test_count: u32,
-    /// The random seed for operations and faults; it does not fix their timing [default: random]
-    #[arg(long, value_name = "N")]
-    seed: Option<u64>,
-    #[command(flatten)]
-    pub(super) json: JsonArgs,
     #[command(flatten)]
     _ignored: IgnoredArgs,
     /// Arguments for the node
@@ -169,7 +199,7 @@ pub(crate) struct TestArgs {
     arguments: Vec<String>,
 }
 
-impl TestArgs {
+impl NodeArgs {
     fn nodes(&self) -> anyhow::Result<Vec<String>> {
         if let Some(count) = self.node_count {
             return Ok((0..count).map(|index| format!("n{index}")).collect());
@@ -196,7 +226,7 @@ impl TestArgs {
         Ok(nodes)
     }
 
-    pub(super) fn options(&self) -> anyhow::Result<Options> {
+    pub(super) fn options(&self, seed: u64) -> anyhow::Result<Options> {
         let nodes = self.nodes()?;
         let (count, factor) =
             self.concurrency.strip_suffix('n').map_or((&*self.concurrency, 1), |count| (count, nodes.len()));
@@ -229,9 +259,7 @@ impl TestArgs {
             log_stderr: self.log_stderr,
             log_net_send: self.log_net_send,
             log_net_recv: self.log_net_recv,
-            seed: self
-                .seed
-                .unwrap_or_else(|| SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().subsec_micros().into()),
+            seed,
         })
     }
 }

@@ -1,5 +1,6 @@
 //! The built-in functions that declare an external program as the experiment's protocol.
 
+use starlark::collections::SmallMap;
 use starlark::environment::GlobalsBuilder;
 use starlark::starlark_module;
 use starlark::values::Value;
@@ -39,6 +40,43 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
     ) -> anyhow::Result<Data> {
         new(ProgramKind::Reporter, read::strings("the command", Some(command))?, [folder, name, None])
     }
+
+    /// Unmodified programs in virtual time, one for each host.
+    fn servers<'v>(
+        hosts: Value<'v>,
+        #[starlark(require = named)] folder: Option<&str>,
+        #[starlark(require = named)] name: Option<&str>,
+        #[starlark(require = named)] timeout: Option<&str>,
+        #[starlark(kwargs)] mut arguments: SmallMap<String, Value<'v>>,
+    ) -> anyhow::Result<Data> {
+        let first = hosts.to_json_value()?[0]["command"][0].as_str().map(String::from);
+        let first = first.ok_or_else(|| anyhow::anyhow!("expected hosts, as in [host(\"db\", [\"redis-server\"])]"))?;
+        arguments.insert("hosts".into(), hosts);
+        with_arguments(new(ProgramKind::Servers, vec![first], [folder, name, timeout])?, arguments)
+    }
+
+    /// A host for `servers`.
+    fn host<'v>(
+        name: Value<'v>,
+        command: Value<'v>,
+        #[starlark(kwargs)] mut arguments: SmallMap<String, Value<'v>>,
+    ) -> anyhow::Result<SmallMap<String, Value<'v>>> {
+        read::strings("the command", Some(command))?;
+        arguments.extend([("name".into(), name), ("command".into(), command)]);
+        Ok(arguments)
+    }
+
+    /// A Maelstrom node in virtual time.
+    fn maelstrom<'v>(
+        command: Value<'v>,
+        #[starlark(require = named)] folder: Option<&str>,
+        #[starlark(require = named)] name: Option<&str>,
+        #[starlark(require = named)] timeout: Option<&str>,
+        #[starlark(kwargs)] arguments: SmallMap<String, Value<'v>>,
+    ) -> anyhow::Result<Data> {
+        let command = read::strings("the command", Some(command))?;
+        with_arguments(new(ProgramKind::Maelstrom, command, [folder, name, timeout])?, arguments)
+    }
 }
 
 fn new(kind: ProgramKind, command: Vec<String>, [folder, name, timeout]: [Option<&str>; 3]) -> anyhow::Result<Data> {
@@ -47,7 +85,15 @@ fn new(kind: ProgramKind, command: Vec<String>, [folder, name, timeout]: [Option
         last.ok_or_else(|| anyhow::anyhow!("the command is empty; write for example [\"python3\", \"peer.py\"]"))?;
     let name = name.or(last.rsplit('/').next()).unwrap_or_default().into();
     let (folder, timeout) = (folder.unwrap_or_default().into(), timeout.map(limit).transpose()?);
-    Ok(Data(Datum::Program(Program { kind, name, command, folder, timeout })))
+    Ok(Data(Datum::Program(Program { kind, name, command, folder, timeout, arguments: Default::default() })))
+}
+
+fn with_arguments(mut data: Data, arguments: SmallMap<String, Value<'_>>) -> anyhow::Result<Data> {
+    if let Datum::Program(program) = &mut data.0 {
+        let json = arguments.into_iter().map(|(name, value)| Ok((name, value.to_json_value()?)));
+        program.arguments = json.collect::<anyhow::Result<_>>()?;
+    }
+    Ok(data)
 }
 
 /// Returns the protocol's name and, for an external protocol, its program.
@@ -56,7 +102,7 @@ pub(super) fn protocol(value: Value<'_>) -> anyhow::Result<(String, Option<Progr
         (Some(name), _) => Ok((name.into(), None)),
         (_, Some(Data(Datum::Program(program)))) => Ok((program.name.clone(), Some(program))),
         _ => anyhow::bail!(
-            "protocol must be a name, python(..), lock_step(..) or program(..), not {}",
+            "protocol must be a name, python(..), servers(..), maelstrom(..), lock_step(..) or program(..), not {}",
             read::describe(value)
         ),
     }

@@ -34,10 +34,42 @@ impl Change {
     }
 }
 
+/// The bytes of a file. The zeros after the last write take no memory, since databases allocate much in advance.
+#[derive(Clone, Default)]
+pub struct Contents {
+    written: Vec<u8>,
+    size: usize,
+}
+
+impl Contents {
+    pub(super) const EMPTY: &Self = &Self { written: Vec::new(), size: 0 };
+
+    /// Returns the number of bytes.
+    #[must_use]
+    pub fn size(&self) -> usize {
+        self.size
+    }
+
+    /// Returns up to `length` bytes from `start` on.
+    #[must_use]
+    pub fn read(&self, start: usize, length: usize) -> Vec<u8> {
+        let length = length.min(self.size.saturating_sub(start));
+        let written = self.written.get(start..).unwrap_or_default();
+        let mut bytes = written[..length.min(written.len())].to_vec();
+        bytes.resize(length, 0);
+        bytes
+    }
+
+    fn resize(&mut self, size: usize) {
+        self.written.truncate(size);
+        self.size = size;
+    }
+}
+
 #[derive(Clone)]
 pub(super) struct Image {
     /// A file that is missing here is empty.
-    pub files: BTreeMap<Node, Vec<u8>>,
+    pub files: BTreeMap<Node, Contents>,
     pub directories: BTreeMap<Node, BTreeMap<Vec<u8>, Node>>,
     parents: BTreeMap<Node, Node>,
 }
@@ -53,7 +85,7 @@ impl Image {
     pub fn apply(&mut self, change: &Change) {
         match change {
             Change::Write(file, offset, data) => self.write(*file, *offset, data),
-            Change::Resize(file, length) => self.files.entry(*file).or_default().resize(*length, 0),
+            Change::Resize(file, length) => self.files.entry(*file).or_default().resize(*length),
             Change::Entries { node, is_directory, removed, added } => {
                 if let Some((directory, name)) = removed {
                     self.directories.entry(*directory).or_default().remove(name);
@@ -69,9 +101,10 @@ impl Image {
     }
 
     pub fn write(&mut self, file: Node, offset: usize, data: &[u8]) {
-        let contents = self.files.entry(file).or_default();
-        contents.resize(contents.len().max(offset + data.len()), 0);
-        contents[offset..offset + data.len()].copy_from_slice(data);
+        let Contents { written, size } = self.files.entry(file).or_default();
+        written.resize(written.len().max(offset + data.len()), 0);
+        written[offset..offset + data.len()].copy_from_slice(data);
+        *size = written.len().max(*size);
     }
 
     pub fn parent(&self, directory: Node) -> Node {

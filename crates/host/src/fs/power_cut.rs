@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
 
-use super::image::{Change, Image};
+use super::image::{Change, Contents, Image};
 
 /// The unit that a disk writes atomically.
 const SECTOR: usize = 512;
@@ -34,7 +34,7 @@ pub(super) fn apply(image: &mut Image, changes: &[(Change, String)], seed: u64) 
             }
             Change::Resize(file, _) | Change::Write(file, ..) => {
                 // The durable length, and whether a resize was lost. Later writes then went to other blocks.
-                let before = image.files.get(file).map_or(0, Vec::len);
+                let before = image.files.get(file).map_or(0, Contents::size);
                 let (length, is_detached) = lengths.entry(*file).or_insert((before, false));
                 match (change, has_reached(index, *file, None)) {
                     (Change::Resize(_, new), true) => {
@@ -79,7 +79,7 @@ mod tests {
         work(&mut files);
         let records: Vec<Vec<u8>> = files.journal.into_iter().map(|record| record.value).collect();
         let read = |files: &FileSystem| {
-            let mut contents = files.contents(files.lookup(ROOT, path.as_bytes()).ok()?).unwrap().to_vec();
+            let mut contents = files.contents(files.lookup(ROOT, path.as_bytes()).ok()?).unwrap().read(0, usize::MAX);
             contents.dedup();
             Some(String::from_utf8(contents).unwrap())
         };

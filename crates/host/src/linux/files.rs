@@ -3,14 +3,14 @@
 use std::ops::Bound;
 
 use libc::{
-    AT_FDCWD, EAGAIN, EBADF, EEXIST, EINVAL, EIO, EISDIR, ENOENT, ENOSPC, EOPNOTSUPP, ERANGE, ESPIPE, LOCK_EX, LOCK_NB,
+    AT_FDCWD, EAGAIN, EBADF, EEXIST, EINVAL, EIO, ENOENT, ENOSPC, EOPNOTSUPP, ERANGE, ESPIPE, LOCK_EX, LOCK_NB,
     O_ACCMODE, O_APPEND, O_CREAT, O_RDONLY, O_WRONLY,
 };
 
 use super::descriptors::{Object, Open, OpenNode};
 use super::memory::Buffer;
 use super::threads::Wait;
-use super::{Call, DISK_ERROR, DISK_FULL, Kernel, Process, REALTIME_START, Result, unsupported};
+use super::{Call, DISK_ERROR, DISK_FULL, Kernel, Process, REALTIME_START, Result, USER, unsupported};
 use crate::SECOND;
 use crate::fs::{FILE_BYTES_MAX, Node, ROOT};
 
@@ -26,16 +26,16 @@ fn check_size(length: Option<u64>) -> Result<u64> {
 }
 
 impl Open {
-    fn node(&self, otherwise: i32) -> Result<&OpenNode> {
+    pub(super) fn node(&self, otherwise: i32) -> Result<&OpenNode> {
         if let Object::Node(node) = &self.object { Ok(node) } else { Err(otherwise.into()) }
     }
 }
 
 impl Kernel {
-    fn path(&self, process: &dyn Process, [directory, path]: At) -> Result<(Node, Vec<u8>)> {
+    pub(super) fn path(&self, process: &dyn Process, [directory, path]: At) -> Result<(Node, Vec<u8>)> {
         let path = process.path(path)?;
         if directory as i32 == AT_FDCWD || path.starts_with(b"/") {
-            return Ok((self.directory, path));
+            return Ok((self.directory.unwrap_or(ROOT), path));
         }
         Ok((self.descriptors.get(directory)?.node(libc::ENOTDIR)?.node, path))
     }
@@ -49,6 +49,12 @@ impl Kernel {
         let (start, path) = self.path(process, at)?;
         match &*path {
             b"/dev/null" => return self.descriptors.add(Object::Null, flags),
+            b"/dev/stdin" => return self.duplicate(0, flags),
+            b"/dev/stdout" => return self.duplicate(1, flags),
+            b"/dev/stderr" => return self.duplicate(2, flags),
+            _ if let Some(number) = path.strip_prefix(b"/dev/fd/") => {
+                return self.duplicate(String::from_utf8_lossy(number).parse().or(Err(ENOENT))?, flags);
+            }
             b"/dev/random" | b"/dev/urandom" => return self.descriptors.add(Object::Random, flags),
             _ if flags & libc::O_TMPFILE == libc::O_TMPFILE => return Err(EOPNOTSUPP.into()),
             _ => {}
@@ -87,7 +93,7 @@ impl Kernel {
         if self.machine.has_disk_errors && process.fault_point(DISK_ERROR) {
             return Err(EIO.into());
         }
-        let length = process.scatter(to, contents.get(start as usize..).unwrap_or_default())?;
+        let length = process.scatter(to, &contents.read(start as usize, to.iter().map(|it| it.1).sum()))?;
         file.position.update(|position| if offset.is_none() { position + length as u64 } else { position });
         Ok(length)
     }
@@ -103,7 +109,7 @@ impl Kernel {
         if flags & O_ACCMODE == O_RDONLY {
             return Err(EBADF.into());
         }
-        let (data, size) = (process.gather(from, FILE_BYTES_MAX as usize + 1)?, self.files.contents(file.node)?.len());
+        let (data, size) = (process.gather(from, FILE_BYTES_MAX as usize + 1)?, self.files.contents(file.node)?.size());
         let start = if flags & O_APPEND == 0 { offset.unwrap_or(file.position.get()) } else { size as u64 };
         let end = check_size(start.checked_add(data.len() as u64))?;
         if data.is_empty() {
@@ -113,6 +119,7 @@ impl Kernel {
             return Err(ENOSPC.into());
         }
         self.files.write(file.node, start, &data);
+        self.update_mappings(process, file.node, start, &data);
         self.modified.insert(file.node, self.realtime);
         file.position.update(|position| if offset.is_none() { end } else { position });
         if flags & libc::O_DSYNC == 0 { Ok(data.len() as i64) } else { self.sync(Some(file.node), data.len() as i64) }
@@ -130,10 +137,11 @@ impl Kernel {
         let Call(number, [descriptor, first, second, third, ..]) = call;
         let open = self.descriptors.get(descriptor)?;
         let file = open.node(if number == libc::SYS_lseek { ESPIPE } else { EINVAL })?;
-        let size = self.files.contents(file.node).map_or(0, |contents| contents.len() as u64);
+        let size = self.files.contents(file.node).map_or(0, |contents| contents.size() as u64);
         match number {
             libc::SYS_fsync | libc::SYS_fdatasync => self.sync(Some(file.node), 0),
             libc::SYS_getdents64 => self.read_directory(process, file, (first, second as u32 as usize)),
+            libc::SYS_fchdir => self.chdir(file.node),
             libc::SYS_flock => self.flock(file, call),
             libc::SYS_lseek => {
                 let base = match second as i32 {
@@ -195,23 +203,35 @@ impl Kernel {
         if flags & libc::AT_EMPTY_PATH != 0 && process.path(at[1])?.is_empty() {
             return self.fstat(process, at[0], result);
         }
-        self.lookup(process, at).and_then(|node| self.put_stat(process, Some(node), result))
+        if matches!(&*process.path(at[1])?, b"/dev/null" | b"/dev/random" | b"/dev/urandom") {
+            return self.put_stat(process, Err(libc::S_IFCHR), result);
+        }
+        self.lookup(process, at).and_then(|node| self.put_stat(process, Ok(node), result))
     }
 
     pub(super) fn fstat(&self, process: &mut dyn Process, descriptor: u64, result: u64) -> Result {
-        self.put_stat(process, self.descriptors.get(descriptor)?.node(0).ok().map(|it| it.node), result)
+        let node = match &self.descriptors.get(descriptor)?.object {
+            Object::Node(open) => Ok(open.node),
+            Object::Socket(_) => Err(libc::S_IFSOCK),
+            Object::Pipe(..) | Object::Output(_) => Err(libc::S_IFIFO),
+            _ => Err(libc::S_IFCHR),
+        };
+        self.put_stat(process, node, result)
     }
 
-    fn put_stat(&self, process: &mut dyn Process, node: Option<Node>, result: u64) -> Result {
+    fn put_stat(&self, process: &mut dyn Process, node: Result<Node, u32>, result: u64) -> Result {
         let (mode, size) = match node.map(|node| self.files.contents(node)) {
-            Some(Ok(contents)) => (libc::S_IFREG | 0o644, contents.len() as u64),
-            Some(Err(_)) => (libc::S_IFDIR | 0o755, 4096),
-            None => (libc::S_IFCHR | 0o666, 0),
+            Ok(Ok(contents)) => (libc::S_IFREG | 0o600, contents.size() as u64),
+            Ok(Err(_)) => (libc::S_IFDIR | 0o700, 4096),
+            Err(kind) => (kind | 0o666, 0),
         };
         let node = node.unwrap_or(0);
         let modified = REALTIME_START + self.modified.get(&node).unwrap_or(&0);
         let times = [modified / SECOND, modified % SECOND].repeat(3);
-        process.put_words(result, &[&[1, node, 1, mode.into(), 0, 0, size, 4096, size.div_ceil(512)], &*times].concat())
+        process.put_words(
+            result,
+            &[&[1, node, 1, u64::from(mode) | USER << 32, USER, 0, size, 4096, size.div_ceil(512)], &*times].concat(),
+        )
     }
 
     pub(super) fn mkdir(&mut self, process: &dyn Process, at: At) -> Result {
@@ -238,15 +258,13 @@ impl Kernel {
         }
     }
 
-    pub(super) fn chdir(&mut self, process: &dyn Process, path: u64) -> Result {
-        let node = self.lookup(process, [HERE, path])?;
-        self.directory =
-            self.files.contents(node).err().filter(|it| *it == EISDIR).map(|_| node).ok_or(libc::ENOTDIR)?;
+    pub(super) fn chdir(&mut self, node: Node) -> Result {
+        self.directory = Some(self.files.entries(node).map(|_| node)?);
         Ok(0)
     }
 
     pub(super) fn getcwd(&self, process: &mut dyn Process, buffer: Buffer) -> Result {
-        let (mut path, mut node) = (Vec::new(), self.directory);
+        let (mut path, mut node) = (Vec::new(), self.directory.unwrap_or(ROOT));
         while node != ROOT {
             let parent = self.files.lookup(node, b"..")?;
             let (name, _) = self.files.entries(parent)?.iter().find(|entry| *entry.1 == node).ok_or(ENOENT)?;

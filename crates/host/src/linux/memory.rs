@@ -7,6 +7,9 @@ use libc::{AF_INET, AF_INET6, EAFNOSUPPORT, EINVAL, ENAMETOOLONG, PATH_MAX};
 use super::{Process, Result};
 use crate::SECOND;
 
+/// The number of words that are written at once.
+const WORDS: usize = 4;
+
 /// A buffer's address and length.
 pub(super) type Buffer = (u64, usize);
 
@@ -26,21 +29,17 @@ impl dyn Process + '_ {
     }
 
     pub(super) fn put_words(&mut self, address: u64, words: &[u64]) -> Result {
-        for (address, word) in (address..).step_by(8).zip(words) {
-            self.write(address, &word.to_ne_bytes())?;
+        for (address, words) in (address..).step_by(8 * WORDS).zip(words.chunks(WORDS)) {
+            let mut bytes = [[0; 8]; WORDS];
+            bytes.iter_mut().zip(words).for_each(|(bytes, word)| *bytes = word.to_ne_bytes());
+            self.write(address, bytes[..words.len()].as_flattened())?;
         }
         Ok(0)
     }
 
     pub(super) fn path(&self, address: u64) -> Result<Vec<u8>> {
-        let mut path = Vec::new();
-        while let [byte @ 1..=255] = self.array(address + path.len() as u64)? {
-            path.push(byte);
-            if path.len() >= PATH_MAX as usize {
-                return Err(ENAMETOOLONG.into());
-            }
-        }
-        Ok(path)
+        let path = self.string(address, PATH_MAX as usize)?;
+        if path.len() >= PATH_MAX as usize { Err(ENAMETOOLONG.into()) } else { Ok(path) }
     }
 
     /// Reads a `timespec` as nanoseconds, or a `timeval` if `unit` is 1000. A null pointer gives `None`.

@@ -1,4 +1,4 @@
-//! `epoll` and `poll`.
+//! `epoll`, `poll` and `select`.
 
 use std::sync::{Arc, Weak};
 
@@ -8,6 +8,7 @@ use libc::{
 };
 
 use super::descriptors::{Object, Open};
+use super::memory::Buffer;
 use super::threads::Wait;
 use super::{Call, Kernel, Process, Result, unsupported};
 use crate::MILLISECOND;
@@ -41,6 +42,12 @@ impl Kernel {
                 (event(it.readable, EPOLLIN) | event(it.writable, EPOLLOUT) | ends, changes)
             }
             Object::Event { value, writes } => (event(value.get() > 0, EPOLLIN) | EPOLLOUT, writes.get()),
+            Object::Pipe(end) => end.events(),
+            Object::Timer(timer) => {
+                let timer = timer.get();
+                (event(timer.expirations(self.monotonic) > 0, EPOLLIN), timer.next.unwrap_or(0))
+            }
+            Object::Output(_) => (EPOLLOUT, 0),
             Object::Foreign | Object::Epoll(_) => (0, 0),
             _ => (EPOLLIN | EPOLLOUT, 0),
         }
@@ -102,5 +109,37 @@ impl Kernel {
             count += i64::from(events != 0);
         }
         if count == 0 { self.block(Wait::Retry(call), timeout, 0) } else { Ok(count) }
+    }
+
+    pub(super) fn select(&mut self, process: &mut dyn Process, call: Call, timeout: Option<u64>) -> Result {
+        let (mut results, mut count) = (Vec::new(), 0);
+        for ((address, bytes), wanted) in sets(call).zip([EPOLLIN | EPOLLHUP | EPOLLERR, EPOLLOUT | EPOLLERR, 0]) {
+            let mut set = process.gather(&[(address, bytes)], bytes)?;
+            for descriptor in 0..8 * set.len() {
+                let (byte, bit) = (&mut set[descriptor / 8], 1 << (descriptor % 8));
+                if *byte & bit != 0 && self.events(&*self.descriptors.get(descriptor as u64)?).0 & wanted != 0 {
+                    count += 1;
+                } else {
+                    *byte &= !bit;
+                }
+            }
+            results.push(((address, bytes), set));
+        }
+        if count == 0 {
+            return self.block(Wait::Retry(call), timeout, 0);
+        }
+        results.iter().try_for_each(|(buffer, set)| process.scatter(&[*buffer], set).map(drop)).map(|()| count)
+    }
+}
+
+/// Returns the three sets of a `select`. A missing one has no bytes.
+fn sets(Call(_, [count, read, write, errors, ..]): Call) -> impl Iterator<Item = Buffer> {
+    [read, write, errors].into_iter().map(move |it| (it, if it == 0 { 0 } else { (count as u16 as usize).div_ceil(8) }))
+}
+
+/// Empties the sets of a `select` that has timed out. Does nothing for other calls.
+pub(super) fn time_out(process: &mut dyn Process, call: Call) {
+    if [libc::SYS_select, libc::SYS_pselect6].contains(&call.0) {
+        sets(call).for_each(|set| _ = process.scatter(&[set], &vec![0; set.1]));
     }
 }

@@ -12,6 +12,7 @@ use libc::{
 use super::cell::Cell;
 use super::descriptors::{Object, Open};
 use super::memory::Buffer;
+use super::threads::{Blocked, Wait};
 use super::{Call, Error, Kernel, Process, Result, unsupported};
 use crate::net::SocketId;
 use crate::{MILLISECOND, SECOND};
@@ -37,6 +38,14 @@ fn known_option(option: (i32, i32)) -> Result<(usize, i32)> {
         | (IPPROTO_TCP, libc::TCP_NODELAY | libc::TCP_QUICKACK | libc::TCP_CORK | libc::TCP_USER_TIMEOUT)
         | (IPPROTO_IPV6, libc::IPV6_V6ONLY | libc::IPV6_TCLASS)
         | (IPPROTO_IP, libc::IP_TOS) => (4, 0),
+        // QUIC libraries ask for these. No control message ever arrives.
+        (IPPROTO_IP, libc::IP_RECVTOS | libc::IP_PKTINFO | libc::IP_MTU_DISCOVER)
+        | (
+            IPPROTO_IPV6,
+            libc::IPV6_RECVTCLASS | libc::IPV6_RECVPKTINFO | libc::IPV6_MTU_DISCOVER | libc::IPV6_DONTFRAG,
+        )
+        | (SOL_SOCKET, libc::SO_TIMESTAMPNS) => (4, 0),
+        (libc::SOL_UDP, libc::UDP_SEGMENT | libc::UDP_GRO) => return Err(libc::ENOPROTOOPT.into()),
         (IPPROTO_IP, libc::IP_TTL) => (4, 64),
         (IPPROTO_TCP, libc::TCP_KEEPIDLE) => (4, 7200),
         (IPPROTO_TCP, libc::TCP_KEEPINTVL) => (4, 75),
@@ -65,9 +74,9 @@ impl OpenSocket {
 }
 
 impl Kernel {
-    fn add_socket(&mut self, id: SocketId, is_v6: bool, kind: i32) -> Result {
+    pub(super) fn add_socket(&mut self, id: SocketId, is_v6: bool, kind: i32) -> Result {
         let socket = OpenSocket { id, is_v6, is_stream: kind & 0xf == SOCK_STREAM, options: Cell::default() };
-        self.descriptors.add(Object::Socket(socket), O_RDWR | kind & O_NONBLOCK).inspect_err(|_| self.network.close(id))
+        self.descriptors.add(Object::Socket(socket), O_RDWR | kind & !0xf).inspect_err(|_| self.network.close(id))
     }
 
     pub(super) fn socket(&mut self, family: i32, kind: i32, protocol: i32) -> Result {
@@ -96,6 +105,9 @@ impl Kernel {
         let open = self.descriptors.get(descriptor)?;
         let socket @ &OpenSocket { id, is_v6, .. } = open.socket()?;
         match number {
+            // Only programs can create a Unix socket. Their libraries look for daemons, of which there are none.
+            libc::SYS_connect if process.array(first)? == [libc::AF_UNIX as u8] => return Err(libc::ENOENT.into()),
+            libc::SYS_bind if process.array(first)? == [libc::AF_UNIX as u8] => return unsupported("a Unix socket"),
             libc::SYS_bind => self.network.bind(id, process.address(first, second & 0xffff, is_v6)?)?,
             libc::SYS_listen => self.network.listen(id, (first as u32).min(4096) as usize)?,
             libc::SYS_shutdown if first as u32 > 2 => return Err(EINVAL.into()),
@@ -107,7 +119,7 @@ impl Kernel {
             libc::SYS_connect => match self.network.connect(id, socket.destination(process, [first, second])?) {
                 Err(EINPROGRESS | EALREADY) if open.flags.get() & O_NONBLOCK == 0 => {
                     self.changes += u64::from(self.network.poll(id).0.writable);
-                    return self.or_wait(Err(EAGAIN.into()), &open, call, socket.timeout(SO_SNDTIMEO));
+                    return self.or_wait(Err(EAGAIN.into()), &open, call, || socket.timeout(SO_SNDTIMEO));
                 }
                 result => result?,
             },
@@ -117,7 +129,7 @@ impl Kernel {
                     process.put_address([first, second], from, is_v6)?;
                     self.add_socket(accepted, is_v6, SOCK_STREAM | flags)
                 });
-                return self.or_wait(result, &open, call, socket.timeout(SO_RCVTIMEO));
+                return self.or_wait(result, &open, call, || socket.timeout(SO_RCVTIMEO));
             }
         }
         Ok(0)
@@ -140,7 +152,11 @@ impl Kernel {
         let to = (to[0] != 0).then(|| socket.destination(process, to)).transpose()?;
         let sent = self.network.send(socket.id, &process.gather(from, SEND_MAX)?, to);
         let result = sent.map(|length| length as i64).map_err(Error::from);
-        if flags & MSG_DONTWAIT == 0 { self.or_wait(result, &open, call, socket.timeout(SO_SNDTIMEO)) } else { result }
+        if flags & MSG_DONTWAIT == 0 {
+            self.or_wait(result, &open, call, || socket.timeout(SO_SNDTIMEO))
+        } else {
+            result
+        }
     }
 
     /// Fills the buffers. The last argument says where to put the sender, its length and the message's flags, if at
@@ -171,7 +187,11 @@ impl Kernel {
             }
             Ok(if flags & MSG_TRUNC == 0 { length } else { data.len() as i64 })
         });
-        if flags & MSG_DONTWAIT == 0 { self.or_wait(result, &open, call, socket.timeout(SO_RCVTIMEO)) } else { result }
+        if flags & MSG_DONTWAIT == 0 {
+            self.or_wait(result, &open, call, || socket.timeout(SO_RCVTIMEO))
+        } else {
+            result
+        }
     }
 
     /// `sendmsg` and `recvmsg`.
@@ -182,10 +202,23 @@ impl Kernel {
         if number == libc::SYS_recvmsg {
             process.put_words(header + 40, &[0])?;
             self.receive(process, call, &buffers, flags as i32, [address, header + 8, header + 48])
-        } else if process.word(header + 40)? == 0 {
-            self.send(process, call, &buffers, flags as i32, [address, process.int(header + 8)? as u64])
+        } else if process.word(header + 40)? > 0 && process.int(process.word(header + 32)? + 8)? == SOL_SOCKET {
+            unsupported("sendmsg with descriptors or credentials")
         } else {
-            unsupported("sendmsg with control messages")
+            self.send(process, call, &buffers, flags as i32, [address, process.int(header + 8)? as u64])
+        }
+    }
+
+    /// `sendmmsg` and `recvmmsg`, which move one message at a time.
+    pub(super) fn message_calls(&mut self, process: &mut dyn Process, call: Call) -> Result {
+        let Call(number, [descriptor, header, _, flags, ..]) = call;
+        let single = if number == libc::SYS_sendmmsg { libc::SYS_sendmsg } else { libc::SYS_recvmsg };
+        match self
+            .message_call(process, Call(single, [descriptor, header, flags & !(libc::MSG_WAITFORONE as u64), 0, 0, 0]))
+        {
+            Ok(length) => Ok(process.write(header + 56, &(length as u32).to_ne_bytes()).map(|()| 1)?),
+            Err(Error::Blocked(blocked)) => Err(Error::Blocked(Blocked { wait: Wait::Retry(call), ..blocked })),
+            error => error,
         }
     }
 

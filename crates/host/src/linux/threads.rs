@@ -9,12 +9,30 @@ use super::{
     BUSY_CALLS, Call, DISK_ERROR, Error, Kernel, MONOTONIC_START, NewThread, Process, REALTIME_START, Result, Step,
     Stop, unsupported,
 };
+use crate::MILLISECOND;
 use crate::fs::Node;
 
+const POLLS: [i64; 6] = [
+    libc::SYS_poll,
+    libc::SYS_ppoll,
+    libc::SYS_select,
+    libc::SYS_pselect6,
+    libc::SYS_epoll_wait,
+    libc::SYS_epoll_pwait,
+];
+
+/// The number of empty polls after which each takes some time, and the most that it takes.
+const EMPTY_POLLS: u32 = 8;
+const POLL_DELAY_MAX: u64 = 10 * MILLISECOND;
+
+#[derive(Clone, Copy)]
 pub(super) struct Thread {
-    identity: NewThread,
+    pub identity: NewThread,
+    pub process: u32,
+    /// How many polls without a timeout have found nothing since it last waited or found something.
+    empty_polls: u32,
     /// The result that the thread gets when it next runs, or what it waits for.
-    state: Result<i64, Blocked>,
+    pub state: Result<i64, Blocked>,
 }
 
 #[derive(Clone, Copy)]
@@ -33,11 +51,13 @@ pub(super) enum Wait {
     Sleep,
     Sync(Option<Node>),
     Parked,
+    /// For this child of `vfork`.
+    Child(u32),
 }
 
 impl Thread {
-    pub fn new(identity: NewThread) -> Self {
-        Self { identity, state: Ok(0) }
+    pub fn new(identity: NewThread, process: u32) -> Self {
+        Self { identity, process, empty_polls: 0, state: Ok(0) }
     }
 
     pub fn deadline(&self) -> Option<u64> {
@@ -53,55 +73,107 @@ impl Kernel {
         }
     }
 
-    /// Returns whether some thread is still ready after [`BUSY_CALLS`] steps.
+    /// Returns whether some thread is still ready after the number of steps that makes a host busy.
     pub(super) fn run_threads(&mut self, process: &mut dyn Process) -> Result<bool, Stop> {
-        let (mut reviewed, mut index) = (None, usize::MAX);
-        for _ in 0..BUSY_CALLS {
+        let (mut reviewed, mut last) = (None, 0);
+        for _ in 0..if self.traced.is_some() { BUSY_CALLS / 10 } else { BUSY_CALLS } {
             while reviewed.replace(self.changes + self.network.changes) != reviewed {
                 self.review_waits(process)?;
             }
-            let Some(next) = self.choose(index) else { return Ok(false) };
-            index = next;
-            let Thread { identity, state } = self.threads[index];
-            self.threads[index].state = match process.resume(identity.id, state.unwrap_or(0)) {
-                Step::Call(Call(libc::SYS_exit, _)) => {
-                    self.threads.remove(std::mem::replace(&mut index, usize::MAX));
+            let Some(Thread { identity, process: owner, state, .. }) = self.choose(last) else { return Ok(false) };
+            last = identity.id;
+            self.switch_to(process, owner);
+            let state = match process.resume(identity.id, state.unwrap_or(0)) {
+                Step::Call(Call(libc::SYS_exit, _)) if self.threads_of(owner).count() > 1 || self.traced.is_none() => {
+                    self.threads.retain(|thread| thread.identity.id != identity.id);
+                    process.tracer().into_iter().for_each(|tracer| tracer.end_thread(identity.id));
                     _ = process.write(identity.exit_word, &[0; 4]);
                     self.wake(identity.exit_word, u32::MAX);
                     continue;
                 }
-                Step::Call(Call(libc::SYS_exit_group, [0, ..])) => {
-                    self.threads.clear();
-                    self.close_all();
-                    return Ok(false);
+                Step::Call(Call(libc::SYS_exit | libc::SYS_exit_group, [code, ..])) => {
+                    self.exit(process, (code as i32 & 0xff) << 8)?;
+                    continue;
                 }
-                Step::Call(call) => self.perform(process, identity.id, call)?,
+                Step::Killed(signal) => {
+                    self.exit(process, signal)?;
+                    continue;
+                }
+                Step::Call(call) => {
+                    last = if call.0 == libc::SYS_sched_yield { 0 } else { last };
+                    let state = self.perform(process, identity.id, call)?;
+                    self.slow_down_polling(identity.id, call, state).or_else(|it| self.expire(process, it))
+                }
                 Step::Spawned(thread) => {
-                    self.threads.push(Thread::new(thread));
+                    self.threads.push(Thread::new(thread, owner));
                     Ok(thread.id.into())
                 }
+                Step::Forked(child, waits) => self.fork(child, waits),
+                Step::Executed => self.executed(),
                 Step::Parked => Err(Blocked { wait: Wait::Parked, deadline: None, result: 0 }),
                 Step::Failed(why) => return Err(Stop::Failed(why)),
+                Step::Unsupported(what) => return Err(Stop::Unsupported(what)),
             };
+            self.thread(identity.id).into_iter().for_each(|thread| thread.state = state);
         }
         Ok(true)
     }
 
-    fn choose(&mut self, last: usize) -> Option<usize> {
-        let mut ready = (0..self.threads.len()).filter(|&index| self.threads[index].state.is_ok());
-        let (rng, stickiness) = &mut self.schedule;
-        match ready.clone().count() {
-            0 | 1 => ready.next(),
-            _ if self.threads.get(last).is_some_and(|it| it.state.is_ok()) && rng.chance(*stickiness) => Some(last),
-            count => ready.nth(rng.below(count as u64) as usize),
+    pub(super) fn thread(&mut self, id: u32) -> Option<&mut Thread> {
+        self.threads.iter_mut().find(|thread| thread.identity.id == id)
+    }
+
+    pub(super) fn threads_of(&self, process: u32) -> impl Iterator<Item = u32> {
+        self.threads.iter().filter(move |thread| thread.process == process).map(|thread| thread.identity.id)
+    }
+
+    /// Lets the polls of a program that never waits take more and more time, which makes it cheap to simulate.
+    fn slow_down_polling(&mut self, id: u32, call: Call, mut state: Result<i64, Blocked>) -> Result<i64, Blocked> {
+        let (now, is_traced) = (self.monotonic, self.traced.is_some());
+        let Some(Thread { empty_polls, .. }) = self.thread(id).filter(|_| is_traced) else { return state };
+        match &mut state {
+            Err(Blocked { wait: Wait::Retry(_), deadline: Some(deadline), .. }) if *deadline <= now => {
+                *empty_polls += 1;
+                let delay = empty_polls.checked_sub(EMPTY_POLLS).map_or(0, |more| (MILLISECOND / 4) << more.min(6));
+                *deadline = now + delay.min(POLL_DELAY_MAX);
+            }
+            Ok(_) if !POLLS.contains(&call.0) => {}
+            _ => *empty_polls = 0,
         }
+        state
+    }
+
+    /// Ends a wait if its deadline has passed.
+    fn expire(&mut self, process: &mut dyn Process, blocked: Blocked) -> Result<i64, Blocked> {
+        match blocked.wait {
+            _ if blocked.deadline.is_none_or(|deadline| deadline > self.monotonic) => return Err(blocked),
+            Wait::Sync(Some(node)) if self.machine.has_disk_errors && process.fault_point(DISK_ERROR) => {
+                self.files.fail_sync(node);
+                return Ok((-EIO).into());
+            }
+            Wait::Sync(node) => self.files.sync(node),
+            Wait::Retry(call) => super::poll::time_out(process, call),
+            _ => {}
+        }
+        Ok(blocked.result)
+    }
+
+    /// Returns the next thread. `last` is the id of the one that has just run.
+    fn choose(&mut self, last: u32) -> Option<Thread> {
+        let mut ready = self.threads.iter().filter(|thread| thread.state.is_ok());
+        let (rng, stickiness) = &mut self.schedule;
+        match (ready.clone().count(), ready.clone().find(|thread| thread.identity.id == last)) {
+            (0 | 1, _) => ready.next(),
+            (_, Some(last)) if rng.chance(*stickiness) => Some(last),
+            (count, _) => ready.nth(rng.below(count as u64) as usize),
+        }
+        .copied()
     }
 
     fn perform(&mut self, process: &mut dyn Process, thread: u32, call: Call) -> Result<Result<i64, Blocked>, Stop> {
         Ok(match self.dispatch(process, thread, call) {
             Ok(result) => Ok(result),
             Err(Error::Errno(errno)) => Ok((-errno).into()),
-            Err(Error::Blocked(it)) if it.deadline.is_some_and(|deadline| deadline <= self.monotonic) => Ok(it.result),
             Err(Error::Blocked(blocked)) => Err(blocked),
             Err(Error::Stop(stop)) => return Err(stop),
         })
@@ -110,24 +182,14 @@ impl Kernel {
     /// Ends the waits whose calls can now complete, or whose deadlines have passed.
     fn review_waits(&mut self, process: &mut dyn Process) -> Result<(), Stop> {
         for index in 0..self.threads.len() {
-            let Thread { identity, state: Err(Blocked { wait, deadline, result }) } = self.threads[index] else {
-                continue;
-            };
-            let retried =
-                if let Wait::Retry(call) = wait { self.perform(process, identity.id, call)?.ok() } else { None };
-            self.threads[index].state = Ok(match (retried, wait) {
-                (Some(result), _) => result,
-                _ if deadline.is_none_or(|deadline| deadline > self.monotonic) => continue,
-                (_, Wait::Sync(Some(node))) if self.machine.has_disk_errors && process.fault_point(DISK_ERROR) => {
-                    self.files.fail_sync(node);
-                    (-EIO).into()
-                }
-                (_, Wait::Sync(node)) => {
-                    self.files.sync(node);
-                    result
-                }
-                _ => result,
-            });
+            let Thread { identity, process: owner, state: Err(blocked), .. } = self.threads[index] else { continue };
+            let mut retried = None;
+            if let Wait::Retry(call) = blocked.wait {
+                self.switch_to(process, owner);
+                retried = self.perform(process, identity.id, call)?.ok();
+                self.threads[index].empty_polls *= u32::from(retried.is_none());
+            }
+            self.threads[index].state = retried.map_or_else(|| self.expire(process, blocked), Ok);
         }
         Ok(())
     }
@@ -149,6 +211,8 @@ impl Kernel {
     pub fn clock(&self, id: i32) -> u64 {
         match id {
             CLOCK_REALTIME | CLOCK_REALTIME_COARSE => REALTIME_START + self.realtime,
+            // The clocks of CPU time stand still.
+            libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID | ..0 if self.traced.is_some() => 0,
             _ => MONOTONIC_START + self.monotonic,
         }
     }
@@ -162,6 +226,8 @@ impl Kernel {
         let clock = if operation as i32 & FUTEX_CLOCK_REALTIME == 0 { libc::CLOCK_MONOTONIC } else { CLOCK_REALTIME };
         let start = match operation as i32 & FUTEX_CMD_MASK {
             FUTEX_WAKE | FUTEX_WAKE_BITSET => return Ok(self.wake(address, value as u32)),
+            // A waiter must expect to be woken without a reason.
+            libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => return Ok(self.wake(address, u32::MAX)),
             FUTEX_WAIT => 0,
             FUTEX_WAIT_BITSET => self.clock(clock),
             other => return unsupported(format!("futex operation {other}")),
@@ -175,7 +241,10 @@ impl Kernel {
 
     /// Wakes up to `limit` random threads that wait for a futex, and returns their number.
     fn wake(&mut self, address: u64, limit: u32) -> i64 {
-        let waits = |it: &&mut Thread| matches!(it.state, Err(Blocked { wait: Wait::Futex(at), .. }) if at == address);
+        let waits = |it: &&mut Thread| {
+            it.process == self.process
+                && matches!(it.state, Err(Blocked { wait: Wait::Futex(at), .. }) if at == address)
+        };
         let mut waiting: Vec<_> = self.threads.iter_mut().filter(waits).collect();
         self.schedule.0.shuffle(&mut waiting);
         waiting.truncate(limit as usize);

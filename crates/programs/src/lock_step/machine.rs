@@ -112,10 +112,7 @@ impl Machine {
                 self.number
             ),
         })?;
-        for record in kernel.files.journal.drain(..) {
-            let write = if record.is_awaited { Context::write } else { Context::write_behind };
-            write(cx, record.key.into(), Some(record.value));
-        }
+        kernel.files.journal.drain(..).for_each(|record| record.store(cx));
         for (to, packet) in kernel.network.outbox.drain(..) {
             cx.send(id(cx, to.into()), message(&packet)?);
         }
@@ -201,7 +198,7 @@ impl Process for Threads<'_, '_> {
         self.cx.fault_point(name)
     }
 
-    fn output(&mut self, text: &[u8]) {
+    fn output(&mut self, _: u8, text: &[u8]) {
         self.cx.note(String::from_utf8_lossy(text.trim_ascii_end()));
     }
 }

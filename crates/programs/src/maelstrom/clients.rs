@@ -181,28 +181,11 @@ impl<'a> Clients<'a> {
         let answered = body.get("in_reply_to").and_then(Datum::int).ok_or("has no integer in_reply_to")?;
         let is_awaited = address == worker.address && answered == worker.last_id;
         let Some(Pending { call, request, result, .. }) = worker.pending.take_if(|_| is_awaited) else { return Ok(()) };
-        let kind = body.get("type").and_then(Datum::text).unwrap_or_default();
-        let (mut outcome, is_first) = (Outcome::Info, result.is_none());
-        // A missing error code means 0, because Maelstrom's Go library omits that value.
-        let code = body.get("code").filter(|code| **code != Datum::Nil).map_or(Some(0), Datum::int);
-        let result = match code.filter(|_| kind == "error") {
-            // Record this as a successful read of nil. As a failed read, it would hide that the store lost the key.
-            Some(KEY_DOES_NOT_EXIST) if self.options.workload == Workload::LinKv && call.0 == "read" => {
-                outcome = Outcome::Ok;
-                Ok(call.1.clone())
-            }
-            Some(code) => {
-                outcome = if DEFINITE.contains(&code) { Outcome::Fail } else { Outcome::Info };
-                Ok(Datum::Nil)
-            }
-            _ if kind.strip_suffix("_ok") == Some(&request) => {
-                let result = result.map_or_else(|| workloads::result(self.options.workload, call.0, &call.1, body), Ok);
-                result.inspect(|_| outcome = Outcome::Ok)
-            }
-            _ => Err(format!("the type {request}_ok, or error with an integer code")),
+        let is_first = result.is_none();
+        let ((outcome, result), wrong) = match interpret(self.options.workload, &call, &request, result, body) {
+            Ok(completion) => (completion, Ok(())),
+            Err(why) => ((Outcome::Info, Datum::Nil), Err(why)),
         };
-        let (result, wrong) =
-            result.map_or_else(|lacking| (Datum::Nil, Err(format!("needs {lacking}"))), |it| (it, Ok(())));
         match workloads::follow_up(call.0, &result).filter(|_| is_first) {
             Some(body) => self.request(index, call, body, Some(result), network),
             None => self.complete(index, call, outcome, result, network),
@@ -238,4 +221,30 @@ impl<'a> Clients<'a> {
             worker.address = network.add_client(Owner::Worker(index));
         }
     }
+}
+
+/// Returns the outcome and the result that a reply gives a call, or what the reply needs. `result` is that of the
+/// call's first request, if `request` follows it up.
+pub(super) fn interpret(
+    workload: Workload,
+    call: &Call,
+    request: &str,
+    result: Option<Datum>,
+    body: &Datum,
+) -> Result<(Outcome, Datum), String> {
+    let kind = body.get("type").and_then(Datum::text).unwrap_or_default();
+    // A missing error code means 0, because Maelstrom's Go library omits that value.
+    let code = body.get("code").filter(|code| **code != Datum::Nil).map_or(Some(0), Datum::int);
+    match code.filter(|_| kind == "error") {
+        // Record this as a successful read of nil. As a failed read, it would hide that the store lost the key.
+        Some(KEY_DOES_NOT_EXIST) if workload == Workload::LinKv && call.0 == "read" => {
+            Ok((Outcome::Ok, call.1.clone()))
+        }
+        Some(code) => Ok((if DEFINITE.contains(&code) { Outcome::Fail } else { Outcome::Info }, Datum::Nil)),
+        _ if kind.strip_suffix("_ok") == Some(request) => {
+            result.map_or_else(|| workloads::result(workload, call.0, &call.1, body), Ok).map(|it| (Outcome::Ok, it))
+        }
+        _ => Err(format!("the type {request}_ok, or error with an integer code")),
+    }
+    .map_err(|lacking| format!("needs {lacking}"))
 }

@@ -104,6 +104,23 @@ struct Typed<'a> {
     r#type: Cow<'a, str>,
 }
 
+/// Returns the `src`, the `dest` and the `body` of a node's line, or what is wrong with it.
+pub(super) fn parse_line(line: &[u8]) -> Result<(Cow<'_, str>, Cow<'_, str>, &str), String> {
+    let Envelope { src, dest, body, .. } = serde_json::from_slice(line).map_err(|error| match error.is_data() {
+        true => format!("is not a message with src, dest and body ({error})"),
+        false => "is not JSON; write logs to standard error".into(),
+    })?;
+    if body.get().starts_with('{') {
+        Ok((src, dest, body.get()))
+    } else {
+        Err("has a body that is not an object".into())
+    }
+}
+
+pub(super) fn kind_of(body: &str) -> String {
+    serde_json::from_str(body).map_or_else(|_| "message".into(), |Typed { r#type }| excerpt(&r#type))
+}
+
 impl<'a> Network<'a> {
     pub(super) fn new(emitter: Emitter<'a>, nodes: &[String], latency: (Duration, Distribution), seed: u64) -> Self {
         let mut network = Self {
@@ -173,16 +190,9 @@ impl<'a> Network<'a> {
 
     /// Sends the message in a node's output line. Returns an error if it is invalid.
     pub(super) fn send_line(&mut self, line: &[u8]) -> Result<(), String> {
-        let Envelope { src, dest, body, .. } = serde_json::from_slice(line).map_err(|error| match error.is_data() {
-            true => format!("is not a message with src, dest and body ({error})"),
-            false => "is not JSON; write logs to standard error".into(),
-        })?;
+        let (src, dest, body) = parse_line(line)?;
         let index = |name: &str, field| self.indexes.get(name).copied().ok_or(format!("has an unknown {field}"));
-        let (from, to) = (index(&src, "src")?, index(&dest, "dest")?);
-        if !body.get().starts_with('{') {
-            return Err("has a body that is not an object".into());
-        }
-        self.send(from, to, body.get().into())
+        self.send(index(&src, "src")?, index(&dest, "dest")?, body.into())
     }
 
     pub(super) fn send(&mut self, from: usize, to: usize, body: String) -> Result<(), String> {
@@ -210,7 +220,7 @@ impl<'a> Network<'a> {
         };
         *if is_of_client { &mut self.traffic.clients } else { &mut self.traffic.servers } += 1;
         self.traffic.bytes += body.len() as u64;
-        let kind = serde_json::from_str(&body).map_or_else(|_| "message".into(), |Typed { r#type }| excerpt(&r#type));
+        let kind = kind_of(&body);
         let (sender, receiver) = (self.peer(from), self.peer(to));
         let sent = self.emitter.emit(sender, Kind::Sent, |event| {
             (event.other, event.name) = (Some(PeerId(receiver.into())), kind.clone().into());

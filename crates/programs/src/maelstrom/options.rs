@@ -1,5 +1,6 @@
 //! The settings of a Maelstrom test.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rumormill_check::jepsen::Consistency;
@@ -124,6 +125,13 @@ pub struct Options {
 }
 
 impl Options {
+    /// Returns the names of each node's neighbors in the topology.
+    pub(super) fn neighbors(&self) -> BTreeMap<&String, Vec<&String>> {
+        let all = || self.nodes.iter().enumerate();
+        let neighbors = |one| all().filter(move |(other, _)| self.topology.links(self.nodes.len(), one, *other));
+        all().map(|(one, name)| (name, neighbors(one).map(|it| it.1).collect())).collect()
+    }
+
     /// Returns the worker count. Workers beyond `concurrency` exist only for final reads on nodes without a client.
     pub(super) fn workers(&self) -> usize {
         self.concurrency.max(self.nodes.len())

@@ -358,14 +358,8 @@ impl Test<'_> {
         self.setups[index] = None;
         self.is_initialized |= !self.setups.contains(&Some("init"));
         self.network.release();
-        let Options { workload, nodes, topology, .. } = self.options;
-        if asked == "init" && *workload == Workload::Broadcast {
-            let all = || nodes.iter().enumerate();
-            let neighbors =
-                |one| all().filter(move |(other, _)| topology.links(nodes.len(), one, *other)).map(|it| json!(it.1));
-            let map: serde_json::Map<_, _> =
-                all().map(|(one, name)| (name.clone(), neighbors(one).collect())).collect();
-            self.set_up(index, client, "topology", json!({ "msg_id": 2, "topology": map }));
+        if asked == "init" && self.options.workload == Workload::Broadcast {
+            self.set_up(index, client, "topology", json!({ "msg_id": 2, "topology": self.options.neighbors() }));
         }
         Ok(())
     }

@@ -46,6 +46,28 @@ impl<'a> Generator<'a> {
         }
     }
 
+    /// Draws an operation that depends only on its id and on `rng`, so that shrinking can remove any other.
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    pub(super) fn draw_alone(options: &Options, rng: &mut Rng, id: u64) -> Call {
+        let period = 2 * u64::from(options.max_writes_per_key);
+        let options = Options { seed: rng.next_u64(), max_writes_per_key: u32::MAX, ..options.clone() };
+        let (mut generator, worker) = (Generator::new(&options), rng.below(options.workers() as u64) as usize);
+        let (count, written) = (generator.keys.len() as i64, (id as u32).wrapping_mul(options.max_txn_length));
+        generator.next = id as i64;
+        for (key, writes) in &mut generator.keys {
+            (*key, *writes) = match options.workload {
+                Workload::LinKv => (id as i64 / 100, 0),
+                Workload::Kafka => (*key, written),
+                _ => (*key + count * (id / period) as i64, written),
+            };
+        }
+        for _ in 0..rng.below(8).min(3) {
+            let key = i64::from(rng.next_u64().trailing_zeros()).checked_rem(count);
+            generator.offsets[worker].extend(key.map(|key| (name(key), rng.below(3) as i64)));
+        }
+        generator.draw(worker)
+    }
+
     fn below(&mut self, bound: u64) -> i64 {
         self.rng.below(bound) as i64
     }
@@ -172,6 +194,14 @@ fn last_offsets(result: &Datum) -> impl Iterator<Item = (&Datum, i64)> {
     result.entries().unwrap_or_default().iter().filter_map(|(key, messages)| {
         Some((key, messages.items()?.iter().filter_map(|message| message.pair()?.0.int()).max()?))
     })
+}
+
+/// Returns the offsets from which to poll after a poll from `offsets` has had this result.
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub(super) fn offsets_after(offsets: &Datum, result: &Datum) -> Datum {
+    let next: BTreeMap<_, _> = last_offsets(result).map(|(key, last)| (key, last.saturating_add(1).into())).collect();
+    let entries = offsets.entries().unwrap_or_default().iter();
+    Datum::map(entries.map(|(key, offset)| (key.clone(), next.get(key).unwrap_or(offset).clone())))
 }
 
 /// Returns the body of an operation's request, without `msg_id`.

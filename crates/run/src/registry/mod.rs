@@ -4,6 +4,8 @@ mod checks;
 mod counterexample;
 mod lookup;
 mod program;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod supervised;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -141,6 +143,11 @@ pub trait Runnable: Send + Sync {
     fn lacks_workload(&self, parameters: &Parameters) -> bool {
         let _ = parameters;
         false
+    }
+
+    /// Aims a plan's faults and calls that are for all peers at those that take them, such as servers and clients.
+    fn aim(&self, plan: &mut Plan) {
+        let _ = plan;
     }
 
     /// The statechart that the protocol publishes.

@@ -41,7 +41,14 @@ pub(super) fn load(program: Program) -> Result<Arc<dyn Runnable>, String> {
     let invocation = match program.kind {
         ProgramKind::Python => Some(python::invocation(&command.concat(), &folder)),
         ProgramKind::LockStep => Some(Invocation { command, folder, environment: Vec::new() }),
-        _ => None,
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        ProgramKind::Servers | ProgramKind::Maelstrom => return super::supervised::load(program),
+        ProgramKind::Reporter => None,
+        _ => {
+            return Err("programs in virtual time need Linux on x86-64. Test in real time instead, with `rumormill \
+                        maelstrom test` or program(..) in an experiment"
+                .into());
+        }
     };
     let host = invocation.map(|invocation| Host::start(invocation, timeout.unwrap_or(TIMEOUT))).transpose()?;
     Ok(Arc::new(External { program, host }))

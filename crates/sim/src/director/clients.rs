@@ -52,6 +52,7 @@ impl ActiveClients {
         run_view: &dyn RunView,
         call: &mut dyn FnMut(u32, &mut Rng) -> Option<u64>,
     ) -> Option<()> {
+        self.pause = run_view.think_time().map_or(self.pause, |mean| nanos(mean).saturating_mul(2).max(1));
         for client in self.clients.iter_mut().filter(|(next, _)| *next <= time && *next < self.until) {
             // A connection to a peer that is down is refused at once.
             let Some(&peer) = self.rng.choose(&self.peers).filter(|&&peer| run_view.is_up(peer)) else {

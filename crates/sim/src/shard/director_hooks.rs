@@ -28,6 +28,10 @@ impl<P: Simulable, F: Layout<P>> RunView for Shard<P, F> {
     fn operation(&self, rng: &mut Rng, id: u64) -> Option<String> {
         P::draw_operation(&self.config, rng, id)
     }
+
+    fn think_time(&self) -> Option<std::time::Duration> {
+        P::client_think_time(&self.config)
+    }
 }
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {

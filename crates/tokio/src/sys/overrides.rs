@@ -48,6 +48,10 @@ replace! {
 replace! {
     epoll_wait(epoll events capacity timeout) = SYS_epoll_wait;
     epoll_ctl(epoll operation file event) = SYS_epoll_ctl;
+    epoll_create1(flags) = SYS_epoll_create1;
+    eventfd(value flags) = SYS_eventfd2;
+    fcntl(file command argument) = SYS_fcntl;
+    bind(socket address size) = SYS_bind;
     socket(family kind protocol) = SYS_socket;
     connect(socket address size) = SYS_connect;
     accept4(socket address size flags) = SYS_accept4;

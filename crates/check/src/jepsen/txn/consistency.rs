@@ -72,6 +72,13 @@ impl Consistency {
     }
 }
 
+impl std::fmt::Display for Consistency {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let prefix = PREFIXES.iter().find(|(_, orders)| *orders == self.orders).map_or("", |it| it.0);
+        write!(f, "{prefix}{}", LEVELS.iter().find(|(_, level)| *level == self.isolation).map_or("", |it| it.0))
+    }
+}
+
 impl std::str::FromStr for Consistency {
     type Err = String;
 

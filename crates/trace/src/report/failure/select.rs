@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use rumormill_core::Instant;
 use rumormill_core::explanation::named_peers;
 use rumormill_core::plan::Fault;
-use rumormill_core::trace::{Event, EventId, Kind, LABEL};
+use rumormill_core::trace::{Event, EventId, Kind, LABEL, TCP_CONTROL};
 use rumormill_core::view::ROLE;
 
 use crate::{Mode, Operation, Operations, Run, Violation};
@@ -86,6 +86,7 @@ impl Evidence {
                     roles.push(event);
                 }
                 Kind::Entered if is_named => roles.push(event),
+                Kind::Dropped if event.name == TCP_CONTROL => {}
                 Kind::Dropped if is_named || event.other.is_some_and(|other| named.contains(&other.0)) => {
                     lost.push(event)
                 }
@@ -156,7 +157,7 @@ impl Evidence {
     }
 
     fn add_message(&mut self, event: &Event, operation: Option<usize>) {
-        if event.kind == Kind::Sent && self.messages.len() < MESSAGES_MAX {
+        if event.kind == Kind::Sent && event.name != TCP_CONTROL && self.messages.len() < MESSAGES_MAX {
             self.messages.entry(event.id).or_insert_with(|| Message { sent: event.clone(), end: None, operation });
         } else if matches!(event.kind, Kind::Delivered | Kind::Dropped)
             && let Some(message) = event.cause.and_then(|sent| self.messages.get_mut(&sent))

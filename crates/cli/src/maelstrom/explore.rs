@@ -1,0 +1,96 @@
+//! `rumormill maelstrom explore`: turns Maelstrom's flags into an experiment, and searches it.
+
+use std::path::Path;
+use std::time::Duration;
+
+use humantime::format_duration;
+use rumormill_experiment::{Experiment, Values, literal};
+use rumormill_programs::maelstrom::{Distribution, FaultKind, Options};
+use rumormill_run::Order;
+use serde_json::json;
+
+use super::args::NodeArgs;
+use crate::args::Seeds;
+use crate::explore::SearchArgs;
+use crate::{CommandResult, Context, Failure};
+
+/// The time after which a client gives up, as in `maelstrom test`.
+const CALL_TIMEOUT: &str = "5s";
+
+#[derive(clap::Args)]
+#[command(mut_arg("time_limit", |arg| arg.default_value("10")))]
+pub(crate) struct ExploreArgs {
+    #[command(flatten)]
+    nodes: NodeArgs,
+    /// Faults that Maelstrom does not have, separated by commas
+    #[arg(long, value_name = "FAULTS", value_delimiter = ',', value_parser = ["loss", "duplicate", "clock"])]
+    more_faults: Vec<String>,
+    /// Try the seeds from 1 to N
+    #[arg(long, value_name = "N", conflicts_with_all = ["seeds", "seed"], value_parser = clap::value_parser!(u64).range(1..))]
+    test_count: Option<u64>,
+    /// The number of runs at a time [default: one for each core]
+    #[arg(long, value_name = "N")]
+    threads: Option<u32>,
+    #[command(flatten)]
+    search: SearchArgs,
+}
+
+impl ExploreArgs {
+    pub(super) fn run(mut self, context: &Context) -> CommandResult {
+        let options = self.nodes.options(0).map_err(Failure::input)?;
+        let name = format!("maelstrom-{}", options.workload.name());
+        let experiment = Experiment::read(&name, self.source(&options), Some(format!("{name}.star").into()))?;
+        let (setup, mut workbench) = (experiment.resolve(&Values::new())?, context.workbench()?);
+        workbench.gallery = workbench.gallery.with_saved(experiment, setup);
+        self.search.seeds = self.search.seeds.or(self.test_count.map(|count| Seeds::Range(1, count)));
+        self.search.run(&workbench, &Order::new(&name), self.threads)
+    }
+
+    fn source(&self, options: &Options) -> String {
+        let Options { workload, nodes, time_limit, recovery_time, concurrency, rate, latency, .. } = options;
+        let arguments = json!({
+            "name": Path::new(&options.command[0]).file_name().map(|name| name.to_string_lossy()),
+            "workload": workload.name(),
+            "nodes": nodes,
+            "final_reads_at": (*time_limit + *recovery_time).as_secs_f64(),
+            "think_time": (*rate > 0.0).then(|| *concurrency as f64 / rate),
+            "topology": options.topology.name(),
+            "consistency_models": options.consistency.iter().map(ToString::to_string).collect::<Vec<_>>(),
+            "availability": options.availability,
+            "key_count": options.key_count,
+            "max_txn_length": options.max_txn_length,
+            "max_writes_per_key": options.max_writes_per_key,
+        });
+        let arguments = arguments.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null());
+        let arguments: String = arguments.map(|(name, value)| format!(", {name} = {}", literal(value))).collect();
+        let span = |time: Duration| literal(&format_duration(time).to_string().into());
+        let least = Duration::from_millis(1).min(*latency / 10);
+        let latency = match options.latency_dist {
+            _ if latency.is_zero() => r#"uniform = ("1ms", "5ms")"#.into(),
+            Distribution::Constant => format!("constant = {}", span(*latency)),
+            Distribution::Uniform => format!("uniform = ({}, {})", span(least), span(2 * *latency)),
+            Distribution::Exponential => format!("lognormal = ({}, {}, 0.85)", span(least), span(*latency * 7 / 10)),
+        };
+        let kinds = options.nemesis.iter().map(|kind| if *kind == FaultKind::Kill { "crash" } else { kind.name() });
+        let kinds = literal(&kinds.chain(["delay"]).chain(self.more_faults.iter().map(String::as_str)).collect());
+        let [duration, settle, limit] =
+            [*time_limit, Duration::from_secs(1), *time_limit + *recovery_time + Duration::from_secs(60)].map(span);
+        let clients = format!(r#"at("0s", clients({concurrency}, {duration}, timeout = "{CALL_TIMEOUT}"))"#);
+        format!(
+            r#"experiment(
+    title = "Maelstrom: {}",
+    protocol = maelstrom({}{arguments}),
+    parameters = [count("peers", {count}, min = 1, max = {count}, help = "Number of nodes")],
+    topology = full(),
+    network = latency({latency}),
+    faults = [at("0s", nemesis({duration}, kinds = {kinds}, settle = {settle})), {}],
+    stop = targets_met(within = {limit}),
+)
+"#,
+            workload.name(),
+            literal(&json!(options.command)),
+            if *rate > 0.0 { &clients } else { "" },
+            count = nodes.len(),
+        )
+    }
+}

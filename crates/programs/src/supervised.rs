@@ -1,0 +1,16 @@
+//! Unmodified Linux programs as deterministic peers: see `docs/servers.md`.
+//!
+//! Each run has a thread that traces the processes of its hosts, and answers their system calls with a simulated
+//! [`Kernel`](rumormill_host::linux::Kernel) for each host. [`Supervised`] is the protocol that talks to that thread.
+
+mod client;
+mod machines;
+mod peer;
+mod programs;
+mod runner;
+mod start;
+mod tracees;
+
+pub(crate) use peer::Timer;
+pub use peer::{Config, Message, Supervised};
+pub use programs::Programs;

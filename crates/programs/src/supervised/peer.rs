@@ -1,0 +1,297 @@
+//! A host as the simulator sees it: a peer that forwards its inputs to the thread that traces its program.
+
+use std::collections::VecDeque;
+use std::fmt::{self, Debug};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use rumormill_core::property::Property;
+use rumormill_core::{Context, Duration, Init, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Rng, Wire};
+use rumormill_host::net::Packet;
+use rumormill_sim::lock_step::wire::REFUSED;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::client::Client;
+use super::machines::{Activation, Input};
+use super::programs::{Host, Programs};
+use super::runner::Runner;
+use crate::lock_step::intern;
+use crate::maelstrom::simulated::{Cluster, Node, NodeTimer};
+use crate::process::excerpt;
+
+/// Threads wake at multiples of this many nanoseconds, which saves the events of short sleeps.
+const TIMER_SLACK: u64 = 500_000;
+
+/// The maximum number of notes of one activation, and of characters in one.
+const NOTES_MAX: usize = 200;
+const NOTE_CHARS_MAX: usize = 1_000;
+
+/// The number of last lines that are shown with a failure.
+const TAIL_LINES: usize = 6;
+
+/// The configuration of one run, with its processes.
+pub struct Config {
+    programs: Arc<Programs>,
+    hosts: Vec<Host>,
+    runner: Mutex<Option<Runner>>,
+    last_id: AtomicU64,
+    /// What Maelstrom nodes share.
+    pub(crate) cluster: Option<Cluster>,
+}
+
+impl Config {
+    pub(super) fn new(programs: Arc<Programs>, hosts: Vec<Host>) -> Self {
+        let cluster = programs
+            .maelstrom
+            .as_ref()
+            .map(|it| Cluster::new(it, hosts.iter().map(|host| host.name.clone()).collect()));
+        Self { programs, hosts, runner: Mutex::new(None), last_id: AtomicU64::new(0), cluster }
+    }
+
+    /// Returns a number that no other host of the run gets.
+    pub(crate) fn next_id(&self) -> u64 {
+        self.last_id.fetch_add(1, Ordering::Relaxed) + 1
+    }
+}
+
+/// A peer that is an unmodified program.
+pub struct Supervised {
+    number: u32,
+    rng: Rng,
+    /// The monotonic times of the timers that are set.
+    timers: Vec<u64>,
+    /// A hash of its system calls.
+    calls: u64,
+    tail: VecDeque<String>,
+    error: Option<String>,
+    client: Option<Client>,
+    node: Option<Node>,
+}
+
+/// A packet or a Maelstrom message. It has a hash of its sender's system calls, so that the digest covers them.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Message(Body, u64);
+
+#[derive(Clone, Serialize, Deserialize)]
+enum Body {
+    Packet(Packet),
+    /// The type and the body of a Maelstrom message.
+    Json(String, String),
+}
+
+impl Wire for Message {
+    const MAX_BYTES: usize = 17 << 20;
+
+    fn kind(&self) -> &'static str {
+        match &self.0 {
+            Body::Packet(packet) => packet.kind(),
+            Body::Json(kind, _) => intern(kind).unwrap_or("message"),
+        }
+    }
+}
+
+impl Debug for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.0 {
+            Body::Packet(packet) => packet.fmt(f),
+            Body::Json(_, body) => f.write_str(body),
+        }
+    }
+}
+
+/// A timer of the kernel, with its monotonic time, or of the harness for a Maelstrom node.
+#[derive(Clone)]
+pub enum Timer {
+    Kernel(u64),
+    Node(NodeTimer),
+}
+
+impl Debug for Timer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            // Explanations do not show the payload of a timer that has none.
+            Self::Kernel(_) => ().fmt(f),
+            Self::Node(timer) => timer.fmt(f),
+        }
+    }
+}
+
+/// Splits a call such as `#7 {"f":"read"}`.
+fn parse_call(text: &str) -> Option<(u64, Value)> {
+    let (id, call) = text.strip_prefix('#')?.split_once(' ')?;
+    id.parse().ok().zip(serde_json::from_str(call).ok().filter(|call: &Value| call["f"].is_string()))
+}
+
+impl Supervised {
+    fn name<'a>(&self, config: &'a Config) -> &'a str {
+        &config.hosts[self.number as usize - 1].name
+    }
+
+    /// Ends the search, without blaming the program.
+    fn refuse(&self, config: &Config, why: &str) -> ! {
+        std::panic::resume_unwind(Box::new(format!("{REFUSED}{} {why}", self.name(config))))
+    }
+
+    fn fail(&mut self, config: &Config, why: &str) {
+        let tail: String = self.tail.iter().map(|line| format!("\n    {line}")).collect();
+        let intro = if tail.is_empty() { "" } else { ". Its last lines:" };
+        let text = format!("{} {why}{intro}{tail}", self.name(config));
+        self.error.get_or_insert(text);
+    }
+
+    /// Runs the program, and goes on while the harness has more input for it.
+    fn run(&mut self, cx: &mut Context<'_, Self>, mut input: Option<Input>, earliest: u64) {
+        let (config, monotonic) = (cx.config, cx.monotonic().as_nanos().max(earliest));
+        while let Some(input) = input.take().or_else(|| self.node.as_mut()?.take_input().map(Input::Text)) {
+            let activation = Activation { host: self.number, monotonic, realtime: cx.now.as_nanos(), input };
+            let mut runner = config.runner.lock().unwrap_or_else(PoisonError::into_inner);
+            let runner = runner.get_or_insert_with(|| Runner::new(&config.programs));
+            let effects = runner.activate(activation, &|name| cx.fault_point(name));
+            let effects = effects.unwrap_or_else(|why| self.refuse(config, &why));
+            self.calls = effects.calls;
+            effects.losses.into_iter().take(NOTES_MAX).for_each(|loss| cx.note(loss));
+            effects.journal.into_iter().for_each(|record| record.store(cx));
+            effects.packets.into_iter().for_each(|(to, it)| cx.send_to(to, Message(Body::Packet(it), self.calls)));
+            self.read_lines(cx, effects.lines);
+            let deadline = effects.deadline.and_then(|time| time.checked_next_multiple_of(TIMER_SLACK));
+            if let Some(time) = deadline.filter(|time| self.timers.iter().all(|set| set > time)) {
+                self.timers.push(time);
+                cx.set_timer(Duration::from_nanos(time.saturating_sub(monotonic)), Timer::Kernel(time));
+            }
+            if let Some(why) = effects.failure.or((effects.has_exited && self.node.is_some()).then(|| "ended".into())) {
+                return self.fail(config, &why);
+            }
+        }
+    }
+
+    fn read_lines(&mut self, cx: &mut Context<'_, Self>, lines: Vec<(u8, String)>) {
+        let mut notes = 0..NOTES_MAX;
+        for (stream, line) in lines.into_iter().filter(|(_, line)| !line.is_empty()) {
+            match (stream, &mut self.node, &mut self.client) {
+                (1, Some(node), _) => {
+                    match node.read(cx, &line) {
+                        Ok(Some((to, kind, body))) => cx.send_to(to, Message(Body::Json(kind, body), self.calls)),
+                        Ok(None) => {}
+                        Err(why) => self.fail(cx.config, &format!("printed a line that {why}: {}", excerpt(&line))),
+                    }
+                    continue;
+                }
+                (1, _, Some(client)) => match client.read(cx, &line) {
+                    Ok(true) => continue,
+                    Ok(false) => {}
+                    Err(why) => self.refuse(cx.config, &why),
+                },
+                _ => {}
+            }
+            let line: String = line.chars().take(NOTE_CHARS_MAX).collect();
+            notes.next().into_iter().for_each(|_| cx.note(&line));
+            self.tail.drain(..self.tail.len().saturating_sub(TAIL_LINES - 1));
+            self.tail.push_back(line);
+        }
+    }
+}
+
+impl Protocol for Supervised {
+    type Config = Config;
+    type Message = Message;
+    type Timer = Timer;
+    type Request = String;
+    type Indication = Never;
+
+    fn on_start(&mut self, cx: &mut Context<'_, Self>) {
+        let (hosts, mut journal) = (&cx.config.hosts, Vec::new());
+        let host = hosts[self.number as usize - 1].clone();
+        cx.show_name(&host.name);
+        cx.scan(b"", |_, record| journal.push(record.into()));
+        self.client = host.is_client.then(Client::default);
+        self.node = Node::start(cx, self.number);
+        if self.node.is_none() {
+            cx.done();
+        }
+        self.run(cx, Some(Input::Boot { host, hosts: hosts.len() as u32, rng: self.rng.clone(), journal }), 0);
+    }
+
+    fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, Message(body, _): Message) {
+        match body {
+            Body::Packet(packet) => self.run(cx, Some(Input::Packet(from.0 as u32, packet)), 0),
+            Body::Json(_, body) => {
+                self.node.iter_mut().for_each(|node| node.receive(cx, from.0 as u32, &body));
+                self.run(cx, None, 0);
+            }
+        }
+    }
+
+    fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
+        match timer {
+            Timer::Kernel(time) => {
+                self.timers.retain(|set| *set > time);
+                self.run(cx, Some(Input::Timer), time);
+            }
+            Timer::Node(timer) => match self.node.as_mut().map(|node| node.on_timer(cx, timer)) {
+                Some(Err(why)) => self.fail(cx.config, &why),
+                _ => self.run(cx, None, 0),
+            },
+        }
+    }
+
+    fn on_request(&mut self, cx: &mut Context<'_, Self>, text: String) {
+        let input = match (parse_call(&text), &mut self.node, &mut self.client) {
+            (Some((id, call)), Some(node), _) => {
+                node.call(cx, id, call);
+                None
+            }
+            (Some((id, call)), _, Some(client)) => Some(Input::Text(client.call(id, call))),
+            _ => return cx.note("this host is not a client, and ignores calls"),
+        };
+        self.run(cx, input, 0);
+    }
+
+    /// Kills the processes while the machine is still up, so that their connections close and their files survive.
+    fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
+        self.node = None;
+        self.run(cx, Some(Input::Kill), 0);
+    }
+}
+
+impl Launch for Supervised {
+    fn config(_: &Parameters) -> Result<Config, ParameterError> {
+        Err(ParameterError::Range { name: "protocol".into(), why: "only Programs::config can configure it".into() })
+    }
+
+    fn init(_: &Config, Init { seat, rng, .. }: Init) -> Self {
+        let (timers, calls, tail, error, client, node) = Default::default();
+        Self { number: seat.peerid, rng, timers, calls, tail, error, client, node }
+    }
+
+    fn request_with(_: &Config, text: &str) -> Option<String> {
+        parse_call(text).map(|_| text.into())
+    }
+
+    fn operation(config: &Config, rng: &mut Rng, id: u64) -> Option<String> {
+        match &config.cluster {
+            Some(cluster) => Some(cluster.draw(rng, id)),
+            None => Some(config.programs.workload.as_ref()?.model.draw(rng, id)),
+        }
+    }
+
+    fn think_time(config: &Config) -> Option<Duration> {
+        config.programs.maelstrom.as_ref()?.think_time
+    }
+
+    fn debug_view(&self) -> Option<String> {
+        Some("{}".into())
+    }
+}
+
+impl Programs {
+    /// Returns the properties of the programs and of their workload.
+    #[must_use]
+    pub fn properties(&self) -> Vec<Property<Supervised>> {
+        let about = "no program exits with an error, is killed by a signal or breaks its protocol";
+        let no_error = Property::<Supervised>::never_each("no_error", about, |host| host.state.error.clone());
+        let history =
+            self.maelstrom.as_ref().map(|it| it.property()).or(self.workload.as_ref().map(|it| it.property()));
+        [no_error].into_iter().chain(history).collect()
+    }
+}

@@ -1,0 +1,265 @@
+//! The commands, files and environments of an experiment's hosts.
+
+use std::collections::BTreeMap;
+use std::io::Read;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use rumormill_check::jepsen::Checker;
+use rumormill_core::coverage::hash;
+use rumormill_core::{ParameterError, Parameters, Value};
+use rumormill_host::linux::HOME;
+use rumormill_host::net::address_of;
+use serde::Deserialize;
+
+use super::Config;
+use crate::maelstrom::simulated::Settings;
+
+const HOSTS_MAX: usize = 200;
+
+/// The variables through which interpreters find their libraries. A program sees no others of the user's.
+const INHERITED: [&str; 8] =
+    ["PATH", "LD_LIBRARY_PATH", "VIRTUAL_ENV", "PYENV_VERSION", "NODE_PATH", "GEM_PATH", "RUBYLIB", "JAVA_HOME"];
+
+/// Where a client finds the Python module `rumormill.client`.
+const PYTHON_FOLDER: &str = "/tmp/.python";
+const PYTHON_CLIENT: &str = include_str!("../../python/client.py");
+
+/// The programs of an experiment.
+pub struct Programs {
+    declared: Vec<Declared>,
+    folder: PathBuf,
+    pub(super) workload: Option<Checker>,
+    pub(super) maelstrom: Option<Settings>,
+    pub(super) has_power_cuts: bool,
+    pub(super) has_disk_errors: bool,
+    /// The CPU time after which a thread that makes no system call is in an endless loop.
+    pub(super) timeout: Duration,
+    /// For the hash of all inputs that a host has had in some run, the hash of what it did.
+    outcomes: Mutex<BTreeMap<u64, u64>>,
+}
+
+/// The arguments of `servers(..)`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Servers {
+    hosts: Vec<Declared>,
+    workload: Option<String>,
+    power_cuts: Option<bool>,
+    #[serde(default)]
+    disk_errors: bool,
+}
+
+/// The arguments of `host(..)`.
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Declared {
+    name: String,
+    command: Vec<String>,
+    files: BTreeMap<String, String>,
+    environment: BTreeMap<String, String>,
+    client: bool,
+}
+
+/// A host of a run.
+#[derive(Clone, Hash)]
+pub(super) struct Host {
+    pub name: String,
+    pub command: Vec<String>,
+    pub environment: Vec<String>,
+    /// The paths and the contents of the files with which it starts.
+    pub files: Vec<(String, String)>,
+    pub is_client: bool,
+}
+
+impl Programs {
+    fn new(declared: Vec<Declared>, folder: &Path, timeout: Duration) -> Self {
+        let (folder, (workload, maelstrom, has_power_cuts, has_disk_errors, outcomes)) =
+            (folder.into(), Default::default());
+        Self { declared, folder, workload, maelstrom, has_power_cuts, has_disk_errors, timeout, outcomes }
+    }
+
+    /// Reads the arguments of `servers(..)`.
+    ///
+    /// # Errors
+    /// When they are invalid.
+    pub fn servers(arguments: serde_json::Value, folder: &Path, timeout: Duration) -> Result<Arc<Self>, String> {
+        let Servers { hosts, workload, power_cuts, disk_errors } =
+            serde_json::from_value(arguments).map_err(|error| format!("servers: {error}"))?;
+        if !(1..=HOSTS_MAX).contains(&hosts.len()) {
+            return Err(format!("servers needs 1 to {HOSTS_MAX} hosts, not {}", hosts.len()));
+        }
+        for (index, Declared { name, command, files, .. }) in hosts.iter().enumerate() {
+            let is_plain = name.starts_with(|it: char| it.is_ascii_alphabetic())
+                && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte));
+            let is_taken = name == "localhost" || hosts[..index].iter().any(|it| it.name.eq_ignore_ascii_case(name));
+            if !is_plain || is_taken || name.len() > 63 {
+                return Err(format!(
+                    "{name:?} is not a free host name; use up to 63 letters, digits and '-', as in \"db-1\""
+                ));
+            } else if command.is_empty() {
+                return Err(format!("the command of {name} is empty"));
+            } else if let Some(path) = files.keys().find(|it| it.split('/').any(|part| ["", ".."].contains(&part))) {
+                return Err(format!(
+                    "the file {path:?} of {name} needs a path within its folder, such as \"conf/db.conf\""
+                ));
+            }
+        }
+        if workload.is_some() != hosts.iter().any(|host| host.client) {
+            return Err(
+                "a workload, such as \"register\", and a host with client = True need each other; add both".into()
+            );
+        }
+        let workload = workload.as_deref().map(str::parse).transpose().map_err(|why| format!("workload: {why}"))?;
+        let (has_power_cuts, has_disk_errors) = (power_cuts.unwrap_or(true), disk_errors);
+        Ok(Arc::new(Self { workload, has_power_cuts, has_disk_errors, ..Self::new(hosts, folder, timeout) }))
+    }
+
+    /// Reads the arguments of `maelstrom(..)`.
+    ///
+    /// # Errors
+    /// When they are invalid.
+    pub fn maelstrom(
+        command: Vec<String>,
+        arguments: serde_json::Value,
+        folder: &Path,
+        timeout: Duration,
+    ) -> Result<Arc<Self>, String> {
+        let maelstrom = Some(Settings::read(arguments).map_err(|why| format!("maelstrom: {why}"))?);
+        Ok(Arc::new(Self {
+            maelstrom,
+            ..Self::new(vec![Declared { command, ..Declared::default() }], folder, timeout)
+        }))
+    }
+
+    /// Whether the programs are Maelstrom nodes.
+    #[must_use]
+    pub fn are_nodes(&self) -> bool {
+        self.maelstrom.is_some()
+    }
+
+    /// Returns the numbers of the hosts that are clients, or of those that are not.
+    #[must_use]
+    pub fn numbers(&self, are_clients: bool) -> Vec<u32> {
+        (1..).zip(&self.declared).filter(|(_, host)| host.client == are_clients).map(|it| it.0).collect()
+    }
+
+    pub(super) fn outcomes(&self) -> MutexGuard<'_, BTreeMap<u64, u64>> {
+        self.outcomes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the configuration of a run.
+    ///
+    /// # Errors
+    /// When the number of peers does not fit, or a program is missing.
+    pub fn config(self: &Arc<Self>, parameters: &Parameters) -> Result<Config, ParameterError> {
+        let wrong = |name: &str, why| ParameterError::Range { name: name.into(), why };
+        let names = match (&self.maelstrom, parameters.peers()? as usize) {
+            (Some(settings), peers) => settings.names(peers).map_err(|why| wrong("peers", why))?,
+            (None, peers) if peers == self.declared.len() => self.declared.iter().map(|it| it.name.clone()).collect(),
+            _ => return Err(wrong("peers", format!("must be the number of hosts, which is {}", self.declared.len()))),
+        };
+        let hosts =
+            (0..names.len()).map(|index| self.host(&names, index, parameters).map_err(|why| wrong("protocol", why)));
+        Ok(Config::new(Arc::clone(self), hosts.collect::<Result<_, _>>()?))
+    }
+
+    fn host(&self, names: &[String], index: usize, parameters: &Parameters) -> Result<Host, String> {
+        let (declared, name) = (self.declared.get(index).unwrap_or(&self.declared[0]), &names[index]);
+        let address = |index: usize| address_of(index as u32 + 1, false).to_string();
+        let own = [("host", name.clone()), ("address", address(index)), ("folder", self.folder.display().to_string())];
+        let values = parameters.0.iter().filter_map(|(name, value)| Some((&**name, text_of(value)?))).chain(own);
+        let values: Vec<_> = values.filter(|_| !self.are_nodes()).collect();
+        let fill = |text: &String| {
+            values.iter().fold(text.clone(), |text, (name, it)| text.replace(&format!("{{{name}}}"), it))
+        };
+
+        let words = declared.command.iter().map(fill).enumerate().map(|(index, word)| match index {
+            0 => self.executable(&word).ok_or_else(|| {
+                format!("{name} cannot start, because {word} is no executable file; install it, correct its path or run chmod +x")
+            }),
+            _ => Ok(self.file(declared, &word).unwrap_or(word)),
+        });
+        let lines: String =
+            names.iter().enumerate().map(|(index, name)| format!("{} {name}\n", address(index))).collect();
+        let system = [
+            (format!("{HOME}/"), String::new()),
+            ("/etc/hosts".into(), format!("127.0.0.1 localhost\n{lines}")),
+            ("/etc/hostname".into(), format!("{name}\n")),
+            ("/etc/nsswitch.conf".into(), "hosts: files\n".into()),
+            ("/etc/resolv.conf".into(), String::new()),
+        ];
+        let python = declared.client.then(|| {
+            [("__init__", ""), ("client", PYTHON_CLIENT)]
+                .map(|(name, it)| (format!("{PYTHON_FOLDER}/rumormill/{name}.py"), it.into()))
+        });
+        let files = declared.files.iter().map(|(path, text)| (format!("{HOME}/{path}"), fill(text)));
+
+        let fixed = [("HOME", HOME), ("LANG", "C.UTF-8"), ("TZ", "UTC"), ("PYTHONDONTWRITEBYTECODE", "1")];
+        let python_path = declared.client.then(|| PYTHON_FOLDER.into()).into_iter().chain(std::env::var("PYTHONPATH"));
+        let mut environment: BTreeMap<&str, String> = fixed.map(|(name, value)| (name, value.into())).into();
+        environment.extend(INHERITED.into_iter().filter_map(|name| Some((name, std::env::var(name).ok()?))));
+        environment.extend(python_path.reduce(|all, folder| format!("{all}:{folder}")).map(|it| ("PYTHONPATH", it)));
+        environment.extend(declared.environment.iter().map(|(name, value)| (&**name, fill(value))));
+        Ok(Host {
+            name: name.clone(),
+            command: words.collect::<Result<_, _>>()?,
+            environment: environment.iter().map(|(name, value)| format!("{name}={value}")).collect(),
+            files: system.into_iter().chain(python.into_iter().flatten()).chain(files).collect(),
+            is_client: declared.client,
+        })
+    }
+
+    /// Finds a program on `PATH` or, if its name has a slash, from the experiment's folder.
+    fn executable(&self, name: &str) -> Option<String> {
+        let path = if name.contains('/') { self.folder.clone().into() } else { std::env::var_os("PATH")? };
+        let is_executable =
+            |file: &PathBuf| file.metadata().is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o111 != 0);
+        let file = std::env::split_paths(&path).map(|folder| folder.join(name)).find(is_executable)?;
+        std::path::absolute(file).ok()?.to_str().map(String::from)
+    }
+
+    /// Returns the absolute path of a real file that an argument names.
+    fn file(&self, host: &Declared, word: &str) -> Option<String> {
+        let file = Some(self.folder.join(word)).filter(|file| file.is_file() && !host.files.contains_key(word))?;
+        file.to_str().map(String::from)
+    }
+
+    /// Returns a hash of each executable, interpreter and file that the commands name.
+    #[must_use]
+    pub fn hashes(&self) -> BTreeMap<String, String> {
+        let mut files = BTreeMap::new();
+        for host in &self.declared {
+            let program = self.executable(&host.command[0]);
+            let interpreter = program.as_deref().and_then(interpreter_of).map(|it| (self.executable(&it), it));
+            let arguments = host.command[1..].iter().map(|word| (self.file(host, word), word.clone()));
+            let all = [(program, host.command[0].clone())].into_iter().chain(interpreter).chain(arguments);
+            files.extend(all.filter_map(|(path, name)| Some((name, path?))));
+        }
+        files
+            .into_iter()
+            .filter_map(|(name, path)| Some((name, format!("{:016x}", hash(&std::fs::read(path).ok()?)))))
+            .collect()
+    }
+}
+
+/// Returns the program that a script's first line names, also through `env`.
+fn interpreter_of(script: &str) -> Option<String> {
+    let mut start = [0; 256];
+    let length = std::fs::File::open(script).ok()?.read(&mut start).ok()?;
+    let line = String::from_utf8_lossy(start[..length].strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?);
+    line.split_whitespace().find(|word| !word.ends_with("/env") && !word.starts_with('-')).map(String::from)
+}
+
+fn text_of(value: &Value) -> Option<String> {
+    match value {
+        Value::Count(count) => Some(count.to_string()),
+        Value::Number(number) => Some(number.to_string()),
+        Value::Flag(flag) => Some(flag.to_string()),
+        Value::Text(text) => Some(text.clone()),
+        Value::Span(span) => Some(span.as_secs_f64().to_string()),
+        _ => None,
+    }
+}
