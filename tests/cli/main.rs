@@ -22,6 +22,8 @@ mod run;
 mod saved;
 mod shards;
 mod snoop;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod supervised;
 #[path = "../support/mod.rs"]
 mod support;
 mod sweep;

@@ -17,7 +17,7 @@ pub const PYTEST: &str = "pytest==9.2.0";
 const TOOLS: [&str; 5] = ["aiohttp==3.14.5", "mypy==2.5.0", "pyipv8==3.2.1", PYTEST, "ruff==0.17.8"];
 
 /// The sources that mypy checks. ruff checks these and the tests.
-const SOURCES: [&str; 9] = [
+const SOURCES: [&str; 10] = [
     "python/rumormill",
     "benches/programs",
     "benches/real-bugs/python",
@@ -25,6 +25,7 @@ const SOURCES: [&str; 9] = [
     "examples/asyncio",
     "examples/ipv8",
     "examples/python",
+    "examples/servers",
     "examples/maelstrom",
     "crates/cli/src/new/python/protocol.py",
 ];

@@ -66,8 +66,8 @@ pub struct FileSystem {
     /// The number of records so far.
     position: u64,
     last_node: Node,
-    /// The last name of each node, for descriptions.
-    names: BTreeMap<Node, String>,
+    /// The last entry of each node, for descriptions.
+    names: BTreeMap<Node, Entry>,
     /// The new records, which the caller takes.
     pub journal: Vec<Record>,
 }
@@ -94,7 +94,8 @@ impl FileSystem {
     /// that ends with a slash is a directory.
     #[must_use]
     pub fn replay(initial: &[(String, String)], records: &[Vec<u8>]) -> Self {
-        let ((current, durable, unsynced, journal), names) = (Default::default(), [(TMP, "/tmp".into())].into());
+        let ((current, durable, unsynced, journal), names) =
+            (Default::default(), [(TMP, (ROOT, b"tmp".into()))].into());
         let mut files = Self { current, durable, unsynced, position: 0, last_node: TMP, names, journal };
         for (path, contents) in initial {
             path.match_indices('/').for_each(|(end, _)| _ = files.create(ROOT, &path.as_bytes()[..end], true));
@@ -135,7 +136,7 @@ impl FileSystem {
             Event::Change(change, text) => {
                 if let Change::Entries { node, added: Some(entry), .. } = &change {
                     self.last_node = self.last_node.max(*node);
-                    self.names.insert(*node, self.describe(entry));
+                    self.names.insert(*node, entry.clone());
                 }
                 self.current.apply(&change);
                 self.unsynced.push((change, text));
@@ -169,12 +170,14 @@ impl FileSystem {
         taken
     }
 
-    fn name(&self, node: Node) -> &str {
-        self.names.get(&node).map_or("/", String::as_str)
+    fn name(&self, node: Node) -> String {
+        self.names.get(&node).map_or("/".into(), |entry| self.describe(entry))
     }
 
-    fn describe(&self, (directory, name): &Entry) -> String {
-        format!("{}/{}", self.name(*directory).trim_end_matches('/'), name.escape_ascii())
+    fn describe(&self, entry: &Entry) -> String {
+        // Renames that a power cut has undone can leave a cycle.
+        let entries = std::iter::successors(Some(entry), |it| self.names.get(&it.0)).take(self.names.len() + 1);
+        entries.fold(String::new(), |path, (_, name)| format!("/{}{path}", name.escape_ascii()))
     }
 
     fn find(&self, start: Node, path: &[u8]) -> Result<Found, Errno> {

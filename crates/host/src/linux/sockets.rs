@@ -107,6 +107,7 @@ impl Kernel {
         match number {
             // Only programs can create a Unix socket. Their libraries look for daemons, of which there are none.
             libc::SYS_connect if process.array(first)? == [libc::AF_UNIX as u8] => return Err(libc::ENOENT.into()),
+            libc::SYS_bind if process.array(first)? == [libc::AF_UNIX as u8, 0, 0] => return Err(libc::EACCES.into()),
             libc::SYS_bind if process.array(first)? == [libc::AF_UNIX as u8] => return unsupported("a Unix socket"),
             libc::SYS_bind => self.network.bind(id, process.address(first, second & 0xffff, is_v6)?)?,
             libc::SYS_listen => self.network.listen(id, (first as u32).min(4096) as usize)?,

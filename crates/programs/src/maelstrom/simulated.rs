@@ -6,12 +6,14 @@
 mod history;
 mod node;
 
+use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use rumormill_core::{Duration, Rng};
 use serde::Deserialize;
 use serde_json::json;
 
+use super::network::{kind_of, parse_line};
 use super::services::Services;
 use super::workloads::Generator;
 use super::{Distribution, NODES_MAX, Options, Topology, Workload};
@@ -94,11 +96,19 @@ fn with_nodes(options: &Options, nodes: Vec<String>) -> Options {
     Options { concurrency: 2 * nodes.len(), nodes, ..options.clone() }
 }
 
+/// Returns the type and the body of a line that has been routed.
+pub(crate) fn describe(line: &str) -> (String, &str) {
+    let body = parse_line(line.as_bytes()).map_or(line, |(.., body)| body);
+    (kind_of(body), body)
+}
+
 /// What the nodes of a run share.
 pub(crate) struct Cluster {
     options: Options,
     final_reads_at: Duration,
     services: Mutex<Services>,
+    /// The number of the node that plays the client of each operation.
+    owners: Mutex<BTreeMap<u64, u32>>,
 }
 
 impl Cluster {
@@ -107,6 +117,7 @@ impl Cluster {
             options: with_nodes(&settings.options, nodes),
             final_reads_at: settings.final_reads_at,
             services: Mutex::default(),
+            owners: Mutex::default(),
         }
     }
 

@@ -17,7 +17,7 @@ use super::machines::{Activation, Input};
 use super::programs::{Host, Programs};
 use super::runner::Runner;
 use crate::lock_step::intern;
-use crate::maelstrom::simulated::{Cluster, Node, NodeTimer};
+use crate::maelstrom::simulated::{Cluster, Node, NodeTimer, describe};
 use crate::process::excerpt;
 
 /// Threads wake at multiples of this many nanoseconds, which saves the events of short sleeps.
@@ -76,7 +76,7 @@ pub struct Message(Body, u64);
 #[derive(Clone, Serialize, Deserialize)]
 enum Body {
     Packet(Packet),
-    /// The type and the body of a Maelstrom message.
+    /// The type and the line of a Maelstrom message.
     Json(String, String),
 }
 
@@ -95,7 +95,7 @@ impl Debug for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.0 {
             Body::Packet(packet) => packet.fmt(f),
-            Body::Json(_, body) => f.write_str(body),
+            Body::Json(_, line) => f.write_str(describe(line).1),
         }
     }
 }
@@ -165,16 +165,21 @@ impl Supervised {
         }
     }
 
+    fn route(&mut self, cx: &mut Context<'_, Self>, line: String, has_arrived: bool) {
+        match self.node.as_mut().map_or(Ok(None), |node| node.route(cx, &line, has_arrived)) {
+            Ok(Some(to)) => cx.send_to(to, Message(Body::Json(describe(&line).0, line), self.calls)),
+            Ok(None) => {}
+            Err(why) if has_arrived => self.fail(cx.config, &format!("got a reply that {why}: {}", excerpt(&line))),
+            Err(why) => self.fail(cx.config, &format!("printed a line that {why}: {}", excerpt(&line))),
+        }
+    }
+
     fn read_lines(&mut self, cx: &mut Context<'_, Self>, lines: Vec<(u8, String)>) {
         let mut notes = 0..NOTES_MAX;
         for (stream, line) in lines.into_iter().filter(|(_, line)| !line.is_empty()) {
             match (stream, &mut self.node, &mut self.client) {
-                (1, Some(node), _) => {
-                    match node.read(cx, &line) {
-                        Ok(Some((to, kind, body))) => cx.send_to(to, Message(Body::Json(kind, body), self.calls)),
-                        Ok(None) => {}
-                        Err(why) => self.fail(cx.config, &format!("printed a line that {why}: {}", excerpt(&line))),
-                    }
+                (1, Some(_), _) => {
+                    self.route(cx, line, false);
                     continue;
                 }
                 (1, _, Some(client)) => match client.read(cx, &line) {
@@ -215,8 +220,8 @@ impl Protocol for Supervised {
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, Message(body, _): Message) {
         match body {
             Body::Packet(packet) => self.run(cx, Some(Input::Packet(from.0 as u32, packet)), 0),
-            Body::Json(_, body) => {
-                self.node.iter_mut().for_each(|node| node.receive(cx, from.0 as u32, &body));
+            Body::Json(_, line) => {
+                self.route(cx, line, true);
                 self.run(cx, None, 0);
             }
         }

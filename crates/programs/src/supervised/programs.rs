@@ -19,6 +19,15 @@ use crate::maelstrom::simulated::Settings;
 
 const HOSTS_MAX: usize = 200;
 
+/// The variables of every program. Java's performance counters would need a writable shared mapping.
+const FIXED: [(&str, &str); 5] = [
+    ("HOME", HOME),
+    ("LANG", "C.UTF-8"),
+    ("TZ", "UTC"),
+    ("PYTHONDONTWRITEBYTECODE", "1"),
+    ("JAVA_TOOL_OPTIONS", "-XX:-UsePerfData"),
+];
+
 /// The variables through which interpreters find their libraries. A program sees no others of the user's.
 const INHERITED: [&str; 8] =
     ["PATH", "LD_LIBRARY_PATH", "VIRTUAL_ENV", "PYENV_VERSION", "NODE_PATH", "GEM_PATH", "RUBYLIB", "JAVA_HOME"];
@@ -197,9 +206,8 @@ impl Programs {
         });
         let files = declared.files.iter().map(|(path, text)| (format!("{HOME}/{path}"), fill(text)));
 
-        let fixed = [("HOME", HOME), ("LANG", "C.UTF-8"), ("TZ", "UTC"), ("PYTHONDONTWRITEBYTECODE", "1")];
         let python_path = declared.client.then(|| PYTHON_FOLDER.into()).into_iter().chain(std::env::var("PYTHONPATH"));
-        let mut environment: BTreeMap<&str, String> = fixed.map(|(name, value)| (name, value.into())).into();
+        let mut environment: BTreeMap<&str, String> = FIXED.map(|(name, value)| (name, value.into())).into();
         environment.extend(INHERITED.into_iter().filter_map(|name| Some((name, std::env::var(name).ok()?))));
         environment.extend(python_path.reduce(|all, folder| format!("{all}:{folder}")).map(|it| ("PYTHONPATH", it)));
         environment.extend(declared.environment.iter().map(|(name, value)| (&**name, fill(value))));

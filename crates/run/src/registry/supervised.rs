@@ -14,6 +14,7 @@ use rumormill_net::{Assignment, PeerError};
 use rumormill_programs::lock_step::{TIMEOUT, intern};
 use rumormill_programs::supervised::{Message, Programs, Supervised};
 use rumormill_sim::search::{Subject, shell_word};
+use rumormill_sim::tree::Tree;
 use rumormill_sim::{Checks, Settings, SettingsError, Simulation};
 use serde_json::json;
 
@@ -46,6 +47,11 @@ pub(super) fn load(mut program: Program) -> Result<Arc<dyn Runnable>, String> {
     let warnings = changed.map(warning).collect();
     program.arguments.insert(HASHES.into(), hashes);
     Ok(Arc::new(Entry { program, programs, warnings }))
+}
+
+/// A program shows its state only through its output.
+fn no_fields(_: &dyn std::any::Any) -> Option<Tree> {
+    Some(Tree::Map { entries: Vec::new(), more: 0 })
 }
 
 impl Entry {
@@ -136,7 +142,7 @@ impl Runnable for Entry {
     fn subject(&self, names: &[String]) -> Option<Subject> {
         let (programs, own) = (Arc::clone(&self.programs), self.programs.properties());
         let subject = Subject::new(self.chosen(names)).configured_by(move |it| programs.config(it), &own);
-        Some(subject.sampling(&RUNTIME_PROPERTIES).in_child_process(|_| None).hiding_idle_steps())
+        Some(subject.sampling(&RUNTIME_PROPERTIES).in_child_process(no_fields).hiding_idle_steps())
     }
 
     fn program(&self) -> Option<&Program> {

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::Cluster;
 use crate::maelstrom::clients::interpret;
-use crate::maelstrom::network::{kind_of, parse_line};
+use crate::maelstrom::network::parse_line;
 use crate::maelstrom::workloads::{self, Call};
 use crate::maelstrom::{Workload, services};
 use crate::process::excerpt;
@@ -124,10 +124,6 @@ impl Node {
         }
     }
 
-    pub fn receive(&mut self, cx: &Cx<'_>, from: u32, body: &str) {
-        self.deliver(cx, &cluster(cx).options.nodes[from as usize - 1], body);
-    }
-
     /// Sends a client's call such as `{"f":"echo","value":"a"}`.
     pub fn call(&mut self, cx: &mut Cx<'_>, id: u64, mut call: Value) {
         let workload = cluster(cx).options.workload;
@@ -141,24 +137,33 @@ impl Node {
     fn request(&mut self, cx: &mut Cx<'_>, id: u64, mut body: Value, call: Call, result: Option<Datum>) {
         body["msg_id"] = (1 + u8::from(result.is_some())).into();
         let request = body["type"].as_str().unwrap_or_default().into();
+        cluster(cx).owners.lock().unwrap_or_else(PoisonError::into_inner).insert(id, self.number);
         self.pending.insert(id, Pending { call, request, result, ticks: 0 });
         self.deliver(cx, &format!("c{}", id + 1), body);
         self.keep_ticking(cx);
     }
 
-    /// Handles a line of the node. Returns the number, the type and the body of a message for a node.
-    pub fn read(&mut self, cx: &mut Cx<'_>, line: &str) -> Result<Option<(u32, String, String)>, String> {
-        let ((source, to, body), nodes) = (parse_line(line.as_bytes())?, &cluster(cx).options.nodes);
-        if source != nodes[self.number as usize - 1] {
-            return Err("has a src other than the node's name".into());
-        } else if let Some(index) = nodes.iter().position(|name| *name == to) {
-            return Ok(Some((index as u32 + 1, kind_of(body), body.into())));
+    /// Handles a line that this node has printed, or that has come from another. Returns the number of the peer to which
+    /// it must be sent, if any. A node can forward a client's request under the client's name.
+    pub fn route(&mut self, cx: &mut Cx<'_>, line: &str, has_arrived: bool) -> Result<Option<u32>, String> {
+        let ((source, to, body), Cluster { options, owners, .. }) = (parse_line(line.as_bytes())?, cluster(cx));
+        let node = |name: &str| options.nodes.iter().position(|it| it == name).map(|index| index as u32 + 1);
+        let client = |name: &str| name.strip_prefix('c')?.parse::<u64>().ok();
+        if node(&source).is_none() && client(&source).is_none() {
+            return Err("has an unknown src".into());
+        } else if let Some(number) = node(&to) {
+            has_arrived.then(|| self.deliver(cx, &source, body));
+            return Ok((!has_arrived).then_some(number));
         } else if let Some(service) = services::NAMES.into_iter().find(|name| *name == to) {
             let latency = cx.rng.between(SERVICE_LATENCY.0, SERVICE_LATENCY.1);
             cx.set_timer(latency, Timer::Node(NodeTimer::Service(service, body.into())));
             return Ok(None);
         }
-        let client: u64 = to.strip_prefix('c').and_then(|it| it.parse().ok()).ok_or("has an unknown dest")?;
+        let client = client(&to).ok_or("has an unknown dest")?;
+        let owner = owners.lock().unwrap_or_else(PoisonError::into_inner).get(&client.wrapping_sub(1)).copied();
+        if owner.is_some_and(|owner| owner != self.number) {
+            return Ok(owner);
+        }
         let body: Datum = serde_json::from_str(body).map_err(|error| format!("is unreadable ({error})"))?;
         let answered = body.get("in_reply_to").and_then(Datum::int).ok_or("has no integer in_reply_to")?;
         match client.checked_sub(1) {

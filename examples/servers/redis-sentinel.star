@@ -1,0 +1,26 @@
+REDIS = ["redis-server", "redis.conf"]
+CONFIGURATION = "protected-mode no\nappendonly yes\nappendfsync always\nrepl-diskless-sync-delay 0\n"
+SENTINELS = ["s1", "s2", "s3"]
+SENTINEL = """protected-mode no
+sentinel monitor main 10.0.0.1 6379 2
+sentinel down-after-milliseconds main 500
+sentinel failover-timeout main 1000
+"""
+
+experiment(
+    title = "Redis with a replica and Sentinels",
+    about = "A client adds to a set at the primary that the Sentinels name, while the network is partitioned.",
+    protocol = servers(
+        [
+            host("a", REDIS, files = {"redis.conf": CONFIGURATION}),
+            host("b", REDIS, files = {"redis.conf": CONFIGURATION + "replicaof 10.0.0.1 6379\n"}),
+            host("client", ["python3", "redis_client.py", "--sentinels"] + SENTINELS, client = True),
+        ] + [host(name, REDIS + ["--sentinel"], files = {"redis.conf": SENTINEL}) for name in SENTINELS],
+        workload = "set",
+    ),
+    parameters = [count("peers", 6, min = 6, max = 6)],
+    topology = full(),
+    network = latency(uniform = ("1ms", "5ms")),
+    # The Sentinels need some seconds to find each other and the replica.
+    faults = [at("3s", nemesis("15s", kinds = ["partition", "pause"], settle = "5s")), at("3s", clients(1, "20s"))],
+)

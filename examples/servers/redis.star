@@ -1,0 +1,25 @@
+# A power cut can leave zeros at the end of the file, and Redis then refuses to start until they are removed.
+REDIS = """
+echo y | redis-check-aof --fix appendonlydir/appendonly.aof.manifest >/dev/null 2>&1
+exec redis-server --protected-mode no --appendonly yes --appendfsync {appendfsync} --loglevel warning
+"""
+
+experiment(
+    title = "One Redis under power cuts",
+    about = "A client adds to a set in an unmodified Redis with an append-only file.",
+    protocol = servers(
+        [
+            # Redis does not sync the folder in which it creates this one, so a power cut could lose all its files.
+            host("redis", ["sh", "-c", REDIS], files = {"appendonlydir/keep": ""}),
+            host("client", ["python3", "redis_client.py", "redis://redis"], client = True),
+        ],
+        workload = "set",
+    ),
+    parameters = [
+        count("peers", 2, min = 2, max = 2),
+        choice("appendfsync", "everysec", choices = ["everysec", "always"], help = "When Redis syncs its file"),
+    ],
+    topology = full(),
+    network = latency(uniform = ("1ms", "5ms")),
+    faults = [at("0s", nemesis("2s", kinds = ["crash"], settle = "1s")), at("0s", clients(1, "3s"))],
+)

@@ -1,0 +1,20 @@
+# First run: rumormill store init --dir examples/servers/shop --hosts 10.0.0.1,10.0.0.2,10.0.0.3
+STORE = """
+test -d store || { rm -rf new && cp -r '{folder}/shop/{address}' new && sync && mv new store && sync; }
+exec rumormill store serve --dir store
+"""
+CLIENT = "exec python3 '{folder}/redis_client.py' redis://:$(cat '{folder}/shop/10.0.0.1/token')@h1"
+
+experiment(
+    title = "The store's binary under power cuts",
+    about = "A client adds to a set in three unmodified processes of `rumormill store serve`.",
+    protocol = servers(
+        [host(name, ["sh", "-c", STORE]) for name in ["h1", "h2", "h3"]] + [host("client", ["sh", "-c", CLIENT], client = True)],
+        workload = "set",
+        name = "store-serve",
+    ),
+    parameters = [count("peers", 4, min = 4, max = 4)],
+    topology = full(),
+    network = latency(uniform = ("1ms", "5ms")),
+    faults = [at("0s", nemesis("4s", kinds = ["crash"], settle = "4s")), at("0s", clients(1, "8s"))],
+)
