@@ -10,7 +10,8 @@
 //! | anything else | fails and restores the saved files |
 
 use std::fs::{self, File};
-use std::io;
+use std::io::{self, Read};
+use std::os::unix::fs::FileExt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 
@@ -78,6 +79,7 @@ pub(super) fn open(folder: &Path, cache_bytes: usize, accepts_loss: bool) -> Res
             "{database}: the journal was damaged, and {lost} completed commits are lost; it is kept in {kept}"
         );
     }
+    // `Mark::create` makes the removal durable, so that no old backup can replace later commits.
     remove(&saved).map_err(failed)?;
     storage.attach_mark(Mark::create(folder, commits).map_err(failed)?);
     Ok(storage)
@@ -117,9 +119,25 @@ fn save(folder: &Path) -> io::Result<()> {
         return Ok(());
     }
     fs::create_dir(&saving)?;
-    let copied =
-        files(&folder.join(FOLDER))?.iter().try_for_each(|file| fs::copy(file, same_name_in(file, &saving)).map(drop));
+    // A backup that a power cut has torn must not be taken for a complete one.
+    let copied = files(&folder.join(FOLDER))?.iter().try_for_each(|file| copy(file, &same_name_in(file, &saving)));
+    let copied = copied.and_then(|()| rumormill_fs::sync_directory(&saving));
     copied.and_then(|()| fs::rename(&saving, folder.join(SAVED))).inspect_err(|_| drop(remove(&saving)))
+}
+
+/// Copies a file durably. It leaves holes in place of zeros, of which a new journal has 64 MiB.
+fn copy(from: &Path, to: &Path) -> io::Result<()> {
+    let (mut source, target, zeros) = (File::open(from)?, File::create(to)?, vec![0; 1 << 20]);
+    let (mut chunk, mut offset) = (zeros.clone(), 0);
+    while let length @ 1.. = source.read(&mut chunk)? {
+        if chunk[..length] != zeros[..length] {
+            target.write_all_at(&chunk[..length], offset)?;
+        }
+        offset += length as u64;
+    }
+    target.set_len(offset)?;
+    target.set_permissions(source.metadata()?.permissions())?;
+    target.sync_all()
 }
 
 /// Restores the backed-up files to the database's folder.

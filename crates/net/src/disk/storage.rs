@@ -104,6 +104,8 @@ impl StorageEngine {
         std::fs::File::create(&marker)?;
         sync_directory(folder)?;
         let open = self.open_at(&self.path)?;
+        // The engine does not sync the entry of a keyspace's folder, without which it ignores the journal.
+        sync_directories(&self.path)?;
         std::fs::remove_file(&marker)?;
         // Make the marker's removal durable. If it reappeared after a power failure, the database would be wiped.
         sync_directory(folder)?;
@@ -210,6 +212,15 @@ pub(super) fn ignore_not_found(done: io::Result<()>) -> io::Result<()> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         done => done,
     }
+}
+
+/// Syncs a directory and all those within it.
+fn sync_directories(directory: &Path) -> std::io::Result<()> {
+    for entry in std::fs::read_dir(directory)? {
+        let path = entry?.path();
+        path.is_dir().then(|| sync_directories(&path)).transpose()?;
+    }
+    sync_directory(directory)
 }
 
 #[cfg(test)]
