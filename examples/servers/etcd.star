@@ -2,6 +2,7 @@ MEMBERS = ["a", "b", "c"]
 ETCD = [
     "etcd",
     "--name={host}",
+    "--data-dir=data",
     "--initial-cluster=" + ",".join(["%s=http://%s:2380" % (name, name) for name in MEMBERS]),
     "--initial-advertise-peer-urls=http://{host}:2380",
     "--listen-peer-urls=http://0.0.0.0:2380",
@@ -15,7 +16,9 @@ experiment(
     title = "Three etcd members",
     about = "A client reads and writes a key at random members of an unmodified etcd, under all faults.",
     protocol = servers(
-        [host(name, ETCD) for name in MEMBERS] + [host("client", ["python3", "etcd_client.py", "{reads}"] + MEMBERS, client = True)],
+        # etcd does not sync the folders in which it creates these two, so a power cut could lose all its files.
+        [host(name, ETCD, files = {"data/member/keep": ""}) for name in MEMBERS] +
+        [host("client", ["python3", "etcd_client.py", "{reads}"] + MEMBERS, client = True)],
         workload = "register",
     ),
     parameters = [
@@ -25,5 +28,5 @@ experiment(
     topology = full(),
     network = latency(uniform = ("1ms", "5ms")),
     # The cluster forms first. A member that loses its first files cannot join again.
-    faults = [at("2s", nemesis("4s", settle = "2s")), at("2s", clients(1, "6s"))],
+    faults = [at("2s", nemesis("3s", settle = "1s")), at("2s", clients(1, "4s"))],
 )

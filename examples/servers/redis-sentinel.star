@@ -3,6 +3,7 @@ CONFIGURATION = "protected-mode no\nappendonly yes\nappendfsync always\nrepl-dis
 SENTINELS = ["s1", "s2", "s3"]
 SENTINEL = """protected-mode no
 sentinel monitor main 10.0.0.1 6379 2
+sentinel known-replica main 10.0.0.2 6379
 sentinel down-after-milliseconds main 500
 sentinel failover-timeout main 1000
 """
@@ -21,6 +22,6 @@ experiment(
     parameters = [count("peers", 6, min = 6, max = 6)],
     topology = full(),
     network = latency(uniform = ("1ms", "5ms")),
-    # The Sentinels need some seconds to find each other and the replica.
-    faults = [at("3s", nemesis("15s", kinds = ["partition", "pause"], settle = "5s")), at("3s", clients(1, "20s"))],
+    # The Sentinels need two seconds to find each other.
+    faults = [at("3s", nemesis("8s", kinds = ["partition"], settle = "3s")), at("3s", clients(1, "11s"))],
 )

@@ -16,5 +16,5 @@ experiment(
     parameters = [count("peers", 4, min = 4, max = 4)],
     topology = full(),
     network = latency(uniform = ("1ms", "5ms")),
-    faults = [at("0s", nemesis("4s", kinds = ["crash"], settle = "4s")), at("0s", clients(1, "8s"))],
+    faults = [at("0s", nemesis("2s", kinds = ["crash"], settle = "3s")), at("0s", clients(1, "5s"))],
 )

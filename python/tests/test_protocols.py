@@ -317,3 +317,22 @@ def test_a_failure_counts_although_the_time_budget_ends_during_its_run():
     source = TICKER + "        if cx.me == 1:\n            __import__('time').sleep(0.4)\n            1 / 0\n"
     with pytest.raises(AssertionError, match="ZeroDivisionError"):
         explore(write(source), time_budget="300ms")
+
+
+def test_a_lock_step_child_can_ask_how_far_its_clock_has_jumped():
+    source = """
+class Asker(Protocol):
+    def on_start(self, cx):
+        cx.set_timer(2)
+
+    def on_timer(self, cx, timer):
+        channel = cx._peer.run.fault_point.__self__
+        assert channel.ask({"clock_steps": None}, "answer") == ["5000000000" if cx.me == 2 else "0"]
+        cx.done()
+
+    @always
+    @staticmethod
+    def prevents_batches(peers):
+        return True
+"""
+    assert run(write(source, "[at('1s', clock(2, offset = '5s'))]"))["outcome"] == "completed"

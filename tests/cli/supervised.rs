@@ -160,7 +160,7 @@ fn a_program_sees_linux_and_can_report_its_own_operations() {
 #[test]
 fn a_power_cut_loses_what_was_not_synced_and_a_kill_does_not() {
     let folder = folder();
-    let script = "if test -e started; then test -s data; else : >started; sync; echo a >data; sleep 9; fi";
+    let script = "if test -e new; then test -s data -a new -nt old; else : >old; sleep 0.5; : >new; sync; echo a >data; sleep 9; fi";
     let failures = |more, stop| {
         shell(folder.path(), script, more, &format!(r#"at("1s", {stop}(1)), at("2s", restart(1)), at("3s", wait())"#));
         (1..=6).filter(|seed| simulate(folder.path(), *seed).code != Some(0)).count()

@@ -48,8 +48,8 @@ impl Record {
 
 #[derive(Serialize, Deserialize)]
 enum Event {
-    /// A change, with its description.
-    Change(Change, String),
+    /// A change, with its description and its time.
+    Change(Change, String, u64),
     /// An `fsync` of one node, or of all.
     Sync(Option<Node>),
     /// After a failed `fsync`, Linux marks the pages as clean, so that no later one writes them.
@@ -68,6 +68,10 @@ pub struct FileSystem {
     last_node: Node,
     /// The last entry of each node, for descriptions.
     names: BTreeMap<Node, Entry>,
+    /// When each node was created or last written. For those that a host starts with it is 0.
+    modified: BTreeMap<Node, u64>,
+    /// The time of further changes, which the caller sets.
+    pub now: u64,
     /// The new records, which the caller takes.
     pub journal: Vec<Record>,
 }
@@ -96,7 +100,17 @@ impl FileSystem {
     pub fn replay(initial: &[(String, String)], records: &[Vec<u8>]) -> Self {
         let ((current, durable, unsynced, journal), names) =
             (Default::default(), [(TMP, (ROOT, b"tmp".into()))].into());
-        let mut files = Self { current, durable, unsynced, position: 0, last_node: TMP, names, journal };
+        let mut files = Self {
+            current,
+            durable,
+            unsynced,
+            position: 0,
+            last_node: TMP,
+            names,
+            modified: BTreeMap::new(),
+            now: 0,
+            journal,
+        };
         for (path, contents) in initial {
             path.match_indices('/').for_each(|(end, _)| _ = files.create(ROOT, &path.as_bytes()[..end], true));
             files
@@ -128,12 +142,16 @@ impl FileSystem {
     }
 
     fn change(&mut self, change: Change, text: String) {
-        self.record(Event::Change(change, text.clone()), &text);
+        self.record(Event::Change(change, text.clone(), self.now), &text);
     }
 
     fn apply(&mut self, event: Event) -> Vec<String> {
         match event {
-            Event::Change(change, text) => {
+            Event::Change(change, text, time) => {
+                match change {
+                    Change::Entries { node, .. } => _ = self.modified.entry(node).or_insert(time),
+                    Change::Write(file, ..) | Change::Resize(file, _) => _ = self.modified.insert(file, time),
+                }
                 if let Change::Entries { node, added: Some(entry), .. } = &change {
                     self.last_node = self.last_node.max(*node);
                     self.names.insert(*node, entry.clone());
@@ -206,6 +224,12 @@ impl FileSystem {
     /// Returns a directory's entries, without `.` and `..`.
     pub fn entries(&self, directory: Node) -> Result<&BTreeMap<Vec<u8>, Node>, Errno> {
         self.current.directories.get(&directory).ok_or(ENOTDIR)
+    }
+
+    /// Returns when a node was created or last written.
+    #[must_use]
+    pub fn modified(&self, node: Node) -> u64 {
+        self.modified.get(&node).copied().unwrap_or(0)
     }
 
     /// Returns a file's contents.

@@ -20,8 +20,6 @@ mod sockets;
 mod threads;
 mod traced;
 
-use std::collections::BTreeMap;
-
 use rumormill_core::Rng;
 
 use crate::fs::{FileSystem, Node, ROOT};
@@ -185,8 +183,6 @@ pub struct Kernel {
     descriptors: Descriptors,
     directory: Option<Node>,
     traced: Option<Traced>,
-    /// When the nodes were last changed. For the others it is the start of the run.
-    modified: BTreeMap<Node, u64>,
     /// Counts the changes, apart from those of sockets, that may end a wait.
     changes: u64,
     busy_until: u64,
@@ -209,7 +205,6 @@ impl Kernel {
             traced: None,
             descriptors: Descriptors::new(machine.first_descriptor),
             directory: Some(ROOT),
-            modified: BTreeMap::new(),
             changes: 0,
             busy_until: 0,
             busy_time: 0,
@@ -228,6 +223,7 @@ impl Kernel {
     pub fn set_clocks(&mut self, monotonic: u64, realtime: u64) {
         self.monotonic = self.monotonic.max(monotonic);
         self.realtime = realtime + (self.monotonic - monotonic);
+        self.files.now = self.realtime;
         self.network.advance(self.monotonic);
     }
 

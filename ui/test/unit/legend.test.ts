@@ -2,6 +2,7 @@
 
 import { h, render } from "preact";
 import { afterAll, expect, it, vi } from "vitest";
+import { transportKinds } from "../../src/graph/settings";
 import { Socket, stubBrowser } from "./fake-browser";
 import { modelOf } from "./run-model";
 
@@ -23,4 +24,9 @@ it("updates the legend when relation totals arrive late", async () => {
   expect(links()).toBe("3");
   await Socket.last?.deliver({ type: "frame", t: 2, related_totals: [[3, 6]] });
   expect(links()).toBe("6");
+});
+
+it("finds the kinds of TCP's own segments, which are hidden at first", () => {
+  expect(transportKinds(["HTTP GET", "TCP retransmission", "TCP data", "TCP control"])).toEqual([3, 1]);
+  expect(transportKinds(["vote"])).toEqual([]);
 });

@@ -69,7 +69,6 @@ impl Kernel {
         }
         if flags & (O_ACCMODE | O_CREAT | libc::O_TRUNC) != 0 {
             self.files.contents(node)?;
-            self.modified.entry(node).or_insert(self.realtime);
         }
         if flags & libc::O_TRUNC != 0 {
             self.resize(node, 0)?;
@@ -120,7 +119,6 @@ impl Kernel {
         }
         self.files.write(file.node, start, &data);
         self.update_mappings(process, file.node, start, &data);
-        self.modified.insert(file.node, self.realtime);
         file.position.update(|position| if offset.is_none() { end } else { position });
         if flags & libc::O_DSYNC == 0 { Ok(data.len() as i64) } else { self.sync(Some(file.node), data.len() as i64) }
     }
@@ -128,7 +126,6 @@ impl Kernel {
     pub(super) fn resize(&mut self, file: Node, length: u64) -> Result {
         self.files.contents(file)?;
         self.files.truncate(file, check_size(Some(length))?);
-        self.modified.insert(file, self.realtime);
         Ok(0)
     }
 
@@ -226,7 +223,7 @@ impl Kernel {
             Err(kind) => (kind | 0o666, 0),
         };
         let node = node.unwrap_or(0);
-        let modified = REALTIME_START + self.modified.get(&node).unwrap_or(&0);
+        let modified = REALTIME_START + self.files.modified(node);
         let times = [modified / SECOND, modified % SECOND].repeat(3);
         process.put_words(
             result,

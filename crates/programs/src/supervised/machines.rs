@@ -120,10 +120,11 @@ impl Machines {
         };
         let (result, Running { program, is_line_too_long, .. }) = (kernel.run(&mut running), running);
         match result {
-            _ if self.progress.is_stuck.load(Relaxed) => {
+            Err(Stop::Unsupported(address)) if self.progress.is_stuck.load(Relaxed) => {
                 return Err(format!(
-                    "has run for {:?} without a system call. Its threads are switched only at system calls, so one that \
-                     spins until another acts never ends. If it is only slow, raise `timeout` in the experiment",
+                    "has run for {:?} without a system call, and is at the address {address}. Its threads are switched \
+                     only at system calls, so one that spins until another acts never ends. If it is only slow, raise \
+                     `timeout` in the experiment",
                     self.programs.timeout
                 ));
             }

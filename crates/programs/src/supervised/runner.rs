@@ -28,7 +28,7 @@ pub(super) struct Progress {
     /// The real id of the thread that was last resumed, and the number of resumptions.
     pub thread: AtomicI32,
     pub steps: AtomicU64,
-    /// Whether that thread was killed, because it made no system call.
+    /// Whether that thread was stopped, because it made no system call.
     pub is_stuck: AtomicBool,
 }
 
@@ -77,7 +77,7 @@ impl Runner {
                     // A thread that uses no CPU time waits for a real file, such as a named pipe.
                     if thread > 0 && (time.saturating_sub(watched.1) > self.timeout || watched.2 > 20 * self.timeout) {
                         self.progress.is_stuck.store(true, Relaxed);
-                        _ = kill(Pid::from_raw(thread), Signal::SIGKILL);
+                        _ = kill(Pid::from_raw(thread), Signal::SIGSTOP);
                     }
                 }
             }

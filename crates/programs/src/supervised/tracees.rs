@@ -129,6 +129,9 @@ impl Tracees {
                     self.thread(id)?.at = At::Start;
                     self.prepare_program(id).map(|()| Step::Executed)?
                 }
+                WaitStatus::Stopped(..) if self.progress.is_stuck.load(Relaxed) => {
+                    Step::Unsupported(format!("{:#x}", ptrace::getregs(real)?.rip))
+                }
                 WaitStatus::Stopped(_, stop) => {
                     signal = (stop != Signal::SIGSEGV || !self.emulate_rdtsc(real)?).then_some(stop);
                     continue;

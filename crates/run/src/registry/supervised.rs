@@ -142,7 +142,7 @@ impl Runnable for Entry {
     fn subject(&self, names: &[String]) -> Option<Subject> {
         let (programs, own) = (Arc::clone(&self.programs), self.programs.properties());
         let subject = Subject::new(self.chosen(names)).configured_by(move |it| programs.config(it), &own);
-        Some(subject.sampling(&RUNTIME_PROPERTIES).in_child_process(no_fields).hiding_idle_steps())
+        Some(subject.sampling(&RUNTIME_PROPERTIES).in_own_processes(no_fields).hiding_idle_steps())
     }
 
     fn program(&self) -> Option<&Program> {

@@ -215,7 +215,7 @@ impl Shrinker<'_> {
             prepare(&mut run);
             Ok(advance(&mut run, until, &mut |_| {}, self.is_cancelled).map(|()| run))
         });
-        run.ok().flatten().inspect(|run| self.events += cost(&run.report()))
+        run.ok().flatten().inspect(|run| self.events += (self.search.subject.cost)(&run.report()))
     }
 
     /// Returns the time at which to stop a candidate, because a later violation would not improve on the best run.

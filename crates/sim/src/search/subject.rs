@@ -38,6 +38,7 @@ pub struct Subject {
     read_fields: Option<ReadFields<Dynamic>>,
     /// The limit on the total [cost](super::shrinker::cost) of shrinking. Explaining may use another half of it.
     pub(super) shrink_budget: u64,
+    pub(super) cost: fn(&Report) -> u64,
     /// Opens a channel to a child process that can run the whole search itself.
     pub(super) search_channel: Option<Box<SearchChannel>>,
     pub(super) interleave: Option<Box<Interleave>>,
@@ -88,6 +89,7 @@ impl Subject {
             view: view_of::<P>,
             read_fields: None,
             shrink_budget: SHRINK_BUDGET,
+            cost: super::shrinker::cost,
             search_channel: None,
             interleave: None,
             isolate: None,
@@ -140,6 +142,15 @@ impl Subject {
     #[must_use]
     pub fn in_child_process(self, view: fn(&dyn Any) -> Option<Tree>) -> Self {
         Self { view, shrink_budget: SHRINK_BUDGET / 10, ..self }
+    }
+
+    /// Like [`Subject::in_child_process`], for peers that are whole programs. Starting them costs as much as many events,
+    /// and the bytes of their messages little in comparison.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn in_own_processes(self, view: fn(&dyn Any) -> Option<Tree>) -> Self {
+        let cost = |report: &Report| 1_000 + report.events + report.messages.bytes / 1_000;
+        Self { view, shrink_budget: SHRINK_BUDGET / 8, cost, ..self }
     }
 
     /// Lets a search with a [period](super::Search::with_period) run in a child process, if `open` returns a channel.

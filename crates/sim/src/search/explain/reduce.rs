@@ -70,7 +70,7 @@ impl Reducer<'_> {
             self.spent += steps.len() as u64;
             return false;
         };
-        self.spent += crate::search::shrinker::cost(&replay.report) + steps.len() as u64;
+        self.spent += (self.explainer.subject.cost)(&replay.report) + steps.len() as u64;
         let is_kept = self.explainer.is_same_failure(&replay);
         if is_kept {
             self.best = replay.journal.steps;

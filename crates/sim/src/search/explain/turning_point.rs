@@ -12,7 +12,6 @@ use crate::director::InFlight;
 use crate::machine::Control;
 use crate::search::liveness::without_faults;
 use crate::search::recoveries::{is_input, is_recovery};
-use crate::search::shrinker::cost;
 use crate::search::subject::{Purpose, advance_within};
 use crate::{Settings, catch_panic};
 
@@ -91,7 +90,7 @@ pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]
         let left = (explainer.subject.shrink_budget / 8).checked_sub(spent).filter(|_| !(explainer.is_cancelled)())?;
         let mut run = explainer.subject.start(candidate, Purpose::Audit).ok()?;
         advance_within(&mut run, Instant::MAX, left, &mut |_| {}, explainer.is_cancelled);
-        spent += cost(&run.report());
+        spent += (explainer.subject.cost)(&run.report());
         match (run.report().outcome, explainer.report.outcome) {
             (Outcome::Completed, _) => Some("passes"),
             (Outcome::TimeLimit, Outcome::Violated) => Some("reaches its time limit with no violation"),
