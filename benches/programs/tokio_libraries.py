@@ -26,7 +26,10 @@ PROGRAMS = {
 }
 
 # The library, a version with a bug, and the version that fixes it.
-BUGS = [("chitchat", "0.10.0", "0.10.1"), ("openraft", "0.9.24", "0.9.25"), ("openraft", "0.9.10", "0.9.11")]
+BUGS = [("chitchat", "0.10.0", "0.10.1"), ("openraft", "0.9.24", "0.9.25")]
+
+# A library's requirement in the manifest, and the newer series that needs the feature `latest`.
+LATEST = {"chitchat": ('chitchat = { version = "0.10"', "0.13."), "openraft": ('openraft = { version = "0.9"', "0.10.")}
 
 
 def build(name: str, version: str | None = None) -> list[str]:
@@ -34,11 +37,16 @@ def build(name: str, version: str | None = None) -> list[str]:
     shutil.copytree(ROOT / "benches" / "tokio", COPY, dirs_exist_ok=True, ignore=shutil.ignore_patterns("target"))
     manifest = COPY / "Cargo.toml"
     manifest.write_text(manifest.read_text().replace('"../../crates', '"../../../crates'))
-    if version:
+    is_latest = bool(version and LATEST.get(name) and version.startswith(LATEST[name][1]))
+    if is_latest:
+        manifest = COPY / "libraries" / "Cargo.toml"
+        manifest.write_text(manifest.read_text().replace(LATEST[name][0], f'{name} = {{ version = "={version}"'))
+        manifest.write_text(manifest.read_text().replace(', "storage-v2"', "", name == "openraft"))
+    elif version:
         subprocess.run(["cargo", "update", "--quiet", name, f"--precise={version}"], cwd=COPY, check=True)
     program = f"on_{PROGRAMS[name]}"
     command = ["cargo", "build", "--quiet", "--profile=search", f"--bin={program}", f"--target-dir={COPY.parent}"]
-    subprocess.run(command, cwd=COPY, check=True)
+    subprocess.run(command + ["--features=libraries/latest"] * is_latest, cwd=COPY, check=True)
     return [str(COPY.parent / "search" / program), name]
 
 

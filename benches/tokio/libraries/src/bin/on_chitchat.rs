@@ -13,7 +13,7 @@ async fn node(name: &str) -> Result {
     let address = tokio::net::lookup_host((name, 7946)).await?.next().ok_or("no address")?;
     let generation = SystemTime::UNIX_EPOCH.elapsed()?.as_nanos() as u64;
     let config = ChitchatConfig {
-        chitchat_id: ChitchatId::new(name.into(), generation, address),
+        chitchat_id: ChitchatId::new(name.to_owned(), generation, address),
         cluster_id: "test".into(),
         gossip_interval: Duration::from_millis(200),
         listen_addr: address,
@@ -23,6 +23,8 @@ async fn node(name: &str) -> Result {
         marked_for_deletion_grace_period: Duration::from_millis(500),
         catchup_callback: Some(Box::new(|| sometimes!(true, "a state is reset"))),
         extra_liveness_predicate: None,
+        #[cfg(feature = "latest")]
+        protocol_version: chitchat::ProtocolVersion::V1,
     };
     let handle = spawn_chitchat(config, Vec::new(), &UdpTransport).await?;
     for value in 0_u64.. {

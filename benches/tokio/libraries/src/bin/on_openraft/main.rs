@@ -1,10 +1,12 @@
 //! A register on five openraft nodes, with a log in a file and JSON over TCP.
 
+#[cfg_attr(not(feature = "latest"), path = "v0_9.rs")]
+#[cfg_attr(feature = "latest", path = "v0_10.rs")]
+mod api;
 mod network;
 mod storage;
 
 use std::collections::BTreeSet;
-use std::io::Cursor;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -18,7 +20,14 @@ use storage::{Log, Shown, StateMachine};
 
 const NODES: [u64; 5] = [1, 2, 3, 4, 5];
 
-openraft::declare_raft_types!(pub Types: D = RegisterOp, R = Option<u64>, Node = openraft::EmptyNode);
+#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
+pub struct Command(RegisterOp);
+
+impl std::fmt::Display for Command {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{:?}", self.0)
+    }
+}
 
 async fn node(id: u64) -> Result {
     let config = Config { snapshot_policy: SnapshotPolicy::Never, ..Config::default() }.validate()?;
@@ -26,7 +35,7 @@ async fn node(id: u64) -> Result {
     let raft = Raft::new(id, config.into(), Network, log.clone(), StateMachine::new(log)).await?;
     // This fails, and changes nothing, once the node has a log or a vote.
     _ = raft.initialize(BTreeSet::from(NODES)).await;
-    network::serve(raft).await
+    network::serve(id, raft).await
 }
 
 /// Sends an operation to a random node, and then to the leader that it names.
@@ -48,7 +57,7 @@ fn cluster(cluster: &mut Cluster) {
     for id in NODES {
         cluster.host(&format!("node{id}"), async move || node(id).await);
     }
-    cluster.clients::<Register, _>(3, || (), call);
+    cluster.clients::<Register, _>(12, || (), call);
     cluster.property(linearizable::<_, Register>());
 
     let mut disks = Published::new();
