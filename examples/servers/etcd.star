@@ -1,5 +1,11 @@
 MEMBERS = ["a", "b", "c"]
+
+# etcd does not sync all folders in which it creates its first files, so a power cut could lose its whole log.
 ETCD = [
+    "sh",
+    "-c",
+    'test -d data || { (sleep 3; sync) & }; exec "$@"',
+    "sh",
     "etcd",
     "--name={host}",
     "--data-dir=data",
@@ -16,8 +22,7 @@ experiment(
     title = "Three etcd members",
     about = "A client reads and writes a key at random members of an unmodified etcd, under all faults.",
     protocol = servers(
-        # etcd does not sync the folders in which it creates these two, so a power cut could lose all its files.
-        [host(name, ETCD, files = {"data/member/keep": ""}) for name in MEMBERS] +
+        [host(name, ETCD) for name in MEMBERS] +
         [host("client", ["python3", "etcd_client.py", "{reads}"] + MEMBERS, client = True)],
         workload = "register",
     ),
@@ -27,6 +32,6 @@ experiment(
     ],
     topology = full(),
     network = latency(uniform = ("1ms", "5ms")),
-    # The cluster forms first. A member that loses its first files cannot join again.
-    faults = [at("2s", nemesis("3s", settle = "1s")), at("2s", clients(1, "4s"))],
+    # The cluster forms first.
+    faults = [at("4s", nemesis("3s", settle = "1s")), at("4s", clients(1, "4s"))],
 )

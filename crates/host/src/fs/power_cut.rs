@@ -143,7 +143,7 @@ mod tests {
             files.write(file, 0, b"n");
             files.fail_sync(file);
             files.sync(Some(file));
-            assert_eq!(files.contents(file), Ok(&b"n"[..]));
+            assert_eq!(files.contents(file).unwrap().read(0, 9), b"n");
         };
         assert_eq!(outcomes("old", retry), some(["o"]));
     }

@@ -19,8 +19,10 @@ use crate::maelstrom::simulated::Settings;
 
 const HOSTS_MAX: usize = 200;
 
-/// The variables of every program. Java's performance counters would need a writable shared mapping.
-const FIXED: [(&str, &str); 5] = [
+/// The variables of every program. Java's performance counters would need a writable shared mapping. With several
+/// processors, Go's runtime can spin without a system call until another thread acts.
+const FIXED: [(&str, &str); 6] = [
+    ("GOMAXPROCS", "1"),
     ("HOME", HOME),
     ("LANG", "C.UTF-8"),
     ("TZ", "UTC"),
@@ -242,7 +244,9 @@ impl Programs {
         for host in &self.declared {
             let program = self.executable(&host.command[0]);
             let interpreter = program.as_deref().and_then(interpreter_of).map(|it| (self.executable(&it), it));
-            let arguments = host.command[1..].iter().map(|word| (self.file(host, word), word.clone()));
+            // A wrapper names its programs among its words, or in the text of a script.
+            let words = host.command[1..].iter().flat_map(|word| [&**word].into_iter().chain(word.split_whitespace()));
+            let arguments = words.map(|word| (self.file(host, word).or_else(|| self.executable(word)), word.into()));
             let all = [(program, host.command[0].clone())].into_iter().chain(interpreter).chain(arguments);
             files.extend(all.filter_map(|(path, name)| Some((name, path?))));
         }
