@@ -83,7 +83,7 @@ def status(path: Any, *, dir_fd: int | None = None, follow_symlinks: bool = True
         record = syscall(SYS_FSTAT, path, b"")[1][1]
     else:
         record = syscall(SYS_FSTATAT, *at(path, dir_fd), b"", 0, path=os.fspath(path))[1][2]
-    device, node, links, mode, _, _, size, block_size, blocks, seconds, nanos = struct.unpack_from("11q", record)
+    device, node, links, mode, size, block_size, blocks, seconds, nanos = struct.unpack_from("3qI20x5q", record)
     times = {f"st_{it}time": seconds + nanos / 1e9 for it in "amc"}
     times |= {f"st_{it}time_ns": seconds * 10**9 + nanos for it in "amc"}
     more = {"st_blksize": block_size, "st_blocks": blocks, **times}

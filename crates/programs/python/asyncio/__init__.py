@@ -1,0 +1,1 @@
+../../../../python/rumormill/asyncio/__init__.py
