@@ -27,6 +27,8 @@ it("updates the legend when relation totals arrive late", async () => {
 });
 
 it("finds the kinds of TCP's own segments, which are hidden at first", () => {
-  expect(transportKinds(["HTTP GET", "TCP retransmission", "TCP data", "TCP control"])).toEqual([3, 1]);
+  expect(transportKinds(["HTTP GET", "TCP retransmission", "TCP data", "TCP control"])).toEqual([
+    3, 1,
+  ]);
   expect(transportKinds(["vote"])).toEqual([]);
 });
