@@ -131,6 +131,19 @@ fn a_failure_is_shrunk_saved_with_hashes_and_replayed_also_in_the_lab() {
 }
 
 #[test]
+fn a_search_of_maelstrom_nodes_is_divided_into_shards() {
+    let (folder, node) = (folder(), source("examples/maelstrom/node.py"));
+    let explore = |limit: &str, shard: &str| {
+        let flags = "maelstrom explore -w echo --node-count 1 --test-count 2 --no-guidance --time-limit".split(' ');
+        run(folder.path(), flags.chain([limit, "--shard", shard, "--bin", &node, "echo"]))
+    };
+    explore("2", "1/2").expect(0);
+    explore("3", "2/2").expect(2).expect_stderr(&["maelstrom-echo.star has another experiment"]);
+    explore("2", "2/2").expect(0);
+    assert_eq!(run(folder.path(), ["merge", ".", "--json"]).expect(0).json()["held"], 2);
+}
+
+#[test]
 fn a_node_that_misbehaves_fails_with_its_name_and_its_last_lines() {
     let folder = folder();
     for (script, text) in [

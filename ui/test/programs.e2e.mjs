@@ -1,7 +1,7 @@
 // Browser tests of external programs as peers: a launched program, a new Python project and a Maelstrom test.
 
 import { execFile } from "node:child_process";
-import { cpSync, readFileSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -69,6 +69,51 @@ async function python(lab) {
   await holds("the inspector shows the initial state", () => lab.is("state-tree", /hops\W*None/));
 }
 
+const HOSTS = `
+import asyncio
+from rumormill.asyncio import Host
+
+async def respond(reader, writer):
+    await reader.readuntil(b"\\r\\n\\r\\n")
+    print("serving the price")
+    writer.write(b"HTTP/1.1 503 Service Unavailable\\r\\n\\r\\n")
+
+class Shop(Host):
+    must_return = True
+
+    async def main(self):
+        if self.me == 1:
+            return await asyncio.start_server(respond, port=80)
+        reader, writer = await asyncio.open_connection("n1", 80)
+        writer.write(b"GET /price HTTP/1.1\\r\\n\\r\\n")
+        status = await reader.readline()
+        await asyncio.sleep(1)
+        assert b"200" in status, "the shop is closed"
+`;
+
+/** Checks the page of a failure on simulated hosts, which is the same for tokio, asyncio and whole programs. */
+async function hosts(lab) {
+  writeFileSync(join(experiments, "shop.py"), HOSTS);
+  const rest =
+    'parameters = [count("peers", 2)], topology = full(), check = ["no_task_has_failed"]';
+  addExperiment("shop", `experiment(title = "Shop", protocol = python("shop.py"), ${rest})`);
+  const args = ["run", join(experiments, "shop.star"), "--json", "--runs", runs];
+  const run = basename(JSON.parse((await command(...args).catch((error) => error)).stdout).run);
+  await lab.load(`#/run/${run}`);
+  await holds("the explanation has the request, the log and the error, and no ACKs", async () => {
+    const text = await lab.page.locator(id("failure")).innerText();
+    const parts = ["GET /price", "serving the price", "the shop is closed"];
+    return parts.every((part) => text.includes(part)) && !/sends TCP control/.test(text);
+  });
+  await lab.picture("hosts-failure");
+  await lab.load(`#/run/${run}/graph`);
+  await holds("the graph hides TCP's own segments at first", async () => {
+    const hidden = lab.page.locator('.legend [aria-pressed="false"] .legend-name');
+    return (await hidden.allTextContents()).join() === "TCP control";
+  });
+  await lab.picture("hosts-graph");
+}
+
 /** Checks that a failed `lin-kv` test opens in a view that matches the checker's results. */
 async function witness(lab, results) {
   const { page } = lab;
@@ -131,6 +176,6 @@ async function maelstrom(lab, open) {
 
 await finish(() =>
   visit(async (lab, { open }) => {
-    for (const part of [launched, broken, python, maelstrom]) await part(lab, open);
+    for (const part of [launched, broken, python, hosts, maelstrom]) await part(lab, open);
   }),
 );

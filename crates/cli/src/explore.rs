@@ -67,11 +67,15 @@ impl Run for ExploreArgs {
 }
 
 impl SearchArgs {
+    pub(crate) fn is_sharded(&self) -> bool {
+        self.cluster.on.is_some() || self.cluster.shard.is_some()
+    }
+
     pub(crate) fn run(self, workbench: &Workbench, order: &Order, thread_count: Option<u32>) -> CommandResult {
         let seeds = self.seeds.map(seed_range).or(self.seed.map(|seed| (seed, seed)));
         let (first, last) = seeds.unwrap_or((1, if self.time_budget.is_some() { u64::MAX } else { 100 }));
         workbench.gallery.find(&order.experiment).iter().for_each(|it| print_notes(it, &order.values));
-        if self.cluster.on.is_some() || self.cluster.shard.is_some() {
+        if self.is_sharded() {
             let work =
                 Work::Explore { is_guided: !self.no_guidance, all: self.keep_going, time_budget: self.time_budget };
             let job = workbench.job(order, first..=last, work)?;

@@ -6,6 +6,7 @@
 use std::cell::RefCell;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::os::unix::net::UnixStream;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -61,11 +62,14 @@ pub(crate) struct Runs {
     zygote: Zygote,
     /// After an endless loop this is lowered, because shrinking meets the same loop many times.
     loop_timeout: Mutex<Duration>,
+    /// Whether a host has published its state to a simulator in this process.
+    pub has_published: AtomicBool,
 }
 
 impl Runs {
     pub fn start(setup: Setup, loop_timeout: Duration) -> io::Result<Arc<Self>> {
-        Ok(Arc::new(Self { zygote: Zygote::start(setup)?, loop_timeout: Mutex::new(loop_timeout) }))
+        let zygote = Zygote::start(setup)?;
+        Ok(Arc::new(Self { zygote, loop_timeout: Mutex::new(loop_timeout), has_published: false.into() }))
     }
 
     fn loop_timeout(&self, limit: Duration) -> Duration {
@@ -119,8 +123,10 @@ impl Run {
             vec![Effect::Refuse(format!("lost the process of its run ({error}). Is the machine out of memory?"))]
         });
         for effect in &effects {
-            if let Effect::LongestStep(longest) = effect {
-                runs.loop_timeout(*longest * 4);
+            match effect {
+                Effect::LongestStep(longest) => _ = runs.loop_timeout(*longest * 4),
+                Effect::Publish(_) => runs.has_published.store(true, Relaxed),
+                _ => {}
             }
         }
         effects

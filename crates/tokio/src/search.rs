@@ -1,6 +1,7 @@
 //! The functions that a test calls.
 
 use std::path::Path;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 
 use rumormill_core::coverage::Coverage;
@@ -17,21 +18,23 @@ use crate::{Cluster, Host, Setup};
 /// The coverage item that shows whether the properties of published states had anything to check.
 const PUBLISHES: &str = "a host publishes its state";
 
+const NOTHING_PUBLISHED: &str =
+    "no host has called publish, so Cluster::always and Cluster::eventually checked nothing";
+
 /// Searches a cluster's seeds for a failure. A failure is shrunk, explained, and saved for the lab and for [`replay`].
 ///
 /// # Errors
 /// When a run fails, is nondeterministic or uses something that is not simulated, or when the runs exercise too little.
 pub fn check(setup: Setup) -> Result<Summary, Failure> {
     let cluster = Cluster::of(setup);
-    let subject = isolated(&cluster, setup, cluster.properties());
+    let subject = isolated(&cluster, &start(&cluster, setup), cluster.properties());
     let search = Search::of(subject, cluster.seeds.clone(), |seed| cluster.settings(seed));
     // Every host is needed, so shrinking removes none.
     let search = search.smaller(|_| Vec::new()).guided(cluster.guided).time_budget(cluster.time_budget);
     let result = if let Some(threads) = cluster.threads { search.threads(threads).check() } else { search.check() };
     let summary = result.map_err(|failure| with_names(&cluster, failure))?;
     if summary.never_reached().contains(&PUBLISHES) {
-        let reason = "no host has called publish, so Cluster::always and Cluster::eventually checked nothing".into();
-        return Err(Failure::Seed { seed: *cluster.seeds.start(), reason });
+        return Err(Failure::Seed { seed: *cluster.seeds.start(), reason: NOTHING_PUBLISHED.into() });
     }
     Ok(summary)
 }
@@ -42,7 +45,9 @@ pub fn check(setup: Setup) -> Result<Summary, Failure> {
 /// When the run fails. It is explained, but not shrunk.
 pub fn run(seed: u64, setup: Setup) -> Result<Report, Failure> {
     let cluster = Cluster::of(setup);
-    let result = isolated(&cluster, setup, cluster.properties()).run(&cluster.settings(seed));
+    let runs = start(&cluster, setup);
+    let result = isolated(&cluster, &runs, cluster.properties()).run(&cluster.settings(seed));
+    let result = result.and_then(|report| require_published(&cluster, &runs).map(|()| report));
     result.map_err(|reason| with_names(&cluster, Failure::Seed { seed, reason }))
 }
 
@@ -52,14 +57,23 @@ pub fn run(seed: u64, setup: Setup) -> Result<Report, Failure> {
 /// When the run still fails, or the file is not a failure of this cluster.
 pub fn replay(file: impl AsRef<Path>, setup: Setup) -> Result<Report, Failure> {
     let cluster = Cluster::of(setup);
-    let result = replay_with(file.as_ref(), cluster.properties(), |properties| isolated(&cluster, setup, properties));
-    result.map_err(|failure| with_names(&cluster, failure))
+    let (file, runs) = (file.as_ref(), start(&cluster, setup));
+    let result = replay_with(file, cluster.properties(), |properties| isolated(&cluster, &runs, properties));
+    let report = result.map_err(|failure| with_names(&cluster, failure))?;
+    require_published(&cluster, &runs).map(|()| report).map_err(|reason| Failure::Replay { file: file.into(), reason })
 }
 
-fn isolated(cluster: &Cluster, setup: Setup, properties: Vec<Property<Host>>) -> Subject {
+fn require_published(cluster: &Cluster, runs: &Runs) -> Result<(), String> {
+    if cluster.reads_published && !runs.has_published.load(Relaxed) { Err(NOTHING_PUBLISHED.into()) } else { Ok(()) }
+}
+
+fn start(cluster: &Cluster, setup: Setup) -> Arc<Runs> {
     let runs = Runs::start(setup, cluster.loop_timeout);
-    let runs = runs.unwrap_or_else(|error| panic!("cannot start /proc/self/exe, from which runs are forked: {error}"));
-    let for_jobs = Arc::clone(&runs);
+    runs.unwrap_or_else(|error| panic!("cannot start /proc/self/exe, from which runs are forked: {error}"))
+}
+
+fn isolated(cluster: &Cluster, runs: &Arc<Runs>, properties: Vec<Property<Host>>) -> Subject {
+    let [runs, for_jobs] = [runs, runs].map(Arc::clone);
     let subject = subject(cluster, properties, move || Run::Elsewhere(Arc::clone(&runs), Mutex::new(None)));
     subject.isolated_by(move |request, is_over| for_jobs.run_job(request, is_over))
 }

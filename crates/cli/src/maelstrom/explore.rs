@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
+use anyhow::{Context as _, bail};
 use humantime::format_duration;
 use rumormill_experiment::{Experiment, Values, literal};
 use rumormill_programs::maelstrom::{Distribution, FaultKind, Options};
@@ -35,14 +36,28 @@ pub(crate) struct ExploreArgs {
     search: SearchArgs,
 }
 
+/// Writes the experiment to a file, from which other hosts and `merge` read it.
+fn save_for_shards(file: &str, source: &str) -> anyhow::Result<()> {
+    match std::fs::read(file) {
+        Ok(old) if old == source.as_bytes() => Ok(()),
+        Ok(_) => bail!("{file} has another experiment; remove it, or search it with `rumormill explore {file}`"),
+        Err(_) => std::fs::write(file, source).with_context(|| format!("cannot write {file} for the shards")),
+    }
+}
+
 impl ExploreArgs {
     pub(super) fn run(mut self, context: &Context) -> CommandResult {
         let options = self.nodes.options(0).map_err(Failure::input)?;
-        let name = format!("maelstrom-{}", options.workload.name());
-        let experiment = Experiment::read(&name, self.source(&options), Some(format!("{name}.star").into()))?;
-        let (setup, mut workbench) = (experiment.resolve(&Values::new())?, context.workbench()?);
-        workbench.gallery = workbench.gallery.with_saved(experiment, setup);
+        let (name, source) = (format!("maelstrom-{}", options.workload.name()), self.source(&options));
+        let (file, mut workbench) = (format!("{name}.star"), context.workbench()?);
         self.search.seeds = self.search.seeds.or(self.test_count.map(|count| Seeds::Range(1, count)));
+        if self.search.is_sharded() {
+            save_for_shards(&file, &source).map_err(Failure::input)?;
+            return self.search.run(&workbench.open(&file)?, &Order::new(&file), self.threads);
+        }
+        let experiment = Experiment::read(&name, source, Some(file.into()))?;
+        let setup = experiment.resolve(&Values::new())?;
+        workbench.gallery = workbench.gallery.with_saved(experiment, setup);
         self.search.run(&workbench, &Order::new(&name), self.threads)
     }
 

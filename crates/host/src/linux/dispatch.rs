@@ -22,7 +22,10 @@ impl Kernel {
             return result;
         }
         match number {
-            SYS_clock_gettime => process.put_words(b, &[self.clock(a as i32) / SECOND, self.clock(a as i32) % SECOND]),
+            SYS_clock_gettime => {
+                let now = self.clock(a as i32);
+                Ok(process.write(b, [now / SECOND, now % SECOND].map(u64::to_ne_bytes).as_flattened()).map(|()| 0)?)
+            }
             SYS_clock_getres => process.put_words(b, &[0, 1]),
             SYS_gettimeofday => process.put_words(a, &[self.clock(0) / SECOND, self.clock(0) % SECOND / 1000]),
             SYS_time if a == 0 => Ok((self.clock(0) / SECOND) as i64),

@@ -86,8 +86,8 @@ impl Kernel {
             let (events, changes) = self.events(&open);
             let is_new = interest.seen.replace(changes) != Some(changes);
             if events & interest.events != 0 && (is_new || interest.events & EPOLLET == 0) {
-                process.write(address + count * EVENT_BYTES, &(events & interest.events).to_ne_bytes())?;
-                process.put_words(address + count * EVENT_BYTES + 4, &[interest.data])?;
+                let event = u128::from((events & interest.events) as u32) | u128::from(interest.data) << 32;
+                process.write(address + count * EVENT_BYTES, &event.to_le_bytes()[..EVENT_BYTES as usize])?;
                 interest.events = if interest.events & EPOLLONESHOT == 0 { interest.events } else { 0 };
                 count += 1;
             }

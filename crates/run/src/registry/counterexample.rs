@@ -89,7 +89,9 @@ impl Workbench {
         let folder = folder.or_else(|| here.ancestors().find(|folder| manifest(folder).is_ok())).ok_or_else(|| {
             Problem::new(format!("its protocol is in the crate {package}")).next("run this in that crate's folder")
         })?;
+        // All tokio hosts have the same type, so the test's name says more.
         let name = case.protocol.as_ref().unwrap_or(package);
+        let name = if name.starts_with("rumormill_tokio::") { &test.name } else { name };
         let protocol = self.registry.load(Program::lock_step(name, command, folder)).map_err(|problem| {
             Problem::new(format!(
                 "the test {} of {package} did not provide {name}. It must compile with the default features; if it was \

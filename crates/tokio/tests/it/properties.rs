@@ -8,7 +8,7 @@ use rumormill_tokio::{Cluster, Published, always, check, fault_point, publish, r
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::{fails, faults, ms};
+use crate::{fails, faults, ms, passes};
 
 #[test]
 fn the_macros_do_nothing_outside_a_simulation() {
@@ -77,10 +77,16 @@ fn published_states_are_checked_across_hosts_and_over_time() {
         uptimes(cluster);
         cluster.eventually("same_uptime", |states: &Published<u64>| states["a"] == states["b"]);
     });
-    fails(&["no host has called publish"], |cluster| {
+    let silent = |cluster: &mut Cluster| {
         cluster.seeds = 1..=2;
         cluster.client("silent", async || tokio::time::sleep(ms(1)).map(Ok).await);
         cluster.always("vacuous", |_: &Published<u64>| true);
+    };
+    fails(&["no host has called publish"], silent);
+    assert!(rumormill_tokio::run(1, silent).unwrap_err().to_string().contains("no host has called publish"));
+    passes(|cluster| {
+        uptimes(cluster);
+        cluster.always("young", |states: &Published<u64>| states.values().all(|seconds| *seconds < 100));
     });
     fails(&["that a has published is not of the type"], |cluster| {
         uptimes(cluster);
