@@ -4,7 +4,8 @@
 //! [--save] [--deep] [--sessions]`. A filter is part of a name such as `raft/forgets-votes`. S is the time budget of
 //! one search in seconds, 60 by default; 0 skips the strategy. `--save` writes the first counterexample of each bug to
 //! `counterexamples/`. The tests replay these files for bugs that are slow to find. `--deep` searches for the bugs of
-//! `benches/deep` instead. `--sessions` searches the correct versions over links with sessions.
+//! `benches/deep` instead. `--sessions` searches the correct versions over links with sessions. `--exhaustive=S` instead
+//! checks each version exhaustively for S seconds.
 
 mod catalogue;
 
@@ -14,7 +15,7 @@ use std::time::{Duration, Instant};
 
 use catalogue::{Strategy, System, counterexample_file, deep_systems, systems};
 use rumormill_core::plan::Fault;
-use rumormill_sim::search::{Counterexample, Finding, Progress};
+use rumormill_sim::search::{Counterexample, Exhaustive, Finding, Progress, Verdict};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -102,11 +103,34 @@ fn measure(system: &System, bug: &str, strategy: Strategy, budget: f64, starts: 
     events
 }
 
+/// Prints what an exhaustive check with the default budgets finds or proves.
+fn check_exhaustively(system: &System, bug: &str, seconds: f64) {
+    let (began, check) = (Instant::now(), Exhaustive::of(system.search(bug, Strategy::Random, 0..=0)));
+    let result = match check.time_budget(Duration::from_secs_f64(seconds)).memory_limit(8 << 30).run() {
+        Ok(Verdict { violation: Some(path), unfinished: Some((extent, _)), counterexample, peers, .. }) => {
+            let timing = if counterexample.is_some() { "" } else { ", without a real timing" };
+            let steps = path.steps.len();
+            format!("{peers} peers violate {} in {steps} steps with {}{timing}", path.property, extent.budgets)
+        }
+        Ok(verdict) if bug == "none" => format!("\n{verdict}"),
+        Ok(verdict) => {
+            format!("not found with {} peers, in {} sets of budgets", verdict.peers, verdict.completed.len())
+        }
+        Err(why) => why,
+    };
+    println!("{}/{bug} after {:.1} s: {result}", system.name, began.elapsed().as_secs_f64());
+}
+
 fn main() {
     let filters: Vec<String> = std::env::args().skip(1).filter(|word| !word.starts_with("--")).collect();
     let is_wanted = |name: &str| filters.is_empty() || filters.iter().any(|filter| name.contains(filter));
     let is_deep = std::env::args().any(|word| word == "--deep");
     let systems = if is_deep { deep_systems() } else { systems() };
+    if let Some(seconds) = option("exhaustive") {
+        let versions = systems.iter().flat_map(|it| it.bugs.iter().chain(&["none"]).map(move |bug| (it, bug)));
+        let wanted = versions.filter(|(system, bug)| is_wanted(&format!("{}/{bug}", system.name)));
+        return wanted.for_each(|(system, bug)| check_exhaustively(system, bug, seconds));
+    }
     let budget = |name| option(name).unwrap_or(60.0);
     let strategies = [
         (Strategy::Listed, if is_deep { 0.0 } else { budget("listed") }),

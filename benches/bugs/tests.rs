@@ -6,11 +6,14 @@ mod catalogue;
 use std::fs;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use rumormill_core::plan::{Clients, Peers, Plan};
+use rumormill_core::{Duration, Parameters, Value};
+use rumormill_examples::two_phase_commit::TwoPhaseCommit;
 use rumormill_examples::{abd, paxos};
 use rumormill_raft_protocol::ReplicatedLog;
-use rumormill_sim::Simulate;
-use rumormill_sim::search::{Case, Finding, Progress};
+use rumormill_sim::search::{Case, Exhaustive, Finding, Progress, Subject};
 use rumormill_sim::testing::replay;
+use rumormill_sim::{Settings, Simulate};
 use rumormill_test_kit::{is_full, scaled, skip};
 
 use catalogue::{Strategy, System, counterexample_file, systems};
@@ -120,6 +123,51 @@ fn search_reports_no_violation_in_correct_protocols_with_sessions() {
         let summary = system.search("none", Strategy::Sessions, 1..=scaled(2, 500)).check();
         assert!(summary.as_ref().is_ok_and(|it| it.activity.handlers.link > 0), "{}: {summary:?}", system.name);
     }
+}
+
+/// Checks a version of a system exhaustively, with its fewest peers.
+fn exhaustive(system: &str, bug: &str, budgets: &str) -> Exhaustive<'static> {
+    Exhaustive::of(system_named(system).search(bug, Strategy::Random, 0..=0)).budgets(budgets.parse().unwrap())
+}
+
+#[test]
+fn two_phase_commit_and_paxos_are_proved_within_budgets() {
+    for (system, budgets, property) in [
+        ("2pc", "timeouts=3,crashes=2,duplicates=1", "atomicity"),
+        ("paxos", scaled("timeouts=2", "timeouts=2,crashes=1"), "agreement"),
+        ("abd", "operations=2", "linearizable"),
+    ] {
+        let check = exhaustive(system, "none", budgets);
+        let check = if system == "abd" { check.symmetry(1..=3) } else { check };
+        assert_eq!(check.check().unwrap().proved, [property]);
+    }
+}
+
+/// Asserts that the counterexample has this many steps, and that its plan passes once the bug is removed.
+fn assert_shortest<P: Simulate>(check: Exhaustive<'_>, steps: usize) {
+    let verdict = check.run().unwrap();
+    let found = verdict.counterexample.as_ref().unwrap_or_else(|| panic!("{verdict}"));
+    assert_eq!(verdict.violation.as_ref().unwrap().steps.len(), steps, "{verdict}");
+    let mut corrected = found.settings.clone();
+    corrected.parameters.0.insert("bug".into(), Value::Text("none".into()));
+    Subject::new(P::properties()).run(&corrected).unwrap();
+}
+
+#[test]
+fn exhaustive_checks_find_shortest_counterexamples() {
+    for (bug, steps) in [("commits-before-logging", 7), ("forgets-vote", 6), ("aborts-on-timeout", 5)] {
+        assert_shortest::<TwoPhaseCommit>(exhaustive("2pc", bug, "timeouts=1,crashes=1"), steps);
+    }
+    assert_shortest::<paxos::Paxos>(
+        exhaustive("paxos", "forgets-promises", "timeouts=2,crashes=1").symmetry(1..=3),
+        20,
+    );
+    // One coordinator suffices, and has a 27th of the states.
+    let clients = Clients { peers: Peers::Numbers(vec![1]), ..Clients::new(3, Duration::from_secs(1)) };
+    let parameters = Parameters([("bug".into(), Value::Text("no-write-back".into()))].into());
+    let settings = Settings { plan: Plan::default().with_clients(clients), parameters, ..Settings::new(1, 3) };
+    let check = Exhaustive::new::<abd::Abd>(settings).budgets("operations=3".parse().unwrap()).symmetry([2, 3]);
+    assert_shortest::<abd::Abd>(check, 16);
 }
 
 /// With this seed, a front end crashes between persisting a call's completion and persisting its client's token.

@@ -171,6 +171,6 @@ impl Launch for Paxos {
     }
 
     fn properties() -> Vec<Property<Self>> {
-        vec![Property::incremental("agreement", "all decisions are for the same value", agreement)]
+        vec![Property::stateful("agreement", "all decisions are for the same value", agreement)]
     }
 }

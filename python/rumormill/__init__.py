@@ -124,6 +124,9 @@ class _Peer:
     last_timer: int = 0
     tampers: bool = False
     """Whether the messages that the peer sends pass through `Byzantine.tamper`."""
+    has_drawn: bool = False
+    has_read_clock: bool = False
+    """Whether a handler has used `cx.random` or `cx.now` since the peer was created or copied."""
 
 
 class Context:
@@ -167,13 +170,14 @@ class Context:
     @property
     def now(self) -> float:
         """The seconds on this peer's clock."""
+        self._peer.has_read_clock = True
         return self._nanos / 1e9
 
     @property
     def random(self) -> Random:
         """Random numbers that follow from the run's seed."""
         if self._random is None:
-            self._random = Random(self._seed)
+            self._random, self._peer.has_drawn = Random(self._seed), True
         return self._random
 
     def send(self, to: int, message: Any) -> None:

@@ -12,7 +12,6 @@ import socket
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
 from random import Random
@@ -25,6 +24,7 @@ from rumormill._checks import Check, Probe, World, declared
 from rumormill._codec import TAG_IN_JSON, encode, parse, restore, unpack
 from rumormill._debugger import Terminal, refuse_breakpoint
 from rumormill._display import opaque, state_tree
+from rumormill._key import key_of
 from rumormill._lint import Refusal, lint, refuse_lazy_result
 from rumormill._loader import load, overrides, roles_of
 from rumormill._reason import describe
@@ -138,6 +138,7 @@ class Child:
             "accepts_calls": self.accepts_calls,
             "batches": True,
             "interleaves": True,
+            "keys": True,
             "test": 'def test_regression(): rumormill.testing.run("{file}.star")',
             "warnings": [_printable(warning) for warning in self.warnings],
         }
@@ -169,7 +170,8 @@ class Child:
                 return
             peer = self.peer(source)
             state = copy.deepcopy(peer.state, shared)
-            self.peers[target] = replace(peer, state=state, disk=copy.copy(peer.disk), timers=copy.copy(peer.timers))
+            disk, timers = copy.copy(peer.disk), copy.copy(peer.timers)
+            self.peers[target] = _Peer(state, peer.number, peer.config, peer.run, peer.neighbors, disk, timers, peer.last_timer, peer.tampers)
         except Exception as error:
             self.copy_errors[target] = self.copy_errors.get(source, error)
 
@@ -283,6 +285,15 @@ class Child:
 
     def state(self, handle: int) -> str:
         return encode({"tree": state_tree(self.peer(handle).state)})
+
+    def key(self, handle: int) -> str:
+        shared = [run.config for run in self.runs.values()]
+        if handle in self.memories:
+            # An empty memory has the key of one that the host has not used yet.
+            return encode({"state": {"key": key_of(self.memories[handle], shared) if self.memories[handle] else ""}})
+        peer = self.peer(handle)
+        key = key_of((peer.state, sorted((peer.disk or {}).items())), shared)
+        return encode({"state": {"key": key, "random": peer.has_drawn, "clock": peer.has_read_clock, "timers": [*(peer.timers or ())]}})
 
     def world(self, peers: list[list[Any]]) -> World:
         return World((self.peer(handle), is_up) for handle, is_up in peers)

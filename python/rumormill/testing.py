@@ -12,9 +12,10 @@ import os
 import subprocess
 import sys
 import warnings
+from collections.abc import Iterable, Mapping
 from typing import Any
 
-__all__ = ["explore", "run"]
+__all__ = ["explore", "prove", "run"]
 
 
 def explore(experiment: str | os.PathLike[str], seeds: range = range(1, 101), **options: object) -> dict[str, Any]:
@@ -44,6 +45,28 @@ def explore(experiment: str | os.PathLike[str], seeds: range = range(1, 101), **
     if not passed or not found["checked"]:
         raise AssertionError("nothing was checked")
     return found
+
+
+def prove(
+    experiment: str | os.PathLike[str],
+    budgets: Mapping[str, int] | None = None,
+    symmetry: Iterable[Iterable[int]] = (),
+    **options: object,
+) -> dict[str, Any]:
+    """Checks every execution within budgets such as `{"timeouts": 2, "crashes": 1}`, and returns the JSON verdict.
+
+    Without budgets it raises them until `time_budget` ends. `symmetry` has groups of interchangeable peers. Raises
+    AssertionError with a shortest counterexample, or with the reason why the check is no proof.
+    """
+    __tracebackhide__ = True
+    flags = [f"--symmetry={','.join(map(str, group))}" for group in symmetry]
+    if budgets is not None:
+        flags.append(f"--budgets={','.join(f'{kind}={count}' for kind, count in budgets.items())}")
+    verdict, passed = _command("explore", experiment, options, "--exhaustive", *flags)
+    if not passed:
+        saved = verdict["counterexample"]
+        raise AssertionError(verdict["text"] + (f"\nTo keep it as a test: {saved['test']}" if saved else ""))
+    return verdict
 
 
 def run(experiment: str | os.PathLike[str], **options: object) -> dict[str, Any]:

@@ -73,3 +73,10 @@ def test_a_number_of_seeds_is_refused():
 def test_wrong_usage_is_an_error_and_no_failure():
     with pytest.raises(RuntimeError, match="no such parameter"):
         rumormill.testing.run(ABD, write_bak=False)
+
+
+def test_prove_passes_only_what_it_has_checked():
+    verdict = rumormill.testing.prove(ABD, {"operations": 2}, peers=2, symmetry=[[1, 2]])
+    assert verdict["proved"] == ["linearizable"]
+    with pytest.raises(AssertionError, match="the budgets allow too few operations"):
+        rumormill.testing.prove(ABD, {"operations": 1})

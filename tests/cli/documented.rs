@@ -53,7 +53,9 @@ fn shortened(words: &[String]) -> Vec<String> {
             _ => continue,
         };
     }
-    if words[0] == "explore" && !is_full() {
+    if words.iter().any(|word| word == "--exhaustive") {
+        words.extend((!words.iter().any(|word| word == "--budgets")).then(|| "--time-budget=3s".into()));
+    } else if words[0] == "explore" && !is_full() {
         words.push("--no-guidance".into());
         if !words.iter().any(|word| word == "--seeds") {
             words.push("--seeds=1..2".into());

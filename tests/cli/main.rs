@@ -8,6 +8,7 @@ mod documented;
 mod errors;
 mod evidence;
 mod examples;
+mod exhaustive;
 mod explore;
 mod help;
 mod histories;

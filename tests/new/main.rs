@@ -55,6 +55,10 @@ fn tests_of_a_generated_crate_catch_an_injected_bug() {
     assert!(printed.contains("hops: "), "{printed}");
     replay_printed_command(&printed, &["everyone_hears", "hops: "]);
 
+    let exhaustive = ["explore", "hear-say", "--peers=2", "--exhaustive", "--budgets=timeouts=1"];
+    let checked = finish(with_cargo(rumormill(&new)).args(exhaustive).spawn().unwrap());
+    checked.expect(1).expect_stdout(&["everyone_hears is violated", "A shortest path", "rumormill run failures/"]);
+
     let printed = explore().expect(1).out;
     let test = printed.lines().find(|line| line.contains("#[test]")).unwrap();
     fs::write(new.join("src/lib.rs"), fs::read_to_string(new.join("src/lib.rs")).unwrap() + test).unwrap();

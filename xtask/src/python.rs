@@ -17,10 +17,11 @@ pub const PYTEST: &str = "pytest==9.2.0";
 const TOOLS: [&str; 5] = ["aiohttp==3.14.5", "mypy==2.5.0", "pyipv8==3.2.1", PYTEST, "ruff==0.17.8"];
 
 /// The sources that mypy checks. ruff checks these and the tests.
-const SOURCES: [&str; 10] = [
+const SOURCES: [&str; 11] = [
     "python/rumormill",
     "benches/programs",
     "benches/real-bugs/python",
+    "benches/stateright/abd.py",
     "benches/communities/ipv8_peer.py",
     "examples/asyncio",
     "examples/ipv8",

@@ -27,12 +27,21 @@ impl Bar {
 
     /// Sets the progress to `done` of `total`. `words` builds the message and is called only if the bar is visible.
     pub fn set(&self, done: u64, total: u64, words: impl FnOnce() -> String) {
+        self.show("{bar:30.cyan/dim} {percent:>3} %  {msg}", done, total, words);
+    }
+
+    /// Shows only a message, for work of an unknown size.
+    pub(crate) fn set_words(&self, words: impl FnOnce() -> String) {
+        self.show("{elapsed}  {msg}", 0, 1, words);
+    }
+
+    fn show(&self, template: &str, done: u64, total: u64, words: impl FnOnce() -> String) {
         if self.began.elapsed() < SHOW_AFTER || !console::user_attended_stderr() {
             return;
         }
         let mut bar = self.bar.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         let bar = bar.get_or_insert_with(|| {
-            let style = ProgressStyle::with_template("{bar:30.cyan/dim} {percent:>3} %  {msg}");
+            let style = ProgressStyle::with_template(template);
             ProgressBar::new(total).with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))
         });
         bar.set_length(total.max(1));

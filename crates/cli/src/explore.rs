@@ -9,6 +9,7 @@ use rumormill_run::{Effort, Order, Search, Step, Workbench};
 use super::args::{Choice, JsonArgs, Seeds, positive_duration, seed_range, seeds, threads};
 use super::bar::Bar;
 use super::cluster::{self, args::ClusterArgs, args::ReportArgs};
+use super::exhaustive::ExhaustiveArgs;
 use super::interrupt::Interrupt;
 use super::run::{chosen, print_notes};
 use super::search_report::{report, show_shrinking};
@@ -19,18 +20,21 @@ use super::{CommandResult, Context, Run, output};
 #[command(after_help = "\
 Every parameter of the experiment is also an option; `rumormill explore raft --help` lists Raft's.
 The exit code is 0 when every seed completed, 1 when one failed, 2 when none could be tried, and 3
-when the runs exercised too little to count as a pass.
+when the runs exercised too little to count as a pass, or an exhaustive check is no proof.
 
 Examples:
   rumormill explore raft --bug always-truncates
   rumormill explore flood-faults --seeds 1..1000
   rumormill explore flood-faults --seeds 1..100 --anti-entropy no
-  rumormill explore flood-faults --seeds 1..1000000 --keep-going --on slurm")]
+  rumormill explore flood-faults --seeds 1..1000000 --keep-going --on slurm
+  rumormill explore mine.py --peers 3 --exhaustive")]
 pub(crate) struct ExploreArgs {
     #[command(flatten)]
     choice: Choice,
     #[command(flatten)]
     search: SearchArgs,
+    #[command(flatten)]
+    exhaustive: ExhaustiveArgs,
 }
 
 /// The options of a search.
@@ -62,7 +66,15 @@ pub(crate) struct SearchArgs {
 
 impl Run for ExploreArgs {
     fn run(self, context: &Context) -> CommandResult {
-        self.search.run(&context.workbench()?, &chosen(&self.choice)?, self.choice.threads)
+        let (workbench, order) = (context.workbench()?, chosen(&self.choice)?);
+        if !self.exhaustive.exhaustive {
+            return self.search.run(&workbench, &order, self.choice.threads);
+        }
+        let SearchArgs { seed, time_budget, failures, json, .. } = self.search;
+        workbench.gallery.find(&order.experiment).iter().for_each(|it| print_notes(it, &order.values));
+        let (seed, threads) = (seed.unwrap_or(1), threads(self.choice.threads));
+        let search = Search { seeds: seed..=seed, threads, folder: &failures, all: false };
+        self.exhaustive.run(&workbench, &order, (&search, time_budget), json)
     }
 }
 

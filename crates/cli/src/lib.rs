@@ -32,6 +32,7 @@ mod cluster;
 mod command;
 mod compare;
 mod dispatch;
+mod exhaustive;
 mod exit;
 mod explore;
 mod help;

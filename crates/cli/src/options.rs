@@ -11,12 +11,15 @@ use crate::{Failure, explore::ExploreArgs, run::RunArgs};
 pub(crate) const WITH_PARAMETERS: [&str; 2] = ["run", "explore"];
 
 /// Options added after the first release. Without `--on`, an experiment parameter of the same name shadows them.
-const NEWER: [&str; 12] = [
+const NEWER: [&str; 16] = [
     "account",
+    "budgets",
     "detach",
+    "exhaustive",
     "hosts",
     "job-time",
     "keep-going",
+    "memory-limit",
     "on",
     "partition",
     "remote-binary",
@@ -24,6 +27,7 @@ const NEWER: [&str; 12] = [
     "shard",
     "shards",
     "slurm-option",
+    "symmetry",
 ];
 
 /// Returns the options in `words` that were added after the first release and are shadowed by an experiment parameter.

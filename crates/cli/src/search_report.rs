@@ -9,7 +9,7 @@ use super::interrupt::Interrupt;
 use super::{CommandResult, Exit, JsonArgs, check, output};
 
 /// The exit code of a search that found no failure, but exercised too little of the protocol to count as a pass.
-const INCONCLUSIVE: Exit = Exit::Code(3);
+pub(crate) const INCONCLUSIVE: Exit = Exit::Code(3);
 
 pub(crate) fn show_shrinking(bar: &Bar, step: Step) {
     if let Step::Shrinking { seed, tries, .. } = step {
@@ -80,10 +80,15 @@ fn counterexample(failure: &Failure, found: &Found, has_several: bool) {
         failure.tries
     ));
     failure.explanation.iter().for_each(|line| output::line(line));
-    let (program, file) = (program(), shell_word(&failure.file.to_string_lossy()));
+    print_saved(&failure.file, &failure.test);
+}
+
+/// Prints how to run a saved failure again.
+pub(crate) fn print_saved(file: &std::path::Path, test: &str) {
+    let (program, file) = (program(), shell_word(&file.to_string_lossy()));
     output::line(&format!("\nrun it again with\n\n    {program} run {file}\n"));
-    if !failure.test.is_empty() {
-        output::line(&format!("or keep it as a test:\n\n    {}", failure.test));
+    if !test.is_empty() {
+        output::line(&format!("or keep it as a test:\n\n    {test}"));
     }
 }
 

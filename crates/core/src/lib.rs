@@ -22,6 +22,8 @@ pub mod escape;
 mod evidence;
 pub mod explanation;
 mod id;
+#[doc(hidden)]
+pub mod key;
 mod launch;
 mod measure;
 pub mod membership;

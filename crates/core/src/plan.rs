@@ -298,6 +298,13 @@ pub enum Fault {
         /// The name of the fault point.
         name: String,
     },
+    /// Fixes the random numbers of the handlers that the peers run at this very instant.
+    Reseed {
+        /// The affected peers.
+        peers: Peers,
+        /// The seed of each such handler's [`Rng`](crate::Rng).
+        seed: u32,
+    },
 }
 
 /// The default `timeout` of [`Fault::Sessions`].
@@ -340,7 +347,7 @@ impl NatKind {
 /// The maximum number of commits that [`DiskFault::LoseTail`] can lose.
 pub const LOST_COMMITS_MAX: u32 = 16;
 
-/// A disk fault. `RollBack`, `LoseTail` and `Corrupt` first crash the peer if it is up.
+/// A disk fault. `RollBack`, `LoseTail`, `LosePending` and `Corrupt` first crash the peer if it is up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -365,15 +372,20 @@ pub enum DiskFault {
     Fill,
     /// Ends [`DiskFault::Fill`].
     Free,
+    /// Loses the last of the writes that are not yet durable, and keeps the others.
+    LosePending {
+        /// The number of writes that are lost.
+        writes: u32,
+    },
 }
 
 impl Fault {
     /// Returns whether only the simulator can apply this fault.
     #[must_use]
     pub fn is_simulator_only(&self) -> bool {
-        use Fault::{Disk, DropInFlight, FaultPoint, Intercept, Nat, Sessions, Shutdown, Wait};
+        use Fault::{Disk, DropInFlight, FaultPoint, Intercept, Nat, Reseed, Sessions, Shutdown, Wait};
         matches!(self, Shutdown { .. } | Disk { .. } | Intercept { .. } | Nat { .. } | DropInFlight | Wait)
-            || matches!(self, Sessions { .. } | FaultPoint { .. })
+            || matches!(self, Sessions { .. } | FaultPoint { .. } | Reseed { .. })
             || self.is_adaptive()
     }
 }

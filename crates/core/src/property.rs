@@ -11,6 +11,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 pub use crate::evidence::{Evidence, Gap};
+use crate::key::Key;
 use crate::trace::{Event, EventId, Kind};
 use crate::{Instant, Protocol, Seat};
 
@@ -67,7 +68,7 @@ pub enum Rule<P: Protocol> {
     Incremental(Arc<dyn Invariant<P>>),
 }
 
-/// A stateful invariant: see [`Property::incremental`].
+/// A stateful invariant: see [`Property::stateful`].
 pub trait Invariant<P: Protocol>: Send + Sync {
     /// Checks the global state after an activation of `peer`.
     ///
@@ -77,10 +78,15 @@ pub trait Invariant<P: Protocol>: Send + Sync {
 
     /// Returns an independent copy.
     fn fork(&self) -> Box<dyn Invariant<P>>;
+
+    /// Returns bytes that identify the invariant's state. An exhaustive check needs them.
+    fn key(&self) -> Option<Vec<u8>> {
+        None
+    }
 }
 
-/// An invariant's state and its check function.
-struct Stateful<S, F>(S, Arc<F>);
+/// An invariant's state, its check function, and the function that returns the state's key.
+struct Stateful<S, F>(S, Arc<F>, fn(&S) -> Option<Vec<u8>>);
 
 impl<P: Protocol, S: Clone + Send + Sync + 'static, F> Invariant<P> for Stateful<S, F>
 where
@@ -91,7 +97,11 @@ where
     }
 
     fn fork(&self) -> Box<dyn Invariant<P>> {
-        Box::new(Self(self.0.clone(), Arc::clone(&self.1)))
+        Box::new(Self(self.0.clone(), Arc::clone(&self.1), self.2))
+    }
+
+    fn key(&self) -> Option<Vec<u8>> {
+        (self.2)(&self.0)
     }
 }
 
@@ -141,6 +151,12 @@ pub trait Monitor {
     fn is_liveness(&self) -> bool {
         false
     }
+
+    /// Returns true if the result depends only on the clients' calls, their replies, and which calls completed before
+    /// which began. An exhaustive check evaluates only such monitors.
+    fn reads_only_history(&self) -> bool {
+        false
+    }
 }
 
 impl<P: Protocol> Property<P> {
@@ -170,15 +186,34 @@ impl<P: Protocol> Property<P> {
     /// Creates a stateful global invariant. The check also receives the activated peer and a state `S` that survives
     /// crashes, so it can refer to the run's history and skip unchanged peers.
     #[must_use]
+    pub fn stateful<S: Clone + Default + Serialize + Send + Sync + 'static, V: CheckResult>(
+        name: &'static str,
+        about: &'static str,
+        check: impl Fn(&mut S, &Peer<'_, P>, &World<'_, P>) -> V + Send + Sync + 'static,
+    ) -> Self {
+        Self::with_state(name, about, check, |state| Some(Key::of(state).ok()?.bytes))
+    }
+
+    /// Like [`Property::stateful`], for a state that is not `Serialize`. An exhaustive check cannot evaluate it.
+    #[must_use]
     pub fn incremental<S: Clone + Default + Send + Sync + 'static, V: CheckResult>(
         name: &'static str,
         about: &'static str,
         check: impl Fn(&mut S, &Peer<'_, P>, &World<'_, P>) -> V + Send + Sync + 'static,
     ) -> Self {
+        Self::with_state(name, about, check, |_| None)
+    }
+
+    fn with_state<S: Clone + Default + Send + Sync + 'static, V: CheckResult>(
+        name: &'static str,
+        about: &'static str,
+        check: impl Fn(&mut S, &Peer<'_, P>, &World<'_, P>) -> V + Send + Sync + 'static,
+        key: fn(&S) -> Option<Vec<u8>>,
+    ) -> Self {
         let check = move |memory: &mut S, peer: &Peer<'_, P>, world: &World<'_, P>| {
             check(memory, peer, world).verdict().map_err(|why| message_or_expected(why, about, ""))
         };
-        Self { name, about, rule: Rule::Incremental(Arc::new(Stateful(S::default(), Arc::new(check)))) }
+        Self { name, about, rule: Rule::Incremental(Arc::new(Stateful(S::default(), Arc::new(check), key))) }
     }
 
     /// Asserts that a condition on the global state is never true.

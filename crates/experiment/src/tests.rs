@@ -112,6 +112,7 @@ fn experiment_round_trips_through_its_text_form() {
          at(\"3s\", hold(messages(), \"1s\")), at(\"3s\", drop(messages(1))), at(\"3s\", drop(messages(1), \"1s\")), \
          at(\"4s\", release()), at(\"4s\", delay_next(messages(), \"5ms\")), \
          at(\"4s\", duplicate_next(messages(), \"5ms\")), at(\"5s\", wait()), \
+         at(\"5s\", reseed(1, 7)), at(\"5s\", lose_pending(2, writes = 0)), \
          at(\"5s\", fault_point(\"slow \\\"disk\\\"\", [1, 2])), \
          at(\"6s\", nat([1, 2], \"port-restricted\", timeout = \"9s\"))]",
         "churn = absences([(1, \"1s\", \"2s\"), (2, \"3s\", \"4s\")], disk = \"lost\"), topology = grid(), network = latency(constant = \"7ms\")",

@@ -233,6 +233,10 @@ fn fault(fault: &Fault) -> String {
         Fault::Disk { peers, fault: DiskFault::LoseTail { commits } } => {
             format!("lose_tail({}, commits = {commits})", self::peers(peers))
         }
+        Fault::Disk { peers, fault: DiskFault::LosePending { writes } } => {
+            format!("lose_pending({}, writes = {writes})", self::peers(peers))
+        }
+        Fault::Reseed { peers, seed } => format!("reseed({}, {seed})", self::peers(peers)),
         Fault::Shutdown { peers } | Fault::Disk { peers, .. } => format!("{}({})", fault.name(), self::peers(peers)),
         Fault::Pause { peers } => format!("pause({})", self::peers(peers)),
         Fault::Resume { peers } => format!("resume({})", self::peers(peers)),

@@ -27,7 +27,7 @@ use serde::Serialize;
 use crate::Invocation;
 use connection::Connection;
 pub use debugger::allow_breakpoints;
-use extensions::Extensions;
+use extensions::{Extensions, ExtraCommand, Keyed};
 pub use remote::{Config, Remote};
 pub use values::{Message, Timer, fuzz, intern};
 
@@ -91,6 +91,12 @@ impl Host {
     #[must_use]
     pub fn has_machines(&self) -> bool {
         self.extensions.machines
+    }
+
+    /// Whether the child can tell states apart, as an exhaustive check needs.
+    #[must_use]
+    pub fn has_keys(&self) -> bool {
+        self.extensions.keys
     }
 
     /// Returns a line of code that replays a counterexample as a test. `file` is the saved path without its extension.
@@ -167,6 +173,17 @@ impl Object {
     /// Sends a command that is not an activation.
     fn call(&self, command: &impl Serialize) -> Result<Reply, String> {
         self.submit(command).reply_to_call()
+    }
+
+    /// Returns the key of a peer or of a property's state.
+    fn key(&self) -> Result<Keyed, String> {
+        lock(&self.child).may_watch = false;
+        match self.call(&ExtraCommand::Key(self.handle))? {
+            Reply::State(keyed) => {
+                serde_json::from_value(keyed).map_err(|error| format!("the reply to `key`: {error}"))
+            }
+            _ => Err("the program's reply to `key` is not a state".into()),
+        }
     }
 }
 

@@ -10,9 +10,10 @@ use crate::Invocation;
 
 /// The Python SDK's modules, which are embedded. A child loads this copy, so it needs no installed package
 /// and its SDK version always matches the host's.
-const MODULES: [(&str, &str); 10] = [
+const MODULES: [(&str, &str); 11] = [
     ("rumormill._codec", include_str!("../python/_codec.py")),
     ("rumormill", include_str!("../python/__init__.py")),
+    ("rumormill._key", include_str!("../python/_key.py")),
     ("rumormill._lint", include_str!("../python/_lint.py")),
     ("rumormill._display", include_str!("../python/_display.py")),
     ("rumormill._reason", include_str!("../python/_reason.py")),

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rumormill_core::Outcome;
 use rumormill_experiment::{Problem, Problems};
-use rumormill_sim::search::{self, Cause, Finding, Findings, Inconclusive, Progress};
+use rumormill_sim::search::{self, Cause, Counterexample, Finding, Findings, Inconclusive, Progress};
 use rumormill_sim::testing::Summary;
 use rumormill_trace::Violation;
 use serde::Serialize;
@@ -149,6 +149,23 @@ pub(crate) struct Prepared {
 }
 
 impl Prepared {
+    pub(super) fn new(workbench: &Workbench, variants: Variants, first_seed: u64) -> Result<Self, Problems> {
+        let first = variants.of_seed(first_seed);
+        let protocol = workbench.protocol_of(&first.experiment)?;
+        let checked = first.checks(&protocol.properties())?;
+        Ok(Self { variants, protocol, checked })
+    }
+
+    /// Saves a counterexample. Returns its experiment file, and a line of code that replays it as a test.
+    pub(super) fn save(&self, found: &Counterexample, folder: &Path) -> Result<(PathBuf, String), Problem> {
+        let file = save(&self.variants.of_settings(&found.settings), self.protocol.program(), found, folder)?;
+        let test = match self.protocol.test_line(&file.with_extension("")) {
+            Some(line) => line,
+            None => self.subject()?.test_line(&file.with_extension("json")),
+        };
+        Ok((file, test))
+    }
+
     fn subject(&self) -> Result<search::Subject, Problem> {
         self.protocol.subject(&self.checked).ok_or_else(|| Problem::new("this protocol cannot be explored"))
     }
@@ -204,11 +221,7 @@ impl Workbench {
     }
 
     pub(crate) fn prepare_search(&self, order: &Order, first_seed: u64) -> Result<Prepared, Problems> {
-        let variants = self.variants(order)?;
-        let first = variants.of_seed(first_seed);
-        let protocol = self.protocol_of(&first.experiment)?;
-        let checked = first.checks(&protocol.properties())?;
-        Ok(Prepared { variants, protocol, checked })
+        Prepared::new(self, self.variants(order)?, first_seed)
     }
 
     /// Builds the search, calls `run` to execute it, and saves any counterexample that it finds.
@@ -222,7 +235,6 @@ impl Workbench {
         run: &mut dyn FnMut(&search::Search<'_>) -> Findings,
     ) -> Result<Found, Problems> {
         let prepared = self.prepare_search(order, *search.seeds.start())?;
-        let Prepared { variants, protocol, .. } = &prepared;
         let was = OnceLock::new();
         let report = |step: Progress<'_>| match step {
             Progress::Tried { seed, outcome } => progress(Step::Tried { seed, outcome }),
@@ -236,7 +248,7 @@ impl Workbench {
         let (mut failure, mut nondeterminism) = (None, None);
         match findings.finding {
             Some(Finding::Counterexample(found)) => {
-                let file = save(&variants.of_settings(&found.settings), protocol.program(), &found, search.folder)?;
+                let (file, test) = prepared.save(&found, search.folder)?;
                 let now = Size::of(&found.settings, &found.report);
                 failure = Some(Failure {
                     seed: found.settings.seed,
@@ -244,10 +256,7 @@ impl Workbench {
                     violation: found.report.violations.first().map(crate::checks::recorded),
                     error: found.report.failure,
                     branched_at_s: found.branched_at.map(|time| time.as_secs_f64()),
-                    test: match protocol.test_line(&file.with_extension("")) {
-                        Some(line) => line,
-                        None => prepared.subject()?.test_line(&file.with_extension("json")),
-                    },
+                    test,
                     file,
                     peers: now.peers,
                     faults: now.faults,

@@ -13,6 +13,7 @@ mod causal_order;
 pub mod checks;
 pub mod cluster;
 mod deprecated;
+mod exhaust;
 mod explore;
 mod gauges;
 mod handle;
@@ -42,6 +43,7 @@ use rumormill_trace::{RunFile, State};
 
 pub use branch::{Branched, Change};
 pub use deprecated::*;
+pub use exhaust::Exhausted;
 pub use explore::{Effort, Failure, Found, Nondeterminism, Search, Size, Step, TRIES_MAX};
 pub use handle::{InjectError, MANUAL_FAULTS_MAX, RunController, RunHandle};
 pub use limits::{PROCESSES_MAX, REAL_PEERS_MAX};

@@ -6,9 +6,9 @@ use std::sync::{Mutex, PoisonError};
 use rumormill_core::Value;
 use rumormill_core::plan::Fault;
 use rumormill_core::property::label;
-use rumormill_experiment::{Experiment, Kind, Parameter, Problem, Program, Setup};
+use rumormill_experiment::{Experiment, Kind, Parameter, Problem, Program, Setup, Stop};
 use rumormill_sim::search::{Case, Counterexample, shell_word};
-use rumormill_sim::{Report, Settings};
+use rumormill_sim::{Report, Settings, StopRule};
 use serde::Serialize;
 
 use super::Resolved;
@@ -147,7 +147,8 @@ pub(super) fn save(
         Some(violation) => format!("violates {}: {}", label(&violation.property), violation.text),
         None => format!("outcome: {}", found.report.outcome),
     };
-    let setup = Setup { plan: found.settings.plan.clone(), ..resolved.setup.clone() };
+    let stop = Stop { targets_met: found.settings.stop == StopRule::TargetsMet, time_limit: found.settings.time_limit };
+    let setup = Setup { plan: found.settings.plan.clone(), stop, ..resolved.setup.clone() };
     // Add the seed to the title, so that the gallery distinguishes this file from the original experiment.
     let small = Experiment {
         title: format!("{}: seed {seed}", resolved.experiment.title),

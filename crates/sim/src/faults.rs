@@ -63,6 +63,7 @@ impl ScheduledFault {
                 | Fault::Wait
                 | Fault::Sessions { .. }
                 | Fault::FaultPoint { .. }
+                | Fault::Reseed { .. }
         )
     }
 

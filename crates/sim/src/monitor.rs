@@ -330,7 +330,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
 }
 
 /// Runs a check, treating a panic as a failure.
-fn checked(check: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
+pub(crate) fn checked(check: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
     let result = catch_panic(check).unwrap_or_else(|why| Err(format!("the property {why}")));
     result.map_err(|text| if text.is_empty() { "the check returned an error without a message".into() } else { text })
 }

@@ -97,7 +97,7 @@ impl Hasher for FixedHasher {
     }
 
     fn write(&mut self, bytes: &[u8]) {
-        bytes.iter().for_each(|&byte| self.write_u64(u64::from(byte)));
+        self.write_u64(rumormill_core::coverage::hash(bytes));
     }
 
     fn write_u64(&mut self, word: u64) {

@@ -36,6 +36,7 @@ mod case;
 mod corpus;
 mod events;
 mod evidence;
+mod exhaustive;
 mod explain;
 mod isolation;
 mod jobs;
@@ -51,6 +52,9 @@ pub use activity::{Activity, Handlers, Operations};
 #[doc(hidden)]
 pub use case::{Case, shell_word};
 pub use evidence::Inconclusive;
+pub use exhaustive::{Budgets, Counterpath, Exhaustive, Extent, Verdict};
+#[doc(hidden)]
+pub use exhaustive::{Identity, TIME_BUDGET};
 #[doc(hidden)]
 pub use isolation::Fork;
 pub use part::{Cause, Part};
@@ -105,6 +109,15 @@ pub enum Progress<'a> {
         settings: &'a Settings,
         /// The report of the smallest failing run.
         report: &'a Report,
+    },
+    /// An [`Exhaustive`] check has visited more states.
+    Exhausting {
+        /// The budgets that it is checking.
+        budgets: Budgets,
+        /// The number of states so far within these budgets.
+        states: u64,
+        /// The number of steps to the states that it is expanding.
+        depth: u64,
     },
 }
 
@@ -168,6 +181,22 @@ pub struct Counterexample {
     pub is_minimal: bool,
     /// For a failure found by branching, the time at which the run diverged from its seed's passing run.
     pub branched_at: Option<Duration>,
+}
+
+impl Counterexample {
+    /// Explains a failing run. The explanation gets a grace period of its own, even if `is_over` is already true.
+    fn explained(
+        search: &Search<'_>,
+        settings: Settings,
+        report: Report,
+        reason: String,
+        is_over: &dyn Fn() -> bool,
+    ) -> Self {
+        let is_grace_over = rounds::deadline(search, Some(GRACE));
+        let story = search.subject.story(&settings, &|| is_over() && is_grace_over());
+        let (explanation, json) = (story.lines(), Case::json(&search.subject, &settings, &report, &reason));
+        Self { settings, report, reason, explanation, story, json, tries: 0, is_minimal: true, branched_at: None }
+    }
 }
 
 impl fmt::Display for Counterexample {

@@ -121,6 +121,8 @@ pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
     ghosts: Vec<ghosts::Ghost<EventOf<P, F>>>,
     pub(crate) sessions: Option<Box<sessions::Sessions<EventOf<P, F>>>>,
     pub(crate) fault_points: fault_points::FaultPoints,
+    /// The time of the last [`Fault::Reseed`].
+    reseeded_at: u64,
     /// The number of [`Fault::Wait`]s still to come.
     pub(crate) waits: u32,
     pub(crate) director: Option<Box<Director>>,
@@ -218,6 +220,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             ghosts: Vec::new(),
             sessions,
             fault_points: Default::default(),
+            reseeded_at: u64::MAX,
             waits: 0,
             director: None,
             director_due: None,
@@ -288,6 +291,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             ghosts: self.ghosts.clone(),
             sessions: self.sessions.clone(),
             fault_points: self.fault_points.clone(),
+            reseeded_at: self.reseeded_at,
             waits: self.waits,
             director: self.director.clone(),
             director_due: self.director_due,

@@ -195,6 +195,9 @@ pub enum Failure {
         /// What went wrong.
         reason: String,
     },
+    /// An exhaustive check has found a violation, was inconclusive, or could not run.
+    #[error("{0}")]
+    NotProved(String),
     /// A saved counterexample still fails, or cannot be run.
     #[error("{}: {reason}", file.display())]
     Replay {

@@ -87,7 +87,7 @@ class HostsChild(Child):
         self.to_parent: int | None = None
 
     def hello(self) -> dict[str, object]:
-        return super().hello() | {"batches": False, "interleaves": False, "machines": True}
+        return super().hello() | {"batches": False, "interleaves": False, "keys": False, "machines": True}
 
     def receive(self) -> str:
         lines = super().receive()

@@ -45,6 +45,7 @@ export type DiskFault =
   | "copy"
   | { roll_back: { detected: boolean } }
   | { lose_tail: { commits: number } }
+  | { lose_pending: { writes: number } }
   | "corrupt"
   | "fill"
   | "free";
@@ -70,6 +71,7 @@ export type Fault =
   | { nat: { peers: Peers; kind: string; timeout: Span } }
   | { sessions: { timeout: Span } }
   | { fault_point: { peers: Peers; name: string } }
+  | { reseed: { peers: Peers; seed: number } }
   | { join: { peers: Peers } }
   | { request: { peers: Peers; text: string } }
   | { set: { parameters: Record<string, Parameter> } };

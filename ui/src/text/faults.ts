@@ -195,6 +195,8 @@ export function describeFault(fault: Fault, size = Number.POSITIVE_INFINITY): st
     return `links have sessions, with a timeout of ${formatDuration(secondsOf(fault.sessions.timeout))}`;
   if ("fault_point" in fault)
     return `the fault point "${fault.fault_point.name}" fires at ${describePeers(fault.fault_point.peers)}`;
+  if ("reseed" in fault)
+    return `random numbers of ${describePeers(fault.reseed.peers)}: seed ${fault.reseed.seed}`;
   if ("join" in fault) return clause(fault.join.peers, ["join", "joins"]);
   if ("request" in fault)
     return clause(fault.request.peers, ["receive", "receives"], ` request: ${fault.request.text}`);
@@ -211,5 +213,6 @@ function describeDiskFault(fault: DiskFault): string {
       fault
     ];
   if ("lose_tail" in fault) return `last commits lost (${fault.lose_tail.commits})`;
+  if ("lose_pending" in fault) return `crash, pending writes lost (${fault.lose_pending.writes})`;
   return fault.roll_back.detected ? "rolled back" : "rolled back undetected";
 }

@@ -199,6 +199,10 @@ impl Monitor for Recorder {
         }
     }
 
+    fn reads_only_history(&self) -> bool {
+        true
+    }
+
     fn reads(&self, kind: Kind) -> bool {
         matches!(kind, Kind::Note | Kind::Fault)
     }

@@ -86,6 +86,10 @@ impl<W: Workload> Monitor for Recorder<W> {
         }))
     }
 
+    fn reads_only_history(&self) -> bool {
+        true
+    }
+
     fn reads(&self, kind: Kind) -> bool {
         matches!(kind, Kind::Note | Kind::Fault)
     }

@@ -59,6 +59,10 @@ impl<P: Protocol + 'static> Invariant<Dynamic> for TypedInvariant<P> {
     fn fork(&self) -> Box<dyn Invariant<Dynamic>> {
         Box::new(Self(self.0.fork()))
     }
+
+    fn key(&self) -> Option<Vec<u8>> {
+        self.0.key()
+    }
 }
 
 /// A view of type-erased peers that downcasts them to their concrete type.

@@ -6,7 +6,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::{Fault, Peers, Timed};
 
-/// A selection of messages. A peer's messages to itself are never selected.
+/// A selection of messages. A peer's messages to itself are selected only for [`Intercept::DelayNext`],
+/// and only if `from` and `to` both name just that peer.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Messages {
     /// The senders.
@@ -106,6 +107,7 @@ macro_rules! selections {
                 | Self::When { peers, .. }
                 | Self::Nat { peers, .. }
                 | Self::FaultPoint { peers, .. }
+                | Self::Reseed { peers, .. }
                 | Self::Clients(super::Clients { peers, .. }) => vec![peers],
                 Self::Nemesis(super::Nemesis { peers, lose_disks, .. }) => vec![peers, lose_disks],
                 Self::Heal | Self::Conditions(_) | Self::Set { .. } | Self::DropInFlight | Self::Wait => Vec::new(),

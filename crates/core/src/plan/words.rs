@@ -71,6 +71,7 @@ impl Fault {
                 DiskFault::Corrupt => "corrupt_record",
                 DiskFault::Fill => "fill_disk",
                 DiskFault::Free => "free_disk",
+                DiskFault::LosePending { .. } => "lose_pending",
             },
             Self::Pause { .. } => "pause",
             Self::Resume { .. } => "resume",
@@ -94,6 +95,7 @@ impl Fault {
             Self::Nat { .. } => "nat",
             Self::Sessions { .. } => "sessions",
             Self::FaultPoint { .. } => "fault_point",
+            Self::Reseed { .. } => "reseed",
         }
     }
 }
@@ -131,6 +133,9 @@ impl fmt::Display for Fault {
                 DiskFault::Corrupt => write!(f, "disk of {peers}: a record corrupted"),
                 DiskFault::Fill => write!(f, "disk of {peers}: full"),
                 DiskFault::Free => write!(f, "disk of {peers}: space freed"),
+                DiskFault::LosePending { writes } => {
+                    peers.write_sentence(f, ["crash", "crashes"], &format!(", with pending writes lost ({writes})"))
+                }
             },
             Self::Pause { peers } => peers.write_sentence(f, ["pause", "pauses"], ""),
             Self::Resume { peers } => peers.write_sentence(f, ["resume", "resumes"], ""),
@@ -179,6 +184,7 @@ impl fmt::Display for Fault {
             }
             Self::Sessions { timeout } => write!(f, "links have sessions, with a timeout of {}", span(*timeout)),
             Self::FaultPoint { peers, name } => write!(f, "the fault point {name:?} fires at {peers}"),
+            Self::Reseed { peers, seed } => write!(f, "random numbers of {peers}: seed {seed}"),
         }
     }
 }

@@ -91,6 +91,11 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         fault(Fault::FaultPoint { peers: or_all(peers)?, name: name.into() })
     }
 
+    /// Fixes the random numbers of the handlers that the peers run at this instant.
+    fn reseed<'v>(peers: Value<'v>, seed: u32) -> anyhow::Result<Data> {
+        fault(Fault::Reseed { peers: read::peers(peers)?, seed })
+    }
+
     /// Keeps the run from completing before this fault's time.
     fn wait() -> anyhow::Result<Data> {
         fault(Fault::Wait)

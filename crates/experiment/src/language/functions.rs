@@ -301,6 +301,11 @@ pub(super) fn faults(builder: &mut GlobalsBuilder) {
         fault(Fault::Disk { peers: read::peers(peers)?, fault: DiskFault::LoseTail { commits } })
     }
 
+    /// The peers crash and lose the last of their writes that are not yet durable.
+    fn lose_pending<'v>(peers: Value<'v>, #[starlark(default = 1)] writes: u32) -> anyhow::Result<Data> {
+        fault(Fault::Disk { peers: read::peers(peers)?, fault: DiskFault::LosePending { writes } })
+    }
+
     /// The peers crash, and one record on each disk is truncated.
     fn corrupt_record<'v>(peers: Value<'v>) -> anyhow::Result<Data> {
         fault(Fault::Disk { peers: read::peers(peers)?, fault: DiskFault::Corrupt })

@@ -77,6 +77,8 @@ pub(super) struct Connection {
     pub(super) watch: Option<Arc<Watch>>,
     /// The watch results that accompanied the most recently returned activation reply.
     pub(super) answers: Answers,
+    /// False in an exhaustive check, whose properties are not asked about the peer that was last activated.
+    pub(super) may_watch: bool,
     /// Whether the current run may stop at a breakpoint.
     pub(super) is_interactive: bool,
     /// The error that ended the child, if any.
@@ -120,6 +122,7 @@ impl Connection {
             early: BTreeMap::new(),
             watch: None,
             answers: Answers::default(),
+            may_watch: true,
             is_interactive: false,
             failure: None,
         };
@@ -233,7 +236,7 @@ impl Connection {
     /// Adds a check or coverage item to those that the child evaluates after every activation.
     pub(super) fn watch(&mut self, question: Question, check: &Check) {
         let watch = Watch::extend(self.watch.as_deref(), question, check);
-        if self.watch.as_deref() != Some(&watch) {
+        if self.may_watch && self.watch.as_deref() != Some(&watch) {
             self.drain_batch();
             self.push(&ExtraCommand::Watch(&watch));
             self.watch = Some(Arc::new(watch));

@@ -1,6 +1,6 @@
 //! Optional messages of the lock-step protocol. The host sends one only to a child that has opted in to it.
 
-use rumormill_sim::lock_step::wire::Check;
+use rumormill_sim::lock_step::wire::{Check, Handle};
 use serde::{Deserialize, Serialize};
 
 use super::debugger::Input;
@@ -19,6 +19,21 @@ pub(super) struct Extensions {
     pub(super) interleaves: bool,
     /// Whether each peer is a process on a [simulated machine](super::machine).
     pub(super) machines: bool,
+    /// Whether the child answers [`ExtraCommand::Key`].
+    pub(super) keys: bool,
+}
+
+/// The reply to [`ExtraCommand::Key`].
+#[derive(Deserialize)]
+pub(super) struct Keyed {
+    pub(super) key: String,
+    /// What the peer's last handler has used.
+    #[serde(default)]
+    pub(super) random: bool,
+    #[serde(default)]
+    pub(super) clock: bool,
+    /// The bodies of the timers that are still pending.
+    pub(super) timers: Option<Vec<serde_json::Value>>,
 }
 
 /// A coverage item: see [`Coverage`](rumormill_core::coverage::Coverage).
@@ -45,6 +60,7 @@ pub(super) enum ExtraCommand<'a> {
     Watch(&'a Watch),
     Cover(Check),
     Input(Input),
+    Key(Handle),
 }
 
 /// An extension message that the child may send before a reply.

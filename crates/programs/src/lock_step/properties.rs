@@ -145,11 +145,18 @@ struct RemoteInvariant {
 impl Invariant<Remote> for RemoteInvariant {
     fn check(&mut self, peer: &Peer<'_, Remote>, world: &World<'_, Remote>) -> Result<(), String> {
         let memory = self.memory.get_or_insert_with(|| Object::new(&world.config.object.child));
-        ask(world.config, world.time, Some(peer), Some(world), self.property, memory.handle)
+        // A property that could be watched reads no other peer, which spares an exhaustive check most of its calls.
+        let reads_peers =
+            lock(&memory.child).may_watch || !world.config.host.extensions.watches.contains(&self.property);
+        ask(world.config, world.time, Some(peer), reads_peers.then_some(world), self.property, memory.handle)
     }
 
     fn fork(&self) -> Box<dyn Invariant<Remote>> {
         Box::new(self.clone())
+    }
+
+    fn key(&self) -> Option<Vec<u8>> {
+        self.memory.as_ref().map_or(Some(Vec::new()), |memory| Some(memory.key().ok()?.key.into()))
     }
 }
 

@@ -4,17 +4,20 @@ use std::borrow::Cow;
 use std::sync::{Arc, Mutex};
 
 use rumormill_core::coverage::hash;
+use rumormill_core::dynamic::{self, Dynamic};
 use rumormill_core::view::NOTES;
 use rumormill_core::{
     Announced, Announcement, Context, Duration, Init, Launch, Link, ParameterError, Parameters, PeerId, Protocol, Rng,
     Signature,
 };
 use rumormill_sim::lock_step::wire::{Command, Disk, Effect, Handle, Octets, Query, Reply};
+use rumormill_sim::search::Identity;
 use rumormill_sim::tree::Tree;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 
 use super::connection::Inquiry;
+use super::extensions::Keyed;
 use super::machine::Machine;
 use super::values::{Message, Text, Timer, intern};
 use super::{Host, Object, interleave, lock};
@@ -38,6 +41,7 @@ impl Host {
     pub fn config(self: &Arc<Self>, parameters: &Parameters, may_batch: bool) -> Result<Config, ParameterError> {
         let object = self.lease().map_err(|why| ParameterError::Range { name: "protocol".into(), why })?;
         lock(&object.child).is_interactive = false;
+        lock(&object.child).may_watch = true;
         let batches = may_batch && self.hello.batches && !interleave::is_active();
         let (peers, has_disk_errors) = (parameters.peers().unwrap_or(0), parameters.flag("disk_errors") == Ok(true));
         Config { host: Arc::clone(self), object, batches, peers, has_disk_errors }.load(parameters)
@@ -106,6 +110,20 @@ impl Remote {
             Ok(Reply::State(state)) => to_tree(&state),
             other => Tree::leaf(other.err().unwrap_or_default()),
         }
+    }
+
+    /// Identifies the state of a type-erased `Remote` for an exhaustive check.
+    ///
+    /// # Errors
+    /// When the child fails, or cannot copy the state.
+    pub fn identify(state: &Dynamic) -> Result<Identity, String> {
+        let Keyed { key, random, clock, timers } = state.downcast_ref::<Self>().object.key()?;
+        let is_pending = move |timer: &dynamic::Timer| {
+            let body = timer.downcast_ref::<Self>().body.get();
+            timers.as_ref().is_none_or(|timers| serde_json::from_str(body).is_ok_and(|body| timers.contains(&body)))
+        };
+        let (inputs, is_pending) = (Some((random, clock)), Some(Box::new(is_pending) as _));
+        Ok(Identity { key: key.into(), incomplete: None, inputs, is_pending })
     }
 
     fn update_environment(&mut self, config: &Config, neighbors: &[PeerId], number: impl Fn(PeerId) -> u32) {

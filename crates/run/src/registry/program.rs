@@ -192,13 +192,14 @@ impl Runnable for External {
         let (own, coverage) = (host.properties(), host.coverage());
         // Coverage items, like global invariants, inspect all peers during the run.
         let may_batch = allow_batches(&chosen) && coverage.is_empty();
-        let has_machines = host.has_machines();
+        let (has_machines, has_keys) = (host.has_machines(), host.has_keys());
         let [searcher, interleaver] = [Arc::clone(&host), Arc::clone(&host)];
         let configure = move |parameters: &Parameters| host.config(parameters, may_batch);
         let subject = Subject::new(chosen).configured_by(configure, &own).sampling(&RUNTIME_PROPERTIES);
         let subject = subject.searched_through(move || searcher.search_channel());
         let subject = subject.interleaved_by(move |width, job| interleaver.interleave(width, job));
         let subject = if has_machines { subject.hiding_idle_steps() } else { subject };
+        let subject = if has_keys { subject.identified_by::<Remote>(Remote::identify) } else { subject };
         Some(subject.with_coverage(coverage).in_child_process(|state| state.downcast_ref().map(Remote::tree)))
     }
 

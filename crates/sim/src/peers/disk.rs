@@ -167,16 +167,21 @@ impl<W> Disk<W> {
     /// Discards the held effects and the pending writes. With probability `keeps_unsynced`, a random prefix of the
     /// writes survives.
     pub(crate) fn crash(&mut self, plan: plan::Disk, mut draw: Rng) {
+        self.keep_pending(
+            |count| if draw.chance(plan.keeps_unsynced) { draw.below(count as u64 + 1) as usize } else { 0 },
+        );
+    }
+
+    /// Discards the held effects. `kept` maps the number of pending writes to the length of the prefix that survives.
+    pub(crate) fn keep_pending(&mut self, kept: impl FnOnce(usize) -> usize) {
         let outbox = std::mem::take(&mut self.outbox);
         let written = outbox.into_iter().filter_map(|held| match held {
             Held::Writes { writes, .. } => Some(writes),
             Held::Effect(_) => None,
         });
         let in_flight: Vec<Write> = written.chain(self.behind.drain(..).map(|(_, writes)| writes)).flatten().collect();
-        if draw.chance(plan.keeps_unsynced) {
-            let kept = draw.below(in_flight.len() as u64 + 1) as usize;
-            self.apply(in_flight.into_iter().take(kept));
-        }
+        let kept = kept(in_flight.len());
+        self.apply(in_flight.into_iter().take(kept));
     }
 
     pub(crate) fn wipe(&mut self) {

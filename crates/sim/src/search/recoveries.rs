@@ -25,7 +25,7 @@ pub(super) fn is_input(fault: &Fault) -> bool {
     matches!(
         fault,
         Fault::Request { .. } | Fault::Join { .. } | Fault::Set { .. } | Fault::Wait | Fault::Sessions { .. }
-    )
+    ) || matches!(fault, Fault::Reseed { .. })
 }
 
 /// Returns whether a plan entry is a recovery, such as a heal or a restart, which only undoes earlier faults.

@@ -11,7 +11,7 @@ use std::time::Instant;
 use rumormill_core::Outcome;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::{Finding, Findings, Gap, Part, Progress, Search, Subject};
+use super::{Budgets, Finding, Findings, Gap, Part, Progress, Search, Subject, Verdict, exhaustive};
 use crate::{Report, Settings};
 
 /// The version that both sides must have, because the lines contain this crate's internal types.
@@ -34,6 +34,7 @@ pub(super) enum Task {
     Run,
     RunPart(RangeInclusive<u64>),
     Merge(Vec<Part>),
+    Exhaust(exhaustive::Options),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -53,6 +54,7 @@ struct Request {
 #[derive(Serialize, Deserialize)]
 enum FromChild {
     Progress { tried: Vec<(u64, Outcome)>, shrinking: Option<Box<(u32, Stored, Report)>> },
+    Exhausting(Budgets, u64, u64),
     Smaller(Box<Stored>),
     Done(Output),
 }
@@ -61,6 +63,7 @@ enum FromChild {
 pub(super) enum Output {
     Findings(Box<Findings>),
     Part(Box<Part>),
+    Verdict(Box<Result<Verdict, String>>),
 }
 
 #[derive(Default, Serialize, Deserialize)]
@@ -107,11 +110,20 @@ impl Search<'_> {
                         (self.progress)(Progress::Shrinking { tries: *tries, settings, report });
                     }
                 }
+                FromChild::Exhausting(budgets, states, depth) => {
+                    (self.progress)(Progress::Exhausting { budgets, states, depth });
+                }
                 FromChild::Smaller(settings) => smaller.extend((self.smaller)(&settings.0).into_iter().map(Stored)),
                 FromChild::Done(mut output) => {
-                    if let Output::Findings(findings) = &mut output
-                        && let Some(Finding::Counterexample(found)) = &mut findings.finding
-                    {
+                    let found = match &mut output {
+                        Output::Findings(findings) => match &mut findings.finding {
+                            Some(Finding::Counterexample(found)) => Some(found),
+                            _ => None,
+                        },
+                        Output::Verdict(it) => it.as_mut().as_mut().ok().and_then(|it| it.counterexample.as_mut()),
+                        Output::Part(_) => None,
+                    };
+                    if let Some(found) = found {
                         found.settings.threads = 1;
                         found.settings.community = self.settings_of(found.settings.seed).community;
                     }
@@ -127,6 +139,8 @@ impl Search<'_> {
 struct Reporter<'a> {
     exchange: Exchange<'a>,
     tried: Vec<(u64, Outcome)>,
+    /// The latest progress of an exhaustive check.
+    exhausting: Option<FromChild>,
     reported_at: Instant,
     is_cancelled: bool,
 }
@@ -147,7 +161,8 @@ impl Reporter<'_> {
 
     fn report(&mut self, shrinking: Option<Box<(u32, Stored, Report)>>) {
         let tried = std::mem::take(&mut self.tried);
-        self.ask(&FromChild::Progress { tried, shrinking });
+        let line = self.exhausting.take().unwrap_or(FromChild::Progress { tried, shrinking });
+        self.ask(&line);
     }
 }
 
@@ -164,8 +179,13 @@ pub(crate) fn serve(subject: &Subject, request: &str, exchange: Exchange<'_>) ->
         tries_all_seeds,
         allowed,
     } = serde_json::from_str(request)?;
-    let reporter =
-        Mutex::new(Reporter { exchange, tried: Vec::new(), reported_at: Instant::now(), is_cancelled: false });
+    let reporter = Mutex::new(Reporter {
+        exchange,
+        tried: Vec::new(),
+        exhausting: None,
+        reported_at: Instant::now(),
+        is_cancelled: false,
+    });
     let reporter = || -> MutexGuard<'_, Reporter<'_>> { reporter.lock().unwrap_or_else(PoisonError::into_inner) };
     let settings = |seed: u64| variants[(seed % variants.len() as u64) as usize].0.clone();
     let search = Search {
@@ -174,6 +194,9 @@ pub(crate) fn serve(subject: &Subject, request: &str, exchange: Exchange<'_>) ->
             (Progress::Tried { seed, outcome }, reporter) => reporter.tried.push((seed, outcome)),
             (Progress::Shrinking { tries, settings, report }, reporter) if tries == 0 || reporter.is_due() => {
                 reporter.report(Some((tries, Stored(settings.clone()), report.clone()).into()));
+            }
+            (Progress::Exhausting { budgets, states, depth }, reporter) => {
+                reporter.exhausting = Some(FromChild::Exhausting(budgets, states, depth));
             }
             _ => {}
         }),
@@ -195,6 +218,7 @@ pub(crate) fn serve(subject: &Subject, request: &str, exchange: Exchange<'_>) ->
         Task::Run => Output::Findings(search.run().into()),
         Task::RunPart(seeds) => Output::Part(search.run_part(seeds).into()),
         Task::Merge(parts) => Output::Findings(search.merge(parts).into()),
+        Task::Exhaust(options) => Output::Verdict(exhaustive::run(&search, &options).into()),
     };
     reporter().report(None);
     serde_json::to_string(&FromChild::Done(output))

@@ -14,9 +14,8 @@ use super::jobs::reseed;
 use super::liveness::{is_liveness_failure, without_faults};
 use super::part::panic_location;
 use super::recoveries::{ActiveFault, is_input, is_recovery, remove_redundant_recoveries};
-use super::rounds::deadline;
 use super::subject::{Purpose, advance, guarded, reason, with_grace};
-use super::{Case, Counterexample, Finding, GRACE, Progress, Search};
+use super::{Counterexample, Finding, Progress, Search};
 use crate::machine::{CheckedEngine, Control};
 use crate::{Digest, Report, Settings, lighter_plans};
 
@@ -87,15 +86,8 @@ pub(super) fn confirm(
         shrinker.shrink(events);
         let is_minimal = !shrinker.is_exhausted();
         let Shrinker { best: settings, report, reason, tries, .. } = shrinker;
-        // Shrinking may have used up the time budget, so the explanation gets a grace period of its own.
-        let is_grace_over = deadline(search, Some(GRACE));
-        let story = subject.story(&settings, &|| is_cancelled() && is_grace_over());
-        let explanation = story.lines();
-        let json = Case::json(subject, &settings, &report, &reason);
-        Ok(Some(Finding::Counterexample(
-            Counterexample { settings, report, reason, explanation, story, json, tries, is_minimal, branched_at }
-                .into(),
-        )))
+        let found = Counterexample::explained(search, settings, report, reason, is_cancelled);
+        Ok(Some(Finding::Counterexample(Counterexample { tries, is_minimal, branched_at, ..found }.into())))
     });
     found.unwrap_or_else(|text| Some(Finding::Invalid { seed, text }))
 }

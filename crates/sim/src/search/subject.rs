@@ -8,11 +8,13 @@ use std::sync::Arc;
 use rumormill_check::{RUNTIME_PROPERTIES, general};
 use rumormill_core::coverage::{Coverage, Probe};
 use rumormill_core::dynamic::{self, Config, Dynamic};
+use rumormill_core::key::Key;
 use rumormill_core::property::{Property, Rule, label, select};
 use rumormill_core::trace::Event;
 use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Value};
 
 use super::Exchange;
+use super::exhaustive::{Identify, Identity};
 use super::isolation::Isolate;
 use crate::machine::{self, CheckedEngine, Control};
 use crate::shard::coverage::CoverageRecorder;
@@ -25,9 +27,12 @@ pub struct Subject {
     pub(super) type_name: &'static str,
     configure: Arc<Configure>,
     pub(super) clone: Option<fn(&Dynamic) -> Dynamic>,
+    /// Like `clone`, for states in another process, which only an exhaustive check copies.
+    pub(super) copy: Option<fn(&Dynamic) -> Dynamic>,
+    pub(super) identify: Option<Identify>,
     checks: Checks<Dynamic>,
     /// All checks, including the sampled properties that a normal search run skips.
-    audit: Checks<Dynamic>,
+    pub(super) audit: Checks<Dynamic>,
     /// The protocol's properties that are not checked.
     pub(super) unchecked: Vec<&'static str>,
     /// The protocol's properties that are checked, without the built-in ones.
@@ -86,6 +91,8 @@ impl Subject {
             type_name: std::any::type_name::<P>(),
             configure: Arc::new(|parameters| P::config(parameters).map(Config::new::<P>)),
             clone: None,
+            copy: None,
+            identify: None,
             view: view_of::<P>,
             read_fields: None,
             shrink_budget: SHRINK_BUDGET,
@@ -132,6 +139,10 @@ impl Subject {
         Self {
             view: |state| view_of::<P>(state).or_else(|| state.downcast_ref::<P>().map(tree)),
             read_fields: Some(|state, fields| fields::read(state.downcast_ref::<P>(), fields)),
+            identify: Some(|state| match Key::of(state.downcast_ref::<P>()) {
+                Ok(Key { bytes, incomplete, .. }) => Ok(Identity { key: bytes, incomplete, ..Identity::default() }),
+                Err(error) => Err(format!("a state cannot be serialized: {error}")),
+            }),
             ..self
         }
     }
@@ -142,6 +153,13 @@ impl Subject {
     #[must_use]
     pub fn in_child_process(self, view: fn(&dyn Any) -> Option<Tree>) -> Self {
         Self { view, shrink_budget: SHRINK_BUDGET / 10, ..self }
+    }
+
+    /// Lets an exhaustive check copy and compare states that are in another process.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn identified_by<P: Simulate + Clone>(self, identify: Identify) -> Self {
+        Self { copy: Some(Dynamic::clone_as::<P>), identify: Some(identify), ..self }
     }
 
     /// Like [`Subject::in_child_process`], for peers that are whole programs. Starting them costs as much as many events,
@@ -274,13 +292,19 @@ impl Subject {
             || eventual.any(|property| report.violations.iter().any(|violation| violation.property == property.name))
     }
 
-    /// Creates a run. Returns an error if the settings are invalid.
-    pub(crate) fn start(&self, settings: &Settings, purpose: Purpose) -> Result<Box<CheckedEngine>, String> {
+    /// Completes and validates the settings of a run, and builds its configuration.
+    pub(super) fn configured(&self, settings: &Settings) -> Result<(Settings, Config), String> {
         let mut settings = Settings { threads: 1, check_codec: !self.audit.properties.is_empty(), ..settings.clone() };
         settings.parameters.0.entry("peers".into()).or_insert(Value::Count(settings.peers.into()));
         let config =
             (self.configure)(&settings.parameters).map_err(|error| format!("invalid Settings::parameters: {error}"))?;
         settings.validate_against::<Dynamic>(&config).map_err(|error| format!("invalid settings: {error}"))?;
+        Ok((settings, config))
+    }
+
+    /// Creates a run. Returns an error if the settings are invalid.
+    pub(crate) fn start(&self, settings: &Settings, purpose: Purpose) -> Result<Box<CheckedEngine>, String> {
+        let (settings, config) = self.configured(settings)?;
         let checks = if matches!(purpose, Purpose::Audit | Purpose::Record) { &self.audit } else { &self.checks };
         let mut engine = machine::checked(config, settings, checks, purpose == Purpose::Record);
         let shard = &mut engine.shards[0];

@@ -163,6 +163,7 @@ impl Settings {
             | Fault::Resume { peers }
             | Fault::Join { peers }
             | Fault::FaultPoint { peers, .. }
+            | Fault::Reseed { peers, .. }
             | Fault::Request { peers, .. } => self.peers(&format!("{field}.peers"), peers),
             _ => Ok(()),
         }

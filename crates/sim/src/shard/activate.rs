@@ -1,7 +1,7 @@
 //! One activation: calls a handler, then applies its effects or holds them until its writes are durable.
 
 use rumormill_core::trace::Kind;
-use rumormill_core::{Activation, Context, Instant, PeerId, Rng, Wire};
+use rumormill_core::{Activation, Context, Instant, PeerId, Wire};
 
 use super::buffer::{Effect, EffectBuffer, ShardHost};
 use super::observer::Hook;
@@ -35,7 +35,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let Trigger { time, index, cause } = trigger;
         self.probe_state(index, cause);
         self.notify_activation(&trigger, false);
-        let number = self.first + index as u32;
+        let (number, rng) = (self.first + index as u32, self.rng(time, index));
         let cell = &mut self.cells[index];
         let activation = cell.meta.activations;
         cell.meta.activations = activation.wrapping_add(1);
@@ -48,7 +48,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             me,
             now: Instant::from_nanos(now),
             neighbors: self.neighbors.of(index, cell.meta),
-            rng: Rng::for_activation(self.shared.seed, me, u64::from(activation)),
+            rng,
             config: &*self.config,
             host: &ShardHost {
                 keys: &self.shared.keys,
@@ -57,6 +57,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 peers: self.shared.peers,
                 fault_point: &|name| self.fault_points.reach(time, number, name, self.director.as_deref()),
                 clock_steps: &|| if is_skewed { clock::steps(&self.timeline, &self.happened, number) } else { 0 },
+                has_read: false.into(),
             },
         };
         let wrote = if F::Recorder::ON {

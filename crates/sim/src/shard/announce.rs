@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use rumormill_core::{Announced, Announcement, Instant, PeerId, Rng};
+use rumormill_core::{Announced, Announcement, Instant, PeerId};
 
 use super::Shard;
 use crate::event::{Hold, Input, Layout};
@@ -39,13 +39,13 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 Input::Begin | Input::Fault(_) | Input::Direct => break,
             };
             count += 1;
-            let cell = &mut self.cells[(event.to - self.first) as usize];
+            let index = (event.to - self.first) as usize;
+            let (rng, cell) = (self.rng(time, index), &mut self.cells[index]);
             let is_stale = matches!(input, Some(Announced::Timer(_))) && u32::from(cell.meta.incarnation) != event.from;
             let is_healthy = cell.meta.flags & (UP | BACKLOGGED | INTERCEPTED | SKEWED) == UP;
             if seen.insert(event.to)
                 && let Some(input) = input.filter(|_| is_healthy && !is_stale)
             {
-                let rng = Rng::for_activation(self.shared.seed, PeerId(event.to.into()), cell.meta.activations.into());
                 cell.state.announce_next(&self.config, Announcement { now: Instant::from_nanos(time), rng, input });
             }
         }
@@ -58,8 +58,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             let meta = self.cells[index].meta;
             let is_fresh = !meta.is(UP | CRASHED | SKEWED) && !self.disks.contains_key(&(index as u64));
             if self.director.is_none() && is_fresh && !self.joins_later(index) {
-                let me = PeerId(u64::from(self.first) + index as u64);
-                let rng = Rng::for_activation(self.shared.seed, me, meta.activations.into());
+                let rng = self.rng(time, index);
                 let input = Announced::Start { neighbors: self.neighbors.of(index, meta) };
                 let next = Announcement { now: Instant::from_nanos(time), rng, input };
                 self.cells[index].state.announce_next(&self.config, next);

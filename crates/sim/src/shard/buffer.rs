@@ -1,5 +1,6 @@
 //! The effect buffer of one activation, and the host that serves its signatures and disk reads.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use rumormill_core::trace::{COMPLETED, Kind, POSITION, RANGES, REACHED, ranges_text, related_text};
@@ -204,10 +205,13 @@ pub(crate) struct ShardHost<'a, W> {
     pub(crate) peers: u32,
     pub(crate) fault_point: &'a dyn Fn(&str) -> bool,
     pub(crate) clock_steps: &'a dyn Fn() -> i64,
+    /// Whether the handler has read its disk.
+    pub(crate) has_read: Cell<bool>,
 }
 
 impl<W> ShardHost<'_, W> {
     fn disk(&self, me: PeerId) -> Option<&Disk<W>> {
+        self.has_read.set(true);
         self.disks.get(&me.0.wrapping_sub(u64::from(self.first)))
     }
 }

@@ -2,16 +2,17 @@
 
 use std::sync::Arc;
 
-use rumormill_core::Parameters;
 use rumormill_core::plan::Fault;
 use rumormill_core::time::nanos;
 use rumormill_core::trace::Kind;
+use rumormill_core::{Parameters, PeerId, Rng};
 
 use super::activate::Trigger;
 use super::observer::Hook;
 use super::{CauseOf, Shard};
 use crate::digest::{Entry, hash_bytes};
 use crate::event::{Event, Input, Layout};
+use crate::faults::ScheduledFault;
 use crate::machine::Simulable;
 use crate::peers::clock::Clock;
 use crate::peers::{BACKLOGGED, CRASHED, INTERCEPTED, SKEWED, UP};
@@ -28,6 +29,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             Fault::Set { parameters } => self.set(parameters),
             Fault::Request { .. } if is_scripted => return cause,
             Fault::Request { text, .. } => self.activity.iter_mut().for_each(|it| it.requested(None, text)),
+            Fault::Reseed { .. } => self.reseeded_at = time,
             Fault::Wait => (self.waits, self.tally.done_at) = (self.waits.saturating_sub(1), time),
             Fault::DropInFlight | Fault::Nat { .. } => {
                 self.cells.iter_mut().for_each(|cell| cell.meta.set(INTERCEPTED, true))
@@ -66,6 +68,22 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             event.name = fault.name().into();
             event.text = fault.describe(self.shared.peers);
         })
+    }
+
+    /// Returns the random numbers of a peer's next activation.
+    #[inline]
+    pub(super) fn rng(&self, time: u64, index: usize) -> Rng {
+        let number = self.first + index as u32;
+        let reseeding = |scheduled: &Arc<ScheduledFault>| match scheduled.fault {
+            Fault::Reseed { seed, .. } if scheduled.at == time && scheduled.names(number) => Some(seed),
+            _ => None,
+        };
+        match if self.reseeded_at == time { self.timeline.iter().rev().find_map(reseeding) } else { None } {
+            Some(seed) => Rng::new(seed.into()),
+            None => {
+                Rng::for_activation(self.shared.seed, PeerId(number.into()), self.cells[index].meta.activations.into())
+            }
+        }
     }
 
     /// Changes some parameters and rebuilds the configuration.

@@ -1,6 +1,6 @@
 //! Applies intercept rules (drop, delay, duplicate, hold) and NAT filtering to arriving messages.
 
-use rumormill_core::plan::{Fault, Intercept, Messages};
+use rumormill_core::plan::{Fault, Intercept, Messages, Peers};
 use rumormill_core::{Wire, time::nanos};
 
 use super::Shard;
@@ -53,18 +53,22 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Applies ended sessions, cuts, NATs and intercept rules to an arriving message.
     pub(super) fn intercept(&mut self, time: u64, index: usize, event: EventOf<P, F>) -> Arrival<EventOf<P, F>> {
         let Input::Message(message) = &event.input else { return Arrival::Now(event) };
-        if event.from == event.to {
+        let (is_own, has_sessions) = (event.from == event.to, self.sessions.is_some());
+        let selects_own = |messages: &Messages, action| {
+            let is_only_it = |peers: &Peers| matches!(peers, Peers::Numbers(it) if *it == [event.to]);
+            matches!(action, Intercept::DelayNext(_)) && is_only_it(&messages.from) && is_only_it(&messages.to)
+        };
+        if is_own && has_sessions {
             return Arrival::Now(event);
         }
-        let has_sessions = self.sessions.is_some();
         if self.sessions.as_ref().is_some_and(|sessions| sessions.is_lost(event.to, event.from)) {
             return Arrival::Lost(event, Loss::Disconnected);
         }
-        if self.network.drops_in_flight() && self.network.is_cut(event.from, event.to) {
+        if !is_own && self.network.drops_in_flight() && self.network.is_cut(event.from, event.to) {
             return Arrival::Lost(event, Loss::Cut);
         }
         let has_nats = !self.network.nats.is_empty();
-        if has_nats && !self.network.nats.receive(time, event.from, event.to) {
+        if !is_own && has_nats && !self.network.nats.receive(time, event.from, event.to) {
             return Arrival::Lost(event, Loss::Nat);
         }
         let rule_at = |rule: u32| match (&self.timeline[rule as usize], &self.timeline[rule as usize].fault) {
@@ -85,7 +89,11 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             let (scheduled, messages, action) = rule_at(rule)?;
             let kinds = [message.value().kind(), message.value().former_kind()];
             let is_kind = messages.kind.as_deref().is_none_or(|kind| kinds.contains(&kind));
-            (is_kind && scheduled.names(event.from)).then_some((place, scheduled.at, action))
+            (is_kind && scheduled.names(event.from) && (!is_own || selects_own(messages, action))).then_some((
+                place,
+                scheduled.at,
+                action,
+            ))
         });
         let Some((place, since, action)) = selected else { return Arrival::Now(event) };
         let rule = intercepts.rules[place];

@@ -69,6 +69,10 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     }
 
     pub(super) fn disk_fault(&mut self, time: u64, index: usize, fault: DiskFault) {
+        if let DiskFault::LosePending { writes } = fault {
+            self.disks.entry(index as u64).or_default().keep_pending(|pending| pending.saturating_sub(writes as usize));
+            return self.crash(time, index, "crashed by the plan");
+        }
         if !matches!(fault, DiskFault::Copy | DiskFault::Fill | DiskFault::Free) {
             self.crash(time, index, "crashed by a fault of its disk");
         }

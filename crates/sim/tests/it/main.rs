@@ -6,6 +6,8 @@ mod churn;
 mod determinism;
 mod disk;
 mod engines;
+mod exhaustive;
+mod exhaustive_coverage;
 mod explanations;
 mod fault_points;
 mod faults;

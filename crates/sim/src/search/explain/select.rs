@@ -32,7 +32,7 @@ impl Explainer<'_> {
             Some(Fault::Request { .. }) => !origins.contains(&step.id),
             Some(Fault::Restart { .. } | Fault::Join { .. } | Fault::Shutdown { .. }) => false,
             Some(Fault::Wait | Fault::DropInFlight | Fault::Link { .. } | Fault::Conditions(_)) => false,
-            Some(Fault::Sessions { .. } | Fault::FaultPoint { .. }) => false,
+            Some(Fault::Sessions { .. } | Fault::FaultPoint { .. } | Fault::Reseed { .. }) => false,
             Some(Fault::Intercept { action, .. }) => {
                 !matches!(action, Intercept::DropNext | Intercept::DelayNext(_) | Intercept::DuplicateNext(_))
             }

@@ -1,0 +1,47 @@
+//! Checks an experiment exhaustively, and saves its counterexample as an experiment file.
+
+use std::path::PathBuf;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+use rumormill_experiment::{Problem, Problems};
+use rumormill_sim::search::{Exhaustive, Progress, Verdict};
+
+use super::explore::Prepared;
+use super::variants::Variants;
+use super::{Effort, Mode, Order, Resolved, Search, Workbench};
+
+/// The result of [`Workbench::exhaust`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Exhausted {
+    /// What was proved or found.
+    pub verdict: Verdict,
+    /// The experiment file of the verdict's counterexample, and a line of code that replays it as a test.
+    pub saved: Option<(PathBuf, String)>,
+}
+
+impl Workbench {
+    /// Checks a request exhaustively, with the first of the search's seeds and none of the experiment's `explore`
+    /// values. `configure` sets the check's other options.
+    ///
+    /// # Errors
+    /// When the request is invalid, its protocol cannot be checked exhaustively, or the file cannot be written.
+    pub fn exhaust(
+        &self,
+        order: &Order,
+        (search, time_budget): (&Search<'_>, Option<Duration>),
+        configure: impl FnOnce(Exhaustive<'_>) -> Exhaustive<'_>,
+        progress: impl Fn(Progress<'_>) + Sync,
+        cancel: &AtomicBool,
+    ) -> Result<Exhausted, Problems> {
+        let order = Order { mode: Mode::Sim, threads: 1, ..order.clone() };
+        let resolved = Resolved::of(self.gallery.find(&order.experiment)?, order, &self.registry)?;
+        let prepared = Prepared::new(self, Variants::new(vec![resolved]), 0)?;
+        let check =
+            Exhaustive::of(prepared.search(search, Effort { time_budget, is_guided: false })?.watch(progress, cancel));
+        let verdict = configure(check).run().map_err(Problem::new)?;
+        let saved = verdict.counterexample.as_ref().map(|found| prepared.save(found, search.folder)).transpose()?;
+        Ok(Exhausted { verdict, saved })
+    }
+}

@@ -1,0 +1,204 @@
+//! Checks every execution of a small case, in a model without time. See `docs/exhaustive.md`.
+//!
+//! A peer's states, the messages and the properties' own states are interned, so a global state is a short vector of
+//! ids. Handlers and properties run once for each distinct input, and the breadth-first search only combines their results.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::subject::guarded;
+use super::{Case, Output, Search, Subject, Task, rounds};
+use crate::testing::Failure;
+use crate::{Settings, Simulate};
+use breadth_first::{End, Explorer};
+use model::Model;
+use space::{Space, Stop};
+
+mod audit;
+mod breadth_first;
+mod budgets;
+mod history;
+mod model;
+mod properties;
+mod space;
+mod step;
+mod successors;
+mod symmetry;
+mod timing;
+mod verdict;
+mod visited;
+
+pub use budgets::Budgets;
+pub(super) use step::Identify;
+pub use step::Identity;
+pub use verdict::{Counterpath, Extent, Verdict};
+
+/// The time budget of a check that raises its budgets, unless it is given another.
+pub const TIME_BUDGET: Duration = Duration::from_secs(30);
+
+const MEMORY_LIMIT: u64 = 2_000_000_000;
+
+/// An exhaustive check: every order of deliveries and timers, and every loss, within [`Budgets`].
+///
+/// ```no_run
+/// use rumormill_sim::Settings;
+/// use rumormill_sim::search::{Budgets, Exhaustive};
+///
+/// # fn example<Mine: rumormill_sim::Simulate + Clone + serde::Serialize>() {
+/// let budgets = Budgets { timeouts: 2, crashes: 1, ..Budgets::default() };
+/// println!("{}", Exhaustive::new::<Mine>(Settings::new(1, 3)).budgets(budgets).check().unwrap());
+/// # }
+/// ```
+pub struct Exhaustive<'a> {
+    search: Search<'a>,
+    options: Options,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Options {
+    budgets: Option<Budgets>,
+    symmetry: Vec<Vec<u32>>,
+    memory_limit: u64,
+}
+
+impl<'a> Exhaustive<'a> {
+    /// Creates a check of all properties of `P`.
+    #[must_use]
+    pub fn new<P: Simulate + Clone + Serialize>(settings: Settings) -> Self {
+        let subject = Subject::new(P::properties()).with_snapshots::<P>().with_serialized_states::<P>();
+        Self::of(Search::of(subject, settings.seed..=settings.seed, move |_| settings.clone()))
+    }
+
+    /// Creates a check of a search's first seed, with that search's properties, threads, time budget and callbacks.
+    #[must_use]
+    pub fn of(search: Search<'a>) -> Self {
+        Self { search, options: Options { budgets: None, symmetry: Vec::new(), memory_limit: MEMORY_LIMIT } }
+    }
+
+    /// Checks exactly these budgets. By default the check raises its budgets in turn until its time budget ends.
+    #[must_use]
+    pub fn budgets(mut self, budgets: Budgets) -> Self {
+        self.options.budgets = Some(budgets);
+        self
+    }
+
+    /// Declares a group of peers as interchangeable, which the check verifies.
+    #[must_use]
+    pub fn symmetry(mut self, peers: impl IntoIterator<Item = u32>) -> Self {
+        self.options.symmetry.push(peers.into_iter().collect());
+        self
+    }
+
+    /// Ends the check when it would need more than about this many bytes. The default is 2 GB.
+    #[must_use]
+    pub fn memory_limit(mut self, bytes: u64) -> Self {
+        self.options.memory_limit = bytes;
+        self
+    }
+
+    /// Ends the check after this much wall time. The default is 30 s, or no limit if the budgets are given.
+    #[must_use]
+    pub fn time_budget(self, budget: Duration) -> Self {
+        Self { search: self.search.time_budget(Some(budget)), ..self }
+    }
+
+    /// See [`Search::threads`]. Only with one thread does every check choose the same one of the shortest counterexamples.
+    #[must_use]
+    pub fn threads(self, threads: u32) -> Self {
+        Self { search: self.search.threads(threads), ..self }
+    }
+
+    /// See [`Search::save_to`].
+    #[must_use]
+    pub fn save_to(self, folder: impl Into<PathBuf>) -> Self {
+        Self { search: self.search.save_to(folder), ..self }
+    }
+
+    /// Checks only the properties with these names.
+    ///
+    /// # Panics
+    /// When there is no property of one of the names.
+    #[must_use]
+    pub fn only(mut self, names: &[&str]) -> Self {
+        let known = self.search.subject.names();
+        names.iter().for_each(|name| assert!(known.contains(name), "{name} is none of the properties {known:?}"));
+        self.search.subject = self.search.subject.checking(&Vec::from_iter(names.iter().map(ToString::to_string)));
+        self
+    }
+
+    /// Runs the check.
+    ///
+    /// # Errors
+    /// When the settings are invalid, or the protocol cannot be checked exhaustively.
+    #[inline(never)]
+    pub fn run(&self) -> Result<Verdict, String> {
+        match self.search.in_child(|| Task::Exhaust(self.options.clone())) {
+            Some(Output::Verdict(verdict)) => *verdict,
+            _ => run(&self.search, &self.options),
+        }
+    }
+
+    /// Runs the check as a test, and saves any counterexample as [`Search::check`] does.
+    ///
+    /// # Errors
+    /// Unless every property of the protocol holds within some completed budgets, which are those given, if any.
+    pub fn check(&self) -> Result<Verdict, Failure> {
+        let Search { subject, folder, .. } = &self.search;
+        subject.serve_if_requested();
+        let verdict = self.run().map_err(Failure::NotProved)?;
+        if verdict.is_proof() {
+            return Ok(verdict);
+        }
+        let case = verdict.counterexample.as_ref().and_then(|found| Case::parse(&found.json).ok());
+        let saved = case.map(|case| case.save(folder.as_deref(), subject)).unwrap_or_default();
+        Err(Failure::NotProved(format!("{verdict}{saved}")))
+    }
+}
+
+pub(super) fn run(search: &Search<'_>, options: &Options) -> Result<Verdict, String> {
+    let is_over = rounds::deadline(search, search.time_budget.or(options.budgets.is_none().then_some(TIME_BUDGET)));
+    let mut is_timed = false;
+    guarded(|| {
+        loop {
+            let mut model = Model::new(&search.subject, search.settings_of(*search.seeds.start()), is_timed)?;
+            audit::audit(&mut model)?;
+            match Space::new(&model, &options.symmetry).and_then(|space| raise(search, options, space, &is_over)) {
+                Ok(verdict) => return Ok(verdict),
+                Err(Stop::ReadsClock) => is_timed = true,
+                Err(Stop::Invalid(why)) => return Err(why),
+            }
+        }
+    })
+}
+
+/// Explores the given budgets, or else ever larger ones.
+fn raise(
+    search: &Search<'_>,
+    options: &Options,
+    space: Space<'_>,
+    is_over: &(dyn Fn() -> bool + Sync),
+) -> Result<Verdict, Stop> {
+    let (model, space) = (space.model, std::sync::Mutex::new(space));
+    let mut explorer = Explorer::new(&space, search, options.memory_limit, is_over);
+    let (mut verdict, mut evidence) = (Verdict::default(), Default::default());
+    let raised = std::array::from_fn(|kind| model.raised[kind] && model.spendable()[kind]);
+    let mut next = Some(model.applicable(options.budgets.unwrap_or_default())?);
+    while let Some(budgets) = next.take() {
+        match explorer.explore(budgets)? {
+            (extent, End::Completed) => {
+                verdict.completed.push(extent);
+                evidence = explorer.space().evidence.clone();
+                next = options.budgets.is_none().then(|| budgets::next(&verdict.completed, raised)).flatten();
+            }
+            (extent, End::Limit(limit)) => verdict.unfinished = Some((extent, limit.into())),
+            (extent, End::Violated(paths)) => {
+                (verdict.violation, verdict.counterexample) = timing::realize(search, &mut explorer.space(), &paths)?;
+                verdict.unfinished = Some((extent, "a violation".into()));
+            }
+        }
+    }
+    verdict.conclude(&explorer.space(), &evidence);
+    Ok(Verdict { is_cancelled: search.is_cancelled(), ..verdict })
+}

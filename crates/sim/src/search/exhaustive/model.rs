@@ -1,0 +1,216 @@
+//! What an exhaustive check takes from a protocol and its settings.
+
+use std::collections::BTreeSet;
+
+use rumormill_check::RUNTIME_PROPERTIES;
+use rumormill_core::dynamic::{Config, Dynamic, Hosted};
+use rumormill_core::plan::{Churn, DiskFate, Fault, FaultKind, Peers};
+use rumormill_core::property::{Property, Rule};
+use rumormill_core::{PeerId, Rng};
+
+use super::budgets::{BUDGET_MAX, Budgets};
+use super::space::Stop;
+use super::step::Identify;
+use crate::Settings;
+use crate::peers::keys::Keys;
+use crate::search::Subject;
+
+/// An id has four bits for its peer.
+pub(super) const PEERS_MAX: u32 = 16;
+
+/// The number of random streams with which a handler that draws is run.
+pub(super) const SAMPLES: usize = 64;
+
+/// Sampling ends once it has this many different results.
+pub(super) const RESULTS_MAX: usize = 16;
+
+pub(super) struct Model<'a> {
+    pub subject: &'a Subject,
+    pub settings: Settings,
+    pub config: Config,
+    pub clone: fn(&Dynamic) -> Dynamic,
+    pub identify: Identify,
+    pub keys: Keys,
+    pub roles: Vec<Role>,
+    /// The seeds of the random streams.
+    pub samples: Vec<u32>,
+    /// The properties that can be checked, and the others with the reason.
+    pub properties: Vec<Property<Dynamic>>,
+    pub unchecked: Vec<(&'static str, &'static str)>,
+    /// The names of the plan's faults that the model lacks.
+    pub ignored: BTreeSet<&'static str>,
+    /// Which budgets are raised by default.
+    pub raised: [bool; 4],
+    pub down_max: u32,
+    /// Whether the plan loses messages, so that a run can end although some were not delivered.
+    pub is_lossy: bool,
+    /// Whether each peer has a clock, which shows the deadline of its last timer.
+    pub is_timed: bool,
+    /// Whether the state with which a peer is created depends on the seed.
+    pub has_random_init: bool,
+    /// The id of the clients' first operation.
+    pub first_id: u64,
+}
+
+/// What the plan says of one peer.
+#[derive(Default)]
+pub(super) struct Role {
+    pub neighbors: Vec<PeerId>,
+    pub may_crash: bool,
+    pub takes_calls: bool,
+    /// The plan's requests to it, in order.
+    pub requests: Vec<String>,
+}
+
+impl<'a> Model<'a> {
+    pub fn new(subject: &'a Subject, settings: Settings, is_timed: bool) -> Result<Self, String> {
+        let (settings, config) = subject.configured(&settings)?;
+        let (clone, identify) = subject.clone.or(subject.copy).zip(subject.identify).ok_or(
+            "an exhaustive check must copy and compare states. That needs a Python protocol with handlers, or a Rust \
+             protocol that is Clone + Serialize and, as a program, calls serve_and_search. Search seeds instead",
+        )?;
+        if settings.peers > PEERS_MAX {
+            return Err(format!("an exhaustive check takes at most {PEERS_MAX} peers, not {}; try 3", settings.peers));
+        }
+        let mut model = Self {
+            subject,
+            keys: Keys::new(settings.seed, settings.peers),
+            roles: (0..settings.peers).map(|_| Role::default()).collect(),
+            samples: samples(),
+            properties: Vec::new(),
+            unchecked: Vec::new(),
+            ignored: BTreeSet::new(),
+            raised: [true; 4],
+            down_max: PEERS_MAX,
+            is_lossy: settings.plan.network.conditions.loss > 0.0,
+            has_random_init: false,
+            first_id: 1,
+            settings,
+            config,
+            clone,
+            identify,
+            is_timed,
+        };
+        model.read_plan()?;
+        model.select_properties();
+        for peer in 1..=model.settings.peers {
+            let key = |incarnation| identify(&model.new_state(peer, incarnation)).map(|it| it.key);
+            let keys = (0..if model.has_random_init { 0 } else { 16 }).map(key).collect::<Result<BTreeSet<_>, _>>()?;
+            model.has_random_init |= keys.len() > 1;
+        }
+        Ok(model)
+    }
+
+    fn read_plan(&mut self) -> Result<(), String> {
+        let Settings { seed, peers, topology, ref plan, .. } = self.settings;
+        let (mut crashing, mut called) = (Peers::All, Peers::All);
+        for timed in plan.schedule() {
+            match &timed.fault {
+                Fault::Nemesis(nemesis) => {
+                    let has = |kinds: &[FaultKind]| nemesis.kinds.iter().any(|kind| kinds.contains(kind));
+                    self.raised[1] = has(&[FaultKind::Crash, FaultKind::Kill]);
+                    self.raised[2] = has(&[FaultKind::Duplicate]) || plan.network.conditions.duplication > 0.0;
+                    self.is_lossy |= has(&[FaultKind::Loss, FaultKind::Partition, FaultKind::Crash]);
+                    (crashing, self.down_max) = (nemesis.peers.clone(), nemesis.down_max.unwrap_or(peers).min(peers));
+                    self.ignored.extend((!nemesis.requests.is_empty()).then_some("the nemesis's requests"));
+                    self.ignored.extend((!nemesis.lose_disks.resolve(seed, peers).is_empty()).then_some("lost disks"));
+                }
+                Fault::Clients(clients) => called = clients.peers.clone(),
+                Fault::Request { peers: asked, text } if !timed.fault.is_adaptive() => {
+                    asked
+                        .resolve(seed, peers)
+                        .iter()
+                        .for_each(|it| self.roles[*it as usize - 1].requests.push(text.clone()));
+                    self.first_id = self.first_id.max(super::history::id_of(text).map_or(0, |id| id.saturating_add(1)));
+                }
+                Fault::Sessions { .. } => {
+                    return Err(
+                        "an exhaustive check reorders and loses single messages, so it cannot model sessions; \
+                                remove them from the plan, or search seeds instead"
+                            .into(),
+                    );
+                }
+                Fault::Restart { disk: DiskFate::Lost, .. } => _ = self.ignored.insert("lost disks"),
+                Fault::Set { .. } | Fault::Disk { .. } | Fault::Shutdown { .. } | Fault::Join { .. } => {
+                    self.ignored.insert(timed.fault.name());
+                }
+                Fault::When { .. } | Fault::Request { .. } => _ = self.ignored.insert(timed.fault.name()),
+                Fault::Partition { .. } | Fault::Cut { .. } | Fault::Crash { .. } | Fault::Nat { .. } => {
+                    self.is_lossy = true
+                }
+                Fault::Conditions(it) | Fault::Link { conditions: Some(it), .. } => self.is_lossy |= it.loss > 0.0,
+                fault => self.is_lossy |= fault.name() == "drop",
+            }
+        }
+        if let Some(Churn::Exponential { disk: DiskFate::Lost, .. } | Churn::Schedule { disk: DiskFate::Lost, .. }) =
+            plan.churn
+        {
+            self.ignored.insert("lost disks");
+        }
+        let has_workload = self.draw(0, 0).is_some();
+        let ([crashing, called], mut row) = ([crashing, called].map(|it| it.resolve(seed, peers)), Vec::new());
+        for (peer, role) in (1..).zip(&mut self.roles) {
+            topology.neighbors(seed, peers, peer, &mut row);
+            role.neighbors = row.iter().map(|&neighbor| PeerId(neighbor.into())).collect();
+            (role.may_crash, role.takes_calls) = (crashing.contains(&peer), has_workload && called.contains(&peer));
+        }
+        Ok(())
+    }
+
+    fn select_properties(&mut self) {
+        for property in self.subject.audit.properties.iter().filter(|it| !RUNTIME_PROPERTIES.contains(&it.name)) {
+            match &property.rule {
+                Rule::Trace(monitor) if !monitor().reads_only_history() => {
+                    self.unchecked.push((property.name, "it reads the trace"));
+                }
+                Rule::Incremental(invariant) if invariant.key().is_none() => {
+                    self.unchecked.push((property.name, "its state cannot be compared; use Property::stateful"));
+                }
+                _ => self.properties.push(property.clone()),
+            }
+        }
+    }
+
+    pub fn has(&self, is_wanted: fn(&Rule<Dynamic>) -> bool) -> bool {
+        self.properties.iter().any(|property| is_wanted(&property.rule))
+    }
+
+    /// Returns which budgets can be spent at all.
+    pub fn spendable(&self) -> [bool; 4] {
+        let may_crash = self.down_max > 0 && self.roles.iter().any(|role| role.may_crash);
+        [true, may_crash, true, self.roles.iter().any(|role| role.takes_calls)]
+    }
+
+    /// Validates the budgets that a user has given.
+    pub fn applicable(&self, budgets: Budgets) -> Result<Budgets, Stop> {
+        let why = match self.spendable() {
+            _ if budgets.to_array().iter().any(|count| *count > BUDGET_MAX) => "a budget is at most 30",
+            [_, false, ..] if budgets.crashes > 0 => "the nemesis lets no peer crash; set the budget of crashes to 0",
+            [.., false] if budgets.operations > 0 => "the protocol has no workload; set the budget of operations to 0",
+            _ => return Ok(budgets),
+        };
+        Err(Stop::Invalid(format!("{budgets}: {why}")))
+    }
+
+    /// Returns the different texts that a client may draw for the operation with this index.
+    pub fn operations(&self, index: u32) -> BTreeSet<String> {
+        let mut texts = BTreeSet::new();
+        for sample in 0..SAMPLES {
+            texts.extend((texts.len() < RESULTS_MAX).then(|| self.draw(index, sample)).flatten());
+        }
+        texts
+    }
+
+    pub fn draw(&self, index: u32, sample: usize) -> Option<String> {
+        let id = self.first_id.saturating_add(index.into());
+        Dynamic::draw_operation(&self.config, &mut Rng::new(self.samples[sample].into()), id)
+    }
+}
+
+/// Returns seeds whose first draws are evenly spread: the two extremes, then the middle, the quarters and so on.
+fn samples() -> Vec<u32> {
+    let mut seeds = Vec::from_iter(0..4096_u32);
+    seeds.sort_by_cached_key(|&seed| Rng::new(seed.into()).next_u64());
+    let ranks = (1..SAMPLES as u16 - 1).map(|index| usize::from(index.reverse_bits() >> 4));
+    [0, 4095].into_iter().chain(ranks).map(|rank| seeds[rank]).collect()
+}
