@@ -14,18 +14,21 @@ use super::properties::Locals;
 use super::step::{Action, Choice, Local, Status};
 use crate::monitor::checked;
 
-const WALKS: u64 = 40;
+/// The number of walks, and that number if a field is known to be skipped.
+const WALKS: [u64; 2] = [60, 2_000];
 const WALK_STEPS: usize = 50;
 
 const LATE: Instant = Instant::from_nanos(1 << 60);
 
 pub(super) fn audit(model: &mut Model<'_>) -> Result<(), String> {
     // Another process's keys are exact, and its properties do not see the time.
-    if (model.identify)(&model.new_state(1, 0))?.inputs.is_some() {
+    let identity = (model.identify)(&model.new_state(1, 0))?;
+    if identity.inputs.is_some() {
         return Ok(());
     }
     let mut first_values = BTreeMap::new();
-    (0..WALKS).try_for_each(|seed| walk(model, &mut Rng::new(seed), &mut first_values))
+    (0..WALKS[usize::from(identity.incomplete.is_some())])
+        .try_for_each(|seed| walk(model, &mut Rng::new(seed), &mut first_values))
 }
 
 fn walk(model: &mut Model<'_>, rng: &mut Rng, first_values: &mut BTreeMap<Vec<u8>, Local>) -> Result<(), String> {

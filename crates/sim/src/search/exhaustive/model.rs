@@ -50,6 +50,8 @@ pub(super) struct Model<'a> {
     pub has_random_init: bool,
     /// The id of the clients' first operation.
     pub first_id: u64,
+    /// An estimate of the memory that a state needs, apart from what its key shows.
+    pub item_bytes: u64,
 }
 
 /// What the plan says of one peer.
@@ -85,6 +87,7 @@ impl<'a> Model<'a> {
             is_lossy: settings.plan.network.conditions.loss > 0.0,
             has_random_init: false,
             first_id: 1,
+            item_bytes: if subject.copy.is_some() { 2_000 } else { 300 },
             settings,
             config,
             clone,

@@ -158,7 +158,7 @@ impl<'a> Space<'a> {
     }
 
     pub fn intern(&mut self, key: Vec<u8>, owner: u32, item: impl FnOnce() -> Item) -> Id {
-        let bytes = 300 + 4 * key.len() as u64;
+        let bytes = self.model.item_bytes + 4 * key.len() as u64;
         *self.ids.entry(key).or_insert_with(|| {
             assert!(self.items.len() < index(!0), "there are too many different states of single peers");
             self.bytes += bytes;
@@ -194,7 +194,7 @@ impl<'a> Space<'a> {
             let all = images.iter().map(|it| self.compute(it[0], it[1])).collect::<Result<Vec<_>, _>>()?;
             self.symmetry.relate_outcomes(&all).ok_or_else(|| self.asymmetry(local, event))?;
             for (image, outcomes) in images.iter().zip(all) {
-                self.bytes += 100 + 400 * outcomes.len() as u64;
+                self.bytes += 200 + 600 * outcomes.len() as u64;
                 self.outcomes.entry(key(image[0], image[1])).or_insert(outcomes);
             }
         }

@@ -67,8 +67,10 @@ pub(super) struct Successors<'s, 'a> {
     pub limiting: u32,
 }
 
+/// Spins at first, because a handler takes less time than waking a thread.
 pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+    let mut tries = (0..2_000).map(|_| mutex.try_lock().inspect_err(|_| std::hint::spin_loop()));
+    tries.find_map(Result::ok).unwrap_or_else(|| mutex.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
 fn sum(ids: &[Id]) -> u64 {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use rumormill_core::property::{Monitor, Peer, Property, World};
 use rumormill_core::trace::{Event, Kind};
+use serde::Serialize;
 
 use super::ReplicatedLog;
 use crate::Role;
@@ -13,18 +14,18 @@ const REMEMBERED_MAX: usize = 100_000;
 
 pub(super) fn properties() -> Vec<Property<ReplicatedLog>> {
     vec![
-        Property::incremental("two_leaders_in_a_term", "two peers are leader in the same term", election_safety),
-        Property::incremental(
+        Property::stateful("two_leaders_in_a_term", "two peers are leader in the same term", election_safety),
+        Property::stateful(
             "logs_differ_before_a_match",
             "two logs agree at an index and differ before it",
             log_matching,
         ),
-        Property::incremental(
+        Property::stateful(
             "leader_lacks_committed",
             "a leader lacks an entry that was committed before its term",
             leader_completeness,
         ),
-        Property::incremental(
+        Property::stateful(
             "journals_differ",
             "two peers have applied different entries up to the same index",
             state_machine_safety,
@@ -56,7 +57,7 @@ type Of<'a> = Peer<'a, ReplicatedLog>;
 type All<'a> = World<'a, ReplicatedLog>;
 
 /// Each peer's value at the last property check, so that unchanged peers can be skipped.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, Serialize)]
 struct Seen<T>(Vec<T>);
 
 impl<T: Copy + Default + PartialEq> Seen<T> {
@@ -105,7 +106,7 @@ fn log_matching(seen: &mut Seen<(u64, u64)>, peer: &Of<'_>, world: &All<'_>) -> 
     Ok(())
 }
 
-#[derive(Clone, Default)]
+#[derive(Clone, Default, Serialize)]
 struct Commits {
     seen: Seen<(Option<u64>, u64)>,
     /// The highest committed entry observed in each term, as (index, entry's term, observing peer, observer's term).
