@@ -83,7 +83,9 @@ impl Fields<'_> {
     fn field<T: Serialize + ?Sized>(&mut self, name: &str, value: &T) -> Result {
         self.key.text(b'.', name.as_bytes())?;
         // With `serialize_with`, serde passes a wrapper whose size says nothing.
-        let size = if std::any::type_name::<T>().contains("__SerializeWith") { usize::MAX } else { size_of_val(value) };
+        let is_wrapper =
+            size_of_val(value) == size_of::<&u8>() && std::any::type_name::<T>().contains("__SerializeWith");
+        let size = if is_wrapper { usize::MAX } else { size_of_val(value) };
         self.unexplained.iter_mut().for_each(|(_, bytes, _)| *bytes = bytes.saturating_sub(size));
         self.key.value(value)
     }

@@ -163,7 +163,7 @@ pub(super) fn run(search: &Search<'_>, options: &Options) -> Result<Verdict, Str
     guarded(|| {
         loop {
             let mut model = Model::new(&search.subject, search.settings_of(*search.seeds.start()), is_timed)?;
-            audit::audit(&mut model)?;
+            audit::audit(&mut model, &is_over)?;
             match Space::new(&model, &options.symmetry).and_then(|space| raise(search, options, space, &is_over)) {
                 Ok(verdict) => return Ok(verdict),
                 Err(Stop::ReadsClock) => is_timed = true,

@@ -18,17 +18,25 @@ use crate::monitor::checked;
 const WALKS: [u64; 2] = [60, 2_000];
 const WALK_STEPS: usize = 50;
 
+/// No further walk begins once the different states have keys of this many bytes.
+const BYTES_MAX: usize = 4 << 20;
+
 const LATE: Instant = Instant::from_nanos(1 << 60);
 
-pub(super) fn audit(model: &mut Model<'_>) -> Result<(), String> {
+pub(super) fn audit(model: &mut Model<'_>, is_over: &dyn Fn() -> bool) -> Result<(), String> {
     // Another process's keys are exact, and its properties do not see the time.
     let identity = (model.identify)(&model.new_state(1, 0))?;
     if identity.inputs.is_some() {
         return Ok(());
     }
     let mut first_values = BTreeMap::new();
-    (0..WALKS[usize::from(identity.incomplete.is_some())])
-        .try_for_each(|seed| walk(model, &mut Rng::new(seed), &mut first_values))
+    for seed in 0..WALKS[usize::from(identity.incomplete.is_some())] {
+        walk(model, &mut Rng::new(seed), &mut first_values)?;
+        if is_over() || first_values.keys().map(Vec::len).sum::<usize>() > BYTES_MAX {
+            break;
+        }
+    }
+    Ok(())
 }
 
 fn walk(model: &mut Model<'_>, rng: &mut Rng, first_values: &mut BTreeMap<Vec<u8>, Local>) -> Result<(), String> {

@@ -165,11 +165,13 @@ impl<'s, 'a> Explorer<'s, 'a> {
             while !shared.is_full.load(Relaxed) && lock(&shared.end).is_none() && worker.found.len() < PATHS_MAX {
                 let Some((number, words)) = lock(&shared.queue).pop() else { break };
                 interned = space.try_lock().map_or(interned, |space| space.bytes);
-                let end = match catch_panic(|| worker.expand(shared, number, words)) {
+                let end = match catch_panic(|| worker.expand(shared, number, words, is_over)) {
                     Err(why) => Err(Stop::Invalid(format!("the check {why}"))),
                     Ok(Err(stop)) => Err(stop),
                     _ if interned + shared.visited.bytes() + shared.bytes.load(Relaxed) > memory_limit => Ok(MEMORY),
-                    _ if is_over() => Ok(if search.is_cancelled() { "an interruption" } else { "the time budget" }),
+                    Ok(Ok(is_whole)) if !is_whole || is_over() => {
+                        Ok(if search.is_cancelled() { "an interruption" } else { "the time budget" })
+                    }
                     _ => {
                         let (states, depth) =
                             (shared.states.load(Relaxed), shared.depth.saturating_sub(shared.peers) as u64);
@@ -234,7 +236,14 @@ fn in_parallel<T: Send>(mut items: impl Iterator<Item = T>, run: impl Fn(T) + Sy
 
 impl Worker<'_, '_> {
     /// Visits the successors of a block's states. If the table has no room for them, puts the block back.
-    fn expand(&mut self, shared: &Shared, number: u32, words: Vec<u32>) -> Result<(), Stop> {
+    /// Returns false if it has given up because the check is over.
+    fn expand(
+        &mut self,
+        shared: &Shared,
+        number: u32,
+        words: Vec<u32>,
+        is_over: &dyn Fn() -> bool,
+    ) -> Result<bool, Stop> {
         let (mut rest, mut states, mut finals) = (&words[..], Vec::with_capacity(BLOCK_STATES), Vec::new());
         self.moves.clear();
         while let Some((length, more)) = rest.split_first() {
@@ -247,11 +256,14 @@ impl Worker<'_, '_> {
             self.successors.canonicalize(state, &mut self.moves[first..]);
             states.push((state, first..self.moves.len()));
             rest = &more[*length as usize..];
+            if std::mem::take(&mut self.successors.has_missed) && is_over() {
+                return Ok(false);
+            }
         }
         if !shared.visited.reserve(self.moves.len() as u64) {
             shared.is_full.store(true, Relaxed);
             lock(&shared.queue).push((number, words));
-            return Ok(());
+            return Ok(true);
         }
         self.finals += finals.len() as u64;
         let failed = finals.into_iter().filter(|(_, violation)| *violation != 0);
@@ -283,7 +295,7 @@ impl Worker<'_, '_> {
         // The states before the last peer's start are not counted.
         shared.states.fetch_add(if shared.depth + 1 < shared.peers { 0 } else { new }, Relaxed);
         self.transitions += if shared.depth < shared.peers { 0 } else { self.moves.len() as u64 };
-        Ok(())
+        Ok(true)
     }
 
     /// Moves the states of the current block to allocations of their exact size.

@@ -65,6 +65,8 @@ pub(super) struct Successors<'s, 'a> {
     rows: usize,
     /// The units of the budgets that have prevented a step.
     pub limiting: u32,
+    /// Whether it may have run handlers or properties, which can be slow, since this was last cleared.
+    pub has_missed: bool,
 }
 
 /// Spins at first, because a handler takes less time than waking a thread.
@@ -99,6 +101,7 @@ impl<'s, 'a> Successors<'s, 'a> {
             image_terms: Vec::new(),
             rows: 0,
             limiting: 0,
+            has_missed: false,
         }
     }
 
@@ -127,6 +130,7 @@ impl<'s, 'a> Successors<'s, 'a> {
             self.cached.push(Cached { edge, delta: 0, sends: Box::default(), source: (event, 0) });
         }
         self.update_images(&space);
+        self.has_missed = true;
         self.ranges.insert(u64::from(local) << 32 | u64::from(event), (first, self.cached.len() as u32));
         Ok((first, self.cached.len() as u32))
     }
@@ -140,6 +144,7 @@ impl<'s, 'a> Successors<'s, 'a> {
         let mut space = lock(self.space);
         let answer = space.ask(question, &ids())?;
         self.update_images(&space);
+        self.has_missed = true;
         self.answers.insert(question.key(sum), answer);
         Ok(answer)
     }
