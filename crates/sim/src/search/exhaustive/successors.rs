@@ -17,6 +17,8 @@ use crate::peers::Sparse;
 /// The index of the first peer in a global state.
 pub(super) const PEERS: usize = 3;
 
+const EMPTY_SLOTS: usize = 1 << 13;
+
 /// An outcome, as a thread keeps it.
 struct Cached {
     edge: Edge,
@@ -58,6 +60,8 @@ pub(super) struct Successors<'s, 'a> {
     /// The ranges of `cached`, by local state and event.
     ranges: Sparse<(u32, u32)>,
     cached: Vec<Cached>,
+    /// A direct-mapped cache of the keys of `ranges` that have no outcomes. Most have none, and this is much faster.
+    empty: Box<[u64; EMPTY_SLOTS]>,
     answers: Sparse<Id>,
     /// The number of renumberings, the terms of each item's images, and how many rows of the symmetry these include.
     order: usize,
@@ -96,6 +100,7 @@ impl<'s, 'a> Successors<'s, 'a> {
             checks_finals: model.has(|rule| matches!(rule, Rule::Eventually(_))),
             ranges: Sparse::default(),
             cached: Vec::new(),
+            empty: Box::new([0; EMPTY_SLOTS]),
             answers: Sparse::default(),
             order: symmetry.order(),
             image_terms: Vec::new(),
@@ -190,10 +195,18 @@ impl<'s, 'a> Successors<'s, 'a> {
         moves: &mut Vec<Move>,
     ) -> Result<bool, Stop> {
         let local = from.state[PEERS + peer];
-        let (first, end) = match self.ranges.get(&(u64::from(local) << 32 | u64::from(event))) {
+        let key = u64::from(local) << 32 | u64::from(event);
+        let slot = (key.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (64 - EMPTY_SLOTS.ilog2())) as usize;
+        if self.empty[slot] == key {
+            return Ok(true);
+        }
+        let (first, end) = match self.ranges.get(&key) {
             Some(range) => *range,
             None => self.fetch(local, event)?,
         };
+        if first == end {
+            self.empty[slot] = key;
+        }
         let mut may_end = true;
         for cached in first..end {
             let Cached { edge, delta, .. } = self.cached[cached as usize];
