@@ -65,7 +65,8 @@ def main(arguments: list[str]) -> None:
         if any(python.states != rust.states for python, rust in pairs):
             sys.exit(f"the states differ: {pairs}")
         # The interpreter's time may be missing from the CPU time, so this compares wall times on one thread.
-        print(f"abd in Python is {statistics.median(rust.wall / python.wall for python, rust in pairs):.2f} times as fast.")
+        ratio = statistics.median(rust.wall / python.wall for python, rust in pairs)
+        print(f"abd in Python is {ratio:.2f} times as fast.")
 
 
 if __name__ == "__main__":

@@ -1,1 +1,1 @@
-experiment(title = "ABD with two clients", protocol = python("abd.py"), parameters = [count("peers", 5)], topology = full())
+experiment(title = "ABD with two clients", protocol = python("abd_model.py"), parameters = [count("peers", 5)], topology = full())

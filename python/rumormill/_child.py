@@ -171,7 +171,9 @@ class Child:
             peer = self.peer(source)
             state = copy.deepcopy(peer.state, shared)
             disk, timers = copy.copy(peer.disk), copy.copy(peer.timers)
-            self.peers[target] = _Peer(state, peer.number, peer.config, peer.run, peer.neighbors, disk, timers, peer.last_timer, peer.tampers)
+            self.peers[target] = _Peer(
+                state, peer.number, peer.config, peer.run, peer.neighbors, disk, timers, peer.last_timer, peer.tampers
+            )
         except Exception as error:
             self.copy_errors[target] = self.copy_errors.get(source, error)
 
@@ -293,7 +295,16 @@ class Child:
             return encode({"state": {"key": key_of(self.memories[handle], shared) if self.memories[handle] else ""}})
         peer = self.peer(handle)
         key = key_of((peer.state, sorted((peer.disk or {}).items())), shared)
-        return encode({"state": {"key": key, "random": peer.has_drawn, "clock": peer.has_read_clock, "timers": [*(peer.timers or ())]}})
+        return encode(
+            {
+                "state": {
+                    "key": key,
+                    "random": peer.has_drawn,
+                    "clock": peer.has_read_clock,
+                    "timers": [*(peer.timers or ())],
+                }
+            }
+        )
 
     def world(self, peers: list[list[Any]]) -> World:
         return World((self.peer(handle), is_up) for handle, is_up in peers)

@@ -29,7 +29,12 @@ def key_of(value: object, shared: Iterable[object]) -> str:
         if id(value) in seen:
             return (1, seen[id(value)])
         if isinstance(value, SHARED):
-            return (2, getattr(value, "__module__", ""), getattr(value, "__qualname__", ""), id(getattr(value, "__code__", 0)))
+            return (
+                2,
+                getattr(value, "__module__", ""),
+                getattr(value, "__qualname__", ""),
+                id(getattr(value, "__code__", 0)),
+            )
         if kind is not frozenset:
             seen[id(value)] = len(seen)
             alive.append(value)

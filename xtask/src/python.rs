@@ -21,7 +21,7 @@ const SOURCES: [&str; 11] = [
     "python/rumormill",
     "benches/programs",
     "benches/real-bugs/python",
-    "benches/stateright/abd.py",
+    "benches/stateright/abd_model.py",
     "benches/communities/ipv8_peer.py",
     "examples/asyncio",
     "examples/ipv8",
