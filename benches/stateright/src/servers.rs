@@ -41,7 +41,7 @@ type Write = (u64, u8, char);
 /// A counter, and a server as the tie-breaker.
 type Version = (u8, u8);
 
-/// Single-decree Paxos. A server proposes the first write that it gets, and answers reads once it knows the decision.
+/// Single-decree Paxos. A server proposes the first write it receives, and serves reads once a value is chosen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize)]
 pub struct Paxos {
     promised: Version,
