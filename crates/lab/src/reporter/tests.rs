@@ -70,8 +70,10 @@ async fn run_completes_with_fragmented_records_from_two_clients() {
     let (mut one, mut other) = (lab.client().await, lab.client().await);
     send(&mut one, "CON10003,FloodCommunity;CON10003,ABCMeta;CTM10003,messages,1,2;", 1).await;
     send(&mut other, "CON10001,FloodCommunity;COM10001,10003,FloodCommunity;nonsense;", 7).await;
-    send(&mut one, "CTM10003,messages,2,2;END10003;", 5).await;
+    // Connections are read in any order, and an END ends the run if no other peer has been seen.
     lab.until("a message and a malformed record", |runs| runs.len() == 1 && runs[0].messages.sent == 1).await;
+    send(&mut one, "CTM10003,messages,2,2;END10003;", 5).await;
+    lab.until("the target", |runs| runs[0].targets.get("messages").is_some_and(|target| target.met == 1)).await;
     assert!(!ended(&lab.manager.list()), "the first END must not end the run");
     send(&mut other, "END10001;", 3).await;
     assert_eq!((answer(one).await.as_str(), answer(other).await.as_str()), ("OK", "OK"));
@@ -87,6 +89,7 @@ async fn reporter_keeps_serving_after_a_client_crash() {
     let lab = Lab::new().await;
     let (mut crashing, mut surviving) = (lab.client().await, lab.client().await);
     send(&mut crashing, "CON1,Flood;", 100).await;
+    lab.until("one peer", |runs| runs.first().is_some_and(|run| run.peers == 1)).await;
     send(&mut surviving, "CON2,Flood;END2;", 100).await;
     lab.until("two peers", |runs| runs.first().is_some_and(|run| run.peers == 2)).await;
     drop(crashing);
