@@ -159,14 +159,17 @@ impl<'a> Exhaustive<'a> {
 
 pub(super) fn run(search: &Search<'_>, options: &Options) -> Result<Verdict, String> {
     let is_over = rounds::deadline(search, search.time_budget.or(options.budgets.is_none().then_some(TIME_BUDGET)));
-    let mut is_timed = false;
     guarded(|| {
+        let mut model = Model::new(&search.subject, search.settings_of(*search.seeds.start()))?;
         loop {
-            let mut model = Model::new(&search.subject, search.settings_of(*search.seeds.start()), is_timed)?;
-            audit::audit(&mut model, &is_over)?;
+            audit::audit(&model, &is_over)?;
             match Space::new(&model, &options.symmetry).and_then(|space| raise(search, options, space, &is_over)) {
                 Ok(verdict) => return Ok(verdict),
-                Err(Stop::ReadsClock) => is_timed = true,
+                Err(Stop::ReadsClock) => model.is_timed = true,
+                Err(Stop::DependsOnTime(name)) => {
+                    model.properties.retain(|property| property.name != name);
+                    model.unchecked.push((name, "it depends on the time"));
+                }
                 Err(Stop::Invalid(why)) => return Err(why),
             }
         }

@@ -253,6 +253,30 @@ fn a_property_that_needs_the_trace_or_the_time_is_not_proved() {
 }
 
 #[test]
+fn a_property_that_needs_the_time_only_in_a_rare_state_is_not_proved() {
+    // Only one of the 5,040 orders of the pings makes the time matter.
+    fn holds(peer: &Peer<'_, Toy>) -> bool {
+        peer.state.heard != [5, 3, 8, 2, 7, 4, 6] || peer.time.as_secs_f64() < 5.0
+    }
+    let stateful = |(): &mut (), peer: &Peer<'_, Toy>, _: &World<'_, Toy>| holds(peer);
+    // This one holds at first and in the end, but not when the timer fires for the second time.
+    let window = |peer: &Peer<'_, Toy>| (150..250).contains(&(peer.time.as_nanos() / 1_000_000));
+    for (settings, property) in [
+        (settings("plain", 8), Property::never_each("timed", "", |peer: &Peer<'_, Toy>| !holds(peer))),
+        (
+            settings("plain", 8),
+            Property::always("timed", "", |world: &World<'_, Toy>| world.all().all(|it| holds(&it))),
+        ),
+        (settings("plain", 8), Property::stateful("timed", "", stateful)),
+        (settings("clock", 1), Property::never_each("timed", "", window)),
+    ] {
+        let verdict = Exhaustive::of(search(settings, property)).budgets("timeouts=2".parse().unwrap()).run().unwrap();
+        assert!(!verdict.is_proof(), "{verdict}");
+        assert_eq!(verdict.unchecked, [("timed".into(), "it depends on the time".into())]);
+    }
+}
+
+#[test]
 fn a_skipped_field_that_matters_is_an_error() {
     for (mode, why) in [("skipped", "behave differently when it receives"), ("ghost", "differ for the property right")]
     {

@@ -1,4 +1,4 @@
-//! Looks for what would make the search unsound: states that have one key but differ, and properties that read the time.
+//! Looks for states that have one key but differ, which would make the search unsound.
 //!
 //! Random walks keep the actual values of the states. Whenever a key has occurred before, the step and the properties
 //! are also evaluated on the value from then.
@@ -21,14 +21,11 @@ const WALK_STEPS: usize = 50;
 /// No further walk begins once the different states have keys of this many bytes.
 const BYTES_MAX: usize = 4 << 20;
 
-const LATE: Instant = Instant::from_nanos(1 << 60);
-
-pub(super) fn audit(model: &mut Model<'_>, is_over: &dyn Fn() -> bool) -> Result<(), String> {
-    // Another process's keys are exact, and its properties do not see the time.
-    let identity = (model.identify)(&model.new_state(1, 0))?;
-    if identity.inputs.is_some() {
+pub(super) fn audit(model: &Model<'_>, is_over: &dyn Fn() -> bool) -> Result<(), String> {
+    if model.is_remote {
         return Ok(());
     }
+    let identity = (model.identify)(&model.new_state(1, 0))?;
     let mut first_values = BTreeMap::new();
     for seed in 0..WALKS[usize::from(identity.incomplete.is_some())] {
         walk(model, &mut Rng::new(seed), &mut first_values)?;
@@ -39,7 +36,7 @@ pub(super) fn audit(model: &mut Model<'_>, is_over: &dyn Fn() -> bool) -> Result
     Ok(())
 }
 
-fn walk(model: &mut Model<'_>, rng: &mut Rng, first_values: &mut BTreeMap<Vec<u8>, Local>) -> Result<(), String> {
+fn walk(model: &Model<'_>, rng: &mut Rng, first_values: &mut BTreeMap<Vec<u8>, Local>) -> Result<(), String> {
     let mut locals = (1..=model.settings.peers).map(|peer| model.unstarted(peer)).collect::<Result<Vec<_>, _>>()?;
     let (mut in_flight, mut calls) = (Vec::<(usize, Action)>::new(), 0);
     let mut keys = Vec::from_iter(locals.iter().map(|local| local.rest.key()));
@@ -84,14 +81,9 @@ fn walk(model: &mut Model<'_>, rng: &mut Rng, first_values: &mut BTreeMap<Vec<u8
         locals[peer] = after;
         let (actual, twins) =
             (Locals::from_iter(&locals), Locals::from_iter(keys.iter().map(|key| &first_values[key])));
-        for property in model.properties.clone() {
-            let result = evaluate(model, &property, &actual, peer, Instant::ZERO);
-            if result != evaluate(model, &property, &twins, peer, Instant::ZERO) {
+        for property in &model.properties {
+            if evaluate(model, property, &actual, peer) != evaluate(model, property, &twins, peer) {
                 return Err(merged(peer, &format!("differ for the property {}", property.name)));
-            }
-            if result.0 != evaluate(model, &property, &actual, peer, LATE).0 {
-                model.properties.retain(|it| it.name != property.name);
-                model.unchecked.push((property.name, "it depends on the time"));
             }
         }
     }
@@ -104,9 +96,8 @@ fn evaluate(
     property: &Property<Dynamic>,
     locals: &Locals<'_>,
     peer: usize,
-    time: Instant,
 ) -> (bool, Option<Vec<u8>>) {
-    let (world, mut key) = (model.world(locals, time), None);
+    let (world, mut key) = (model.world(locals, Instant::ZERO), None);
     let result = checked(|| match (&property.rule, world.peer(peer as u32 + 1).filter(|peer| peer.is_up)) {
         (Rule::Each(check), Some(peer)) => check(&peer),
         (Rule::Always(check) | Rule::Eventually(check), _) => check(&world),

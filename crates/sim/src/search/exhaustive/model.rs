@@ -46,6 +46,8 @@ pub(super) struct Model<'a> {
     pub is_lossy: bool,
     /// Whether each peer has a clock, which shows the deadline of its last timer.
     pub is_timed: bool,
+    /// Whether the states are in another process, whose keys are exact and whose properties do not see the time.
+    pub is_remote: bool,
     /// Whether the state with which a peer is created depends on the seed.
     pub has_random_init: bool,
     /// The id of the clients' first operation.
@@ -65,7 +67,7 @@ pub(super) struct Role {
 }
 
 impl<'a> Model<'a> {
-    pub fn new(subject: &'a Subject, settings: Settings, is_timed: bool) -> Result<Self, String> {
+    pub fn new(subject: &'a Subject, settings: Settings) -> Result<Self, String> {
         let (settings, config) = subject.configured(&settings)?;
         let (clone, identify) = subject.clone.or(subject.copy).zip(subject.identify).ok_or(
             "an exhaustive check must copy and compare states. That needs a Python protocol with handlers, or a Rust \
@@ -92,10 +94,12 @@ impl<'a> Model<'a> {
             config,
             clone,
             identify,
-            is_timed,
+            is_timed: false,
+            is_remote: false,
         };
         model.read_plan()?;
         model.select_properties();
+        model.is_remote = identify(&model.new_state(1, 0))?.inputs.is_some();
         for peer in 1..=model.settings.peers {
             let key = |incarnation| identify(&model.new_state(peer, incarnation)).map(|it| it.key);
             let keys = (0..if model.has_random_init { 0 } else { 16 }).map(key).collect::<Result<BTreeSet<_>, _>>()?;

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use rumormill_core::Instant;
 use rumormill_core::coverage::Probe;
 use rumormill_core::dynamic::Dynamic;
-use rumormill_core::property::{Evidence, Invariant, Peers, Property, Rule, World};
+use rumormill_core::property::{Evidence, Invariant, Peer, Peers, Rule, World};
 use rumormill_core::rng::mix;
 
 use super::history;
@@ -14,6 +14,9 @@ use super::space::{Id, Item, Space, Stop, VIOLATION, index, owner};
 use super::step::{Local, Status};
 use crate::lock_step::wire::REFUSED;
 use crate::monitor::checked;
+
+/// A time after every deadline, in nanoseconds. A property must give the same result then as at time zero.
+const LATE: u64 = 1 << 60;
 
 /// A property's name, and why it does not hold.
 pub(super) type Violation = (&'static str, String);
@@ -76,14 +79,6 @@ impl Model<'_> {
     pub fn world<'a>(&'a self, locals: &'a Locals<'_>, time: Instant) -> World<'a, Dynamic> {
         World::new(time, self.settings.seed, &self.config, locals)
     }
-
-    /// Returns the first property for which `check` fails or panics.
-    fn first_violation(
-        &self,
-        mut check: impl FnMut(&Property<Dynamic>) -> Result<(), String>,
-    ) -> Result<(), Violation> {
-        self.properties.iter().try_for_each(|property| checked(|| check(property)).map_err(|why| (property.name, why)))
-    }
 }
 
 impl Space<'_> {
@@ -121,7 +116,7 @@ impl Space<'_> {
         Ok(answer)
     }
 
-    fn evaluate(&mut self, question: Question, ids: &[Id]) -> Result<Result<Id, Violation>, String> {
+    fn evaluate(&mut self, question: Question, ids: &[Id]) -> Result<Result<Id, Violation>, Stop> {
         let model = self.model;
         let mut peers = match question {
             Question::Each | Question::OwnMemory => vec![ids[ids.len() - 1]; model.roles.len()],
@@ -135,24 +130,43 @@ impl Space<'_> {
         let has_memory = matches!(question, Question::OwnMemory | Question::Memory);
         let activated = world.peer(owner(ids[usize::from(has_memory)]) as u32 + 1);
         locals.1.set(false);
-        let (mut memory, mut evidence) = (Vec::new(), Vec::new());
-        let result = model.first_violation(|property| match (&property.rule, question, &activated) {
-            (Rule::Each(check), Question::Each, Some(peer)) => check(peer),
-            (Rule::Always(check), Question::World, _) => check(&world),
-            (Rule::Eventually(check), Question::Final, _) => {
+        let clocks = locals.0.iter().map(|local| local.rest.clock).filter(|clock| *clock > 0);
+        let other_times = clocks.chain([LATE]).map(Instant::from_nanos).filter(|_| !model.is_remote);
+        let (mut memory, mut evidence, mut result) = (Vec::new(), Vec::new(), Ok(()));
+        for property in &model.properties {
+            // Returns the property's result at a time, and an invariant's next state.
+            let check_at = |time| {
+                let (world, mut next) = (model.world(&locals, time), None);
+                let result = checked(|| match (&property.rule, question, activated.map(|it| Peer { time, ..it })) {
+                    (Rule::Each(check), Question::Each, Some(peer)) => check(&peer),
+                    (Rule::Always(check), Question::World, _) | (Rule::Eventually(check), Question::Final, _) => {
+                        check(&world)
+                    }
+                    (Rule::Incremental(_), Question::OwnMemory | Question::Memory, Some(peer))
+                        if let Item::Memory(old) = &self.items[index(ids[0])] =>
+                    {
+                        next.insert(old[memory.len()].fork()).check(&peer, &world)
+                    }
+                    _ => Ok(()),
+                });
+                (result, next)
+            };
+            let (outcome, next) = check_at(Instant::ZERO);
+            let depends_on_time = other_times.clone().any(|time| check_at(time).0.is_ok() != outcome.is_ok());
+            if question == Question::OwnMemory && locals.1.get() {
+                return Ok(Ok(0));
+            }
+            if depends_on_time {
+                return Err(Stop::DependsOnTime(property.name));
+            }
+            memory.extend(next);
+            if question == Question::Final && matches!(property.rule, Rule::Eventually(_)) {
                 evidence.push(property.name);
-                check(&world)
             }
-            (Rule::Incremental(_), Question::OwnMemory | Question::Memory, Some(peer))
-                if let Item::Memory(old) = &self.items[index(ids[0])] =>
-            {
-                memory.push(old[memory.len()].fork());
-                memory.last_mut().map_or(Ok(()), |invariant| invariant.check(peer, &world))
+            if let Err(why) = outcome {
+                result = Err((property.name, why));
+                break;
             }
-            _ => Ok(()),
-        });
-        if question == Question::OwnMemory && locals.1.get() {
-            return Ok(Ok(0));
         }
         for item in
             model.subject.coverage.iter().filter(|it| question == Question::World && !self.evidence.contains(it.name))
@@ -182,13 +196,16 @@ impl Space<'_> {
         if let Some(known) = self.find(&key) {
             return Ok(known);
         }
-        self.model.first_violation(|property| {
-            let Rule::Trace(monitor) = &property.rule else { return Ok(()) };
-            let mut monitor = monitor();
-            history::events(&entries).try_for_each(|event| monitor.event(&event)).and_then(|()| monitor.end())?;
-            self.evidence.extend((monitor.evidence() == Evidence::Seen).then(|| property.name.into()));
-            Ok(())
-        })?;
+        for property in &self.model.properties {
+            let Rule::Trace(monitor) = &property.rule else { continue };
+            let result = checked(|| {
+                let mut monitor = monitor();
+                history::events(&entries).try_for_each(|event| monitor.event(&event)).and_then(|()| monitor.end())?;
+                self.evidence.extend((monitor.evidence() == Evidence::Seen).then(|| property.name.into()));
+                Ok(())
+            });
+            result.map_err(|why| (property.name, why))?;
+        }
         Ok(self.intern(key, 0, || Item::History(entries)))
     }
 }

@@ -50,6 +50,8 @@ pub(super) const fn owner(id: Id) -> usize {
 pub(super) enum Stop {
     /// It must begin again, with clocks.
     ReadsClock,
+    /// It must begin again, without this property.
+    DependsOnTime(&'static str),
     Invalid(String),
 }
 

@@ -62,7 +62,7 @@ pub(super) struct Rest {
     /// The writes that are not durable. A crash leaves them here, and the restart decides how many were lost.
     pub pending: Vec<Write>,
     pub timers: Vec<PendingTimer>,
-    clock: u64,
+    pub clock: u64,
     incarnation: u64,
     /// The number of the plan's requests that it has received.
     requests: usize,
