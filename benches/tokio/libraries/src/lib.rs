@@ -5,9 +5,13 @@ use std::time::Duration;
 
 use rumormill_tokio::{Cluster, Setup};
 
+/// Reads a number from the environment.
+pub fn number(name: &str) -> Option<u64> {
+    std::env::var(name).ok().map(|text| text.parse().expect(name))
+}
+
 /// Applies `SECONDS` and `SEED` from the environment, which the process of each run reads too.
 pub fn options(cluster: &mut Cluster) {
-    let number = |name| std::env::var(name).ok().map(|text: String| text.parse::<u64>().expect(name));
     (cluster.seeds, cluster.threads) = (number("SEED").unwrap_or(1)..=u64::MAX, Some(1));
     cluster.time_budget = Some(Duration::from_secs(number("SECONDS").unwrap_or(20)));
 }
