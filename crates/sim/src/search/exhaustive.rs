@@ -21,6 +21,7 @@ mod breadth_first;
 mod budgets;
 mod history;
 mod model;
+mod probes;
 mod properties;
 mod space;
 mod step;

@@ -57,6 +57,8 @@ impl Protocol for Toy {
             "duplicate" => self.is_wrong = self.heard.contains(&from),
             "own" => self.is_wrong = from == 1 && self.heard.len() == 2,
             "rare" => self.is_wrong = cx.rng.chance(0.002),
+            "slots" => self.is_wrong = cx.now.as_nanos() / 1_000_000_000 % 3 == 1,
+            "window" => self.is_wrong = (2..4).contains(&(cx.now.as_nanos() / 1_000_000_000)),
             "point" => self.is_wrong = cx.fault_point("skip") && from == 3,
             "torn" => [b"a", b"b"].into_iter().for_each(|key| cx.persist(key, b"1")),
             "stale" if self.heard.is_empty() => cx.write_behind(b"c".into(), Some(Vec::new())),
@@ -157,7 +159,7 @@ fn a_proof_states_its_extent_and_the_assertions_that_were_reached() {
     assert_eq!(verdict.unreached, ["nowhere", "nine pings"]);
     let text = verdict.to_string();
     assert!(text.starts_with("proved for 3 peers") && text.contains("any        0           0           0"), "{text}");
-    assert!(text.contains("collision is about 1e-18") && !text.contains("sampled"), "{text}");
+    assert!(text.contains("collision is about 1e-18") && !text.contains("sampled: a handler"), "{text}");
 }
 
 #[test]
@@ -273,6 +275,16 @@ fn a_property_that_needs_the_time_only_in_a_rare_state_is_not_proved() {
         let verdict = Exhaustive::of(search(settings, property)).budgets("timeouts=2".parse().unwrap()).run().unwrap();
         assert!(!verdict.is_proof(), "{verdict}");
         assert_eq!(verdict.unchecked, [("timed".into(), "it depends on the time".into())]);
+    }
+}
+
+#[test]
+fn a_handler_that_depends_on_a_period_or_a_window_of_time_is_said_to_read_the_clock() {
+    for (mode, limit) in
+        [("slots", "a handler reads the clock"), ("window", "a handler reads the clock"), ("plain", "the time")]
+    {
+        let limits = check(mode, "").run().unwrap().limits;
+        assert!(limits.len() == 1 && limits[0].starts_with(&format!("sampled: {limit}")), "{mode}: {limits:?}");
     }
 }
 

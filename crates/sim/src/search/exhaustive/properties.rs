@@ -15,9 +15,6 @@ use super::step::{Local, Status};
 use crate::lock_step::wire::REFUSED;
 use crate::monitor::checked;
 
-/// A time after every deadline, in nanoseconds. A property must give the same result then as at time zero.
-const LATE: u64 = 1 << 60;
-
 /// A property's name, and why it does not hold.
 pub(super) type Violation = (&'static str, String);
 
@@ -125,17 +122,18 @@ impl Space<'_> {
             Question::History | Question::Reach => return Ok(self.evaluate_history(ids)),
         };
         peers.sort_by_key(|id| owner(*id));
+        let mut other_times = if model.is_remote { Vec::new() } else { self.probes.times() };
         let locals = Locals::from_iter(peers.iter().map(|id| self.local(*id)));
         let world = model.world(&locals, Instant::ZERO);
         let has_memory = matches!(question, Question::OwnMemory | Question::Memory);
         let activated = world.peer(owner(ids[usize::from(has_memory)]) as u32 + 1);
         locals.1.set(false);
-        let clocks = locals.0.iter().map(|local| local.rest.clock).filter(|clock| *clock > 0);
-        let other_times = clocks.chain([LATE]).map(Instant::from_nanos).filter(|_| !model.is_remote);
+        other_times.extend(locals.0.iter().map(|it| it.rest.clock).filter(|clock| *clock > 0 && !model.is_remote));
         let (mut memory, mut evidence, mut result) = (Vec::new(), Vec::new(), Ok(()));
         for property in &model.properties {
             // Returns the property's result at a time, and an invariant's next state.
-            let check_at = |time| {
+            let check_at = |nanos| {
+                let time = Instant::from_nanos(nanos);
                 let (world, mut next) = (model.world(&locals, time), None);
                 let result = checked(|| match (&property.rule, question, activated.map(|it| Peer { time, ..it })) {
                     (Rule::Each(check), Question::Each, Some(peer)) => check(&peer),
@@ -151,8 +149,8 @@ impl Space<'_> {
                 });
                 (result, next)
             };
-            let (outcome, next) = check_at(Instant::ZERO);
-            let depends_on_time = other_times.clone().any(|time| check_at(time).0.is_ok() != outcome.is_ok());
+            let (outcome, next) = check_at(0);
+            let depends_on_time = other_times.iter().any(|time| check_at(*time).0.is_ok() != outcome.is_ok());
             if question == Question::OwnMemory && locals.1.get() {
                 return Ok(Ok(0));
             }

@@ -10,6 +10,7 @@ use rumormill_core::property::{Invariant, Rule};
 use super::budgets::{CRASH, DOWN, OPERATION, TIMEOUT};
 use super::history::Entry;
 use super::model::{Model, RESULTS_MAX, SAMPLES};
+use super::probes::Probes;
 use super::properties::Question;
 use super::step::{Action, Choice, Local, Output, Status};
 use super::symmetry::Symmetry;
@@ -27,9 +28,6 @@ pub(super) const OWN: u32 = VIOLATION;
 pub(super) const TIMERS: u32 = OWN + 1;
 pub(super) const CRASHES: u32 = OWN + 2;
 pub(super) const FIRST_CALL: u32 = OWN + 3;
-
-/// The skew with which a handler is run again, to see whether it reads the clock.
-const PROBE: u64 = 987_654_321_012_345;
 
 /// With clocks, every random duration gives another state, so sampling ends at this many results.
 pub(super) const TIMED_RESULTS_MAX: usize = 3;
@@ -117,6 +115,8 @@ pub(super) struct Variant {
 #[derive(Default)]
 pub(super) struct Used {
     pub randomness: bool,
+    /// Whether one may have read the clock.
+    pub clock: bool,
     pub targets: bool,
     /// A struct with a field that is not serialized.
     pub incomplete: Option<&'static str>,
@@ -135,16 +135,17 @@ pub(super) struct Space<'a> {
     /// The properties that had something to check, and the assertions that were satisfied.
     pub evidence: BTreeSet<String>,
     pub used: Used,
+    pub probes: Probes,
     /// An estimate of the memory in use.
     pub bytes: u64,
 }
 
 impl<'a> Space<'a> {
     pub fn new(model: &'a Model<'a>, groups: &[Vec<u32>]) -> Result<Self, Stop> {
-        let (ids, outcomes, answers, operations, initial, evidence, used, bytes) = Default::default();
+        let (ids, outcomes, answers, operations, initial, evidence, used, probes, bytes) = Default::default();
         let (items, symmetry) = (vec![Item::None], Symmetry::new(groups, model.settings.peers)?);
         let mut space =
-            Self { model, items, ids, outcomes, answers, operations, symmetry, initial, evidence, used, bytes };
+            Self { model, items, ids, outcomes, answers, operations, symmetry, initial, evidence, used, probes, bytes };
         let invariants = model.properties.iter().filter_map(|property| match &property.rule {
             Rule::Incremental(invariant) => Some(invariant.fork()),
             _ => None,
@@ -250,16 +251,18 @@ impl<'a> Space<'a> {
             if !tried.insert(choice.clone()) {
                 continue;
             }
-            let local = self.local(id);
-            let (after, output) = model.step(local, action, &choice, 0)?;
+            let (after, output) = model.step(self.local(id), action, &choice, 0)?;
             let result = (after.rest.key(), output.key());
             if output.may_have_read_clock && !model.is_timed && !probed.contains(&result) {
-                let (later, later_output) = model.step(local, action, &choice, PROBE)?;
-                if (later.rest.key(), later_output.key()) != result {
-                    return Err(Stop::ReadsClock);
+                for skew in self.probes.times() {
+                    let (later, later_output) = model.step(self.local(id), action, &choice, skew)?;
+                    if (later.rest.key(), later_output.key()) != result {
+                        return Err(Stop::ReadsClock);
+                    }
                 }
                 probed.push(result);
             }
+            let local = self.local(id);
             if output.has_read_disk && local.rest.status == Status::Up {
                 untried.extend((1..=local.rest.pending.len()).map(|durable| Choice { durable, ..choice.clone() }));
             }
@@ -269,6 +272,7 @@ impl<'a> Space<'a> {
             }
             let next_sample = Choice { sample: choice.sample + 1, ..choice.clone() };
             self.used.randomness |= output.has_drawn;
+            self.used.clock |= output.may_have_read_clock;
             self.used.targets |= output.has_targets;
             self.used.incomplete = self.used.incomplete.or(output.incomplete);
             let has_drawn = output.has_drawn;

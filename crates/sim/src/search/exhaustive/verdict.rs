@@ -161,6 +161,7 @@ fn limits(model: &Model<'_>, space: &Space<'_>, completed: &[super::Extent]) -> 
             model.is_timed,
             "sampled: a handler reads the clock, which showed only the deadline of the peer's last timer".into(),
         ),
+        (space.used.clock && !model.is_timed, "sampled: the time, which made no difference where it was tried".into()),
         (
             has_calls,
             format!("sampled: each operation is one of the first {RESULTS_MAX} different ones of {SAMPLES} draws"),
