@@ -20,7 +20,7 @@ const BYTES_MAX: usize = 64;
 /// Converts a value to a tree. If serialization fails, the tree is a leaf with the error.
 pub fn tree<T: Serialize + ?Sized>(value: &T) -> Tree {
     let mut seen = Seen::default();
-    let encoder = Encoder { seen: &mut seen, depth: 0 };
+    let encoder = Encoder { seen: &mut seen, depth: 0, is_in_bytes: false };
     value.serialize(encoder).unwrap_or_else(|EncodeError(why)| Tree::leaf(format!("({why})")))
 }
 
@@ -37,6 +37,8 @@ impl ser::Error for EncodeError {
 struct Encoder<'a> {
     seen: &'a mut Seen,
     depth: usize,
+    /// Whether the value continues a list of bytes. A byte's leaf is then left empty, since the list becomes one leaf.
+    is_in_bytes: bool,
 }
 
 /// State shared by all the encoders that build one tree.
@@ -99,18 +101,21 @@ impl Compound<'_> {
     fn add(&mut self, name: Option<&str>, value: &dyn Show) -> Result<(), EncodeError> {
         let is_room = self.entries.len() < ITEMS_MAX && self.seen.nodes < NODES_MAX && self.depth < DEPTH_MAX;
         let tree = if is_room || self.bytes.is_some() {
-            value.show(Encoder { seen: self.seen, depth: self.depth })?
+            value.show(Encoder { seen: self.seen, depth: self.depth, is_in_bytes: self.bytes.is_some() })?
         } else {
             Tree::leaf("…")
         };
         // A list of bytes becomes one leaf, so that a hash is not shown as a list of numbers.
         match (&mut self.bytes, self.seen.byte.take()) {
             (Some(bytes), Some(byte)) => bytes.push(byte),
-            _ => self.bytes = None,
+            _ => {
+                let earlier = self.entries.iter_mut().zip(self.bytes.take().unwrap_or_default());
+                earlier.for_each(|((_, tree), byte)| *tree = Tree::leaf(byte.to_string()));
+            }
         }
         if is_room || self.shape == Shape::Fields {
-            let name = name.map_or_else(|| self.entries.len().to_string(), str::to_string);
-            self.entries.push((name, tree));
+            let index = || if self.shape == Shape::List { String::new() } else { self.entries.len().to_string() };
+            self.entries.push((name.map_or_else(index, str::to_string), tree));
         } else {
             self.more += 1;
         }
@@ -179,9 +184,8 @@ impl<'a> ser::Serializer for Encoder<'a> {
     );
 
     fn serialize_u8(self, value: u8) -> Result<Tree, EncodeError> {
-        let tree = Encoder { seen: &mut *self.seen, depth: self.depth }.leaf(value.to_string());
-        self.seen.byte = Some(value);
-        Ok(tree)
+        *self.seen = Seen { nodes: self.seen.nodes + 1, byte: Some(value) };
+        Ok(Tree::leaf(if self.is_in_bytes { String::new() } else { value.to_string() }))
     }
 
     fn serialize_char(self, value: char) -> Result<Tree, EncodeError> {
@@ -322,7 +326,7 @@ impl ser::SerializeMap for Compound<'_> {
 
     fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), EncodeError> {
         if self.entries.len() < ITEMS_MAX {
-            let tree = key.serialize(Encoder { seen: self.seen, depth: self.depth })?;
+            let tree = key.serialize(Encoder { seen: self.seen, depth: self.depth, is_in_bytes: false })?;
             self.key = Some(tree.line());
         }
         Ok(())
@@ -335,5 +339,17 @@ impl ser::SerializeMap for Compound<'_> {
 
     fn end(self) -> Result<Tree, EncodeError> {
         Ok(self.tree())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::tree;
+
+    #[test]
+    fn a_list_becomes_one_leaf_only_if_all_its_items_are_bytes() {
+        assert_eq!(tree(&[1_u8, 255]).to_string(), "01ff");
+        assert_eq!(tree(&(1_u8, 2_u8, "x", 3_u8)).to_string(), r#"[1, 2, "x", 3]"#);
+        assert_eq!(tree(&(7_u8, [1_u8, 2], [Some(4_u8), None])).to_string(), "[7, 0102, [4, none]]");
     }
 }
