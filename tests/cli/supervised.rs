@@ -9,7 +9,7 @@ use rumormill_test_kit::scaled;
 use serde_json::Value;
 
 use crate::support::lab::Lab;
-use crate::support::{CommandOutput, finish, folder, root, rumormill, run};
+use crate::support::{CommandOutput, finish, folder, mock_program, root, rumormill, run};
 
 fn source(name: &str) -> String {
     root().join(name).display().to_string()
@@ -141,6 +141,18 @@ fn a_search_of_maelstrom_nodes_is_divided_into_shards() {
     explore("3", "2/2").expect(2).expect_stderr(&["maelstrom-echo.star has another experiment"]);
     explore("2", "2/2").expect(0);
     assert_eq!(run(folder.path(), ["merge", ".", "--json"]).expect(0).json()["held"], 2);
+}
+
+#[test]
+fn a_failure_of_maelstrom_nodes_on_another_host_is_saved_here() {
+    let (folder, node) = (folder(), source("examples/maelstrom/node.py"));
+    let mut explore = rumormill(folder.path());
+    explore.env("PATH", mock_program(folder.path(), "ssh", r#"[ $1 = -V ] || exec sh -c "$4""#));
+    explore.args("maelstrom explore -w echo --node-count 1 --test-count 1 --time-limit 1 --shards 1".split(' '));
+    explore.args(["--on=ssh://127.0.0.1", "--remote-binary", env!("CARGO_BIN_EXE_rumormill")]);
+    finish(explore.args(["--bin", &node, "echo", "broken"]).spawn().unwrap()).expect(1);
+    let again = run(folder.path(), ["run", "failures/maelstrom-echo-seed-1.star", "--no-record", "--json"]);
+    assert_eq!(again.expect(1).json()["violations"][0]["property"], "valid_history");
 }
 
 #[test]

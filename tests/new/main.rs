@@ -5,11 +5,10 @@
 mod support;
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
 
-use support::{CommandOutput, finish, folder, root, rumormill, run};
+use support::{CommandOutput, finish, folder, mock_program, root, rumormill, run};
 
 /// Makes a command use a target directory that persists across test runs, so that the SDK is compiled only once.
 fn with_cargo(mut command: Command) -> Command {
@@ -88,16 +87,10 @@ fn replay_printed_command(printed: &str, expected: &[&str]) {
 
 /// Runs `explore` through a mock `ssh`, on a host without a working `cargo`.
 fn explore_without_cargo(new: &Path) -> CommandOutput {
-    let tools = folder();
-    let remote = tools.path().join("remote");
-    fs::create_dir(&remote).unwrap();
-    let ssh = format!("[ $1 = -V ] || PATH={}:$PATH exec sh -c \"$4\"", remote.display());
-    for (path, script) in [(tools.path().join("ssh"), ssh.as_str()), (remote.join("cargo"), "exit 1")] {
-        fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
-        fs::set_permissions(path, fs::Permissions::from_mode(0o700)).unwrap();
-    }
-    let mut command = with_cargo(rumormill(new));
-    command.env("PATH", format!("{}:{}", tools.path().display(), std::env::var("PATH").unwrap()));
+    let (local, remote, mut command) = (folder(), folder(), with_cargo(rumormill(new)));
+    let remote_path = mock_program(remote.path(), "cargo", "exit 1");
+    let ssh = format!("[ $1 = -V ] || PATH='{remote_path}' exec sh -c \"$4\"");
+    command.env("PATH", mock_program(local.path(), "ssh", &ssh));
     command.args(["explore", "hear-say", "--peers=5", "--seeds=1..20", "--on=ssh://host.invalid", "--shards=1"]);
     finish(command.args(["--remote-binary", env!("CARGO_BIN_EXE_rumormill")]).spawn().unwrap())
 }

@@ -10,6 +10,7 @@ mod running;
 
 use std::ffi::OsStr;
 use std::io::Read;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::thread;
@@ -121,6 +122,13 @@ pub fn eventually<T>(limit: Duration, mut attempt: impl FnMut() -> Option<T>) ->
 #[must_use]
 pub fn within(limit: Duration, mut condition: impl FnMut() -> bool) -> bool {
     eventually(limit, || condition().then_some(())).is_some()
+}
+
+/// Creates an executable shell script in `folder`, and returns a `PATH` on which it comes first.
+pub fn mock_program(folder: &Path, name: &str, script: &str) -> String {
+    std::fs::write(folder.join(name), format!("#!/bin/sh\n{script}\n")).unwrap();
+    std::fs::set_permissions(folder.join(name), std::fs::Permissions::from_mode(0o700)).unwrap();
+    format!("{}:{}", folder.display(), std::env::var("PATH").unwrap())
 }
 
 pub fn folder() -> tempfile::TempDir {
