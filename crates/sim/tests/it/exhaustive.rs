@@ -261,8 +261,8 @@ fn a_property_that_needs_the_time_only_in_a_rare_state_is_not_proved() {
         peer.state.heard != [5, 3, 8, 2, 7, 4, 6] || peer.time.as_secs_f64() < 5.0
     }
     let stateful = |(): &mut (), peer: &Peer<'_, Toy>, _: &World<'_, Toy>| holds(peer);
-    // This one holds at first and in the end, but not when the timer fires for the second time.
-    let window = |peer: &Peer<'_, Toy>| (150..250).contains(&(peer.time.as_nanos() / 1_000_000));
+    // This one fails only when the timer fires for the second time.
+    let window = |peer: &Peer<'_, Toy>| peer.time.as_nanos() == 200_000_000;
     for (settings, property) in [
         (settings("plain", 8), Property::never_each("timed", "", |peer: &Peer<'_, Toy>| !holds(peer))),
         (
