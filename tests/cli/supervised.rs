@@ -145,14 +145,15 @@ fn a_search_of_maelstrom_nodes_is_divided_into_shards() {
 
 #[test]
 fn a_failure_of_maelstrom_nodes_on_another_host_is_saved_here() {
-    let (folder, node) = (folder(), source("examples/maelstrom/node.py"));
+    let folder = folder();
+    mock_program(folder.path(), "broken", "exit 3");
     let mut explore = rumormill(folder.path());
     explore.env("PATH", mock_program(folder.path(), "ssh", r#"[ $1 = -V ] || exec sh -c "$4""#));
     explore.args("maelstrom explore -w echo --node-count 1 --test-count 1 --time-limit 1 --shards 1".split(' '));
     explore.args(["--on=ssh://127.0.0.1", "--remote-binary", env!("CARGO_BIN_EXE_rumormill")]);
-    finish(explore.args(["--bin", &node, "echo", "broken"]).spawn().unwrap()).expect(1);
+    finish(explore.args(["--bin", "./broken"]).spawn().unwrap()).expect(1);
     let again = run(folder.path(), ["run", "failures/maelstrom-echo-seed-1.star", "--no-record", "--json"]);
-    assert_eq!(again.expect(1).json()["violations"][0]["property"], "valid_history");
+    assert!(violation(&again.expect(1).json()).starts_with("n0 exited with the code 3"));
 }
 
 #[test]
