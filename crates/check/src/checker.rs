@@ -1,13 +1,17 @@
 //! Checks trace properties against a stream of events.
 
-use rumormill_core::property::{Monitor, Property, Rule, Violation};
-use rumormill_core::trace::{Event, Sink};
+use rumormill_core::property::{Evidence, Monitor, Property, Rule, UNDECIDED, Violation};
+use rumormill_core::trace::{Event, Kind, Sink};
 use rumormill_core::{Instant, Protocol};
 
 /// Checks trace properties against a stream of events. Reports at most one violation of each property.
 pub struct TraceChecker {
     monitors: Vec<(&'static str, Option<Box<dyn Monitor + Send>>)>,
     violations: Vec<Violation>,
+    undecided: Vec<(&'static str, String)>,
+    vacuous: Vec<&'static str>,
+    /// The kinds of the events so far, as a bit set.
+    kinds: u32,
     last: Instant,
 }
 
@@ -20,7 +24,14 @@ impl TraceChecker {
             _ => None,
         };
         let monitors = properties.iter().filter_map(monitor).collect();
-        Self { monitors, violations: Vec::new(), last: Instant::ZERO }
+        Self {
+            monitors,
+            violations: Vec::new(),
+            undecided: Vec::new(),
+            vacuous: Vec::new(),
+            kinds: 0,
+            last: Instant::ZERO,
+        }
     }
 
     /// Returns the names of the properties that are checked.
@@ -31,6 +42,7 @@ impl TraceChecker {
     /// Processes the next event and returns the violations that it reveals.
     pub fn read(&mut self, event: &Event) -> &[Violation] {
         self.last = self.last.max(event.time);
+        self.kinds |= 1 << event.kind as u32;
         let known = self.violations.len();
         for (name, place) in &mut self.monitors {
             let Some(monitor) = place else { continue };
@@ -47,11 +59,33 @@ impl TraceChecker {
     /// Runs the final checks of a run that completed or reached its time limit.
     pub fn end(&mut self) {
         for (name, place) in &mut self.monitors {
-            if let Some(Err(text)) = place.take().map(|mut monitor| monitor.end()) {
+            let Some(mut monitor) = place.take() else { continue };
+            let Err(text) = monitor.end() else {
+                let has_read =
+                    Kind::ALL.into_iter().any(|kind| self.kinds & 1 << kind as u32 != 0 && monitor.reads(kind));
+                self.vacuous.extend((!has_read || monitor.evidence() != Evidence::Seen).then_some(*name));
+                continue;
+            };
+            if let Some(why) = text.strip_prefix(UNDECIDED) {
+                self.vacuous.push(name);
+                self.undecided.push((name, why.into()));
+            } else {
                 let property = (*name).to_string();
                 self.violations.push(Violation { property, time: self.last, event: None, peer: 0, text });
             }
         }
+    }
+
+    /// After [`TraceChecker::end`], returns the properties that had nothing to check or got no verdict.
+    #[must_use]
+    pub fn vacuous(&self) -> &[&'static str] {
+        &self.vacuous
+    }
+
+    /// Returns the properties whose final checks could not decide, each with the reason.
+    #[must_use]
+    pub fn undecided(&self) -> &[(&'static str, String)] {
+        &self.undecided
     }
 
     /// Returns the violations in the order in which they were found.

@@ -25,7 +25,7 @@ mod recorder;
 mod recovery;
 
 pub use models::{Counter, CounterOp, KeyValue, KeyValueOp, Register, RegisterOp, Set, SetOp};
-pub use recovery::recovers;
+pub use recovery::{RECOVERS, recovers, recovers_finally};
 
 /// Operations and their sequential specification. `Self` is the state, and `Self::default()` is the initial state.
 pub trait Workload: Clone + Default + Ord + Send + Sync + 'static {
@@ -82,6 +82,16 @@ impl<W: Workload> Debug for Call<W> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "#{} {:?}", self.id, self.operation)
     }
+}
+
+/// Returns whether the call with this reply succeeded: false for Jepsen's `fail` or a serialized `Err`, and `None` for
+/// `info`.
+#[doc(hidden)]
+#[must_use]
+pub fn success_of(reply: &str) -> Option<bool> {
+    let may_differ = reply.starts_with('{') && ["\"fail\"", "\"info\"", "\"Err\""].iter().any(|it| reply.contains(it));
+    let json = may_differ.then(|| serde_json::from_str::<serde_json::Value>(reply).ok()).flatten().unwrap_or_default();
+    (json["type"] != "info").then(|| json["type"] != "fail" && json.get("Err").is_none())
 }
 
 /// One operation of a typed history.

@@ -52,7 +52,11 @@ impl Run for CheckArgs {
         } else {
             show(&checked);
         }
-        Ok(if checked.violations.is_empty() { Exit::Success } else { Exit::Failed })
+        Ok(match checked.undecided {
+            _ if !checked.violations.is_empty() => Exit::Failed,
+            Some(_) => crate::search_report::INCONCLUSIVE,
+            None => Exit::Success,
+        })
     }
 }
 
@@ -60,7 +64,11 @@ fn show(checked: &Rechecked) {
     let mut table = output::plain_table();
     for property in &checked.checked {
         let holds = checked.violations.iter().all(|violation| violation.property != property.name);
-        let verdict = if holds { console::style("holds").green() } else { console::style("violated").red() };
+        let verdict = match holds {
+            true if checked.vacuous.contains(&property.name) => console::style("no evidence").yellow(),
+            true => console::style("holds").green(),
+            false => console::style("violated").red(),
+        };
         table.add_row([
             output::strong_cell(label(property.name)),
             verdict.to_string().into(),
@@ -69,6 +77,7 @@ fn show(checked: &Rechecked) {
     }
     output::print(&table);
     checked.violations.iter().for_each(violation);
+    checked.undecided.iter().for_each(|why| output::line(why));
     output::line(&output::quiet(&format!("{} read", output::plural(checked.events, "event"))));
     for property in &checked.not_checked {
         output::note(&format!(

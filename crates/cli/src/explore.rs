@@ -19,8 +19,9 @@ use super::{CommandResult, Context, Run, output};
 #[derive(clap::Parser)]
 #[command(after_help = "\
 Every parameter of the experiment is also an option; `rumormill explore raft --help` lists Raft's.
-The exit code is 0 when every seed completed, 1 when one failed, 2 when none could be tried, and 3
-when the runs exercised too little to count as a pass, or an exhaustive check is no proof.
+The exit code is 0 when every seed completed, 1 when one failed, 2 when none could be tried or a
+client failed, and 3 when the runs exercised too little to count as a pass, or an exhaustive check
+is no proof.
 
 Examples:
   rumormill explore raft --bug always-truncates

@@ -49,6 +49,7 @@ pub mod parent;
 mod recorded;
 pub mod reproduce;
 mod run;
+mod run_report;
 mod search_report;
 mod serve;
 pub mod size;

@@ -40,7 +40,7 @@ impl Run for ShowArgs {
             return Ok(Exit::Success);
         }
         match file.outcome {
-            Some(outcome) => run::summary(file, outcome, Some(recorded.folder())),
+            Some(outcome) => crate::run_report::summary(file, outcome, Some(recorded.folder()), None),
             None => output::line(&format!("{}  {}", output::strong(&file.title), file.state)),
         }
         messages(&summary);
@@ -176,13 +176,13 @@ impl ReplayArgs {
         let mut resolved = workbench.resolve(Order { threads: self.threads.unwrap_or(1), ..Order::new(&self.run) })?;
         resolved.order.seed = resolved.experiment.seed().unwrap_or(resolved.order.seed);
         let interrupt = Interrupt::listen();
-        let (file, _) = run::execute(resolved, &workbench, &interrupt)?;
+        let ended = run::execute(resolved, &workbench, &interrupt)?;
         if self.events {
-            events::print(&file, &workbench, &interrupt)?;
+            events::print(&ended.file, &workbench, &interrupt)?;
         }
-        let exit = run::print_result(&file, None, self.json, &interrupt);
+        let exit = ended.print(self.json, &interrupt);
         if matches!(exit, Exit::Failed) && !self.json.json {
-            let explanation = workbench.explain(&file, &|| interrupt.is_asked()).map_err(Failure::run)?;
+            let explanation = workbench.explain(&ended.file, &|| interrupt.is_asked()).map_err(Failure::run)?;
             explanation.iter().for_each(run::print_explanation);
         }
         Ok(exit)

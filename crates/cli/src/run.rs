@@ -1,6 +1,6 @@
-//! `rumormill run`: runs an experiment and reports the outcome.
+//! `rumormill run`: runs an experiment.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -9,16 +9,16 @@ use rumormill_core::Outcome;
 use rumormill_core::explanation::Explanation;
 use rumormill_experiment::{Experiment, Problem, Values};
 use rumormill_run::cluster::{Cluster, Engine, Work};
-use rumormill_run::{Mode, Order, Resolved, RunHandle, StartError, Sweep, Workbench};
+use rumormill_run::{Mode, Order, Resolved, StartError, Sweep, Workbench};
 use rumormill_sim::lock_step::wire::REFUSED;
-use rumormill_trace::{Messages, RunFile, Target, Violation};
-use serde::Serialize;
+use rumormill_trace::RunFile;
 
 use super::args::{Choice, Folders, JsonArgs, Seeds, assignments, seed_range, seeds, threads};
 use super::bar::{Bar, RunBar};
 use super::cluster::{self, args::ClusterArgs, args::ReportArgs};
 use super::interrupt::Interrupt;
-use super::{CommandResult, Context, Exit, Failure, Run, check, output, serve, sweep};
+use super::run_report::Ended;
+use super::{CommandResult, Context, Failure, Run, output, serve, sweep};
 
 /// Runs with at most this many peers are recorded by default.
 const RECORDED_PEERS_MAX: u32 = 10_000;
@@ -30,35 +30,12 @@ const THREADED_PEERS_MIN: u32 = 5_000;
 const EXPLAINED_EVENTS_MAX: u64 = 100_000;
 const EXPLAIN_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The output of `--json`.
-#[derive(Serialize)]
-struct Report<'a> {
-    experiment: &'a str,
-    mode: rumormill_trace::Mode,
-    seed: u64,
-    peers: u32,
-    outcome: Outcome,
-    virtual_seconds: f64,
-    wall_seconds: f64,
-    events: u64,
-    messages: Messages,
-    targets: &'a std::collections::BTreeMap<String, Target>,
-    digest: Option<&'a str>,
-    run: Option<PathBuf>,
-    peak_memory_bytes: Option<u64>,
-    threads: u32,
-    pids: &'a [u32],
-    trace_dropped: u64,
-    checks: &'a [String],
-    violations: &'a [Violation],
-    error: Option<&'a str>,
-}
-
 /// Run an experiment
 #[derive(clap::Parser)]
 #[command(after_help = "\
 Every parameter of the experiment is also an option: --loss 0.3 is --set loss=0.3.
-The exit code is 0 when the run completed, 1 when it did not, 2 when it could not start.
+The exit code is 0 when the run completed, 1 when it did not, 2 when it could not start or a
+client failed, and 3 when its calls got too few answers or a checker could not decide.
 
 Examples:
   rumormill run flood --peers 10 --messages \"100 if peerid == 1 else 0\" --seed 7
@@ -159,8 +136,9 @@ pub(crate) fn print_notes(experiment: &Experiment, values: &Values) {
 /// Starts the run, waits for it to end, and prints the result.
 pub(crate) fn run_and_report(resolved: Resolved, workbench: &Workbench, json: JsonArgs) -> CommandResult {
     let interrupt = Interrupt::listen();
-    let (file, folder) = execute(resolved, workbench, &interrupt)?;
-    let exit = print_result(&file, folder.clone(), json, &interrupt);
+    let ended = execute(resolved, workbench, &interrupt)?;
+    let exit = ended.print(json, &interrupt);
+    let Ended { file, folder, .. } = ended;
     if !json.json {
         let stored = folder.and_then(|folder| rumormill_trace::Run::at(&folder).ok()?.explanation());
         stored.or_else(|| explain_if_small(&file, workbench, &interrupt)).iter().for_each(print_explanation);
@@ -182,12 +160,9 @@ pub(crate) fn print_explanation(explanation: &Explanation) {
     output::line(&format!("\n{}", explanation.lines().join("\n")));
 }
 
-/// Executes a run until it ends, and returns the result and the folder of its recording.
-pub(crate) fn execute(
-    resolved: Resolved,
-    workbench: &Workbench,
-    interrupt: &Interrupt,
-) -> Result<(RunFile, Option<PathBuf>), Failure> {
+/// Executes a run until it ends.
+pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Interrupt) -> Result<Ended, Failure> {
+    let experiment = resolved.experiment.clone();
     rumormill_programs::lock_step::allow_breakpoints();
     let handle = workbench.start(resolved, Box::new(RunBar::new())).map_err(|error| match error {
         StartError::Record(error) => Failure::input(error),
@@ -195,28 +170,13 @@ pub(crate) fn execute(
     })?;
     interrupt.tell(handle.stopper());
     let folder = handle.folder().map(PathBuf::from);
-    let file = RunHandle::wait(handle);
+    let (file, assessment) = handle.wait_and_assess();
     if let Some((_, why)) = file.error.as_deref().and_then(|error| error.split_once(REFUSED)) {
         return Err(Problem::new(why).into());
     }
-    Ok((file, folder))
-}
-
-pub(crate) fn print_result(file: &RunFile, folder: Option<PathBuf>, json: JsonArgs, interrupt: &Interrupt) -> Exit {
-    let outcome = file.outcome.unwrap_or(Outcome::Failed);
-    if json.json {
-        output::json(&report(file, outcome, folder));
-        if let Some(error) = &file.error {
-            output::note(error);
-        }
-    } else {
-        summary(file, outcome, folder.as_deref());
-    }
-    match outcome {
-        Outcome::Completed if file.error.is_none() => Exit::Success,
-        Outcome::Stopped if interrupt.is_asked() => Exit::Interrupted,
-        _ => Exit::Failed,
-    }
+    let has_passed = file.outcome == Some(Outcome::Completed);
+    let changes = has_passed.then(|| workbench.changes_since_saved(&experiment)).flatten();
+    Ok(Ended { file, folder, assessment, allowed: experiment.allowed_gaps(), changes })
 }
 
 /// Returns the cluster to use for `--as cluster`.
@@ -300,107 +260,4 @@ fn record(args: &RunArgs, resolved: &Resolved, folders: &Folders) -> Option<Path
         return None;
     }
     Some(folders.runs.clone())
-}
-
-fn report(file: &RunFile, outcome: Outcome, run: Option<PathBuf>) -> Report<'_> {
-    Report {
-        experiment: &file.experiment,
-        mode: file.mode,
-        seed: file.seed,
-        peers: file.peers,
-        outcome,
-        virtual_seconds: file.virtual_seconds,
-        wall_seconds: file.wall_seconds,
-        events: file.events,
-        messages: file.messages,
-        targets: &file.targets,
-        digest: file.digest.as_deref(),
-        run,
-        peak_memory_bytes: file.peak_memory_bytes,
-        threads: file.threads,
-        pids: &file.pids,
-        trace_dropped: file.trace_dropped,
-        checks: &file.checks,
-        violations: &file.violations,
-        error: file.error.as_deref(),
-    }
-}
-
-/// Formats the number of checked and violated properties.
-fn properties(file: &RunFile) -> String {
-    let checked = file.checks.len() as u64;
-    let violated = file.violations.iter().map(|violation| &violation.property);
-    let violated = violated.collect::<std::collections::BTreeSet<_>>().len();
-    let hold = match (violated, file.outcome) {
-        (0, Some(Outcome::Completed | Outcome::TimeLimit)) => "all hold".to_string(),
-        (0, _) => "undecided, because the run did not finish".to_string(),
-        _ => format!("{violated} violated"),
-    };
-    format!("{} checked, {hold}", output::count(checked))
-}
-
-/// Prints the human-readable summary of a run.
-pub(crate) fn summary(file: &RunFile, outcome: Outcome, folder: Option<&Path>) {
-    let (virtual_time, wall) = (output::seconds(file.virtual_seconds), output::seconds(file.wall_seconds));
-    let peers = output::plural(file.peers.into(), "peer");
-    let how = format!("{} as {}, {peers}, seed {}", file.experiment, file.mode, file.seed);
-    output::line(&format!("{}  {}", output::strong(&file.title), output::quiet(&how)));
-    output::line(&format!(
-        "{} after {virtual_time}  {}",
-        output::outcome(outcome),
-        output::quiet(&format!("wall time {wall}"))
-    ));
-    let mut table = output::plain_table();
-    let mut row = |name: &str, value: String| _ = table.add_row([output::quiet_cell(name), value.into()]);
-    for (name, Target { met, peers, .. }) in &file.targets {
-        row(name, format!("met by {} of {}", output::count(*met), output::plural(*peers, "peer")));
-    }
-    if !file.checks.is_empty() {
-        row("properties", properties(file));
-    }
-    let late = file.plan.faults.iter().filter(|fault| fault.at.as_secs_f64() > file.virtual_seconds).count();
-    if late > 0 {
-        row("faults", format!("{late} of {} never happened: the run ended first", file.plan.faults.len()));
-    }
-    let Messages { sent, delivered, dropped, bytes, .. } = file.messages;
-    let (delivered, dropped) = (output::count(delivered), output::count(dropped));
-    row(
-        "sent",
-        format!(
-            "{}, {}; {delivered} delivered, {dropped} dropped",
-            output::plural(sent, "message"),
-            output::bytes(bytes)
-        ),
-    );
-    row(
-        "events",
-        format!(
-            "{}, {} per second",
-            output::count(file.events),
-            output::count((file.events as f64 / file.wall_seconds.max(1e-6)) as u64)
-        ),
-    );
-    if let Some(digest) = &file.digest {
-        row("digest", digest.clone());
-    }
-    if let Some(memory) = file.peak_memory_bytes {
-        row("memory", format!("{} peak", output::bytes(memory)));
-    }
-    if let Some(folder) = folder {
-        row("recorded", folder.display().to_string());
-    }
-    if file.trace_dropped > 0 {
-        row("not recorded", format!("{} events, dropped under load", output::count(file.trace_dropped)));
-    }
-    if file.trace_forgotten > 0 {
-        row(
-            "removed",
-            format!("the oldest {} events, to keep the recording small", output::count(file.trace_forgotten)),
-        );
-    }
-    output::print(&table);
-    file.violations.iter().for_each(check::violation);
-    if let Some(error) = &file.error {
-        output::error(&anyhow::anyhow!("{error}"));
-    }
 }

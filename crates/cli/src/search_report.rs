@@ -43,7 +43,11 @@ pub(crate) fn report(found: &Found, json: JsonArgs, interrupt: &Interrupt) -> Co
         Some(_) => Ok(Exit::Failed),
         None if found.nondeterminism.is_some() => Ok(Exit::Failed),
         None if found.held == 0 => inconclusive("nothing was checked: no run ended in time; raise --time-budget", json),
-        None => found.inconclusive.as_ref().map_or(Ok(Exit::Success), |why| inconclusive(&why.text, json)),
+        None => {
+            let exit = found.inconclusive.as_ref().map_or(Ok(Exit::Success), |why| inconclusive(&why.text, json));
+            found.storm.iter().filter(|_| !json.json).for_each(|file| print_saved(file, ""));
+            exit
+        }
     }
 }
 

@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::effects::Observation;
+use crate::plan::Situation;
 use crate::{Effects, Host, Instant, PeerId, Protocol, Rng, Signature};
 
 /// The key prefix of records quarantined by [`Context::set_aside`], followed by an 8-byte time and the original key.
@@ -166,6 +167,19 @@ impl<'a, P: Protocol> Context<'a, P> {
     #[must_use]
     pub fn is_rolled_back(&self) -> bool {
         self.host.is_rolled_back(self.me)
+    }
+
+    /// Returns what a peer that simulates a machine must know. Such a peer also gets `on_stop` when it is killed.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn situation(&self) -> Situation {
+        self.host.situation()
+    }
+
+    /// In `on_stop` of a graceful stop, keeps the peer running until it [halts](Context::halt).
+    #[doc(hidden)]
+    pub fn delay_stop(&mut self) {
+        self.host.delay_stop();
     }
 
     /// Quarantines a record that cannot be decoded, by moving it under the prefix [`SET_ASIDE`].

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::plan::Situation;
 use crate::{PeerId, Protocol};
 
 /// A sink for effects, such as the simulator's queue, a socket, a model checker or a `Vec` in a test.
@@ -157,6 +158,16 @@ pub trait Host {
         let _ = me;
         0
     }
+
+    /// See [`Context::situation`](crate::Context::situation).
+    #[doc(hidden)]
+    fn situation(&self) -> Situation {
+        Situation::default()
+    }
+
+    /// See [`Context::delay_stop`](crate::Context::delay_stop).
+    #[doc(hidden)]
+    fn delay_stop(&self) {}
 
     /// Returns whether this is a real server: a standalone node, as opposed to a peer of a test or an experiment.
     fn is_server(&self) -> bool {

@@ -2,6 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
+/// The start of the error of a check that could not decide. At the end of a run, such an error is no violation.
+pub const UNDECIDED: &str = "undecided: ";
+
+/// The marker of an error in the harness or in a program's source. It ends a search without a counterexample.
+#[doc(hidden)]
+pub const REFUSED: &str = "invalid program: ";
+
 /// Whether one run exercised a property. A search reports a property as checked only if some run did.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -33,24 +40,38 @@ impl Evidence {
     }
 }
 
-/// A kind of evidence that every run of a search lacked. It makes the search inconclusive unless explicitly allowed.
+/// A kind of evidence that the runs lacked. It makes a search inconclusive unless explicitly allowed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Gap {
     /// A property checks the clients' history, but no client made a call.
     NoClients,
-    /// The history has no successful operations, or none of a kind that a property needs.
+    /// Most histories have no successful operation, or all lack a kind that a property needs.
     NoSuccess,
     /// The runs ended at time zero with timers or messages pending, or nothing happened after `on_start`.
     Idle,
     /// None of the protocol's properties had anything to check.
     NoEvidence,
+    /// The service was not seen to answer again after its faults. Allowing this also turns off the check `recovers`.
+    NoRecovery,
+    /// A checker could not decide whether a history is valid.
+    Undecided,
+    /// A run was given up for having too many events.
+    Storm,
 }
 
 impl Gap {
     /// All variants.
-    pub const ALL: &[Self] = &[Self::NoClients, Self::NoSuccess, Self::Idle, Self::NoEvidence];
+    pub const ALL: &[Self] = &[
+        Self::NoClients,
+        Self::NoSuccess,
+        Self::Idle,
+        Self::NoEvidence,
+        Self::NoRecovery,
+        Self::Undecided,
+        Self::Storm,
+    ];
 
     /// Returns the name used in experiment files and in JSON.
     #[must_use]
@@ -60,6 +81,9 @@ impl Gap {
             Self::NoSuccess => "no-success",
             Self::Idle => "idle",
             Self::NoEvidence => "no-evidence",
+            Self::NoRecovery => "no-recovery",
+            Self::Undecided => "undecided",
+            Self::Storm => "storm",
         }
     }
 }

@@ -1,17 +1,23 @@
 //! The fault plan of a run: its network model, disk model and faults. A plan is plain data. The simulator applies it
 //! between a peer's effects and the event queue, and a real node in its link layer.
 
+mod machine;
 mod nemesis;
+mod network;
 mod targeting;
 pub mod words;
 
 use std::ops::Range;
-use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub use nemesis::{Clients, FaultKind, Nemesis};
+use crate::property::Gap;
+#[doc(hidden)]
+pub use machine::{Ending, Situation};
+pub use machine::{FileSystemModel, STOP_TIMEOUT};
+pub use nemesis::{Clients, FaultKind, FinalReads, Nemesis};
+pub use network::{Conditions, Latency, Matrix, NatKind, Network, Regions};
 pub use targeting::{Intercept, Messages, Trigger};
 
 /// A run's fault plan: network and disk models, scheduled faults and churn.
@@ -25,97 +31,6 @@ pub struct Plan {
     pub faults: Vec<Timed>,
     /// Peers that leave and rejoin continually.
     pub churn: Option<Churn>,
-}
-
-/// The network between all peers.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Network {
-    /// The message latency.
-    pub latency: Latency,
-    /// The conditions on every link.
-    pub conditions: Conditions,
-}
-
-/// A distribution of one-way message latency.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum Latency {
-    /// A fixed latency.
-    Constant(Duration),
-    /// Uniform between two durations.
-    Uniform {
-        /// The minimum latency.
-        min: Duration,
-        /// The maximum latency.
-        max: Duration,
-    },
-    /// `min` plus a lognormal duration: most latencies are near the median, with a long tail.
-    LogNormal {
-        /// The minimum latency.
-        min: Duration,
-        /// The median of the lognormal part.
-        median: Duration,
-        /// The standard deviation of the logarithm, for example 0.5.
-        sigma: f64,
-    },
-    /// Half of the measured round-trip time between two sites. Peer p is at site `(p - 1) % sites`.
-    Matrix(Arc<Matrix>),
-    /// A latency for each pair of regions. Peer p is in region `(p - 1) % regions`.
-    Regions(Arc<Regions>),
-    /// Like [`Latency::Matrix`], with a name for each site.
-    Sites {
-        /// The sites' names, in the order of the matrix.
-        names: Arc<[String]>,
-        /// The round-trip times.
-        matrix: Arc<Matrix>,
-    },
-}
-
-impl Default for Latency {
-    /// Uniform from 5 to 50 ms, typical of peers on one continent.
-    fn default() -> Self {
-        Self::Uniform { min: Duration::from_millis(5), max: Duration::from_millis(50) }
-    }
-}
-
-/// Measured round-trip times.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Matrix {
-    /// The number of sites.
-    pub sites: u32,
-    /// `sites * sites` round-trip times in microseconds, in row-major order. The diagonal applies within a site.
-    pub round_trip_us: Vec<u32>,
-}
-
-/// Geographic regions and the latencies between them.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Regions {
-    /// The names of the regions.
-    pub names: Vec<String>,
-    /// The one-way latency for each pair, in row-major order. The diagonal applies within a region.
-    pub latency: Vec<Duration>,
-    /// The maximum fraction added to each message's latency, for example 0.1.
-    pub jitter: f64,
-}
-
-/// A link's conditions other than its base latency, such as loss, duplication and bandwidth.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Conditions {
-    /// The probability that a message is lost, 0 to 1.
-    pub loss: f64,
-    /// The probability that a message is delivered twice, 0 to 1.
-    pub duplication: f64,
-    /// The probability that a message is delayed by up to `reordering_by`, so that later messages overtake it.
-    pub reordering: f64,
-    /// The maximum extra delay of a reordered message.
-    pub reordering_by: Duration,
-    /// A delay added to every message's latency.
-    pub delay: Duration,
-    /// The link's capacity in bits per second, or `None` for no limit. Excess messages queue.
-    pub bandwidth: Option<u64>,
-    /// A peer's total upload capacity in bits per second, or `None` for no limit. Excess messages queue.
-    pub upload: Option<u64>,
 }
 
 /// A disk's latency and its behaviour in a crash.
@@ -176,7 +91,7 @@ pub enum Fault {
     },
     /// Sets the conditions of all links that have no override.
     Conditions(Conditions),
-    /// The peers stop immediately, without notice.
+    /// A power cut: the peers stop immediately and without notice, and may lose the writes that are not yet durable.
     Crash {
         /// The affected peers.
         peers: Peers,
@@ -233,8 +148,8 @@ pub enum Fault {
         /// The parameters that change.
         parameters: crate::Parameters,
     },
-    /// A graceful shutdown: the peers run [`Protocol::on_stop`](crate::Protocol::on_stop), finish their pending writes
-    /// and stop. Simulator only.
+    /// A graceful stop: the peers run [`Protocol::on_stop`](crate::Protocol::on_stop), finish their pending writes and
+    /// stop. A server gets `SIGTERM`, and is killed after [`STOP_TIMEOUT`]. Simulator only.
     Shutdown {
         /// The affected peers.
         peers: Peers,
@@ -305,44 +220,26 @@ pub enum Fault {
         /// The seed of each such handler's [`Rng`](crate::Rng).
         seed: u32,
     },
+    /// The peers' processes are killed, as by `SIGKILL`, and their machines stay up. Their connections close, and they
+    /// lose no write. Nothing is synced, so a later [`Fault::Crash`] can still lose writes. Real processes have it too.
+    Kill {
+        /// The affected peers.
+        peers: Peers,
+    },
+    /// Declares that the peers are simulated machines, and what a power cut leaves of their files. It must be scheduled
+    /// at time zero. Machines whose plan has no such entry behave as in release 0.1.2, which its saved failures need.
+    FileSystem(FileSystemModel),
+    /// Calls the service after all other entries, until it has answered again.
+    FinalReads(FinalReads),
+    /// Makes a run with more activations than this violate `no_storm`. It must be scheduled at time zero.
+    EventLimit {
+        /// The number of activations.
+        events: u64,
+    },
 }
 
 /// The default `timeout` of [`Fault::Sessions`].
 pub const SESSION_TIMEOUT: Duration = Duration::from_millis(500);
-
-/// The types of NAT of RFC 3489, section 5.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum NatKind {
-    /// No NAT.
-    Public,
-    /// Accepts messages from any peer while the internal peer has an active mapping.
-    FullCone,
-    /// Accepts messages only from peers that the internal peer has sent to.
-    Restricted,
-    /// Like [`NatKind::Restricted`], but the source port must match too, which excludes senders behind a symmetric NAT.
-    PortRestricted,
-    /// Like [`NatKind::PortRestricted`], but each destination gets its own external port, which only it knows.
-    Symmetric,
-}
-
-impl NatKind {
-    /// All kinds, from the most to the least open.
-    pub const ALL: [Self; 5] = [Self::Public, Self::FullCone, Self::Restricted, Self::PortRestricted, Self::Symmetric];
-
-    /// Returns its name in experiment files.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Public => "public",
-            Self::FullCone => "full-cone",
-            Self::Restricted => "restricted",
-            Self::PortRestricted => "port-restricted",
-            Self::Symmetric => "symmetric",
-        }
-    }
-}
 
 /// The maximum number of commits that [`DiskFault::LoseTail`] can lose.
 pub const LOST_COMMITS_MAX: u32 = 16;
@@ -383,10 +280,23 @@ impl Fault {
     /// Returns whether only the simulator can apply this fault.
     #[must_use]
     pub fn is_simulator_only(&self) -> bool {
-        use Fault::{Disk, DropInFlight, FaultPoint, Intercept, Nat, Reseed, Sessions, Shutdown, Wait};
+        use Fault::{Disk, DropInFlight, FaultPoint, Intercept, Nat, Reseed, Shutdown, Wait};
         matches!(self, Shutdown { .. } | Disk { .. } | Intercept { .. } | Nat { .. } | DropInFlight | Wait)
-            || matches!(self, Sessions { .. } | FaultPoint { .. } | Reseed { .. })
-            || self.is_adaptive()
+            || matches!(self, FaultPoint { .. } | Reseed { .. })
+            || self.is_setting()
+            || self.needs_director()
+    }
+
+    /// Returns whether this entry applies to the whole run, and must therefore be given once, at time zero.
+    #[must_use]
+    pub const fn is_setting(&self) -> bool {
+        matches!(self, Self::Sessions { .. } | Self::FileSystem(_) | Self::EventLimit { .. })
+    }
+
+    /// Returns whether this entry only sets up the run or decides when it ends. Shrinking keeps such entries.
+    #[must_use]
+    pub const fn is_scaffolding(&self) -> bool {
+        self.is_setting() || matches!(self, Self::Wait | Self::FinalReads(_))
     }
 }
 
@@ -538,6 +448,41 @@ impl Plan {
     #[must_use]
     pub fn with_sessions(self) -> Self {
         self.with_fault(Duration::ZERO, Fault::Sessions { timeout: SESSION_TIMEOUT })
+    }
+
+    /// Adds final reads, which follow all other entries.
+    #[must_use]
+    pub fn with_final_reads(self, final_reads: FinalReads) -> Self {
+        let last = self.faults.iter().map(|timed| timed.at).max().unwrap_or_default();
+        self.with_fault(last + Duration::from_nanos(1), Fault::FinalReads(final_reads))
+    }
+
+    /// Returns the model of the peers' file systems, if the plan [declares](Fault::FileSystem) one.
+    #[must_use]
+    pub fn file_system(&self) -> Option<FileSystemModel> {
+        self.faults.iter().find_map(|timed| if let Fault::FileSystem(it) = timed.fault { Some(it) } else { None })
+    }
+
+    /// Returns the plan's final reads, if it has any.
+    #[must_use]
+    pub fn final_reads(&self) -> Option<&FinalReads> {
+        self.faults.iter().find_map(|timed| if let Fault::FinalReads(it) = &timed.fault { Some(it) } else { None })
+    }
+
+    /// Makes the final reads optional if these gaps include [`Gap::NoRecovery`].
+    pub fn allow(&mut self, gaps: &[Gap]) {
+        for timed in self.faults.iter_mut().filter(|_| gaps.contains(&Gap::NoRecovery)) {
+            if let Fault::FinalReads(reads) = &mut timed.fault {
+                reads.is_required = false;
+            }
+        }
+    }
+
+    /// Returns whether any entry [needs a director](Fault::needs_director).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn needs_director(&self) -> bool {
+        self.faults.iter().any(|timed| timed.fault.needs_director())
     }
 
     /// Returns whether any fault [is adaptive](Fault::is_adaptive).

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::evidence::{Evidence, Gap};
+pub use crate::evidence::{Evidence, Gap, REFUSED, UNDECIDED};
 use crate::key::Key;
 use crate::trace::{Event, EventId, Kind};
 use crate::{Instant, Protocol, Seat};
@@ -125,7 +125,7 @@ pub trait Monitor {
     /// Called when the run has completed or reached its time limit.
     ///
     /// # Errors
-    /// A description of a violation found at the end of the run.
+    /// A description of a violation found at the end of the run or, after [`UNDECIDED`], of why there is no verdict.
     fn end(&mut self) -> Result<(), String> {
         Ok(())
     }

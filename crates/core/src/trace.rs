@@ -100,6 +100,16 @@ pub const REACHED: &str = "reached";
 /// operation's id, and its text is the full result.
 pub const COMPLETED: &str = "completed";
 
+/// The name of the note with which a client gives up a call whose outcome is unknown. Its value is the call's id.
+pub const GAVE_UP: &str = "gave up";
+
+/// The name of the note whose value says whether a host's program is running (1) or has ended (0). Its text is the
+/// host's name.
+pub const PROGRAM: &str = "program";
+
+/// The name of the note with which a host declares that it is a client of the service, and no part of it.
+pub const CLIENT: &str = "client";
+
 /// The message kind of a simulated TCP segment that carries only an acknowledgement or a probe. Explanations omit it.
 pub const TCP_CONTROL: &str = "TCP control";
 

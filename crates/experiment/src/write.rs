@@ -6,10 +6,14 @@ use std::time::Duration;
 use rumormill_core::plan::{
     Churn, Conditions, DiskFate, DiskFault, Fault, Intercept, Latency, Messages, Peers, Plan, Timed, Trigger,
 };
+use rumormill_core::property::Gap;
 use rumormill_core::{Topology, Value};
 use serde_json::Value as Json;
 
 use super::{Experiment, Kind, Parameter, Setup, Values};
+
+/// The topic of every file that is written here.
+const SAVED_TOPIC: &str = "Saved runs";
 
 /// The text of an experiment file, and of its latency matrix, if any.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,6 +25,12 @@ pub struct Written {
 }
 
 impl Experiment {
+    /// Whether the file was saved from a run. Its plan is then complete, and gets no defaults.
+    #[must_use]
+    pub fn is_saved_run(&self) -> bool {
+        self.source.contains(SAVED_TOPIC) && self.topic() == SAVED_TOPIC
+    }
+
     /// Formats this experiment as a file, with `values` as its defaults and with the topology, plan and stop condition
     /// of `setup` as literals. `head` becomes a leading comment, and `stem` is the matrix file's base name.
     #[must_use]
@@ -50,7 +60,7 @@ impl Experiment {
         if !self.about.is_empty() {
             field("about", &quote(&self.about));
         }
-        field("topic", &quote("Saved runs"));
+        field("topic", &quote(SAVED_TOPIC));
         field("protocol", &quote(&self.protocol));
         seed.iter().for_each(|seed| field("seed", &seed.to_string()));
         let parameters =
@@ -78,6 +88,16 @@ impl Experiment {
             field("check", "all_properties()");
         } else {
             field("check", &format!("[{}]", self.check.iter().map(|name| quote(name)).collect::<Vec<_>>().join(", ")));
+        }
+        let mut allowed = self.allowed_gaps();
+        if setup.plan.final_reads().is_some_and(|reads| !reads.is_required) && !allowed.contains(&Gap::NoRecovery) {
+            allowed.push(Gap::NoRecovery);
+        }
+        if !allowed.is_empty() {
+            field(
+                "allow",
+                &format!("[{}]", allowed.iter().map(|gap| quote(gap.name())).collect::<Vec<_>>().join(", ")),
+            );
         }
         field(
             "modes",
@@ -225,7 +245,7 @@ fn fault(fault: &Fault) -> String {
             format!("link({}, {}, {})", peers(from), peers(to), parts_or_no_loss(holds))
         }
         Fault::Conditions(holds) => format!("conditions({})", parts_or_no_loss(holds)),
-        Fault::Crash { peers } => format!("crash({})", self::peers(peers)),
+        Fault::Crash { peers } | Fault::Kill { peers } => format!("{}({})", fault.name(), self::peers(peers)),
         Fault::Restart { peers, disk } => format!("restart({}, disk = {})", self::peers(peers), fate(*disk)),
         Fault::Disk { peers, fault: DiskFault::RollBack { detected: false } } => {
             format!("roll_back_disk({}, detected = False)", self::peers(peers))
@@ -292,6 +312,11 @@ fn fault(fault: &Fault) -> String {
             let (count, duration, timeout) = (clients.count, span(clients.duration), span(clients.timeout));
             format!("clients({count}, {duration}, timeout = {timeout}, peers = {})", peers(&clients.peers))
         }
+        Fault::FinalReads(reads) => {
+            format!("final_reads(within = {}, peers = {})", span(reads.within), peers(&reads.peers))
+        }
+        Fault::FileSystem(model) => format!("file_system({})", quote(model.name())),
+        Fault::EventLimit { events } => format!("event_limit({events})"),
         _ => format!("{}()", fault.name()),
     }
 }

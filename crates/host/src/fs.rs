@@ -4,14 +4,17 @@ mod image;
 mod power_cut;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use libc::{EBUSY, EEXIST, EINVAL, EISDIR, ENAMETOOLONG, ENOENT, ENOTDIR, ENOTEMPTY, EPERM};
+use rumormill_core::plan::{Ending, FileSystemModel, Situation};
 use rumormill_core::{Context, Protocol};
 use serde::{Deserialize, Serialize};
 
 use crate::Errno;
 pub use image::Contents;
 use image::{Change, Entry, Image};
+use power_cut::Unsynced;
 
 /// The number of a file or a directory.
 pub type Node = u64;
@@ -26,6 +29,9 @@ const TMP: Node = 2;
 pub const FILE_BYTES_MAX: u64 = 256 << 20;
 
 const NAME_MAX: usize = 255;
+
+/// The unit in which Linux writes a file back.
+const PAGE_BYTES: usize = 4096;
 
 /// An entry of the journal, in the form of a key and a value for the simulator's disk.
 #[derive(Serialize, Deserialize)]
@@ -54,15 +60,24 @@ enum Event {
     Sync(Option<Node>),
     /// After a failed `fsync`, Linux marks the pages as clean, so that no later one writes them.
     FailedSync(Node),
+    /// A power cut under the strict model, with its seed.
+    StrictPowerCut(u64),
+    /// A power cut under the default model.
     PowerCut(u64),
+    /// The sync of a write with `O_DSYNC`.
+    SyncRange(Node, Range<usize>),
 }
 
-/// A file system that promises only what POSIX does: `fsync` of a file makes its contents durable, and `fsync` of a
-/// directory its entries.
+/// A file system in which `fsync` of a file makes its contents durable, and `fsync` of a directory its entries. Its
+/// [model](FileSystemModel) decides what else survives a power cut.
 pub struct FileSystem {
+    /// `None` is the strict model of release 0.1.2, in which `O_DSYNC` syncs a whole file.
+    model: Option<FileSystemModel>,
     current: Image,
     durable: Image,
-    unsynced: Vec<(Change, String)>,
+    unsynced: Vec<Unsynced>,
+    /// Whether a failed `fsync` has left data that is readable but will never be durable.
+    has_failed_sync: bool,
     /// The number of records so far.
     position: u64,
     last_node: Node,
@@ -86,12 +101,26 @@ struct Found {
 
 #[allow(missing_docs, reason = "the methods without comments are the system calls of the same names")]
 impl FileSystem {
-    /// Replays a journal and cuts the power. Returns the file system, and a description of each loss.
+    /// Replays a journal when a host starts, and cuts the power unless only its processes had ended. Returns the file
+    /// system, and a description of each loss. `initial` is that of [`FileSystem::replay`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn mount(initial: &[(String, String)], records: &[Vec<u8>], run: Situation, seed: u64) -> (Self, Vec<String>) {
+        let mut files = Self { model: run.file_system, ..Self::replay(initial, records) };
+        let has_lost_power = match run.ending {
+            Ending::PowerCut => true,
+            Ending::Kill => false,
+            // In release 0.1.2, every start followed a power cut.
+            Ending::Shutdown => run.file_system.is_none(),
+        };
+        let losses = if has_lost_power { files.cut_power(seed) } else { Vec::new() };
+        (files, losses)
+    }
+
+    /// Replays a journal and cuts the power, under the strict model. Returns the file system, and a description of each loss.
     #[must_use]
     pub fn recover(records: &[Vec<u8>], seed: u64) -> (Self, Vec<String>) {
-        let mut files = Self::replay(&[], records);
-        let losses = files.cut_power(seed);
-        (files, losses)
+        Self::mount(&[], records, Situation::default(), seed)
     }
 
     /// Replays a journal on a file system that starts with these files, given by absolute paths and contents. A path
@@ -101,6 +130,8 @@ impl FileSystem {
         let ((current, durable, unsynced, journal), names) =
             (Default::default(), [(TMP, (ROOT, b"tmp".into()))].into());
         let mut files = Self {
+            model: None,
+            has_failed_sync: false,
             current,
             durable,
             unsynced,
@@ -127,8 +158,9 @@ impl FileSystem {
 
     /// Loses or tears some of what was not synced, and returns a description of each loss.
     pub fn cut_power(&mut self, seed: u64) -> Vec<String> {
-        let is_dirty = !self.unsynced.is_empty();
-        let losses = if is_dirty { self.record(Event::PowerCut(seed), "power cut") } else { Vec::new() };
+        let is_dirty = !self.unsynced.is_empty() || self.has_failed_sync && self.model.is_some();
+        let cut = if self.model == Some(FileSystemModel::Default) { Event::PowerCut } else { Event::StrictPowerCut };
+        let losses = if is_dirty { self.record(cut(seed), "power cut") } else { Vec::new() };
         self.current.clone_from(&self.durable); // also without a cut, because of a failed `fsync`
         losses
     }
@@ -157,35 +189,77 @@ impl FileSystem {
                     self.names.insert(*node, entry.clone());
                 }
                 self.current.apply(&change);
-                self.unsynced.push((change, text));
+                self.unsynced.push(Unsynced { change, text, is_committed: false });
             }
-            Event::Sync(node) => self.take_unsynced(node).iter().for_each(|change| self.durable.apply(change)),
+            Event::Sync(node) => {
+                self.sync_node(node);
+                node.into_iter().for_each(|node| self.commit_names(node));
+            }
+            Event::SyncRange(file, range) => {
+                self.sync_pages(file, range);
+                self.commit_names(file);
+            }
             Event::FailedSync(node) => {
-                self.unsynced.retain(|(it, _)| !matches!(it, Change::Write(file, ..) if *file == node))
+                self.has_failed_sync = true;
+                self.unsynced.retain(|it| !matches!(it.change, Change::Write(file, ..) if file == node));
             }
-            Event::PowerCut(seed) => {
-                let losses = power_cut::apply(&mut self.durable, &std::mem::take(&mut self.unsynced), seed);
-                self.current.clone_from(&self.durable);
-                return losses;
-            }
+            Event::StrictPowerCut(seed) => return self.lose_unsynced(FileSystemModel::Strict, seed),
+            Event::PowerCut(seed) => return self.lose_unsynced(FileSystemModel::Default, seed),
         }
         Vec::new()
     }
 
-    /// Removes the changes that an `fsync` covers. A rename is atomic, so it brings the other directory along.
-    fn take_unsynced(&mut self, node: Option<Node>) -> Vec<Change> {
-        let (mut nodes, mut taken, mut rest) = (BTreeSet::from_iter(node), Vec::new(), Vec::new());
-        while let Some((change, text)) = self.unsynced.pop() {
-            if node.is_none() || change.nodes().any(|node| nodes.contains(&node)) {
-                nodes.extend(change.nodes());
-                taken.push(change);
-            } else {
-                rest.push((change, text));
-            }
-        }
+    fn lose_unsynced(&mut self, model: FileSystemModel, seed: u64) -> Vec<String> {
+        let losses = power_cut::apply(&mut self.durable, &std::mem::take(&mut self.unsynced), model, seed);
+        self.current.clone_from(&self.durable);
+        self.has_failed_sync = false;
+        losses
+    }
+
+    /// Makes the changes durable that `is_synced` selects. It sees the latest change first.
+    fn sync_changes(&mut self, mut is_synced: impl FnMut(&Change) -> bool) {
+        let (taken, rest): (Vec<_>, Vec<_>) = self.unsynced.drain(..).rev().partition(|it| is_synced(&it.change));
         self.unsynced.extend(rest.into_iter().rev());
-        taken.reverse();
-        taken
+        taken.iter().rev().for_each(|it| self.durable.apply(&it.change));
+    }
+
+    /// Syncs one node, or all. A rename is atomic, so it brings the other directory along.
+    fn sync_node(&mut self, node: Option<Node>) {
+        let mut nodes = BTreeSet::from_iter(node);
+        self.sync_changes(|change| {
+            let is_synced = node.is_none() || change.nodes().any(|node| nodes.contains(&node));
+            nodes.extend(change.nodes().filter(|_| is_synced));
+            is_synced
+        });
+    }
+
+    /// Syncs the writes that share a page with a range. After a resize, which moves blocks, it syncs the whole file.
+    fn sync_pages(&mut self, file: Node, range: Range<usize>) {
+        if self.unsynced.iter().any(|it| matches!(it.change, Change::Resize(resized, _) if resized == file)) {
+            return self.sync_node(Some(file));
+        }
+        let pages_of = |bytes: Range<usize>| bytes.start / PAGE_BYTES..bytes.end.div_ceil(PAGE_BYTES);
+        let mut pages = pages_of(range);
+        self.sync_changes(|change| {
+            let Change::Write(written, offset, data) = change else { return false };
+            let own = pages_of(*offset..offset + data.len());
+            let is_synced = *written == file && own.start < pages.end && pages.start < own.end;
+            if is_synced {
+                pages = pages.start.min(own.start)..pages.end.max(own.end);
+            }
+            is_synced
+        });
+    }
+
+    /// Marks the creations and renames of a node and of the directories above it, which ext4, xfs and btrfs commit with
+    /// its `fsync`. Only the default model heeds the mark, so one journal serves both.
+    fn commit_names(&mut self, node: Node) {
+        let parent = self.names.get(&node).map_or(ROOT, |entry| entry.0);
+        let path: BTreeSet<Node> = self.current.ancestors(parent).chain([node]).collect();
+        for it in &mut self.unsynced {
+            it.is_committed |=
+                matches!(it.change, Change::Entries { node, added: Some(_), .. } if path.contains(&node));
+        }
     }
 
     fn name(&self, node: Node) -> String {
@@ -319,6 +393,14 @@ impl FileSystem {
     /// `fsync`, or `sync` without a node.
     pub fn sync(&mut self, node: Option<Node>) {
         self.record(Event::Sync(node), &node.map_or("sync".into(), |node| format!("fsync {}", self.name(node))));
+    }
+
+    /// Syncs what a write with `O_DSYNC` has written, which leaves the rest of the file as it is.
+    pub(crate) fn sync_range(&mut self, file: Node, range: Range<usize>) {
+        if self.model.is_none() {
+            return self.sync(Some(file));
+        }
+        self.record(Event::SyncRange(file, range), &format!("sync a write of {}", self.name(file)));
     }
 
     /// Records that an `fsync` has failed. What it should have written stays readable, but never becomes durable.

@@ -26,6 +26,7 @@ use crate::fs::{FileSystem, Node, ROOT};
 use crate::net::Network;
 use crate::{Errno, MILLISECOND, SECOND};
 use descriptors::Descriptors;
+pub use processes::Exit;
 use threads::{Blocked, Thread};
 use traced::Traced;
 pub use traced::{HOME, INTERRUPTED, NATIVE, Tracer};

@@ -31,6 +31,7 @@ pub type SocketId = u64;
 
 /// The sockets of one host.
 pub struct Network {
+    has_served: bool,
     host: u32,
     hosts: u32,
     /// The monotonic time in nanoseconds.
@@ -125,7 +126,13 @@ impl Network {
     #[must_use]
     pub fn new(host: u32, hosts: u32, rng: Rng) -> Self {
         let (sockets, looped, outbox) = Default::default();
-        Self { host, hosts, now: 0, rng, sockets, next_id: 0, looped, outbox, changes: 0 }
+        Self { host, hosts, now: 0, rng, sockets, next_id: 0, looped, outbox, changes: 0, has_served: false }
+    }
+
+    /// Whether the host has ever listened for connections, or for datagrams at a port of its choice.
+    #[must_use]
+    pub fn has_served(&self) -> bool {
+        self.has_served
     }
 
     fn get(&mut self, id: SocketId) -> Result<&mut Socket, Errno> {
@@ -175,6 +182,7 @@ impl Network {
         if self.get(id)?.local.is_some() {
             return Err(EINVAL);
         }
+        self.has_served |= address.port() != 0 && self.get(id)?.is_datagram();
         if address.port() == 0 {
             let first = self.rng.below(EPHEMERAL_PORTS.len() as u64) as usize;
             let is_free = |port: &u16| self.sockets.values().all(|it| it.local.is_none_or(|it| it.port() != *port));
@@ -212,6 +220,7 @@ impl Network {
                 self.bind_if_unbound(id)?;
                 self.check_conflicts(id)?;
                 self.get(id)?.kind = Kind::Listener { backlog, established: VecDeque::new() };
+                self.has_served = true;
                 Ok(())
             }
         }

@@ -4,13 +4,16 @@
 //! [`Kernel`](rumormill_host::linux::Kernel) for each host. [`Supervised`] is the protocol that talks to that thread.
 
 mod client;
+mod environment;
 mod machines;
 mod peer;
+mod policy;
 mod programs;
 mod runner;
 mod start;
 mod tracees;
 
+pub use environment::Environment;
 pub(crate) use peer::Timer;
 pub use peer::{Config, Message, Supervised};
 pub use programs::Programs;

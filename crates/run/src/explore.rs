@@ -7,13 +7,16 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use rumormill_core::Outcome;
+use rumormill_core::property::label;
 use rumormill_experiment::{Problem, Problems};
-use rumormill_sim::search::{self, Cause, Counterexample, Finding, Findings, Inconclusive, Progress};
+use rumormill_sim::search::{self, Case, Cause, Counterexample, Finding, Findings, Inconclusive, Progress};
 use rumormill_sim::testing::Summary;
 use rumormill_trace::Violation;
 use serde::Serialize;
 
-use super::variants::{Variants, save};
+use super::order::complete_plan;
+use super::saved::{Run, save};
+use super::variants::Variants;
 use super::{Mode, Order, Resolved, Runnable, Workbench};
 
 pub use super::variants::{Size, TRIES_MAX};
@@ -61,6 +64,8 @@ pub struct Found {
     pub nondeterminism: Option<Nondeterminism>,
     /// If no seed failed but the search is still inconclusive, the reason.
     pub inconclusive: Option<Inconclusive>,
+    /// If that reason is a message storm, the experiment file of a run that shows it.
+    pub storm: Option<PathBuf>,
     /// The failures, grouped by cause. There can be several causes only if all seeds are tried.
     pub causes: Vec<Cause>,
     /// The names of the checked properties. Properties that held vacuously are listed in the summary.
@@ -158,12 +163,21 @@ impl Prepared {
 
     /// Saves a counterexample. Returns its experiment file, and a line of code that replays it as a test.
     pub(super) fn save(&self, found: &Counterexample, folder: &Path) -> Result<(PathBuf, String), Problem> {
-        let file = save(&self.variants.of_settings(&found.settings), self.protocol.program(), found, folder)?;
+        let ends = match found.report.violations.first() {
+            Some(violation) => format!("violates {}: {}", label(&violation.property), violation.text),
+            None => format!("outcome: {}", found.report.outcome),
+        };
+        let file = self.save_run(&Run { json: &found.json, ends: &ends, explanation: &found.explanation }, folder)?;
         let test = match self.protocol.test_line(&file.with_extension("")) {
             Some(line) => line,
             None => self.subject()?.test_line(&file.with_extension("json")),
         };
         Ok((file, test))
+    }
+
+    fn save_run(&self, run: &Run<'_>, folder: &Path) -> Result<PathBuf, Problem> {
+        let settings = Case::parse(run.json).map_err(Problem::new)?.settings();
+        save(&self.variants.of_settings(&settings), self.protocol.program(), run, folder)
     }
 
     fn subject(&self) -> Result<search::Subject, Problem> {
@@ -183,7 +197,8 @@ impl Prepared {
             .time_budget(effort.time_budget)
             .smaller(|settings| {
                 let mut smaller = self.variants.smaller(settings);
-                smaller.iter_mut().for_each(|settings| self.protocol.aim(&mut settings.plan));
+                let experiment = &self.variants.of_seed(0).experiment;
+                smaller.iter_mut().for_each(|it| complete_plan(&mut it.plan, experiment, &*self.protocol));
                 smaller
             }))
     }
@@ -271,7 +286,10 @@ impl Workbench {
             Some(Finding::Invalid { seed, text }) => return Err(Problem::new(format!("seed {seed}: {text}")).into()),
             None => {}
         }
-        let summary = findings.summary;
+        let (summary, mut inconclusive) = (findings.summary, findings.inconclusive);
+        let storm = inconclusive.as_mut().and_then(|why| why.run.take()).map(|json| {
+            prepared.save_run(&Run { json: &json, ends: "violates no_storm", explanation: &[] }, search.folder)
+        });
         Ok(Found {
             held: summary.seeds,
             cancelled: findings.is_cancelled,
@@ -280,7 +298,8 @@ impl Workbench {
             faults_planned: summary.faults_planned,
             faults_applied: summary.faults_applied,
             causes: findings.causes,
-            inconclusive: findings.inconclusive,
+            inconclusive,
+            storm: storm.transpose()?,
             checked: summary.properties.iter().map(ToString::to_string).collect(),
             summary,
         })

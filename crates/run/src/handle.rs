@@ -7,6 +7,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use rumormill_core::plan::{Fault, Timed};
+use rumormill_sim::search::Assessment;
 use rumormill_sim::{Settings, SettingsError};
 use rumormill_trace::RunFile;
 
@@ -74,6 +75,14 @@ impl RunHandle {
     pub fn wait(self) -> RunFile {
         let file = self.file;
         self.thread.join().unwrap_or_else(|_| super::failed(file, "the run's thread died".into()))
+    }
+
+    /// Like [`RunHandle::wait`], and also returns what the run has exercised, if that is known.
+    #[must_use]
+    pub fn wait_and_assess(self) -> (RunFile, Option<Assessment>) {
+        let control = Arc::clone(&self.control);
+        let file = self.wait();
+        (file, control.lock().assessment.take())
     }
 }
 
@@ -195,6 +204,7 @@ pub(super) struct PendingFaults {
     manual_faults: u32,
     is_over: bool,
     pub(super) progress: Progress,
+    pub(super) assessment: Option<Assessment>,
 }
 
 /// A manual fault that the run has not picked up yet.

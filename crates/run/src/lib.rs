@@ -28,6 +28,7 @@ mod registry;
 mod reorder;
 mod replay;
 pub mod rewind;
+mod saved;
 mod simulate;
 mod speed;
 mod start;
@@ -39,6 +40,7 @@ mod verdict;
 use std::path::PathBuf;
 
 use rumormill_core::Outcome;
+use rumormill_core::plan::Timed;
 use rumormill_trace::{RunFile, State};
 
 pub use branch::{Branched, Change};
@@ -109,25 +111,26 @@ impl Workbench {
     /// When the recording cannot be created or the thread cannot be spawned. Nothing is left behind.
     pub fn start(&self, resolved: Resolved, observer: Box<dyn Observer>) -> Result<RunHandle, StartError> {
         let protocol = self.protocol_of(&resolved.experiment)?;
-        start::start(
-            self.with_concrete_plan(resolved),
-            protocol,
-            self.peer.clone(),
-            self.registry.cluster.clone(),
-            observer,
-        )
+        let (resolved, unapplied) = self.concretized(resolved);
+        start::start(resolved, unapplied, protocol, self.peer.clone(), self.registry.cluster.clone(), observer)
     }
 
     /// Replaces an adaptive plan with the faults that it causes, by simulating the run once.
     #[must_use]
-    pub fn with_concrete_plan(&self, mut resolved: Resolved) -> Resolved {
+    pub fn with_concrete_plan(&self, resolved: Resolved) -> Resolved {
+        self.concretized(resolved).0
+    }
+
+    /// Like [`Workbench::with_concrete_plan`]. Also returns the aimed faults that hit nothing, which that plan omits.
+    fn concretized(&self, mut resolved: Resolved) -> (Resolved, Vec<Timed>) {
         if resolved.setup.plan.is_adaptive()
             && let Ok(protocol) = self.protocol_of(&resolved.experiment)
-            && let Some(plan) = trial::concrete_plan(&*protocol, &resolved)
+            && let Some((plan, unapplied)) = trial::concrete_plan(&*protocol, &resolved)
         {
             resolved.setup.plan = plan;
+            return (resolved, unapplied.into_iter().filter(|timed| timed.fault.is_adaptive()).collect());
         }
-        resolved
+        (resolved, Vec::new())
     }
 }
 

@@ -3,7 +3,9 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::PropertyLine;
+use crate::{PropertyLine, Runnable};
+use rumormill_core::plan::Plan;
+use rumormill_core::property::Gap;
 use rumormill_sim::StopRule;
 use rumormill_trace::RunFile;
 
@@ -155,7 +157,14 @@ impl Resolved {
             }
             setup.stop.time_limit = time_limit;
         }
-        protocol.aim(&mut setup.plan);
+        complete_plan(&mut setup.plan, &experiment, &*protocol);
+        if order.check.as_ref().unwrap_or(&experiment.check).is_empty() {
+            setup.plan.allow(&[Gap::NoRecovery]);
+        }
+        if setup.plan.file_system().is_some() && !protocol.may_have_machines() {
+            let message = "file_system() is for servers, Maelstrom nodes, and tokio and asyncio hosts";
+            return Err(Problem::field("experiment", message).next("a protocol's disk is set with disk(..)").into());
+        }
         let resolved = Self { order, experiment, setup };
         if protocol.program().is_some_and(|program| program.kind == ProgramKind::Reporter) {
             crate::launched_programs::check(&resolved, registry.cluster.is_some())?;
@@ -216,6 +225,17 @@ impl Resolved {
             by_hand: order.branch.as_ref().map_or(0, |branch| branch.by_hand),
             ..RunFile::default()
         }
+    }
+}
+
+/// Aims an experiment's plan at the protocol's peers, and adds its defaults.
+pub(super) fn complete_plan(plan: &mut Plan, experiment: &Experiment, protocol: &dyn Runnable) {
+    protocol.aim(plan);
+    if protocol.may_have_machines() && !experiment.is_saved_run() {
+        protocol.add_defaults(plan);
+    }
+    if plan.final_reads().is_some() {
+        plan.allow(&experiment.allowed_gaps());
     }
 }
 

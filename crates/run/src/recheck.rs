@@ -2,7 +2,7 @@
 
 use crate::PropertyLine;
 use rumormill_core::Outcome;
-use rumormill_core::property::labels;
+use rumormill_core::property::{label, labels};
 use rumormill_trace::{Run, State, Violation};
 use serde::Serialize;
 
@@ -26,6 +26,10 @@ pub struct Rechecked {
     pub events: u64,
     /// The violations found.
     pub violations: Vec<Violation>,
+    /// The checked properties that had nothing to check, or got no verdict.
+    pub vacuous: Vec<&'static str>,
+    /// Why a property got no verdict, if one did not.
+    pub undecided: Option<String>,
 }
 
 impl Workbench {
@@ -63,7 +67,9 @@ impl Workbench {
             checker.end();
         }
         let violations = checker.violations().iter().map(recorded).collect();
-        Ok(Rechecked { run: file.name.clone(), outcome: file.outcome, checked, not_checked, events, violations })
+        let undecided = checker.undecided().first().map(|(name, why)| format!("{} is undecided: {why}", label(name)));
+        let (run, outcome, vacuous) = (file.name.clone(), file.outcome, checker.vacuous().into());
+        Ok(Rechecked { run, outcome, checked, not_checked, events, violations, vacuous, undecided })
     }
 }
 

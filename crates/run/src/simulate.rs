@@ -41,9 +41,12 @@ impl Running {
         let (outcome, error) = self.drive(&mut *simulation);
         let report = simulation.report();
         // An invalid program is an error in the input, not a bug that the run found.
-        if let Some(refusal) = report.violations.iter().find(|violation| violation.text.starts_with(REFUSED)) {
-            return End { outcome: Outcome::Failed, digest: None, error: Some(refusal.text.clone()) };
+        if let Some(why) = report.refusal() {
+            return End { outcome: Outcome::Failed, digest: None, error: Some(format!("{REFUSED}{why}")) };
         }
+        let mut assessment = simulation.assess();
+        assessment.iter_mut().for_each(|assessment| assessment.unapplied.append(&mut self.missed));
+        self.control.lock().assessment = assessment;
         self.file.violations = self.violations(&report);
         let mut progress = self.progress(&simulation.status());
         progress.virtual_seconds = report.virtual_time.as_secs_f64();

@@ -33,6 +33,7 @@ pub enum StartError {
 
 pub(super) fn start(
     resolved: Resolved,
+    missed: Vec<Timed>,
     protocol: Arc<dyn Runnable>,
     peer: super::PeerCommand,
     cluster: Option<Arc<Cluster>>,
@@ -50,6 +51,7 @@ pub(super) fn start(
     let run = Running {
         file: file.clone(),
         resolved,
+        missed,
         protocol,
         peer,
         cluster,
@@ -68,6 +70,8 @@ pub(super) fn start(
 pub(super) struct Running {
     pub(super) file: RunFile,
     pub(super) resolved: Resolved,
+    /// The aimed faults of the experiment that hit nothing, and are thus not in the concrete plan.
+    pub(super) missed: Vec<Timed>,
     pub(super) protocol: Arc<dyn Runnable>,
     pub(super) peer: super::PeerCommand,
     pub(super) cluster: Option<Arc<Cluster>>,

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant as Wall};
 
 use crate::{Checked, Runnable, Simulated};
-use rumormill_core::plan::Plan;
+use rumormill_core::plan::{Plan, Timed};
 use rumormill_core::trace::Sink;
 use rumormill_core::{Instant, Outcome};
 use rumormill_sim::{Report, catch_panic};
@@ -43,12 +43,12 @@ fn simulation(
     protocol.simulate_checked(&resolved.setup.parameters, resolved.settings(), sink, checked).ok()
 }
 
-/// Simulates the run once to resolve its adaptive plan into concrete faults.
-pub(super) fn concrete_plan(protocol: &dyn Runnable, resolved: &Resolved) -> Option<Plan> {
+/// Simulates the run once to resolve its adaptive plan into concrete faults. Also returns the unapplied ones.
+pub(super) fn concrete_plan(protocol: &dyn Runnable, resolved: &Resolved) -> Option<(Plan, Vec<Timed>)> {
     let simulate = || {
         let mut simulation = simulation(protocol, resolved, None)?;
         simulation.run_until(Instant::MAX);
-        simulation.concrete_plan()
+        Some((simulation.concrete_plan()?, simulation.assess().map(|it| it.unapplied).unwrap_or_default()))
     };
     catch_panic(simulate).ok()?
 }

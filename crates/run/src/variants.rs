@@ -1,26 +1,16 @@
-//! Generates parameter variants for searching and shrinking, and saves counterexamples.
+//! Generates parameter variants for searching and shrinking.
 
-use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use rumormill_core::Value;
-use rumormill_core::plan::Fault;
-use rumormill_core::property::label;
-use rumormill_experiment::{Experiment, Kind, Parameter, Problem, Program, Setup, Stop};
-use rumormill_sim::search::{Case, Counterexample, shell_word};
-use rumormill_sim::{Report, Settings, StopRule};
+use rumormill_experiment::{Kind, Parameter, Setup};
+use rumormill_sim::{Report, Settings};
 use serde::Serialize;
 
 use super::Resolved;
 
 /// The maximum number of runs that shrinking tries.
 pub const TRIES_MAX: u32 = rumormill_sim::search::SHRINK_TRIES_MAX;
-
-/// The maximum number of saved files whose names differ only in a numeric suffix.
-const NAME_SUFFIX_MAX: u32 = 1_000;
-
-/// The maximum size of the header comment in a saved experiment. Bounded because experiment files have a size limit.
-const COMMENT_BYTES_MAX: usize = 12 << 10;
 
 /// The size of a run, as reported during shrinking.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
@@ -41,8 +31,7 @@ impl Size {
             Value::PerPeer(each) => each.iter().sum(),
             _ => 0,
         });
-        let faults =
-            settings.plan.faults.iter().filter(|it| !matches!(it.fault, Fault::Wait | Fault::Sessions { .. })).count();
+        let faults = settings.plan.faults.iter().filter(|it| !it.fault.is_scaffolding()).count();
         Self { peers: settings.peers, faults, total: sums.sum(), seconds: report.virtual_time.as_secs_f64() }
     }
 }
@@ -133,69 +122,6 @@ fn simpler(parameter: &Parameter, value: &serde_json::Value) -> Vec<serde_json::
         }
         _ => Vec::new(),
     }
-}
-
-/// Saves a counterexample as an experiment file, along with the JSON file that `testing::replay` reads.
-pub(super) fn save(
-    resolved: &Resolved,
-    program: Option<&Program>,
-    found: &Counterexample,
-    folder: &Path,
-) -> Result<PathBuf, Problem> {
-    let (name, seed) = (&resolved.experiment.name, found.settings.seed);
-    let ends = match found.report.violations.first() {
-        Some(violation) => format!("violates {}: {}", label(&violation.property), violation.text),
-        None => format!("outcome: {}", found.report.outcome),
-    };
-    let stop = Stop { targets_met: found.settings.stop == StopRule::TargetsMet, time_limit: found.settings.time_limit };
-    let setup = Setup { plan: found.settings.plan.clone(), stop, ..resolved.setup.clone() };
-    // Add the seed to the title, so that the gallery distinguishes this file from the original experiment.
-    let small = Experiment {
-        title: format!("{}: seed {seed}", resolved.experiment.title),
-        about: format!("The smallest run found that {ends}."),
-        check: resolved.order.check.clone().unwrap_or_else(|| resolved.experiment.check.clone()),
-        ..resolved.experiment.clone()
-    };
-    let mut case = Case::parse(&found.json).map_err(Problem::new)?;
-    case.protocol = Some(small.protocol.clone());
-    let json = case.to_json();
-    let mut comment = format!("{name} with seed {seed} {ends}\n{}", found.explanation.join("\n"));
-    if comment.len() > COMMENT_BYTES_MAX {
-        comment.replace_range(comment.floor_char_boundary(COMMENT_BYTES_MAX).., "…");
-    }
-    let written = |stem: &str, file: &Path| {
-        let head = format!("{comment}\nrumormill run {}", shell_word(&file.to_string_lossy()));
-        let written = small.write_seeded(&head, stem, &resolved.order.values, &setup, Some(seed));
-        program.iter().fold(written, |written, program| written.naming(program, folder))
-    };
-    // Never overwrite a file with other contents, which the user may have edited. An identical file is reused.
-    for number in 1..=NAME_SUFFIX_MAX {
-        let end = if number == 1 { String::new() } else { format!("-{number}") };
-        let stem = format!("{name}-seed-{seed}{end}");
-        let file = folder.join(format!("{stem}.star"));
-        let written = written(&stem, &file);
-        let is_free =
-            |file: &Path, text: &str| !file.exists() || std::fs::read_to_string(file).is_ok_and(|old| old == text);
-        if is_free(&file, &written.text) && is_free(&file.with_extension("json"), &json) {
-            write(folder, &file, &written, &json)
-                .map_err(|error| Problem::new(format!("{}: cannot be written: {error}", file.display())))?;
-            return Ok(file);
-        }
-    }
-    Err(Problem::new(format!(
-        "{} already has {NAME_SUFFIX_MAX} counterexamples of {name} with seed {seed}",
-        folder.display()
-    ))
-    .next("delete those that are no longer needed"))
-}
-
-fn write(folder: &Path, file: &Path, written: &rumormill_experiment::Written, json: &str) -> std::io::Result<()> {
-    std::fs::create_dir_all(folder)?;
-    if let Some((name, text)) = &written.matrix {
-        rumormill_fs::replace(&folder.join(name), text)?;
-    }
-    rumormill_fs::replace(&file.with_extension("json"), json)?;
-    rumormill_fs::replace(file, &written.text)
 }
 
 #[cfg(test)]

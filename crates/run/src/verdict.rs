@@ -8,6 +8,7 @@ use rumormill_core::Outcome;
 use rumormill_core::trace::{Event, EventId, Kind, Sink};
 use rumormill_core::{Instant, PeerId};
 use rumormill_sim::Report;
+use rumormill_sim::search::Assessment;
 use rumormill_trace::Violation;
 
 use super::start::{End, EventSinks, Running};
@@ -59,6 +60,7 @@ impl Running {
         if let Outcome::Completed | Outcome::TimeLimit = end.outcome {
             let emitted = trace_checker.end();
             emitted.iter().for_each(|event| self.sinks.event(event));
+            self.control.lock().assessment = Some(Assessment::of_trace(&trace_checker.checker));
         }
         self.file.violations = trace_checker.checker.violations().iter().map(recorded).collect();
         let outcome = if self.file.violations.is_empty() { end.outcome } else { Outcome::Violated };

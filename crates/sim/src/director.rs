@@ -8,22 +8,36 @@ use std::time::Duration;
 
 use rumormill_core::plan::{Fault, FaultKind, Intercept, Messages, Peers, Timed, Trigger};
 use rumormill_core::rng::mix;
+use rumormill_core::trace::COMPLETED;
 use rumormill_core::{Rng, time::nanos};
 
 mod clients;
 mod episodes;
+mod final_reads;
 mod ghosts;
+mod goals;
 mod nemesis;
 mod schedulers;
 mod swarm;
 
 use clients::ActiveClients;
+use final_reads::ActiveFinalReads;
 pub(crate) use ghosts::GhostCommand;
 use nemesis::ActiveNemesis;
+
+use crate::shard::buffer::Observed;
 
 /// The director's read-only view of the run.
 pub(crate) trait RunView {
     fn is_up(&self, peer: u32) -> bool;
+    /// Returns the number of these peers that are still up during a graceful stop.
+    fn stopping(&self, peers: &mut dyn Iterator<Item = u32>) -> usize;
+    /// Returns the texts of the requests so far, oldest first.
+    fn requests(&self) -> Vec<&str>;
+    /// Returns a time until which the timeline, churn or a graceful stop has work to do within the time limit.
+    fn busy_until(&self, time: u64) -> u64;
+    /// Returns whether a fault has not ended.
+    fn has_active_faults(&self, time: u64) -> bool;
     /// Returns whether an event of this source is pending at the current `time`.
     fn is_pending(&self, time: u64, source: u32) -> bool;
     /// See [`Launch::operation`](rumormill_core::Launch::operation).
@@ -88,16 +102,19 @@ pub(crate) struct Director {
     triggers: Vec<Armed>,
     nemeses: Vec<ActiveNemesis>,
     clients: Vec<ActiveClients>,
+    final_reads: Option<ActiveFinalReads>,
     next_operation: u64,
     /// The states that each peer is in.
     roles: BTreeMap<u32, Vec<String>>,
     /// The (peer, time) at which [`Trigger::BeforeSend`] last fired. Messages that the peer sends then are dropped.
     muted: (u32, u64),
-    /// The number of role-targeted faults that matched no peer.
-    missed: u64,
+    /// The role-targeted faults that matched no peer, and the triggers that the final reads have disarmed.
+    missed: Vec<Timed>,
     /// Faults that have not been added to the timeline yet.
     pub(crate) decided: Decided,
-    /// The id and text of each client call in `decided`.
+    /// Like `decided`, for the calls of the final reads and their end. A concrete plan leaves them out.
+    pub(crate) finals: Decided,
+    /// The id and text of each client call in `decided` and `finals`.
     pub(crate) calls: Vec<(u64, String)>,
     /// Why the run cannot continue.
     pub(crate) failure: Option<String>,
@@ -109,12 +126,20 @@ struct Armed {
     from: u64,
     trigger: Trigger,
     peers: Peers,
+    nth: u32,
     remaining: u32,
     faults: Vec<Timed>,
 }
 
+impl Armed {
+    fn entry(&self) -> Timed {
+        let Self { from, trigger, peers, nth, faults, .. } = self.clone();
+        Timed { at: Duration::from_nanos(from), fault: Fault::When { trigger, peers, nth, faults } }
+    }
+}
+
 impl Director {
-    pub(crate) fn new<'a>(seed: u64, peers: u32, faults: impl Iterator<Item = &'a Timed>, has_sessions: bool) -> Self {
+    pub(crate) fn new(seed: u64, peers: u32, faults: &[&Timed], has_sessions: bool) -> Self {
         let mut director = Self {
             seed,
             peers,
@@ -122,11 +147,13 @@ impl Director {
             triggers: Vec::new(),
             nemeses: Vec::new(),
             clients: Vec::new(),
+            final_reads: None,
             next_operation: 1,
             roles: BTreeMap::new(),
             muted: (0, 0),
-            missed: 0,
+            missed: Vec::new(),
             decided: Vec::new(),
+            finals: Vec::new(),
             calls: Vec::new(),
             failure: None,
         };
@@ -143,8 +170,12 @@ impl Director {
                     director.decided.push((end, Fault::Wait));
                     director.clients.push(ActiveClients::new(&clients, from, seed, peers));
                 }
+                Fault::FinalReads(reads) => {
+                    let is_postponed = faults.iter().any(|timed| timed.fault.is_adaptive());
+                    director.final_reads = Some(ActiveFinalReads::new(reads, from, is_postponed, seed, peers));
+                }
                 Fault::When { trigger, peers, nth, faults } => {
-                    director.triggers.push(Armed { from: nanos(*at), trigger, peers, remaining: nth, faults });
+                    director.triggers.push(Armed { from: nanos(*at), trigger, peers, nth, remaining: nth, faults });
                 }
                 fault => director.role_faults.push((from, fault)),
             }
@@ -175,21 +206,31 @@ impl Director {
         self.nemeses.iter().map(ActiveNemesis::window).reduce(|a, b| a.start.min(b.start)..a.end.max(b.end))
     }
 
-    /// Whether a nemesis is still active, in which case the run must not complete.
+    /// Whether a nemesis or the final reads are still active, in which case the run must not complete.
     pub(crate) fn is_busy(&self) -> bool {
-        self.nemeses.iter().any(ActiveNemesis::is_busy)
+        self.nemeses.iter().any(ActiveNemesis::is_busy) || self.final_reads.iter().any(|it| it.due().is_some())
+    }
+
+    /// Whether the final reads have ended without an answer.
+    pub(crate) fn has_given_up(&self) -> bool {
+        self.final_reads.as_ref().is_some_and(ActiveFinalReads::has_given_up)
     }
 
     /// Returns the next time at which [`Director::wake`] has work to do.
     pub(crate) fn due(&self) -> Option<u64> {
+        self.adaptive_due().chain(self.final_reads.as_ref().and_then(ActiveFinalReads::due)).min()
+    }
+
+    /// Returns the next time of each generator and aimed fault.
+    fn adaptive_due(&self) -> impl Iterator<Item = u64> {
         let generators = self.nemeses.iter().map(ActiveNemesis::due).chain(self.clients.iter().map(ActiveClients::due));
-        generators.flatten().chain(self.role_faults.iter().map(|(at, _)| *at)).min()
+        generators.flatten().chain(self.role_faults.iter().map(|(at, _)| *at))
     }
 
     /// Generates all faults and client calls that are due.
     pub(crate) fn wake(&mut self, time: u64, run_view: &dyn RunView) {
-        for (_, mut fault) in self.role_faults.extract_if(.., |(at, _)| *at <= time) {
-            let mut is_hit = true;
+        for (at, aimed) in self.role_faults.extract_if(.., |(at, _)| *at <= time) {
+            let (mut fault, mut is_hit) = (aimed.clone(), true);
             for peers in fault.peers_mut() {
                 if let Peers::Role(role) = peers {
                     let has_role =
@@ -199,7 +240,11 @@ impl Director {
                     *peers = Peers::Numbers(numbers);
                 }
             }
-            if is_hit { self.decided.push((time, fault)) } else { self.missed += 1 }
+            if is_hit {
+                self.decided.push((time, fault));
+            } else {
+                self.missed.push(Timed { at: Duration::from_nanos(at), fault: aimed });
+            }
         }
         self.nemeses.iter_mut().for_each(|nemesis| nemesis.wake(time, run_view, &mut self.decided));
         let mut call = |peer, rng: &mut Rng| {
@@ -216,6 +261,28 @@ impl Director {
                     Some("the plan has clients, but the protocol does not implement Launch::operation".into());
             }
         }
+        self.wake_final_reads(time, run_view);
+    }
+
+    fn wake_final_reads(&mut self, time: u64, run_view: &dyn RunView) {
+        let window_end = self.fault_window().map(|window| window.end);
+        let decided = self.decided.iter().map(|(at, _)| *at);
+        let others_end = self.adaptive_due().chain(window_end).chain(decided).max();
+        let Some(final_reads) = &mut self.final_reads else { return };
+        let output = final_reads.wake(time, others_end, run_view);
+        if let Some(entry) = output.begins {
+            // No fault may follow the final reads, or a concrete plan could not repeat them.
+            self.missed.extend(self.triggers.drain(..).map(|armed| armed.entry()));
+            self.decided.push((time, entry));
+        }
+        self.finals.extend(output.entries.into_iter().map(|entry| (time, entry)));
+        self.calls.extend(output.calls);
+        self.failure = self.failure.take().or(output.failure);
+    }
+
+    /// Records that a fault or a recovery has been applied. One that affects only some messages `is_minor`.
+    pub(crate) fn disturbed(&mut self, time: u64, is_minor: bool) {
+        self.final_reads.iter_mut().for_each(|final_reads| final_reads.disturbed(time, is_minor));
     }
 
     /// Records that a peer has left a state, or all states for `None`.
@@ -225,8 +292,17 @@ impl Director {
         }
     }
 
-    pub(crate) fn completed(&mut self, time: u64, id: u64) {
-        self.clients.iter_mut().for_each(|clients| clients.completed(time, id));
+    /// Returns whether [`Director::noted`] can react to a note of this name.
+    pub(crate) fn watches_note(&self, name: &str) -> bool {
+        name == COMPLETED || self.final_reads.is_some()
+    }
+
+    /// Reacts to a note, such as the reply to a call.
+    pub(crate) fn noted(&mut self, time: u64, peer: u32, note: &Observed) {
+        if note.name == COMPLETED {
+            self.clients.iter_mut().for_each(|clients| clients.completed(time, note.value));
+        }
+        self.final_reads.iter_mut().for_each(|final_reads| final_reads.noted(time, peer, note));
     }
 
     /// Returns whether [`Director::signal`] can react to a sent message at this time.
@@ -297,9 +373,16 @@ impl Director {
         faults.map(|(at, fault)| Timed { at: Duration::from_nanos(at), fault })
     }
 
-    /// Returns the number of role-targeted and triggered faults that have not been applied.
-    pub(crate) fn unapplied(&self) -> u64 {
-        self.missed + (self.role_faults.len() + self.triggers.len()) as u64
+    /// Returns the final reads if they have not begun, at their earliest time.
+    pub(crate) fn outstanding_final_reads(&self) -> Option<Timed> {
+        let (at, fault) = self.final_reads.as_ref()?.outstanding()?;
+        Some(Timed { at: Duration::from_nanos(at), fault })
+    }
+
+    /// Returns the role-targeted and triggered faults that have not been applied.
+    pub(crate) fn unapplied(&self) -> impl Iterator<Item = Timed> {
+        let aimed = self.role_faults.iter().map(|(at, it)| Timed { at: Duration::from_nanos(*at), fault: it.clone() });
+        self.missed.iter().cloned().chain(aimed).chain(self.triggers.iter().map(Armed::entry))
     }
 }
 

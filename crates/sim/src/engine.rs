@@ -17,13 +17,14 @@ use crate::director::Director;
 use crate::event::Layout;
 use crate::faults::ScheduledFault;
 use crate::inspection::Inspection;
-use crate::machine::{Control, FaultCounts, Machine, Simulable};
+use crate::machine::{Control, Machine, Simulable};
 use crate::network::Model;
 use crate::peers::keys::Keys;
 use crate::peers::{Cell, DONE, UP};
 use crate::recording::{Kinds, Recording};
 use crate::replay::Found;
 use crate::report::{Report, Status};
+use crate::search::Assessment;
 use crate::settings::protocol::Validators;
 use crate::settings::{Settings, SettingsError};
 use crate::shard::activate::Trigger;
@@ -34,6 +35,7 @@ use crate::simulation::save::{self, BodyOf, Head};
 mod checks;
 mod exchange;
 mod inspect;
+mod plans;
 mod scheduler;
 mod seek;
 mod threads;
@@ -57,13 +59,13 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
             Arc::new(ScheduledFault::new(rumormill_core::time::nanos(at), fault.clone(), seed, peers))
         };
         let (adaptive, fixed): (Vec<&Timed>, _) =
-            engine.settings.plan.schedule().into_iter().partition(|timed| timed.fault.is_adaptive());
+            engine.settings.plan.schedule().into_iter().partition(|timed| timed.fault.needs_director());
         let timeline: Vec<Arc<ScheduledFault>> =
             fixed.into_iter().map(|timed| scheduled(timed.at, &timed.fault)).collect();
         engine.shards.iter_mut().for_each(|shard| shard.plan(&timeline));
         if !adaptive.is_empty() {
             let has_sessions = engine.shards[0].sessions.is_some();
-            engine.shards[0].director = Some(Box::new(Director::new(seed, peers, adaptive.into_iter(), has_sessions)));
+            engine.shards[0].director = Some(Box::new(Director::new(seed, peers, &adaptive, has_sessions)));
             engine.shards[0].direct(|_, _| {});
         }
         engine
@@ -80,6 +82,10 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
             per_shard,
             disk: settings.plan.disk,
             churn: settings.plan.churn.clone(),
+            file_system: settings.plan.file_system(),
+            has_final_reads: settings.plan.final_reads().is_some(),
+            time_limit: rumormill_core::time::nanos(settings.time_limit),
+            conditions: settings.plan.network.conditions,
             check_codec: settings.check_codec,
             keys: Keys::new(settings.seed, settings.peers),
         });
@@ -213,10 +219,10 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
     }
 }
 
-/// Returns whether a fault requires a single shard. The director, sessions and fault points span several peers, and the
+/// Returns whether a fault requires a single shard. The director, settings and fault points span several peers, and the
 /// order of an intercepted message among simultaneous ones would depend on the sharding.
 pub(crate) fn needs_one_shard(fault: &Fault) -> bool {
-    fault.is_adaptive() || matches!(fault, Fault::Intercept { .. } | Fault::Sessions { .. } | Fault::FaultPoint { .. })
+    fault.needs_director() || fault.is_setting() || matches!(fault, Fault::Intercept { .. } | Fault::FaultPoint { .. })
 }
 
 /// A recorded run with more peers than this emits its trace events after each bucket.
@@ -262,10 +268,7 @@ impl<P: Simulable, F: Layout<P>> Control for Engine<P, F> {
         }
         self.settings.check_fault("fault", &fault)?;
         self.check_join(&fault)?;
-        if fault.is_adaptive()
-            || matches!(fault, Fault::Sessions { .. })
-            || needs_one_shard(&fault) && self.shards.len() > 1
-        {
+        if fault.needs_director() || fault.is_setting() || needs_one_shard(&fault) && self.shards.len() > 1 {
             let why = "this fault cannot be injected into a running simulation; add it to the plan".into();
             return Err(SettingsError::Value { field: "fault".into(), why });
         }
@@ -361,31 +364,11 @@ impl<P: Simulable, F: Layout<P>> Control for Engine<P, F> {
     }
 
     fn concrete_plan(&self) -> Plan {
-        let shard = &self.shards[0];
-        let timed = |scheduled: &Arc<ScheduledFault>| Timed {
-            at: Duration::from_nanos(scheduled.at),
-            fault: scheduled.fault.clone(),
-        };
-        let outstanding = shard.director.iter().flat_map(|director| director.outstanding());
-        let mut faults: Vec<Timed> = shard.timeline.iter().map(timed).chain(outstanding).collect();
-        faults.sort_by_key(|timed| timed.at);
-        Plan { faults, ..self.settings.plan.clone() }
+        self.plan_so_far(false)
     }
 
-    fn fault_counts(&self) -> FaultCounts {
-        let cells = self.shards.iter().flat_map(|shard| &shard.cells);
-        let unapplied = self.shards[0].director.as_ref().map_or(0, |director| director.unapplied());
-        // Exclude the applied entries that are not faults.
-        let timeline = self.shards[0].timeline.iter().zip(&self.shards[0].happened);
-        let others = timeline.filter(|(it, happened)| {
-            **happened && matches!(it.fault, Fault::Wait | Fault::Request { .. } | Fault::Sessions { .. })
-        });
-        let others = others.count() as u64;
-        FaultCounts {
-            planned: self.shards[0].timeline.len() as u64 + unapplied - others,
-            applied: self.shards[0].faults - others,
-            crashes: cells.map(|cell| u64::from(cell.meta.incarnation)).sum(),
-        }
+    fn assess(&self) -> Assessment {
+        Assessment::of(self)
     }
 }
 
@@ -421,7 +404,10 @@ impl<P: Simulable, F: Layout<P>> Machine<P> for Engine<P, F> {
     }
 
     fn save(&self) -> Option<(Head, BodyOf<'_, P>)> {
-        (self.shards[0].director.is_none() && self.shards[0].sessions.is_none()).then(|| save::parts(self))
+        let mut disks = self.shards.iter().flat_map(|shard| shard.disks.values());
+        let has_cached_writes = disks.any(|disk| disk.has_cached(self.scheduler.now()));
+        let has_settings = self.settings.plan.faults.iter().any(|timed| timed.fault.is_setting());
+        (self.shards[0].director.is_none() && !has_settings && !has_cached_writes).then(|| save::parts(self))
     }
 }
 
@@ -434,8 +420,10 @@ pub(crate) struct ShardStatus {
     expected: u32,
     done_at: u64,
     failed: bool,
-    /// Whether a pending `Wait` or an active nemesis prevents the run from completing.
+    /// Whether a pending `Wait`, the director or a graceful stop prevents the run from completing.
     waits: bool,
+    /// The time until which the run may go on despite its time limit.
+    overtime: u64,
     /// The time of a property violation.
     violated: Option<u64>,
 }
@@ -443,13 +431,17 @@ pub(crate) struct ShardStatus {
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     pub(crate) fn shard_status(&self) -> ShardStatus {
         let sent = self.outgoing.iter().flatten().map(|(time, _)| time >> BUCKET_BITS).min();
+        let waits = self.waits > 0 || self.director.as_ref().is_some_and(|director| director.is_busy());
+        // Final reads and graceful stops have time limits of their own.
+        let is_open_ended = waits && self.shared.has_final_reads || self.stopping > 0;
         ShardStatus {
             next_bucket: self.calendar.next_bucket().into_iter().chain(sent).min(),
             done: self.tally.done,
             expected: self.tally.expected,
             done_at: self.tally.done_at,
             failed: self.failure.is_some(),
-            waits: self.waits > 0 || self.director.as_ref().is_some_and(|director| director.is_busy()),
+            waits: waits || self.stopping > 0,
+            overtime: if is_open_ended { u64::MAX >> 1 } else { self.overran_to },
             violated: self.monitor.as_ref().and_then(|monitor| monitor.violated_at()),
         }
     }

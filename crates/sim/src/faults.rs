@@ -2,7 +2,8 @@
 
 use std::sync::OnceLock;
 
-use rumormill_core::plan::{Fault, Peers};
+use rumormill_core::plan::{Fault, Intercept, Peers};
+use rumormill_core::time::nanos;
 use serde::{Deserialize, Serialize};
 
 /// A fault and its scheduled time.
@@ -11,6 +12,9 @@ pub(crate) struct ScheduledFault {
     /// Virtual time in nanoseconds.
     pub(crate) at: u64,
     pub(crate) fault: Fault,
+    /// Whether the final reads have generated it.
+    #[serde(skip)]
+    pub(crate) is_final: bool,
     seed: u64,
     peers: u32,
     #[serde(skip)]
@@ -31,7 +35,22 @@ pub(crate) struct PeerSet(Vec<u64>);
 
 impl ScheduledFault {
     pub(crate) fn new(at: u64, fault: Fault, seed: u64, peers: u32) -> Self {
-        Self { at, fault, seed, peers, sets: OnceLock::new() }
+        Self { at, fault, is_final: false, seed, peers, sets: OnceLock::new() }
+    }
+
+    pub(crate) fn of_final_reads(self) -> Self {
+        Self { is_final: true, ..self }
+    }
+
+    /// Returns the time at which a fault that has its own duration ends, and otherwise its time.
+    pub(crate) fn end(&self) -> u64 {
+        use Intercept::{DelayNext, DropFor, HoldFor};
+        match self.fault {
+            Fault::Intercept { action: DelayNext(length) | DropFor(length) | HoldFor(length), .. } => {
+                self.at + nanos(length)
+            }
+            _ => self.at,
+        }
     }
 
     /// Returns the peer set of each of the fault's selectors, in declaration order. They are resolved on first use.
@@ -60,11 +79,9 @@ impl ScheduledFault {
                 | Fault::Intercept { .. }
                 | Fault::DropInFlight
                 | Fault::Nat { .. }
-                | Fault::Wait
-                | Fault::Sessions { .. }
                 | Fault::FaultPoint { .. }
                 | Fault::Reseed { .. }
-        )
+        ) && !self.fault.is_scaffolding()
     }
 
     /// Returns whether the fault's first peer selector matches this peer.

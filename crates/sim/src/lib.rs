@@ -23,6 +23,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod calendar;
+mod calls;
 mod delta_debugging;
 pub mod determinism;
 mod digest;

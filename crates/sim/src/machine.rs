@@ -14,6 +14,7 @@ use crate::engine::Engine;
 use crate::event::{Boxed, Inline, Layout, Shape, fits};
 use crate::monitor::Checks;
 use crate::recording::{Recording, Silent, Tracing};
+use crate::search::Assessment;
 use crate::simulation::save::{BodyOf, Head};
 use crate::{Found, Inspection, Report, Settings, SettingsError, Simulate, Status};
 
@@ -49,16 +50,8 @@ pub(crate) trait Control: Send {
     fn status(&self) -> Status;
     /// See [`Simulation::concrete_plan`](crate::Simulation::concrete_plan).
     fn concrete_plan(&self) -> Plan;
-    fn fault_counts(&self) -> FaultCounts;
-}
-
-pub(crate) struct FaultCounts {
-    /// The number of scheduled faults, including role-targeted and triggered faults that never fired.
-    pub(crate) planned: u64,
-    /// The number of scheduled faults that were applied.
-    pub(crate) applied: u64,
-    /// Crashes of peers, whatever their cause.
-    pub(crate) crashes: u64,
+    /// See [`Simulation::assess`](crate::Simulation::assess).
+    fn assess(&self) -> Assessment;
 }
 
 /// An engine for `P`, whatever its event layout and recorder.
@@ -73,8 +66,8 @@ pub(crate) trait Machine<P: Protocol>: Control {
     /// again since that event.
     fn state_after_event(&self, peerid: u32) -> Option<&P>;
     fn duplicate(&self, clone: fn(&P) -> P) -> Box<dyn Machine<P>>;
-    /// Returns the protocol-independent and protocol-specific parts of a snapshot, or `None` if the plan is adaptive
-    /// or has sessions.
+    /// Returns the protocol-independent and protocol-specific parts of a snapshot, or `None` if the run has state
+    /// that the format lacks.
     fn save(&self) -> Option<(Head, BodyOf<'_, P>)>;
 }
 
@@ -86,7 +79,7 @@ const _: () = assert!(fits::<Inline<dynamic::Message>, Inline<dynamic::Timer>>()
 /// Creates a type-erased engine that records no trace. The settings must be valid.
 #[inline(never)]
 pub(crate) fn unrecorded(config: dynamic::Config, settings: Settings) -> Box<dyn Machine<Dynamic>> {
-    if !settings.plan.is_adaptive() {
+    if !settings.plan.needs_director() {
         return Box::new(Engine::<Dynamic, ErasedLayout<Silent>>::new(config, settings));
     }
     // An adaptive plan needs the protocol's observations, which only a recording engine collects.
@@ -115,7 +108,7 @@ pub(crate) fn checked(
 ) -> Box<CheckedEngine> {
     let threads = if checks.need_one_thread() { 1 } else { settings.threads };
     let mut engine = Box::new(CheckedEngine::new(config, Settings { threads, ..settings }));
-    engine.install_monitors(checks);
+    engine.install_monitors(&checks.with_recovery_of(&engine.settings.plan));
     if !record {
         engine.build_checked_events_only();
     }
@@ -130,7 +123,9 @@ pub(crate) fn checked_machine(
     checks: &Checks<Dynamic>,
     record: bool,
 ) -> Box<dyn Machine<Dynamic>> {
-    checked(config, settings, checks, record)
+    let mut engine = checked(config, settings, checks, record);
+    engine.shards.iter_mut().for_each(|shard| shard.activity = Some(Box::default()));
+    engine
 }
 
 /// Creates an engine specialized for `P`, with messages and timers inline where they fit. The settings must be valid.

@@ -6,8 +6,12 @@
 
 use std::borrow::Cow;
 
+use rumormill_check::workload::{RECOVERS, recovers_finally};
 use rumormill_core::dynamic::{self, Dynamic};
-use rumormill_core::property::{Evidence, Invariant, Monitor, Peer, Peers, Property, Rule, Violation, World};
+use rumormill_core::plan::Plan;
+use rumormill_core::property::{
+    Evidence, Invariant, Monitor, Peer, Peers, Property, Rule, UNDECIDED, Violation, World,
+};
 use rumormill_core::trace::{Event as TraceEvent, EventId, Kind};
 use rumormill_core::{Instant, PeerId, Protocol, Seat};
 
@@ -55,6 +59,15 @@ impl<P: Protocol> Checks<P> {
         self.properties.iter().any(|property| matches!(property.rule, Rule::Always(_) | Rule::Incremental(_)))
     }
 
+    /// Adds `recovers` if the plan has final reads that require it, unless a property has that name.
+    pub(crate) fn with_recovery_of(&self, plan: &Plan) -> Self {
+        let mut properties = self.properties.clone();
+        let is_taken = properties.iter().any(|property| property.name == RECOVERS);
+        let required = plan.final_reads().filter(|reads| reads.is_required && !is_taken);
+        properties.extend(required.map(|reads| recovers_finally(reads.within)));
+        Self { properties, ..*self }
+    }
+
     /// Converts the checks for use with the type-erased engine.
     pub(crate) fn erase(&self) -> Checks<Dynamic>
     where
@@ -82,6 +95,8 @@ pub(crate) struct InvariantMonitor<P: Protocol> {
     found_at: Option<u64>,
     /// The violation that ended the run, or all violations found at its end. Only the first shard sets this.
     pub(crate) violations: Vec<Violation>,
+    /// The properties whose final checks could not decide, each with the reason.
+    pub(crate) undecided: Vec<(&'static str, String)>,
     /// The time of the last trace event that was checked.
     read_to: Instant,
     is_end_checked: bool,
@@ -110,6 +125,7 @@ impl<P: Protocol> InvariantMonitor<P> {
             found: Vec::new(),
             found_at: None,
             violations: Vec::new(),
+            undecided: Vec::new(),
             read_to: Instant::ZERO,
             is_end_checked: false,
         }
@@ -124,6 +140,7 @@ impl<P: Protocol> InvariantMonitor<P> {
             trace_monitors: trace_monitors.collect::<Option<_>>()?,
             found: self.found.clone(),
             violations: self.violations.clone(),
+            undecided: self.undecided.clone(),
             ..*self
         })
     }
@@ -132,7 +149,9 @@ impl<P: Protocol> InvariantMonitor<P> {
     pub(crate) fn suspect(&self, ignored: &[&str]) -> Option<&'static str> {
         let mut candidates =
             self.trace_monitors.iter().filter(|(name, it)| !it.is_liveness() && !ignored.contains(name));
-        candidates.find(|(_, it)| it.fork().is_some_and(|mut it| checked(|| it.end()).is_err())).map(|(name, _)| *name)
+        let fails =
+            |mut it: Box<dyn Monitor + Send>| checked(|| it.end()).is_err_and(|why| !why.starts_with(UNDECIDED));
+        candidates.find(|(_, it)| it.fork().is_some_and(fails)).map(|(name, _)| *name)
     }
 
     /// Returns the event kinds that the trace monitors read.
@@ -145,6 +164,7 @@ impl<P: Protocol> InvariantMonitor<P> {
         self.properties.iter().map(move |&Property { name, ref rule, .. }| {
             let evidence = match (rule, self.trace_monitors.iter().find(|(known, _)| *known == name)) {
                 _ if self.violations.iter().any(|violation| violation.property == name) => Evidence::Seen,
+                _ if self.undecided.iter().any(|(known, _)| *known == name) => Evidence::Absent,
                 (Rule::Eventually(_), _) => Evidence::seen_if(self.is_end_checked && peers_up > 0),
                 (Rule::Trace(_), Some((_, monitor))) => match monitor.evidence() {
                     Evidence::Seen => {
@@ -218,9 +238,11 @@ impl<P: Protocol> InvariantMonitor<P> {
         if std::mem::replace(&mut self.is_end_checked, true) || !self.violations.is_empty() {
             return;
         }
-        let mut wrong = |property: &str, text| {
-            let property = property.to_string();
-            self.violations.push(Violation { property, time: world.time, event: None, peer: 0, text });
+        let mut wrong = |name: &'static str, text: String| match text.strip_prefix(UNDECIDED) {
+            Some(why) => self.undecided.push((name, why.into())),
+            None => {
+                self.violations.push(Violation { property: name.into(), time: world.time, event: None, peer: 0, text })
+            }
         };
         for property in &self.properties {
             if let Rule::Always(check) | Rule::Eventually(check) = &property.rule

@@ -2,6 +2,7 @@
 
 use std::hash::{BuildHasher, Hasher};
 
+use rumormill_core::plan::Ending;
 use rumormill_core::rng::mix;
 
 pub(crate) mod backlog;
@@ -61,11 +62,33 @@ pub(crate) const AWAY: u16 = 1 << 7;
 pub(crate) const GONE: u16 = 1 << 8;
 /// A fault may intercept messages to the peer.
 pub(crate) const INTERCEPTED: u16 = 1 << 9;
+/// The peer is being killed, or last went down that way and had no power cut before its next start.
+const KILLED: u16 = 1 << 10;
+/// Like `KILLED`, for a graceful stop.
+const SHUT_DOWN: u16 = 1 << 11;
+/// The peer has delayed its graceful stop, and is up until it halts.
+pub(crate) const STOPPING: u16 = 1 << 12;
+/// The peer restarts as soon as it has stopped, and with `WIPES` on an empty disk.
+pub(crate) const RESTARTS: u16 = 1 << 13;
+pub(crate) const WIPES: u16 = 1 << 14;
 
 impl PeerMeta {
     #[inline]
     pub(crate) fn is(&self, flag: u16) -> bool {
         self.flags & flag != 0
+    }
+
+    pub(crate) fn ending(&self) -> Ending {
+        match (self.is(KILLED), self.is(SHUT_DOWN)) {
+            (true, _) => Ending::Kill,
+            (_, true) => Ending::Shutdown,
+            _ => Ending::PowerCut,
+        }
+    }
+
+    pub(crate) fn set_ending(&mut self, ending: Ending) {
+        self.set(KILLED, ending == Ending::Kill);
+        self.set(SHUT_DOWN, ending == Ending::Shutdown);
     }
 
     pub(crate) fn set(&mut self, flag: u16, value: bool) {

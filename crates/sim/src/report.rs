@@ -8,6 +8,7 @@ use rumormill_core::{Instant, Outcome};
 use serde::{Deserialize, Serialize};
 
 use crate::Digest;
+use crate::lock_step::wire::REFUSED;
 
 /// The outcome and statistics of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -41,6 +42,15 @@ pub struct Report {
     /// checked periodically rather than after every event (see [`EXACT_PEERS`](crate::EXACT_PEERS)). Rerun with
     /// [`Checks::exactly_from`](crate::Checks::exactly_from) to find the exact event.
     pub well_at: Option<u64>,
+}
+
+impl Report {
+    /// Returns the error of the harness that ended the run, such as a client that hangs. It is no bug of the service.
+    #[must_use]
+    pub fn refusal(&self) -> Option<&str> {
+        let mut texts = self.violations.iter().map(|violation| &violation.text).chain(&self.failure);
+        texts.find_map(|text| text.split_once(REFUSED)).map(|(_, why)| why)
+    }
 }
 
 /// Message counts.

@@ -42,16 +42,16 @@ mod isolation;
 mod jobs;
 mod liveness;
 mod part;
-mod recoveries;
+pub(crate) mod recoveries;
 pub(crate) mod remote;
 mod rounds;
 mod shrinker;
 mod subject;
 
-pub use activity::{Activity, Handlers, Operations};
+pub use activity::{Activity, Handlers, Operations, Runs};
 #[doc(hidden)]
 pub use case::{Case, shell_word};
-pub use evidence::Inconclusive;
+pub use evidence::{Assessment, Inconclusive};
 pub use exhaustive::{Budgets, Counterpath, Exhaustive, Extent, Verdict};
 #[doc(hidden)]
 pub use exhaustive::{Identity, TIME_BUDGET};
@@ -276,7 +276,8 @@ impl<'a> Search<'a> {
         Self { tries_all_seeds, ..self }
     }
 
-    /// Accepts this kind of missing evidence, so that it does not make the search inconclusive.
+    /// Accepts this kind of missing evidence, so that it does not make the search inconclusive. With
+    /// [`Gap::NoRecovery`], final reads that go unanswered are no violation either.
     #[must_use]
     pub fn allow(mut self, gap: Gap) -> Self {
         self.allowed.push(gap);
@@ -345,7 +346,9 @@ impl<'a> Search<'a> {
     }
 
     fn settings_of(&self, seed: u64) -> Settings {
-        Settings { seed, ..(self.settings)(seed) }
+        let mut settings = Settings { seed, ..(self.settings)(seed) };
+        settings.plan.allow(&self.allowed);
+        settings
     }
 
     fn is_cancelled(&self) -> bool {
@@ -365,7 +368,11 @@ impl<'a> Search<'a> {
         let Findings { summary, finding, inconclusive, .. } = self.run();
         match finding {
             None if summary.seeds == 0 => Err(Failure::NoSeeds),
-            None => inconclusive.map_or(Ok(summary), |why| Err(Failure::Inconclusive(why))),
+            None => inconclusive.map_or(Ok(summary), |mut why| {
+                let case = why.run.as_deref().and_then(|json| Case::parse(json).ok());
+                why.text.extend(case.map(|case| case.save(self.folder.as_deref(), &self.subject)));
+                Err(Failure::Inconclusive(why))
+            }),
             Some(Finding::Nondeterminism { seed, text } | Finding::Invalid { seed, text }) => {
                 Err(Failure::Seed { seed, reason: text })
             }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rumormill_core::plan::{Churn, Disk as DiskPlan, Fault, Timed};
+use rumormill_core::plan::{Churn, Conditions, Disk as DiskPlan, Fault, FileSystemModel, Timed};
 use rumormill_core::{Init, Parameters, PeerId, Protocol, Seat};
 
 use crate::calendar::{BUCKET_BITS, Calendar};
@@ -35,7 +35,7 @@ mod effects;
 mod fault_points;
 mod faults;
 mod ghosts;
-mod guards;
+pub(crate) mod guards;
 mod input;
 pub(crate) mod intercept;
 mod lifecycle;
@@ -57,6 +57,11 @@ pub(crate) struct Shared {
     pub(crate) per_shard: u32,
     pub(crate) disk: DiskPlan,
     pub(crate) churn: Option<Churn>,
+    pub(crate) file_system: Option<FileSystemModel>,
+    pub(crate) has_final_reads: bool,
+    pub(crate) time_limit: u64,
+    /// The conditions of links without faults.
+    pub(crate) conditions: Conditions,
     pub(crate) check_codec: bool,
     pub(crate) keys: Keys,
 }
@@ -125,6 +130,13 @@ pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
     reseeded_at: u64,
     /// The number of [`Fault::Wait`]s still to come.
     pub(crate) waits: u32,
+    /// The number of peers that have delayed their graceful stop, and whether the current handler has.
+    pub(crate) stopping: u32,
+    delays_stop: std::cell::Cell<bool>,
+    /// The last time at which final reads or a graceful stop ended. They may outlast the time limit.
+    pub(crate) overran_to: u64,
+    /// See [`Fault::EventLimit`].
+    pub(crate) event_limit: u64,
     pub(crate) director: Option<Box<Director>>,
     /// The time of the director's next wake-up.
     director_due: Option<u64>,
@@ -222,6 +234,10 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             fault_points: Default::default(),
             reseeded_at: u64::MAX,
             waits: 0,
+            stopping: 0,
+            delays_stop: false.into(),
+            overran_to: 0,
+            event_limit: u64::MAX,
             director: None,
             director_due: None,
             coverage: None,
@@ -293,6 +309,10 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             fault_points: self.fault_points.clone(),
             reseeded_at: self.reseeded_at,
             waits: self.waits,
+            stopping: self.stopping,
+            delays_stop: false.into(),
+            overran_to: self.overran_to,
+            event_limit: self.event_limit,
             director: self.director.clone(),
             director_due: self.director_due,
             coverage: None,

@@ -69,7 +69,7 @@ impl<P: Simulate> Simulation<P> {
     /// # Errors
     /// When the settings are invalid; the error names the field.
     pub fn monomorphized(config: P::Config, settings: Settings) -> Result<Self, SettingsError> {
-        if settings.plan.is_adaptive() {
+        if settings.plan.needs_director() {
             return Self::new(config, settings);
         }
         settings.validate_against::<P>(&config)?;
@@ -106,7 +106,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     /// # Errors
     /// When the settings are invalid; the error names the field.
     pub fn monomorphized_recorded(config: P::Config, settings: Settings, sink: S) -> Result<Self, SettingsError> {
-        if settings.plan.is_adaptive() {
+        if settings.plan.needs_director() {
             return Self::recorded(config, settings, sink);
         }
         settings.validate_against::<P>(&config)?;
@@ -151,6 +151,12 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     #[must_use]
     pub fn concrete_plan(&self) -> Plan {
         self.backend.control().concrete_plan()
+    }
+
+    /// Judges the run's evidence as a search would. Only a [checked](Simulation::checked) run counts its activity.
+    #[must_use]
+    pub fn assess(&self) -> crate::search::Assessment {
+        self.backend.control().assess()
     }
 
     /// Submits a request to a peer now. Does nothing if the peer is down or does not exist.

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rumormill_check::workload::{Call, Workload};
-use rumormill_core::plan::{Clients, Disk, Fault, Nemesis, Peers, Plan};
-use rumormill_core::property::{CheckResult, Property, World};
+use rumormill_core::plan::{Clients, Disk, Fault, FileSystemModel, FinalReads, Nemesis, Peers, Plan};
+use rumormill_core::property::{CheckResult, Gap, Property, World};
 use rumormill_core::{Launch, Rng, Topology};
 use rumormill_sim::Settings;
 use serde::de::DeserializeOwned;
@@ -46,6 +46,12 @@ pub struct Cluster {
     pub duration: Duration,
     /// How much longer than `duration` a [`Cluster::client`] may take. The default is 2 minutes.
     pub client_timeout: Duration,
+    /// How long the hosts have to answer [`Cluster::clients`] again after the last fault. The default is 1 minute.
+    pub recovery_time: Duration,
+    /// The kinds of missing evidence that are accepted. [`Gap::NoRecovery`] is for a service that promises no recovery.
+    pub allow: Vec<Gap>,
+    /// What a power cut leaves of the files. The default is what at least one of ext4, xfs and btrfs does.
+    pub file_system: FileSystemModel,
     /// Whether the nemesis makes writes fail with `ENOSPC`, and reads and `fsync` with `EIO`. The default is false.
     pub disk_errors: bool,
     /// The `tracing` events that become notes. The default is `INFO`. With `OFF`, a host can install its own
@@ -108,6 +114,9 @@ impl Cluster {
             plan: Plan::default(),
             duration: Duration::from_secs(10),
             client_timeout: Duration::from_secs(120),
+            recovery_time: FinalReads::WITHIN,
+            allow: Vec::new(),
+            file_system: FileSystemModel::Default,
             disk_errors: false,
             log_level: LevelFilter::INFO,
             loop_timeout: Duration::from_secs(5),
@@ -163,6 +172,7 @@ impl Cluster {
 
     /// Adds the hosts `client1` and so on, which perform random operations of the workload `W`. Each calls `connect`
     /// once, and `call` in a new task for each operation. After an error, an operation may or may not take effect.
+    /// Give each a timeout. After the last fault they make final reads, which the hosts must answer.
     ///
     /// Check the history with a [`Cluster::property`] such as [`linearizable`](crate::workload::linearizable).
     #[track_caller]
@@ -251,9 +261,12 @@ impl Cluster {
             plan = plan.with_clients(Clients { peers, ..Clients::new(callers.len() as u32, self.duration) });
         }
         let faults = self.nemesis.as_ref().map_or(Duration::ZERO, |nemesis| nemesis.duration + nemesis.settle);
+        let mut plan = plan.with_fault(self.duration, Fault::Wait);
+        plan.add_machine_defaults(self.file_system, Some(self.recovery_time));
+        plan.allow(&self.allow);
         Settings {
             topology: Topology::Full,
-            plan: plan.with_fault(self.duration, Fault::Wait),
+            plan,
             time_limit: self.duration.max(faults) + self.client_timeout,
             ..Settings::new(seed, self.hosts.len() as u32)
         }
@@ -264,7 +277,7 @@ fn report(id: u64, result: std::result::Result<impl serde::Serialize, impl Displ
     match result.map(|reply| serde_json::to_string(&reply)) {
         Ok(Ok(reply)) => ask(Service::Complete(id, &reply)),
         Ok(Err(error)) => ask(Service::Fail(&format!("got a reply that has no JSON form: {error}"))),
-        Err(error) => ask(Service::Note(&format!("the outcome of #{id} is unknown: {error}"))),
+        Err(error) => ask(Service::GiveUp(id, &error.to_string())),
     };
 }
 

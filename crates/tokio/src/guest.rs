@@ -25,6 +25,8 @@ pub(crate) enum Service<'a> {
     /// Waits for a client's next call, and copies as much of its text as fits. The result is its length.
     NextCall(&'a mut [u8]),
     Complete(u64, &'a str),
+    /// Ends a call whose outcome is unknown, with the error.
+    GiveUp(u64, &'a str),
     Done,
     /// These two never return.
     Fail(&'a str),

@@ -43,6 +43,7 @@ pub use peer::Host;
 pub use rumormill_assert::{always, fault_point, sometimes};
 pub use rumormill_check::workload;
 pub use rumormill_core::plan;
+pub use rumormill_core::property::Gap;
 pub use rumormill_sim::testing::{Failure, Summary};
 pub use search::{check, replay, run};
 pub use tracing_core::LevelFilter;

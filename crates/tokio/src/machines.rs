@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use rumormill_core::Rng;
+use rumormill_core::plan::Situation;
 use rumormill_host::Errno;
 use rumormill_host::fs::{FileSystem, Record};
 use rumormill_host::linux::{self, Kernel, Process, Step, Stop};
@@ -34,10 +35,16 @@ pub(crate) struct Activation {
 
 #[derive(Serialize, Deserialize)]
 pub(crate) enum Input {
-    Boot { rng: Rng, journal: Vec<Vec<u8>> },
+    Boot {
+        rng: Rng,
+        journal: Vec<Vec<u8>>,
+        situation: Situation,
+    },
     Packet(u32, Packet),
     Timer,
     Call(String),
+    /// Ends the process, which closes its connections.
+    Kill,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -49,6 +56,7 @@ pub(crate) enum Effect {
     Reach(String),
     Publish(String),
     Complete(u64, String),
+    GiveUp(u64, String),
     Done,
     Fail(String),
     Violate(String),
@@ -77,20 +85,21 @@ struct Program {
 impl Machines {
     pub fn activate(&mut self, activation: Activation, fault_point: &mut dyn FnMut(&str) -> bool) -> Vec<Effect> {
         let (Activation { host, monotonic, realtime, input }, mut effects) = (activation, Vec::new());
-        if let (Input::Boot { rng, journal }, false) = (&input, self.has_failed) {
-            self.boot(host, rng.clone(), journal, &mut effects);
+        if let (Input::Boot { rng, journal, situation }, false) = (&input, self.has_failed) {
+            self.boot(host, rng.clone(), journal, *situation, &mut effects);
         }
         let Some((kernel, program)) = self.hosts.get_mut(&host).filter(|_| !self.has_failed) else { return effects };
         kernel.set_clocks(monotonic, realtime);
+        let mut running = Running { program, effects, notes: 0, fault_point };
         match input {
             Input::Packet(from, packet) => kernel.network.receive(from, packet),
             Input::Call(text) => {
-                program.calls.push_back(text);
+                running.program.calls.push_back(text);
                 kernel.unpark();
             }
+            Input::Kill => kernel.kill_all(&mut running),
             Input::Boot { .. } | Input::Timer => {}
         }
-        let mut running = Running { program, effects, notes: 0, fault_point };
         let (result, mut effects) = (kernel.run(&mut running), running.effects);
         effects.extend(kernel.files.journal.drain(..).map(Effect::Write));
         effects.extend(kernel.network.outbox.drain(..).map(|(to, packet)| Effect::Send(to, packet)));
@@ -105,7 +114,14 @@ impl Machines {
         effects
     }
 
-    fn boot(&mut self, number: u32, mut rng: Rng, journal: &[Vec<u8>], effects: &mut Vec<Effect>) {
+    fn boot(
+        &mut self,
+        number: u32,
+        mut rng: Rng,
+        journal: &[Vec<u8>],
+        situation: Situation,
+        effects: &mut Vec<Effect>,
+    ) {
         let index = number as usize - 1;
         let Some((cluster, main)) = CLUSTER.get().zip(Thread::main(index)) else {
             self.has_failed = true;
@@ -119,7 +135,7 @@ impl Machines {
             first_descriptor: self.boots * DESCRIPTORS,
             has_disk_errors: cluster.disk_errors,
         };
-        let (files, losses) = FileSystem::recover(journal, rng.next_u64());
+        let (files, losses) = FileSystem::mount(&[], journal, situation, rng.next_u64());
         effects.extend(losses.into_iter().take(NOTES_MAX).map(Effect::Note));
         let kernel = Kernel::new(machine, files, rng, main.identity);
         self.hosts.insert(number, (kernel, Program { threads: vec![main], ..Program::default() }));
@@ -184,6 +200,7 @@ impl Process for Running<'_> {
                     }
                 }
                 Service::Complete(id, reply) => self.effects.push(Effect::Complete(id, reply.into())),
+                Service::GiveUp(id, why) => self.effects.push(Effect::GiveUp(id, why.into())),
                 Service::Done => self.effects.push(Effect::Done),
                 Service::Fail(why) => return Step::Failed(why.into()),
                 Service::Violate(why) => {

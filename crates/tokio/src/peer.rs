@@ -5,6 +5,7 @@ use std::sync::Arc;
 use rumormill_assert::Site;
 use rumormill_core::coverage::Coverage;
 use rumormill_core::property::Property;
+use rumormill_core::trace::{CLIENT, GAVE_UP};
 use rumormill_core::{Context, Duration, Init, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Rng};
 use rumormill_host::net::Packet;
 use rumormill_sim::lock_step::wire::REFUSED;
@@ -61,6 +62,9 @@ impl Host {
                     (self.published, self.has_published) = (serde_json::from_str(&json).ok(), true)
                 }
                 Effect::Complete(id, reply) => cx.complete(id, &reply),
+                Effect::GiveUp(id, why) => {
+                    cx.publish(GAVE_UP, id, format_args!("the outcome of #{id} is unknown: {why}"))
+                }
                 Effect::Done => cx.done(),
                 Effect::Violate(why) => self.violation = Some(format!("{name}: {why}")),
                 Effect::Fail(why) => {
@@ -98,7 +102,11 @@ impl Protocol for Host {
         if *role != Role::Script {
             cx.done();
         }
-        self.activate(cx, Input::Boot { rng: self.rng.clone(), journal }, 0);
+        let situation = cx.situation();
+        if *role == Role::Caller && situation.file_system.is_some() {
+            cx.publish(CLIENT, 0, format_args!("{name}"));
+        }
+        self.activate(cx, Input::Boot { rng: self.rng.clone(), journal, situation }, 0);
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, packet: Packet) {
@@ -112,6 +120,13 @@ impl Protocol for Host {
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, text: String) {
         self.activate(cx, Input::Call(text), 0);
+    }
+
+    /// Ends the process while the machine is still up. In release 0.1.2, a host went down without a word.
+    fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
+        if cx.situation().file_system.is_some() {
+            self.activate(cx, Input::Kill, 0);
+        }
     }
 }
 

@@ -31,6 +31,7 @@ pub fn check(setup: Setup) -> Result<Summary, Failure> {
     let search = Search::of(subject, cluster.seeds.clone(), |seed| cluster.settings(seed));
     // Every host is needed, so shrinking removes none.
     let search = search.smaller(|_| Vec::new()).guided(cluster.guided).time_budget(cluster.time_budget);
+    let search = cluster.allow.iter().copied().fold(search, Search::allow);
     let result = if let Some(threads) = cluster.threads { search.threads(threads).check() } else { search.check() };
     let summary = result.map_err(|failure| with_names(&cluster, failure))?;
     if summary.never_reached().contains(&PUBLISHES) {
@@ -42,13 +43,14 @@ pub fn check(setup: Setup) -> Result<Summary, Failure> {
 /// Runs one seed, and returns its report, which has its digest.
 ///
 /// # Errors
-/// When the run fails. It is explained, but not shrunk.
+/// When the run fails, or its clients have too little success for a verdict. It is explained, but not shrunk.
 pub fn run(seed: u64, setup: Setup) -> Result<Report, Failure> {
     let cluster = Cluster::of(setup);
     let runs = start(&cluster, setup);
-    let result = isolated(&cluster, &runs, cluster.properties()).run(&cluster.settings(seed));
-    let result = result.and_then(|report| require_published(&cluster, &runs).map(|()| report));
-    result.map_err(|reason| with_names(&cluster, Failure::Seed { seed, reason }))
+    let result = isolated(&cluster, &runs, cluster.properties()).run_and_assess(&cluster.settings(seed));
+    let result = result.and_then(|assessed| require_published(&cluster, &runs).map(|()| assessed));
+    let (report, assessment) = result.map_err(|reason| with_names(&cluster, Failure::Seed { seed, reason }))?;
+    assessment.inconclusive(&cluster.allow).map_or(Ok(report), |why| Err(Failure::Inconclusive(why.clone())))
 }
 
 /// Replays a failure that [`check`] has saved. Under `cargo test`, paths are relative to the crate's folder.

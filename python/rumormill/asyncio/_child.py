@@ -52,7 +52,7 @@ def run_host(host: Host) -> None:
         try:
             result = await host.call(call.f, call.value)
         except expected as error:
-            host.cx.note(f"the outcome of #{call.id} is unknown: {type(error).__name__}")
+            host.cx._publish("gave up", call.id, f"the outcome of #{call.id} is unknown: {type(error).__name__}")
         except Exception as error:
             machine.fail(outside(describe, error))
         else:
@@ -81,6 +81,8 @@ class HostsChild(Child):
         super().__init__(protocol, channel)
         classes: list[Any] = list(self.roles or [protocol])
         self.accepts_calls = any(it.call is not Host.call for it in classes)
+        # If some role takes no calls, it is the service, and the roles that take them are its clients.
+        self.has_clients = any(it.call is Host.call for it in classes)
         # The machine whose state the `random` module has.
         self.last: Machine | None = None
         # In a fork, the pipe through which it returns the commands of the next run.
@@ -133,6 +135,8 @@ class HostsChild(Child):
         MACHINES[id(host)] = Machine(peer, self.channel, cx, lambda: run_host(host))
         if self.roles:
             cx.show_role(type(host).__name__)
+        if self.has_clients and type(host).call is not Host.call:
+            cx._publish("client", 0, f"n{peer.number}")
         if not host.must_return:
             cx.done()
         return self.ignore(fields, "")

@@ -28,6 +28,8 @@ SYS_NANOSLEEP, SYS_EXIT, SYS_FUTEX, SYS_EXIT_GROUP = 35, 60, 202, 231
 BUSY_READS = 1000
 BUSY_SLEEP_MAX = 0.128
 
+PIDS_PER_START = 10_000
+
 # The number of frames that show where a thread is.
 FRAMES_MAX = 8
 
@@ -46,6 +48,9 @@ class Machine:
 
     def __init__(self, peer: _Peer, channel: Channel, cx: Context, main: Callable[[], object]) -> None:
         self.peer, self.channel, self.cx = peer, channel, cx
+        # A restarted process has another id.
+        starts = sum(it.peer.number == peer.number for it in MACHINES.values())
+        self.pid = 1000 + peer.number + PIDS_PER_START * starts
         self.entropy = Random(cx._seed)
         self.random_state = Random(self.entropy.getrandbits(64)).getstate()
         self.modules: dict[str, Any] = {}

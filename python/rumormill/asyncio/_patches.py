@@ -139,7 +139,7 @@ def replacements() -> dict[Any, Callable[..., Any]]:
         time.strftime: lambda form, moment=None: strftime(form, moment or time.localtime()),
         time.sleep: sleep,
         os.urandom: lambda length: running().entropy.randbytes(length),
-        os.getpid: lambda: 1000 + running().peer.number,
+        os.getpid: lambda: running().pid,
         os.cpu_count: lambda: 2,
         os._exit: lambda code: running().exit(code),
         signal.signal: lambda *_: signal.SIG_DFL,

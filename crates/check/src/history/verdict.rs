@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use rumormill_core::property;
+use rumormill_core::property::{self, UNDECIDED};
 use serde::Serialize;
 
 use super::{Malformed, Operation, OperationId};
@@ -109,7 +109,7 @@ impl fmt::Display for Verdict {
         match self {
             Self::Holds { judged } => write!(f, "holds ({judged} checked)"),
             Self::Violated(witness) => write!(f, "violated: {witness}"),
-            Self::Undecided { why } => write!(f, "undecided: {why}"),
+            Self::Undecided { why } => write!(f, "{UNDECIDED}{why}"),
         }
     }
 }
@@ -121,7 +121,7 @@ impl fmt::Display for Witness {
     }
 }
 
-/// Lets a property return a checker's verdict. An undecided verdict counts as a violation.
+/// Lets a property return a checker's verdict. An undecided verdict makes a run inconclusive.
 impl property::CheckResult for Verdict {
     fn verdict(self) -> Result<(), String> {
         match self {

@@ -3,13 +3,13 @@
 #![allow(deprecated, reason = "implements the deprecated `Workload`")]
 
 use rumormill_core::plan::words::REQUEST;
-use rumormill_core::property::{Evidence, Monitor, Property};
+use rumormill_core::property::{Evidence, Monitor, Property, REFUSED, UNDECIDED};
 use rumormill_core::trace::{COMPLETED, Event, Kind};
 use rumormill_core::view::INVOKED;
 use rumormill_core::{Protocol, Rng};
 use serde::Deserialize;
 
-use super::{Analysis, Checker, Datum, History, Model, Operation, Outcome, RAISE_LIMIT};
+use super::{Analysis, BadInput, Checker, Datum, History, Model, Operation, Outcome, RAISE_LIMIT};
 
 impl Model {
     /// Generates the text of a random call for [`Launch::operation`](rumormill_core::Launch::operation), such as
@@ -174,7 +174,7 @@ impl Analysis {
             return Err(format!("{}: {}: {}", anomaly.name, anomaly.text, calls.join(", ")));
         }
         let why = self.undecided.as_ref().filter(|_| self.is_over_limit);
-        why.map_or(Ok(()), |why| Err(format!("undecided: {}", why.trim_end_matches(RAISE_LIMIT))))
+        why.map_or(Ok(()), |why| Err(format!("{UNDECIDED}{}", why.trim_end_matches(RAISE_LIMIT))))
     }
 }
 
@@ -185,7 +185,13 @@ impl Monitor for Recorder {
     }
 
     fn end(&mut self) -> Result<(), String> {
-        let analysis = self.checker.check(&self.history).map_err(|error| error.to_string())?;
+        let unreadable = |error: BadInput| {
+            format!(
+                "{REFUSED}the checker cannot read a reply: {}. Reply as docs/servers.md shows for this workload",
+                error.text
+            )
+        };
+        let analysis = self.checker.check(&self.history).map_err(unreadable)?;
         self.is_decided = analysis.undecided.is_none();
         analysis.verdict(&self.history, matches!(self.checker.model, Model::Set | Model::SetFull))
     }

@@ -2,9 +2,16 @@
 
 use rumormill_core::plan::words::{REQUEST, span};
 use rumormill_core::property::{Evidence, Monitor, Property};
-use rumormill_core::trace::{COMPLETED, Event, Kind};
+use rumormill_core::trace::{COMPLETED, Event, GAVE_UP, Kind};
 use rumormill_core::{Duration, Instant, Protocol};
-use serde_json::Value;
+
+use super::success_of;
+
+/// The name of the property that [`recovers`] creates.
+pub const RECOVERS: &str = "recovers";
+
+/// The maximum number of characters that a violation quotes of a call or a reply.
+const QUOTED_MAX: usize = 120;
 
 /// Creates the liveness property `recovers`: once the faults have ended, the system answers its clients again.
 ///
@@ -12,11 +19,20 @@ use serde_json::Value;
 /// calling, and no call succeeded. A call fails if its reply is `{"type":"fail"}`, `{"type":"info"}` or an `Err`.
 ///
 /// The clients must keep calling for longer than `within` after the last fault. A fault that has its own duration, such
-/// as [`DropFor`](rumormill_core::plan::Intercept::DropFor), counts only when it begins.
+/// as [`DropFor`](rumormill_core::plan::Intercept::DropFor), counts only when it begins. A plan with
+/// [`FinalReads`](rumormill_core::plan::FinalReads) takes care of both, and checks this property by itself.
 #[must_use]
 pub fn recovers<P: Protocol>(within: Duration) -> Property<P> {
-    let monitor = move || Recovery { within, unanswered: None, has_succeeded: false };
-    Property::on_trace("recovers", "calls succeed again once the faults have ended", monitor)
+    let monitor = move || Recovery::new(within);
+    Property::on_trace(RECOVERS, "calls succeed again once the faults have ended", monitor)
+}
+
+/// Like [`recovers`], but ignores all that precedes the final reads, which know whether the faults have really ended.
+#[doc(hidden)]
+#[must_use]
+pub fn recovers_finally<P: Protocol>(within: Duration) -> Property<P> {
+    let monitor = move || Recovery { is_waiting: true, ..Recovery::new(within) };
+    Property::on_trace(RECOVERS, "calls succeed again once the faults have ended", monitor)
 }
 
 #[derive(Clone)]
@@ -26,38 +42,67 @@ struct Recovery {
     unanswered: Option<(Instant, Instant)>,
     /// Whether a call has succeeded since the last fault.
     has_succeeded: bool,
+    has_ever_succeeded: bool,
+    /// Whether calls do not count yet, because the final reads are still to come.
+    is_waiting: bool,
+    /// The text of the first unanswered call, and of the last reply since.
+    call: String,
+    refusal: Option<String>,
 }
 
-fn is_success(reply: &str) -> bool {
-    let object = reply.starts_with('{').then(|| serde_json::from_str::<Value>(reply).ok()).flatten();
-    object.is_none_or(|reply| reply["type"] != "fail" && reply["type"] != "info" && reply.get("Err").is_none())
+impl Recovery {
+    fn new(within: Duration) -> Self {
+        let (unanswered, has_succeeded, has_ever_succeeded, is_waiting, call, refusal) = Default::default();
+        Self { within, unanswered, has_succeeded, has_ever_succeeded, is_waiting, call, refusal }
+    }
+
+    fn called(&mut self, time: Instant, text: &str) {
+        if self.unanswered.is_none() {
+            (self.call, self.refusal) = (quoted(text), None);
+        }
+        self.unanswered.get_or_insert((time, time)).1 = time;
+    }
+}
+
+fn quoted(text: &str) -> String {
+    text.chars().take(QUOTED_MAX).collect()
 }
 
 impl Monitor for Recovery {
     fn event(&mut self, event: &Event) -> Result<(), String> {
-        let is_call = || event.text.split_once(REQUEST).is_some_and(|(_, request)| request.starts_with('#'));
-        match event.kind {
-            Kind::Note if event.name == COMPLETED && is_success(&event.text) => {
-                (self.unanswered, self.has_succeeded) = (None, true);
+        let call = || event.text.split_once(REQUEST).map(|(_, request)| request).filter(|it| it.starts_with('#'));
+        match (event.kind, &*event.name) {
+            (Kind::Note, COMPLETED) if success_of(&event.text) == Some(true) => {
+                (self.unanswered, self.has_succeeded, self.has_ever_succeeded) = (None, true, true);
             }
-            Kind::Fault if is_call() => self.unanswered.get_or_insert((event.time, event.time)).1 = event.time,
-            Kind::Fault if event.name == "wait" => {}
-            Kind::Fault | Kind::Crashed | Kind::Restarted => (self.unanswered, self.has_succeeded) = (None, false),
+            (Kind::Note, COMPLETED | GAVE_UP) => self.refusal = Some(quoted(&event.text)),
+            (Kind::Fault, "wait") => {}
+            (Kind::Fault, _) if let Some(text) = call() => {
+                if !self.is_waiting {
+                    self.called(event.time, text);
+                }
+            }
+            (Kind::Fault | Kind::Crashed | Kind::Restarted, name) => {
+                self.is_waiting &= name != "final_reads";
+                (self.unanswered, self.has_succeeded) = (None, false);
+            }
             _ => {}
         }
         Ok(())
     }
 
     fn end(&mut self) -> Result<(), String> {
-        let time = |instant: Instant| span(Duration::from_nanos(instant.as_nanos()));
-        match self.unanswered {
-            Some((first, last)) if first + self.within <= last => Err(format!(
-                "the faults had ended, but no call succeeded from {} on, although the clients called until {}",
-                time(first),
-                time(last)
-            )),
-            _ => Ok(()),
-        }
+        let Some((first, last)) = self.unanswered.filter(|&(first, last)| first + self.within <= last) else {
+            return Ok(());
+        };
+        let [first, last] = [first, last].map(|instant| span(Duration::from_nanos(instant.as_nanos())));
+        let reply = self.refusal.as_ref().map_or("no reply came".into(), |reply| format!("the last reply was {reply}"));
+        let before = if self.has_ever_succeeded { "" } else { ", and no earlier call had succeeded" };
+        Err(format!(
+            "the service never recovered: {} was not answered, {reply}{before}. The faults had ended, but no call \
+             succeeded from {first} on, although the clients called until {last}",
+            self.call
+        ))
     }
 
     fn evidence(&self) -> Evidence {
@@ -87,7 +132,7 @@ mod tests {
 
     /// Checks a run given as one word per second: `call`, `heal`, `wait`, `restart`, or else the reply to a call.
     fn check(events: &str) -> Result<Evidence, String> {
-        let mut monitor = Recovery { within: Duration::from_secs(2), unanswered: None, has_succeeded: false };
+        let mut monitor = Recovery::new(Duration::from_secs(2));
         for (second, word) in (0..).zip(events.split(' ')) {
             let event =
                 |kind| Event::new(EventId(second), Instant::ZERO + Duration::from_secs(second), PeerId(1), kind);

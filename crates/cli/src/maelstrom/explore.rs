@@ -4,7 +4,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
+use clap::builder::PossibleValuesParser;
 use humantime::format_duration;
+use rumormill_core::plan::FinalReads;
+use rumormill_core::property::Gap;
 use rumormill_experiment::{Experiment, Values, literal};
 use rumormill_programs::maelstrom::{Distribution, FaultKind, Options};
 use rumormill_run::Order;
@@ -24,8 +27,11 @@ pub(crate) struct ExploreArgs {
     #[command(flatten)]
     nodes: NodeArgs,
     /// Faults that Maelstrom does not have, separated by commas
-    #[arg(long, value_name = "FAULTS", value_delimiter = ',', value_parser = ["loss", "duplicate", "clock"])]
+    #[arg(long, value_name = "FAULTS", value_delimiter = ',', value_parser = ["loss", "duplicate", "clock", "power-cut", "shutdown"])]
     more_faults: Vec<String>,
+    /// Missing evidence that is no reason to doubt a pass, such as no-recovery
+    #[arg(long, value_name = "GAPS", value_delimiter = ',', value_parser = PossibleValuesParser::new(Gap::ALL.iter().map(|gap| gap.name())))]
+    allow: Vec<String>,
     /// Try the seeds from 1 to N
     #[arg(long, value_name = "N", conflicts_with_all = ["seeds", "seed"], value_parser = clap::value_parser!(u64).range(1..))]
     test_count: Option<u64>,
@@ -75,6 +81,7 @@ impl ExploreArgs {
             "key_count": options.key_count,
             "max_txn_length": options.max_txn_length,
             "max_writes_per_key": options.max_writes_per_key,
+            "power_cuts": self.more_faults.iter().any(|name| name == "power-cut").then_some(true),
         });
         let arguments = arguments.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null());
         let arguments: String = arguments.map(|(name, value)| format!(", {name} = {}", literal(value))).collect();
@@ -86,11 +93,16 @@ impl ExploreArgs {
             Distribution::Uniform => format!("uniform = ({}, {})", span(least), span(2 * *latency)),
             Distribution::Exponential => format!("lognormal = ({}, {}, 0.85)", span(least), span(*latency * 7 / 10)),
         };
-        let kinds = options.nemesis.iter().map(|kind| if *kind == FaultKind::Kill { "crash" } else { kind.name() });
-        let kinds = literal(&kinds.chain(["delay"]).chain(self.more_faults.iter().map(String::as_str)).collect());
+        let kinds = options.nemesis.iter().map(|kind| if *kind == FaultKind::Kill { "sigkill" } else { kind.name() });
+        let kinds = kinds.chain(["delay"]).chain(self.more_faults.iter().map(String::as_str));
+        let kinds = literal(&kinds.map(|kind| kind.replace('-', "_")).collect());
         let [duration, settle, limit] =
             [*time_limit, Duration::from_secs(1), *time_limit + *recovery_time + Duration::from_secs(60)].map(span);
-        let clients = format!(r#"at("0s", clients({concurrency}, {duration}, timeout = "{CALL_TIMEOUT}"))"#);
+        let mut clients = format!(r#"at("0s", clients({concurrency}, {duration}, timeout = "{CALL_TIMEOUT}"))"#);
+        if *recovery_time > FinalReads::WITHIN && !workload.has_final_reads() {
+            clients += &format!(r#", at("0s", final_reads(within = {}))"#, span(*recovery_time));
+        }
+        let allow = literal(&json!(self.allow));
         format!(
             r#"experiment(
     title = "Maelstrom: {}",
@@ -100,6 +112,7 @@ impl ExploreArgs {
     network = latency({latency}),
     faults = [at("0s", nemesis({duration}, kinds = {kinds}, settle = {settle})), {}],
     stop = targets_met(within = {limit}),
+    allow = {allow},
 )
 "#,
             workload.name(),

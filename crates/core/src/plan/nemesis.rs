@@ -1,4 +1,4 @@
-//! The generators of a plan: a nemesis, which draws faults, and clients, which draw operations.
+//! The generators of a plan: a nemesis, which draws faults, and clients and final reads, which draw operations.
 
 use std::time::Duration;
 
@@ -50,7 +50,7 @@ impl Nemesis {
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum FaultKind {
-    /// Peers crash and restart.
+    /// Peers go down and restart. Half of the seeds have only power cuts, and the others also kills and graceful stops.
     Crash,
     /// Partitions, which may also drop messages already in flight.
     Partition,
@@ -66,12 +66,21 @@ pub enum FaultKind {
     Clock,
     /// A minority of the peers crashes and never restarts. Not among the default kinds.
     Kill,
+    /// Like `Crash`, with only [power cuts](super::Fault::Crash).
+    PowerCut,
+    /// Like `Crash`, with only [kills](super::Fault::Kill).
+    Sigkill,
+    /// Like `Crash`, with only [graceful stops](super::Fault::Shutdown).
+    Shutdown,
 }
 
 impl FaultKind {
-    /// All kinds.
+    /// All kinds but the [parts](FaultKind::PARTS_OF_CRASH) of `Crash`.
     pub const ALL: [Self; 8] =
         [Self::Crash, Self::Partition, Self::Pause, Self::Loss, Self::Delay, Self::Duplicate, Self::Clock, Self::Kill];
+
+    /// The kinds that each select one of the three ways to go down.
+    pub const PARTS_OF_CRASH: [Self; 3] = [Self::PowerCut, Self::Sigkill, Self::Shutdown];
 
     /// Returns the name that experiments use.
     #[must_use]
@@ -85,6 +94,9 @@ impl FaultKind {
             Self::Duplicate => "duplicate",
             Self::Clock => "clock",
             Self::Kill => "kill",
+            Self::PowerCut => "power_cut",
+            Self::Sigkill => "sigkill",
+            Self::Shutdown => "shutdown",
         }
     }
 }
@@ -108,5 +120,29 @@ impl Clients {
     #[must_use]
     pub const fn new(count: u32, duration: Duration) -> Self {
         Self { count, duration, timeout: Duration::from_millis(500), peers: Peers::All }
+    }
+}
+
+/// The calls that follow the last fault, like Jepsen's final generator. They read what the clients have touched, make
+/// one update, and read again. Each is repeated until it succeeds, and the run lasts until then.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FinalReads {
+    /// The peers that are called. If some of them are hosts that run clients, only those are.
+    pub peers: Peers,
+    /// How long the service has to answer again.
+    pub within: Duration,
+    /// Whether a service that does not answer in that time violates the property `recovers`.
+    pub is_required: bool,
+}
+
+impl FinalReads {
+    /// The default of `within`. A slow election is no bug, and virtual time is cheap.
+    pub const WITHIN: Duration = Duration::from_secs(60);
+
+    /// Creates final reads at all peers, of which one must answer within this time.
+    #[must_use]
+    pub const fn new(within: Duration) -> Self {
+        Self { peers: Peers::All, within, is_required: true }
     }
 }

@@ -81,6 +81,15 @@ impl Fault {
         matches!(self, Self::Nemesis(_) | Self::Clients(_) | Self::When { .. })
             || self.peers().into_iter().any(|peers| matches!(peers, Peers::Role(_) | Peers::Triggering))
     }
+
+    /// Returns whether the simulator generates entries for this one as the run proceeds. Unlike adaptive faults, final
+    /// reads stay in a concrete plan, so that they still follow the last fault after shrinking or a fix.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn needs_director(&self) -> bool {
+        let calls_nobody = |peers: &Peers| matches!(peers, Peers::Numbers(numbers) if numbers.is_empty());
+        self.is_adaptive() || matches!(self, Self::FinalReads(it) if !calls_nobody(&it.peers))
+    }
 }
 
 /// Defines an accessor for a fault's peer selections, by shared or by mutable reference.
@@ -96,6 +105,7 @@ macro_rules! selections {
                 | Self::Intercept { messages: Messages { from, to, .. }, .. } => vec![from, to],
                 Self::Crash { peers }
                 | Self::Restart { peers, .. }
+                | Self::Kill { peers }
                 | Self::Shutdown { peers }
                 | Self::Disk { peers, .. }
                 | Self::Pause { peers }
@@ -108,10 +118,11 @@ macro_rules! selections {
                 | Self::Nat { peers, .. }
                 | Self::FaultPoint { peers, .. }
                 | Self::Reseed { peers, .. }
+                | Self::FinalReads(super::FinalReads { peers, .. })
                 | Self::Clients(super::Clients { peers, .. }) => vec![peers],
                 Self::Nemesis(super::Nemesis { peers, lose_disks, .. }) => vec![peers, lose_disks],
                 Self::Heal | Self::Conditions(_) | Self::Set { .. } | Self::DropInFlight | Self::Wait => Vec::new(),
-                Self::Sessions { .. } => Vec::new(),
+                Self::Sessions { .. } | Self::FileSystem(_) | Self::EventLimit { .. } => Vec::new(),
             }
         }
     };

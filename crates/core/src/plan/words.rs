@@ -96,6 +96,10 @@ impl Fault {
             Self::Sessions { .. } => "sessions",
             Self::FaultPoint { .. } => "fault_point",
             Self::Reseed { .. } => "reseed",
+            Self::Kill { .. } => "kill",
+            Self::FileSystem(_) => "file_system",
+            Self::FinalReads(_) => "final_reads",
+            Self::EventLimit { .. } => "event_limit",
         }
     }
 }
@@ -185,6 +189,10 @@ impl fmt::Display for Fault {
             Self::Sessions { timeout } => write!(f, "links have sessions, with a timeout of {}", span(*timeout)),
             Self::FaultPoint { peers, name } => write!(f, "the fault point {name:?} fires at {peers}"),
             Self::Reseed { peers, seed } => write!(f, "random numbers of {peers}: seed {seed}"),
+            Self::Kill { peers } => peers.write_sentence(f, ["are", "is"], " killed"),
+            Self::FileSystem(model) => write!(f, "power cuts follow the {} model of file systems", model.name()),
+            Self::FinalReads(it) => write!(f, "the final reads begin, and have {} to succeed", span(it.within)),
+            Self::EventLimit { events } => write!(f, "the run may have {events} events"),
         }
     }
 }

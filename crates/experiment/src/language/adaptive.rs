@@ -1,9 +1,10 @@
-//! The built-in functions for targeted faults, NAT, sessions, the nemesis and clients.
+//! The built-in functions for targeted faults, NAT, the nemesis, clients, and settings such as sessions.
 #![allow(clippy::too_many_arguments, reason = "experiment files pass them by name")]
 
 use rumormill_core::Duration;
 use rumormill_core::plan::{
-    Clients, Fault, FaultKind, Intercept, Messages, NatKind, Nemesis, Peers, SESSION_TIMEOUT, Timed, Trigger,
+    Clients, Fault, FaultKind, FileSystemModel, FinalReads, Intercept, Messages, NatKind, Nemesis, Peers,
+    SESSION_TIMEOUT, Timed, Trigger,
 };
 use starlark::environment::GlobalsBuilder;
 use starlark::starlark_module;
@@ -155,8 +156,9 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         #[starlark(require = named)] requests: Option<UnpackListOrTuple<String>>,
     ) -> anyhow::Result<Data> {
         let kind = |name: &String| {
-            let known = FaultKind::ALL.map(FaultKind::name).join(", ");
-            let found = FaultKind::ALL.into_iter().find(|kind| kind.name() == name);
+            let all = || FaultKind::ALL.into_iter().chain(FaultKind::PARTS_OF_CRASH);
+            let known = all().map(FaultKind::name).collect::<Vec<_>>().join(", ");
+            let found = all().find(|kind| kind.name() == name);
             found.ok_or_else(|| anyhow::anyhow!("unknown nemesis kind \"{name}\"; choose one of: {known}"))
         };
         let defaults = Nemesis::new(time(duration)?);
@@ -184,6 +186,31 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
             peers: or_all(peers)?,
             ..defaults
         }))
+    }
+
+    /// After the last fault, calls the service until it answers again, which it must do `within` this time.
+    fn final_reads<'v>(
+        #[starlark(require = named)] within: Option<&str>,
+        #[starlark(require = named)] peers: Option<Value<'v>>,
+    ) -> anyhow::Result<Data> {
+        let mut reads = FinalReads::new(within.map_or(Ok(FinalReads::WITHIN), time)?);
+        reads.peers = or_all(peers)?;
+        fault(Fault::FinalReads(reads))
+    }
+
+    /// Chooses what a power cut leaves of the files of simulated hosts.
+    fn file_system(model: &str) -> anyhow::Result<Data> {
+        let Some(&model) = FileSystemModel::ALL.iter().find(|known| known.name() == model) else {
+            anyhow::bail!(
+                "unknown file system \"{model}\"; choose default (ext4, xfs and btrfs) or strict (only POSIX)"
+            );
+        };
+        fault(Fault::FileSystem(model))
+    }
+
+    /// Makes a run with more events than this violate `no_storm`.
+    fn event_limit(events: u64) -> anyhow::Result<Data> {
+        fault(Fault::EventLimit { events })
     }
 }
 

@@ -281,6 +281,11 @@ pub(super) fn faults(builder: &mut GlobalsBuilder) {
         fault(Fault::Restart { peers: read::peers(peers)?, disk: fate(disk)? })
     }
 
+    /// The peers' processes are killed, and lose no write.
+    fn kill<'v>(peers: Value<'v>) -> anyhow::Result<Data> {
+        fault(Fault::Kill { peers: read::peers(peers)? })
+    }
+
     /// The peers shut down gracefully.
     fn shutdown<'v>(peers: Value<'v>) -> anyhow::Result<Data> {
         fault(Fault::Shutdown { peers: read::peers(peers)? })

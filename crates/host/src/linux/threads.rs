@@ -50,6 +50,8 @@ pub(super) enum Wait {
     Futex(u64),
     Sleep,
     Sync(Option<Node>),
+    /// For the start and the end of a write with `O_DSYNC`.
+    SyncRange(Node, usize, usize),
     Parked,
     /// For this child of `vfork`.
     Child(u32),
@@ -147,11 +149,14 @@ impl Kernel {
     fn expire(&mut self, process: &mut dyn Process, blocked: Blocked) -> Result<i64, Blocked> {
         match blocked.wait {
             _ if blocked.deadline.is_none_or(|deadline| deadline > self.monotonic) => return Err(blocked),
-            Wait::Sync(Some(node)) if self.machine.has_disk_errors && process.fault_point(DISK_ERROR) => {
+            Wait::Sync(Some(node)) | Wait::SyncRange(node, ..)
+                if self.machine.has_disk_errors && process.fault_point(DISK_ERROR) =>
+            {
                 self.files.fail_sync(node);
                 return Ok((-EIO).into());
             }
             Wait::Sync(node) => self.files.sync(node),
+            Wait::SyncRange(file, start, end) => self.files.sync_range(file, start..end),
             Wait::Retry(call) => super::poll::time_out(process, call),
             _ => {}
         }
@@ -201,9 +206,9 @@ impl Kernel {
     }
 
     /// Blocks for the 0.5 to 4 ms that a disk takes to sync. A crash in that time finds nothing synced yet.
-    pub(super) fn sync(&mut self, node: Option<Node>, result: i64) -> Result {
+    pub(super) fn sync(&mut self, wait: Wait, result: i64) -> Result {
         let latency = 500_000 + self.schedule.0.below(3_500_000);
-        self.block(Wait::Sync(node), Some(latency), result)
+        self.block(wait, Some(latency), result)
     }
 
     /// Returns the nanoseconds that `clock_gettime` gives for a clock.

@@ -42,7 +42,10 @@ impl Coordinator {
     pub(super) async fn apply_fault(&mut self, fault: Fault, now: Instant) {
         self.fault(now, fault.name(), fault.describe(self.launch.peers));
         match &fault {
-            Fault::Crash { peers } => self.resolve(peers).into_iter().for_each(|peerid| self.crash(peerid)),
+            // A real machine keeps its power, so both are a kill.
+            Fault::Crash { peers } | Fault::Kill { peers } => {
+                self.resolve(peers).into_iter().for_each(|peerid| self.crash(peerid));
+            }
             Fault::Restart { peers, disk } => {
                 for peerid in self.resolve(peers) {
                     if self.peer(peerid).condition != Condition::NotStarted {

@@ -45,6 +45,7 @@ fn dedicated(plan: &Plan, seed: u64, peers: u32) -> BTreeSet<u32> {
     let mut dedicated = BTreeSet::new();
     for timed in &plan.faults {
         if let Fault::Crash { peers: some }
+        | Fault::Kill { peers: some }
         | Fault::Restart { peers: some, .. }
         | Fault::Pause { peers: some }
         | Fault::Resume { peers: some }

@@ -52,6 +52,7 @@ pub(super) enum Inquiry {
     Query(Query),
     FaultPoint(String),
     ClockSteps,
+    Situation,
 }
 
 /// Answers a child's inquiries. An empty list means none or false.
@@ -263,6 +264,7 @@ impl Connection {
                     self.push(&Command::Answer(runtime(Inquiry::FaultPoint(name))));
                 }
                 Line::Extra(ExtraLine::ClockSteps) => self.push(&Command::Answer(runtime(Inquiry::ClockSteps))),
+                Line::Extra(ExtraLine::Situation) => self.push(&Command::Answer(runtime(Inquiry::Situation))),
                 Line::Reply(Reply::Error(text)) if text.trim().is_empty() => {
                     return Err("the program reported a failure without a message".into());
                 }

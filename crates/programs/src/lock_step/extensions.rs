@@ -71,4 +71,5 @@ pub(super) enum ExtraLine {
     Prompt(Option<String>),
     FaultPoint(String),
     ClockSteps,
+    Situation,
 }

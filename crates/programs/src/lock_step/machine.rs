@@ -71,7 +71,7 @@ impl Machine {
             return Err(format!("{REFUSED}a run has at most {HOSTS_MAX} simulated hosts; lower `peers`"));
         }
         cx.scan(b"", |_, record| journal.push(record.into()));
-        let (files, losses) = FileSystem::recover(&journal, cx.rng.next_u64());
+        let (files, losses) = FileSystem::mount(&[], &journal, cx.situation(), cx.rng.next_u64());
         losses.into_iter().for_each(|loss| cx.note(loss));
         let (name, first_descriptor) = (format!("n{number}"), FIRST_DESCRIPTOR + ((number as i32) << 12));
         let machine =
@@ -101,10 +101,14 @@ impl Machine {
                 packet.into_iter().flatten().for_each(|packet| kernel.network.receive(from, packet));
             }
             Input::Request => kernel.unpark(),
-            Input::Start | Input::Timer(_) => {}
+            Input::Start | Input::Timer(_) | Input::Kill => {}
         }
         let clocks = [0, 1].map(|id| kernel.clock(id));
-        let result = kernel.run(&mut Threads { cx, object, clocks, buffers: &mut self.buffers });
+        let mut threads = Threads { cx, object, clocks, buffers: &mut self.buffers };
+        if let Input::Kill = input {
+            kernel.kill_all(&mut threads);
+        }
+        let result = kernel.run(&mut threads);
         let deadline = result.map_err(|stop| match stop {
             Stop::Failed(why) => why,
             Stop::Unsupported(what) => format!(

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use rumormill_core::coverage::hash;
 use rumormill_core::dynamic::{self, Dynamic};
+use rumormill_core::trace::{CLIENT, GAVE_UP};
 use rumormill_core::view::NOTES;
 use rumormill_core::{
     Announced, Announcement, Context, Duration, Init, Launch, Link, ParameterError, Parameters, PeerId, Protocol, Rng,
@@ -86,6 +87,8 @@ pub(super) enum Input<'a> {
     Message(u32, &'a Message),
     Timer(&'a Timer),
     Request,
+    /// Ends the process, which closes its connections.
+    Kill,
 }
 
 /// Unwinds like a panic, but without reporting a source location in this crate.
@@ -192,6 +195,7 @@ pub(super) fn answer(cx: &Context<'_, Remote>, inquiry: Inquiry) -> Vec<Octets> 
             let steps = cx.now.as_nanos().wrapping_sub(cx.monotonic().as_nanos()) as i64;
             return vec![Octets(steps.to_string().into())];
         }
+        Inquiry::Situation => return serde_json::to_vec(&cx.situation()).map(Octets).into_iter().collect(),
     };
     let signature = |octets: Octets| octets.0.try_into().ok().map(Signature);
     let answer = match query {
@@ -237,8 +241,10 @@ fn apply(cx: &mut Context<'_, Remote>, effect: Effect) -> Result<(), String> {
         }
         Effect::Place(x, y) => cx.place(x, y),
         Effect::Cover(ranges) => cx.cover(ranges),
+        // A run of release 0.1.2 must keep the ids of its events.
+        Effect::Publish(name, ..) if name == CLIENT && cx.situation().file_system.is_none() => {}
         Effect::Publish(name, value, text) => {
-            let known = NOTES.into_iter().find(|known| *known == name);
+            let known = NOTES.into_iter().chain([CLIENT, GAVE_UP]).find(|known| *known == name);
             let name = known.ok_or_else(|| format!("cannot publish {name:?}; expected one of {}", NOTES.join(", ")))?;
             cx.publish(name, value, format_args!("{text}"));
         }
@@ -287,7 +293,10 @@ impl Protocol for Remote {
     }
 
     fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
-        self.activate(cx, Command::Stop);
+        // In release 0.1.2, a machine went down without a word.
+        if cx.situation().file_system.is_none() || !self.run_machine(cx, Input::Kill) {
+            self.activate(cx, Command::Stop);
+        }
     }
 }
 

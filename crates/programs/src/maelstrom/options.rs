@@ -69,6 +69,12 @@ impl Workload {
         }
     }
 
+    /// Whether every node is read once more after recovery.
+    #[must_use]
+    pub const fn has_final_reads(self) -> bool {
+        self.final_function().is_some()
+    }
+
     /// Returns the name of the final read operation that runs on every node after recovery, if there is one.
     pub(super) const fn final_function(self) -> Option<&'static str> {
         match self {

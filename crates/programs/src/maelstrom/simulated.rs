@@ -34,6 +34,10 @@ struct Arguments {
     key_count: Option<u32>,
     max_txn_length: Option<u32>,
     max_writes_per_key: Option<u32>,
+    #[serde(default)]
+    power_cuts: bool,
+    #[serde(default)]
+    may_die: bool,
 }
 
 pub(crate) struct Settings {
@@ -41,6 +45,8 @@ pub(crate) struct Settings {
     options: Options,
     final_reads_at: Duration,
     pub think_time: Option<Duration>,
+    pub has_power_cuts: bool,
+    pub may_die: bool,
 }
 
 fn named<T: Copy>(all: &[(&str, T)], name: &str) -> Result<T, String> {
@@ -81,7 +87,18 @@ impl Settings {
             log_net_recv: false,
             seed: 0,
         };
-        Ok(Self { options, final_reads_at: time(it.final_reads_at)?, think_time: it.think_time.map(time).transpose()? })
+        Ok(Self {
+            options,
+            final_reads_at: time(it.final_reads_at)?,
+            think_time: it.think_time.map(time).transpose()?,
+            has_power_cuts: it.power_cuts,
+            may_die: it.may_die,
+        })
+    }
+
+    /// Returns the time of the workload's own final reads, if it has any.
+    pub fn final_reads_at(&self) -> Option<Duration> {
+        self.options.workload.has_final_reads().then_some(self.final_reads_at)
     }
 
     /// Returns the names of the first nodes.

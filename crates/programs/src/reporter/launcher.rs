@@ -116,11 +116,9 @@ impl<'a> Launcher<'a> {
     /// Whether the launcher can apply this fault.
     #[must_use]
     pub fn supports(fault: &Fault) -> bool {
-        use Fault::{Crash, Join, Pause, Restart, Resume, Shutdown, Wait};
-        matches!(
-            fault,
-            Crash { .. } | Restart { .. } | Pause { .. } | Resume { .. } | Join { .. } | Shutdown { .. } | Wait
-        )
+        use Fault::{Crash, Join, Kill, Pause, Restart, Resume, Shutdown, Wait};
+        matches!(fault, Crash { .. } | Kill { .. } | Shutdown { .. } | Restart { .. })
+            || matches!(fault, Pause { .. } | Resume { .. } | Join { .. } | Wait)
     }
 
     /// Starts a peer's process.
@@ -151,7 +149,7 @@ impl<'a> Launcher<'a> {
         for number in fault.peers().into_iter().flat_map(|peers| peers.resolve(seed, count)) {
             let peer = &mut self.peers[number as usize - 1];
             match (fault, &mut peer.process) {
-                (Fault::Crash { .. }, _) => self.kill(number, Kind::Crashed),
+                (Fault::Crash { .. } | Fault::Kill { .. }, _) => self.kill(number, Kind::Crashed),
                 (Fault::Restart { .. }, None) if peer.has_started => self.start(number)?,
                 (Fault::Join { .. }, None) if !peer.has_started => self.start(number)?,
                 (Fault::Shutdown { .. }, Some(process)) => {

@@ -5,15 +5,21 @@ use std::fmt::{self, Debug};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use rumormill_core::plan::{Ending, STOP_TIMEOUT};
 use rumormill_core::property::Property;
-use rumormill_core::{Context, Duration, Init, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Rng, Wire};
+use rumormill_core::trace::{CLIENT, PROGRAM};
+use rumormill_core::{
+    Context, Duration, Init, Instant, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Rng, Wire,
+};
+use rumormill_host::fs::Record;
 use rumormill_host::net::Packet;
 use rumormill_sim::lock_step::wire::REFUSED;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::client::Client;
-use super::machines::{Activation, Input};
+use super::machines::{Activation, Effects, Input};
+use super::policy::{Fate, restart_delay};
 use super::programs::{Host, Programs};
 use super::runner::Runner;
 use crate::lock_step::intern;
@@ -67,6 +73,9 @@ pub struct Supervised {
     error: Option<String>,
     client: Option<Client>,
     node: Option<Node>,
+    fate: Fate,
+    /// The monotonic time at which the command was last started, and the delay before that.
+    started: (Instant, Duration),
 }
 
 /// A packet or a Maelstrom message. It has a hash of its sender's system calls, so that the digest covers them.
@@ -100,11 +109,19 @@ impl Debug for Message {
     }
 }
 
-/// A timer of the kernel, with its monotonic time, or of the harness for a Maelstrom node.
+/// A timer of a host.
 #[derive(Clone)]
 pub enum Timer {
+    /// The kernel's, with its monotonic time.
     Kernel(u64),
+    /// The harness's, for a Maelstrom node.
     Node(NodeTimer),
+    /// The restart policy starts the command again.
+    Restart,
+    /// A graceful stop has taken too long.
+    StopTimeout,
+    /// A graceful stop is over. The host halts only now, so that the effects of its last step stand.
+    Stopped,
 }
 
 impl Debug for Timer {
@@ -113,8 +130,16 @@ impl Debug for Timer {
             // Explanations do not show the payload of a timer that has none.
             Self::Kernel(_) => ().fmt(f),
             Self::Node(timer) => timer.fmt(f),
+            Self::Restart => f.write_str("restart"),
+            Self::StopTimeout => f.write_str("SIGKILL, since SIGTERM has not ended it"),
+            Self::Stopped => f.write_str("stopped"),
         }
     }
+}
+
+/// Whether the run was saved by release 0.1.2, and must keep its rules.
+fn is_of_0_1_2(cx: &Context<'_, Supervised>) -> bool {
+    cx.situation().file_system.is_none()
 }
 
 /// Splits a call such as `#7 {"f":"read"}`.
@@ -124,8 +149,12 @@ fn parse_call(text: &str) -> Option<(u64, Value)> {
 }
 
 impl Supervised {
+    fn host<'a>(&self, config: &'a Config) -> &'a Host {
+        &config.hosts[self.number as usize - 1]
+    }
+
     fn name<'a>(&self, config: &'a Config) -> &'a str {
-        &config.hosts[self.number as usize - 1].name
+        &self.host(config).name
     }
 
     /// Ends the search, without blaming the program.
@@ -133,11 +162,64 @@ impl Supervised {
         std::panic::resume_unwind(Box::new(format!("{REFUSED}{} {why}", self.name(config))))
     }
 
-    fn fail(&mut self, config: &Config, why: &str) {
+    fn last_lines(&self) -> String {
         let tail: String = self.tail.iter().map(|line| format!("\n    {line}")).collect();
-        let intro = if tail.is_empty() { "" } else { ". Its last lines:" };
-        let text = format!("{} {why}{intro}{tail}", self.name(config));
+        if tail.is_empty() { tail } else { format!(". Its last lines:{tail}") }
+    }
+
+    fn fail(&mut self, config: &Config, why: &str) {
+        let text = format!("{} {why}{}", self.name(config), self.last_lines());
         self.error.get_or_insert(text);
+    }
+
+    /// Ends the search for a client that is gone, which says nothing about the servers.
+    fn refuse_client(&self, config: &Config, why: &str) -> ! {
+        let remedy = "A client must go on until its input ends, and reply \"info\" to a call that it cannot complete";
+        self.refuse(config, &format!("is a client, and {why}. {remedy}{}", self.last_lines()))
+    }
+
+    /// Starts the host's command.
+    fn start(&mut self, cx: &mut Context<'_, Self>, input: Input) {
+        self.client = self.host(cx.config).is_client.then(Client::default);
+        (self.fate, self.started.0) = (Fate::default(), cx.monotonic());
+        self.report_status(cx);
+        self.run(cx, Some(input), 0);
+    }
+
+    /// Tells the final reads that the host is a client, or the summary whether its program is still running.
+    fn report_status(&self, cx: &mut Context<'_, Self>) {
+        if !is_of_0_1_2(cx) && !cx.config.programs.are_nodes() {
+            let name = if self.client.is_some() { CLIENT } else { PROGRAM };
+            cx.publish(name, (!self.fate.has_ended).into(), format_args!("{}", self.name(cx.config)));
+        }
+    }
+
+    /// Reacts to the failure of a process, and to the end of the last one.
+    fn judge(&mut self, cx: &mut Context<'_, Self>, failure: Option<String>, fate: Fate, has_served: bool) {
+        let (config, had_ended) = (cx.config, std::mem::replace(&mut self.fate, fate).has_ended);
+        let (policy, unanswered) = (self.host(config).policy, self.client.as_ref().and_then(Client::unanswered));
+        match failure {
+            Some(why) if self.client.is_some() && !is_of_0_1_2(cx) => self.refuse_client(config, &why),
+            Some(why) => return self.fail(config, &why),
+            None if !fate.has_ended => return,
+            None if self.node.is_some() && !policy.may_die => return self.fail(config, "ended"),
+            None if is_of_0_1_2(cx) => return,
+            None => {}
+        }
+        if let Some(id) = unanswered.filter(|_| !fate.is_stopping && !policy.restarts(fate)) {
+            self.refuse_client(config, &format!("has exited without a reply to #{id}"));
+        } else if had_ended {
+            return;
+        }
+        self.report_status(cx);
+        if policy.restarts(fate) {
+            self.started.1 = restart_delay(self.started.1, cx.monotonic() - self.started.0);
+            cx.set_timer(self.started.1, Timer::Restart);
+        } else if fate.is_stopping {
+            cx.set_timer(Duration::ZERO, Timer::Stopped);
+        } else if has_served && config.programs.workload.is_some() && self.client.is_none() && !policy.may_die {
+            self.fail(config, "is a server, and has no process left");
+        }
     }
 
     /// Runs the program, and goes on while the harness has more input for it.
@@ -149,18 +231,25 @@ impl Supervised {
             let runner = runner.get_or_insert_with(|| Runner::new(&config.programs));
             let effects = runner.activate(activation, &|name| cx.fault_point(name));
             let effects = effects.unwrap_or_else(|why| self.refuse(config, &why));
-            self.calls = effects.calls;
-            effects.losses.into_iter().take(NOTES_MAX).for_each(|loss| cx.note(loss));
-            effects.journal.into_iter().for_each(|record| record.store(cx));
-            effects.packets.into_iter().for_each(|(to, it)| cx.send_to(to, Message(Body::Packet(it), self.calls)));
-            self.read_lines(cx, effects.lines);
-            let deadline = effects.deadline.and_then(|time| time.checked_next_multiple_of(TIMER_SLACK));
+            let Effects { losses, lines, journal, packets, deadline, calls, fate, accepted, has_served, failure } =
+                effects;
+            self.calls = calls;
+            losses.into_iter().take(NOTES_MAX).for_each(|loss| cx.note(loss));
+            // The simulator's disk would lose the latest records in a crash.
+            let is_lossless = !config.programs.has_power_cuts && !is_of_0_1_2(cx);
+            journal.into_iter().for_each(|it| Record { is_awaited: it.is_awaited || is_lossless, ..it }.store(cx));
+            packets.into_iter().for_each(|(to, it)| cx.send_to(to, Message(Body::Packet(it), self.calls)));
+            self.read_lines(cx, lines);
+            accepted.into_iter().take(NOTES_MAX).for_each(|exit| cx.note(format_args!("{} {exit}", self.name(config))));
+            let deadline = deadline.and_then(|time| time.checked_next_multiple_of(TIMER_SLACK));
             if let Some(time) = deadline.filter(|time| self.timers.iter().all(|set| set > time)) {
                 self.timers.push(time);
                 cx.set_timer(Duration::from_nanos(time.saturating_sub(monotonic)), Timer::Kernel(time));
             }
-            if let Some(why) = effects.failure.or((effects.has_exited && self.node.is_some()).then(|| "ended".into())) {
-                return self.fail(config, &why);
+            let has_failed = failure.is_some();
+            self.judge(cx, failure, fate, has_served);
+            if has_failed {
+                return;
             }
         }
     }
@@ -175,7 +264,7 @@ impl Supervised {
     }
 
     fn read_lines(&mut self, cx: &mut Context<'_, Self>, lines: Vec<(u8, String)>) {
-        let mut notes = 0..NOTES_MAX;
+        let mut count = 0;
         for (stream, line) in lines.into_iter().filter(|(_, line)| !line.is_empty()) {
             match (stream, &mut self.node, &mut self.client) {
                 (1, Some(_), _) => {
@@ -190,9 +279,15 @@ impl Supervised {
                 _ => {}
             }
             let line: String = line.chars().take(NOTE_CHARS_MAX).collect();
-            notes.next().into_iter().for_each(|_| cx.note(&line));
+            count += 1;
+            if count <= NOTES_MAX {
+                cx.note(&line);
+            }
             self.tail.drain(..self.tail.len().saturating_sub(TAIL_LINES - 1));
             self.tail.push_back(line);
+        }
+        if count > NOTES_MAX {
+            cx.note(format_args!("({} more lines are cut: one step keeps {NOTES_MAX})", count - NOTES_MAX));
         }
     }
 }
@@ -206,15 +301,14 @@ impl Protocol for Supervised {
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         let (hosts, mut journal) = (&cx.config.hosts, Vec::new());
-        let host = hosts[self.number as usize - 1].clone();
+        let (host, situation) = (self.host(cx.config).clone(), cx.situation());
         cx.show_name(&host.name);
         cx.scan(b"", |_, record| journal.push(record.into()));
-        self.client = host.is_client.then(Client::default);
         self.node = Node::start(cx, self.number);
         if self.node.is_none() {
             cx.done();
         }
-        self.run(cx, Some(Input::Boot { host, hosts: hosts.len() as u32, rng: self.rng.clone(), journal }), 0);
+        self.start(cx, Input::Boot { host, hosts: hosts.len() as u32, rng: self.rng.clone(), journal, situation });
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, Message(body, _): Message) {
@@ -237,6 +331,13 @@ impl Protocol for Supervised {
                 Some(Err(why)) => self.fail(cx.config, &why),
                 _ => self.run(cx, None, 0),
             },
+            Timer::Restart => {
+                let (host, hosts) = (self.host(cx.config).clone(), cx.config.hosts.len() as u32);
+                let rng = Rng::new(cx.rng.next_u64());
+                self.start(cx, Input::Restart { host, hosts, rng });
+            }
+            Timer::StopTimeout => self.run(cx, Some(Input::Kill), 0),
+            Timer::Stopped => cx.halt("shut down by the plan"),
         }
     }
 
@@ -252,10 +353,17 @@ impl Protocol for Supervised {
         self.run(cx, input, 0);
     }
 
-    /// Kills the processes while the machine is still up, so that their connections close and their files survive.
+    /// Ends the processes while the machine is still up, so that their connections close and their files survive.
     fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
         self.node = None;
-        self.run(cx, Some(Input::Kill), 0);
+        if cx.situation().ending == Ending::Kill || is_of_0_1_2(cx) || self.fate.has_ended {
+            return self.run(cx, Some(Input::Kill), 0);
+        }
+        self.run(cx, Some(Input::Terminate), 0);
+        if !self.fate.has_ended {
+            cx.delay_stop();
+            cx.set_timer(STOP_TIMEOUT, Timer::StopTimeout);
+        }
     }
 }
 
@@ -265,8 +373,8 @@ impl Launch for Supervised {
     }
 
     fn init(_: &Config, Init { seat, rng, .. }: Init) -> Self {
-        let (timers, calls, tail, error, client, node) = Default::default();
-        Self { number: seat.peerid, rng, timers, calls, tail, error, client, node }
+        let (timers, calls, tail, error, client, node, fate, started) = Default::default();
+        Self { number: seat.peerid, rng, timers, calls, tail, error, client, node, fate, started }
     }
 
     fn request_with(_: &Config, text: &str) -> Option<String> {
@@ -293,7 +401,7 @@ impl Programs {
     /// Returns the properties of the programs and of their workload.
     #[must_use]
     pub fn properties(&self) -> Vec<Property<Supervised>> {
-        let about = "no program exits with an error, is killed by a signal or breaks its protocol";
+        let about = "no process crashes, and no program exits with an error or breaks its protocol";
         let no_error = Property::<Supervised>::never_each("no_error", about, |host| host.state.error.clone());
         let history =
             self.maelstrom.as_ref().map(|it| it.property()).or(self.workload.as_ref().map(|it| it.property()));

@@ -14,7 +14,8 @@ use rumormill_host::linux::HOME;
 use rumormill_host::net::address_of;
 use serde::Deserialize;
 
-use super::Config;
+use super::policy::{Policy, Restart};
+use super::{Config, Environment};
 use crate::maelstrom::simulated::Settings;
 
 const HOSTS_MAX: usize = 200;
@@ -30,10 +31,6 @@ const FIXED: [(&str, &str); 6] = [
     ("JAVA_TOOL_OPTIONS", "-XX:-UsePerfData"),
 ];
 
-/// The variables through which interpreters find their libraries. A program sees no others of the user's.
-const INHERITED: [&str; 8] =
-    ["PATH", "LD_LIBRARY_PATH", "VIRTUAL_ENV", "PYENV_VERSION", "NODE_PATH", "GEM_PATH", "RUBYLIB", "JAVA_HOME"];
-
 /// Where a client finds the Python module `rumormill.client`.
 const PYTHON_FOLDER: &str = "/tmp/.python";
 const PYTHON_CLIENT: &str = include_str!("../../python/client.py");
@@ -42,6 +39,7 @@ const PYTHON_CLIENT: &str = include_str!("../../python/client.py");
 pub struct Programs {
     declared: Vec<Declared>,
     folder: PathBuf,
+    inherited: Environment,
     pub(super) workload: Option<Checker>,
     pub(super) maelstrom: Option<Settings>,
     pub(super) has_power_cuts: bool,
@@ -72,6 +70,8 @@ struct Declared {
     files: BTreeMap<String, String>,
     environment: BTreeMap<String, String>,
     client: bool,
+    restart: Restart,
+    may_die: bool,
 }
 
 /// A host of a run.
@@ -83,13 +83,15 @@ pub(super) struct Host {
     /// The paths and the contents of the files with which it starts.
     pub files: Vec<(String, String)>,
     pub is_client: bool,
+    pub policy: Policy,
 }
 
 impl Programs {
     fn new(declared: Vec<Declared>, folder: &Path, timeout: Duration) -> Self {
         let (folder, (workload, maelstrom, has_power_cuts, has_disk_errors, outcomes)) =
             (folder.into(), Default::default());
-        Self { declared, folder, workload, maelstrom, has_power_cuts, has_disk_errors, timeout, outcomes }
+        let inherited = Environment::current();
+        Self { declared, folder, inherited, workload, maelstrom, has_power_cuts, has_disk_errors, timeout, outcomes }
     }
 
     /// Reads the arguments of `servers(..)`.
@@ -138,11 +140,30 @@ impl Programs {
         folder: &Path,
         timeout: Duration,
     ) -> Result<Arc<Self>, String> {
-        let maelstrom = Some(Settings::read(arguments).map_err(|why| format!("maelstrom: {why}"))?);
+        let settings = Settings::read(arguments).map_err(|why| format!("maelstrom: {why}"))?;
+        let node = Declared { command, may_die: settings.may_die, ..Declared::default() };
         Ok(Arc::new(Self {
-            maelstrom,
-            ..Self::new(vec![Declared { command, ..Declared::default() }], folder, timeout)
+            has_power_cuts: settings.has_power_cuts,
+            maelstrom: Some(settings),
+            ..Self::new(vec![node], folder, timeout)
         }))
+    }
+
+    /// Makes the programs inherit these variables instead of this process's.
+    pub fn inherit(&mut self, environment: Environment) {
+        self.inherited = environment;
+    }
+
+    /// Whether the programs have clients, and no final reads of their own.
+    #[must_use]
+    pub fn needs_final_reads(&self) -> bool {
+        self.workload.is_some() || self.maelstrom.as_ref().is_some_and(|it| it.final_reads_at().is_none())
+    }
+
+    /// Returns the time at which Maelstrom nodes get the final reads of their workload, if it has any.
+    #[must_use]
+    pub fn final_reads_at(&self) -> Option<Duration> {
+        self.maelstrom.as_ref()?.final_reads_at()
     }
 
     /// Whether the programs are Maelstrom nodes.
@@ -208,9 +229,11 @@ impl Programs {
         });
         let files = declared.files.iter().map(|(path, text)| (format!("{HOME}/{path}"), fill(text)));
 
-        let python_path = declared.client.then(|| PYTHON_FOLDER.into()).into_iter().chain(std::env::var("PYTHONPATH"));
+        let inherited = &self.inherited.0;
+        let python_path =
+            declared.client.then(|| PYTHON_FOLDER.into()).into_iter().chain(inherited.get("PYTHONPATH").cloned());
         let mut environment: BTreeMap<&str, String> = FIXED.map(|(name, value)| (name, value.into())).into();
-        environment.extend(INHERITED.into_iter().filter_map(|name| Some((name, std::env::var(name).ok()?))));
+        environment.extend(inherited.iter().map(|(name, value)| (&**name, value.clone())));
         environment.extend(python_path.reduce(|all, folder| format!("{all}:{folder}")).map(|it| ("PYTHONPATH", it)));
         environment.extend(declared.environment.iter().map(|(name, value)| (&**name, fill(value))));
         Ok(Host {
@@ -219,15 +242,16 @@ impl Programs {
             environment: environment.iter().map(|(name, value)| format!("{name}={value}")).collect(),
             files: system.into_iter().chain(python.into_iter().flatten()).chain(files).collect(),
             is_client: declared.client,
+            policy: Policy { restart: declared.restart, may_die: declared.may_die },
         })
     }
 
     /// Finds a program on `PATH` or, if its name has a slash, from the experiment's folder.
     fn executable(&self, name: &str) -> Option<String> {
-        let path = if name.contains('/') { self.folder.clone().into() } else { std::env::var_os("PATH")? };
+        let path = if name.contains('/') { self.folder.as_os_str() } else { self.inherited.0.get("PATH")?.as_ref() };
         let is_executable =
             |file: &PathBuf| file.metadata().is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o111 != 0);
-        let file = std::env::split_paths(&path).map(|folder| folder.join(name)).find(is_executable)?;
+        let file = std::env::split_paths(path).map(|folder| folder.join(name)).find(is_executable)?;
         std::path::absolute(file).ok()?.to_str().map(String::from)
     }
 

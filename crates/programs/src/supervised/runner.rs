@@ -53,8 +53,7 @@ pub(super) struct Runner {
 impl Runner {
     pub fn new(programs: &Arc<Programs>) -> Self {
         let ((requests, their_requests), (their_replies, replies), progress) = (channel(), channel(), Arc::default());
-        let machines =
-            Machines { programs: Arc::clone(programs), progress: Arc::clone(&progress), hosts: BTreeMap::new() };
+        let machines = Machines::new(Arc::clone(programs), Arc::clone(&progress));
         let thread = std::thread::Builder::new().name("supervisor".into());
         let thread = thread.spawn(move || on_one_core(|| serve(machines, &their_requests, &their_replies))).ok();
         Self { requests: Some(requests), replies, thread, progress, timeout: programs.timeout }

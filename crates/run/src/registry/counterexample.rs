@@ -10,6 +10,7 @@ use rumormill_sim::{Settings, StopRule};
 
 use super::Runnable;
 use crate::Workbench;
+use crate::saved::SAVED_BY;
 
 /// The maximum size of a counterexample, in MiB.
 const MIB_MAX: u64 = 64;
@@ -53,7 +54,11 @@ impl Workbench {
         let check = protocol.subject(&all).map_or(all, |subject| case.checks(&subject));
         let stop = Stop { targets_met: stop == StopRule::TargetsMet, time_limit };
         let setup = Setup { parameters, peers, topology, plan, stop, totals: BTreeMap::new() };
-        Ok((Experiment::of_saved(path, &name, protocol.program(), check, seed, &setup)?, setup))
+        let mut experiment = Experiment::of_saved(path, &name, protocol.program(), check, seed, &setup)?;
+        if let Some(version) = case.version.as_ref().and_then(|version| version.lines().next()) {
+            experiment.source = format!("{}# {SAVED_BY}{version}\n", experiment.source).into();
+        }
+        Ok((experiment, setup))
     }
 
     /// Returns the protocol of a saved counterexample. `file` is the counterexample's canonical path.

@@ -19,7 +19,7 @@ use rumormill_core::trace::Sink;
 use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Protocol, Wire};
 use rumormill_experiment::Program;
 use rumormill_net::{Assignment, PeerError};
-use rumormill_sim::search::Subject;
+use rumormill_sim::search::{Assessment, Subject};
 use rumormill_sim::{Checks, Report, Settings, SettingsError, Simulate, Simulation, Status};
 use serde::Serialize;
 
@@ -150,6 +150,21 @@ pub trait Runnable: Send + Sync {
         let _ = plan;
     }
 
+    /// Adds the entries that a plan has by default, such as final reads. The plan of a saved run gets none.
+    fn add_defaults(&self, plan: &mut Plan) {
+        let _ = plan;
+    }
+
+    /// Whether the peers may be simulated machines, which have file systems.
+    fn may_have_machines(&self) -> bool {
+        false
+    }
+
+    /// Describes how the program's executables and environment differ from those that its experiment was saved with.
+    fn changes_since_saved(&self) -> &[String] {
+        &[]
+    }
+
     /// The statechart that the protocol publishes.
     fn chart(&self) -> Option<Chart>;
 
@@ -251,6 +266,11 @@ pub trait Simulated {
 
     /// See [`Simulation::concrete_plan`].
     fn concrete_plan(&self) -> Option<Plan> {
+        None
+    }
+
+    /// See [`Simulation::assess`].
+    fn assess(&self) -> Option<Assessment> {
         None
     }
 }
@@ -443,6 +463,10 @@ impl<P: Simulate, S: Sink> Simulated for Simulation<P, S> {
 
     fn concrete_plan(&self) -> Option<Plan> {
         Some(self.concrete_plan())
+    }
+
+    fn assess(&self) -> Option<Assessment> {
+        Some(self.assess())
     }
 }
 

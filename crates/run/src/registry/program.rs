@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use rumormill_check::{RUNTIME_PROPERTIES, TraceChecker};
 use rumormill_core::chart::Chart;
+use rumormill_core::plan::{FileSystemModel, FinalReads, Plan};
 use rumormill_core::property::{Property, Rule};
 use rumormill_core::trace::{EventId, Sink};
 use rumormill_core::{Instant, Launch, ParameterError, Parameters, Rng, Value, Wire};
@@ -117,6 +118,17 @@ impl Runnable for External {
     fn lacks_workload(&self, parameters: &Parameters) -> bool {
         let draw = |config| catch_panic(|| Remote::operation(&config, &mut Rng::new(1), 1));
         self.config(parameters, false).map(draw) == Ok(Ok(None))
+    }
+
+    fn add_defaults(&self, plan: &mut Plan) {
+        if self.host.as_ref().is_some_and(|host| host.has_machines()) {
+            plan.add_machine_defaults(FileSystemModel::Default, Some(FinalReads::WITHIN));
+        }
+    }
+
+    fn may_have_machines(&self) -> bool {
+        // A tokio test does not say so when it serves its hosts.
+        self.program.kind == ProgramKind::LockStep || self.host.as_ref().is_some_and(|host| host.has_machines())
     }
 
     fn chart(&self) -> Option<Chart> {

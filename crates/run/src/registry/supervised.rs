@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use rumormill_check::{RUNTIME_PROPERTIES, TraceChecker};
 use rumormill_core::chart::Chart;
-use rumormill_core::plan::{Clients, Fault, Nemesis, Peers, Plan};
+use rumormill_core::plan::{Clients, Fault, FileSystemModel, FinalReads, Nemesis, Peers, Plan};
 use rumormill_core::property::Property;
 use rumormill_core::trace::Sink;
 use rumormill_core::{Duration, ParameterError, Parameters, Wire};
 use rumormill_experiment::{Program, ProgramKind};
 use rumormill_net::{Assignment, PeerError};
 use rumormill_programs::lock_step::{TIMEOUT, intern};
-use rumormill_programs::supervised::{Message, Programs, Supervised};
+use rumormill_programs::supervised::{Environment, Message, Programs, Supervised};
 use rumormill_sim::search::{Subject, shell_word};
 use rumormill_sim::tree::Tree;
 use rumormill_sim::{Checks, Settings, SettingsError, Simulation};
@@ -24,6 +24,9 @@ use crate::rewind::{Rewind, rerunning};
 /// The argument in which a saved failure has the hashes of its executables.
 const HASHES: &str = "hashes";
 
+/// The argument in which it has the variables that its programs inherited.
+const INHERITED: &str = "inherited";
+
 /// The approximate memory use of a small program.
 const STATE_BYTES: usize = 10 << 20;
 
@@ -31,22 +34,49 @@ struct Entry {
     /// The program as a failure is saved with it.
     program: Program,
     programs: Arc<Programs>,
+    /// How the executables and the environment differ from the saved ones.
+    changes: Vec<String>,
     warnings: Vec<String>,
 }
 
 pub(super) fn load(mut program: Program) -> Result<Arc<dyn Runnable>, String> {
-    let saved = program.arguments.remove(HASHES).unwrap_or_default();
-    let (arguments, timeout) = (program.arguments.clone().into(), program.timeout.unwrap_or(TIMEOUT));
-    let programs = match program.kind {
-        ProgramKind::Servers => Programs::servers(arguments, &program.folder, timeout),
-        _ => Programs::maelstrom(program.command.clone(), arguments, &program.folder, timeout),
-    }?;
-    let hashes = json!(programs.hashes());
-    let changed = saved.as_object().into_iter().flatten().filter(|(name, hash)| hashes[name] != **hash);
-    let warning = |(name, _)| format!("{name} has changed since this failure was saved, so the run may differ");
-    let warnings = changed.map(warning).collect();
-    program.arguments.insert(HASHES.into(), hashes);
-    Ok(Arc::new(Entry { program, programs, warnings }))
+    let saved_hashes = program.arguments.remove(HASHES).unwrap_or_default();
+    let saved = program.arguments.remove(INHERITED).map(serde_json::from_value::<Environment>).transpose();
+    let saved = saved.map_err(|error| format!("{INHERITED}: {error}"))?;
+    let read = |environment: &Environment| {
+        let (arguments, timeout) = (program.arguments.clone().into(), program.timeout.unwrap_or(TIMEOUT));
+        let mut programs = match program.kind {
+            ProgramKind::Servers => Programs::servers(arguments, &program.folder, timeout),
+            _ => Programs::maelstrom(program.command.clone(), arguments, &program.folder, timeout),
+        }?;
+        Arc::get_mut(&mut programs).into_iter().for_each(|programs| programs.inherit(environment.clone()));
+        Ok::<_, String>(programs)
+    };
+    let mut environment = Environment::current();
+    let (mut programs, mut warnings) = (read(&environment)?, Vec::new());
+    let hashes = programs.hashes();
+    // The saved PATH repeats the run exactly. But if the current one leads to other programs, those may be the fix.
+    let restored = saved.as_ref().map(|saved| environment.clone().with_path_of(saved)).filter(|it| *it != environment);
+    if let Some(restored) = restored
+        && let candidate = read(&restored)?
+        && candidate.hashes() == hashes
+    {
+        warnings.push(
+            "PATH has changed since this failure was saved; both find the same programs, so the saved one is used"
+                .into(),
+        );
+        (environment, programs) = (restored, candidate);
+    }
+    let hashes = json!(hashes);
+    let changed = saved_hashes.as_object().into_iter().flatten().filter(|(name, hash)| hashes[name] != **hash);
+    let mut changes: Vec<String> = changed.map(|(name, _)| format!("{name} has changed")).collect();
+    warnings.extend(changes.iter().map(|it| format!("{it} since this failure was saved, so the run may differ")));
+    for change in saved.iter().flat_map(|saved| environment.changes_since(saved)) {
+        warnings.push(format!("{change} now, so the run may differ from the saved one"));
+        changes.push(change);
+    }
+    program.arguments.extend([(HASHES.into(), hashes), (INHERITED.into(), json!(environment))]);
+    Ok(Arc::new(Entry { program, programs, changes, warnings }))
 }
 
 /// A program shows its state only through its output.
@@ -57,6 +87,19 @@ fn no_fields(_: &dyn std::any::Any) -> Option<Tree> {
 impl Entry {
     fn chosen(&self, names: &[String]) -> Vec<Property<Supervised>> {
         checks::chosen(checks::all(self.programs.properties()), names)
+    }
+
+    /// Checks that the final reads of a Maelstrom workload follow the nemesis, and are the only ones.
+    fn check_own_final_reads(&self, plan: &Plan) -> Result<(), SettingsError> {
+        let Some(time) = self.programs.final_reads_at() else { return Ok(()) };
+        let why = plan.faults.iter().find_map(|timed| match &timed.fault {
+            Fault::Nemesis(nemesis) if timed.at + nemesis.duration > time => {
+                Some(format!("final_reads_at must follow the nemesis, which ends at {:?}", timed.at + nemesis.duration))
+            }
+            Fault::FinalReads(_) => Some("this workload has its own final reads; set final_reads_at instead".into()),
+            _ => None,
+        });
+        why.map_or(Ok(()), |why| Err(SettingsError::Value { field: "plan".into(), why }))
     }
 
     /// Forces one thread, since the programs of a run take turns.
@@ -87,6 +130,19 @@ impl Runnable for Entry {
         }
     }
 
+    fn add_defaults(&self, plan: &mut Plan) {
+        let recovery_time = self.programs.needs_final_reads().then_some(FinalReads::WITHIN);
+        plan.add_machine_defaults(FileSystemModel::Default, recovery_time);
+    }
+
+    fn may_have_machines(&self) -> bool {
+        true
+    }
+
+    fn changes_since_saved(&self) -> &[String] {
+        &self.changes
+    }
+
     fn chart(&self) -> Option<Chart> {
         None
     }
@@ -96,6 +152,7 @@ impl Runnable for Entry {
     }
 
     fn check_settings(&self, settings: &Settings) -> Result<(), SettingsError> {
+        self.check_own_final_reads(&settings.plan)?;
         match self.programs.config(&settings.parameters) {
             Ok(config) => settings.validate_against::<Supervised>(&config),
             Err(_) => settings.validate(),

@@ -66,7 +66,9 @@ impl Episodes {
     /// Plans a few episodes, of which the first begins at `earliest` or later.
     pub(super) fn draw(rng: &mut Rng, nemesis: &Nemesis, earliest: u64, peers: u32) -> Self {
         let actions = nemesis.kinds.iter().flat_map(|kind| match kind {
-            FaultKind::Crash => &[Action::Reboot, Action::Reboot, Action::Crash, Action::CrashSeveral][..],
+            FaultKind::Crash | FaultKind::PowerCut | FaultKind::Sigkill | FaultKind::Shutdown => {
+                &[Action::Reboot, Action::Reboot, Action::Crash, Action::CrashSeveral][..]
+            }
             FaultKind::Partition => &[Action::Isolate, Action::Isolate, Action::Isolate, Action::Split, Action::Cut],
             FaultKind::Pause => &[Action::Pause],
             FaultKind::Loss => &[Action::Drop],

@@ -307,16 +307,23 @@ impl ActiveNemesis {
         }
     }
 
-    /// Crashes a peer until `end`, or permanently for `None`, unless that would exceed the fault model.
+    /// Takes a peer down until `end`, or permanently for `None`, unless that would exceed the fault model.
     fn crash(&mut self, time: u64, end: Option<u64>, peer: u32, run_view: &dyn RunView, out: &mut Decided) {
-        let has_room = self.nemesis.down_max.is_none_or(|most| self.down.len() < most as usize)
+        // A restart waits for a graceful stop, which can thus outlast its fault.
+        let overdue = || run_view.stopping(&mut self.victims.iter().copied().filter(|it| !self.down.contains(it)));
+        let has_room = self.nemesis.down_max.is_none_or(|most| self.down.len() + overdue() < most as usize)
             && (end.is_some() || 2 * (self.killed + 1) < self.victims.len());
-        if !has_room || self.victims.binary_search(&peer).is_err() || !run_view.is_up(peer) || self.down.contains(&peer)
-        {
+        let is_running = run_view.is_up(peer) && run_view.stopping(&mut [peer].into_iter()) == 0;
+        if !has_room || self.victims.binary_search(&peer).is_err() || !is_running || self.down.contains(&peer) {
             return;
         }
         self.down.push(peer);
-        out.push((time, Fault::Crash { peers: one(peer) }));
+        let fault = match self.swarm.way_down(&self.nemesis.kinds, time, peer) {
+            FaultKind::Sigkill => Fault::Kill { peers: one(peer) },
+            FaultKind::Shutdown => Fault::Shutdown { peers: one(peer) },
+            _ => Fault::Crash { peers: one(peer) },
+        };
+        out.push((time, fault));
         let Some(end) = end else { return self.killed += 1 };
         let is_lost = self.may_lose_disk.binary_search(&peer).is_ok() && self.rng.chance(0.5);
         let disk = if is_lost { DiskFate::Lost } else { DiskFate::Kept };

@@ -42,7 +42,9 @@ pub(super) enum Action {
 
 fn actions(kind: FaultKind) -> &'static [Action] {
     match kind {
-        FaultKind::Crash => &[Action::Crash, Action::Reboot, Action::CrashSeveral],
+        FaultKind::Crash | FaultKind::PowerCut | FaultKind::Sigkill | FaultKind::Shutdown => {
+            &[Action::Crash, Action::Reboot, Action::CrashSeveral]
+        }
         FaultKind::Kill => &[Action::Kill],
         FaultKind::Partition => &[Action::Isolate, Action::Split, Action::Cut],
         FaultKind::Pause => &[Action::Pause],
@@ -107,6 +109,16 @@ impl SwarmConfig {
         let key = self.salt ^ hash(point);
         let probability = [0.0, 0.0, 0.02, 0.1, 0.3, 0.8][Rng::new(key).below(6) as usize];
         Rng::new(hash(&(key, time, peer))).chance(probability)
+    }
+
+    /// Returns the way in which a peer goes down at this time. Half of the runs have only power cuts, which lose most.
+    pub(super) fn way_down(&self, kinds: &[FaultKind], time: u64, peer: u32) -> FaultKind {
+        let is_mixed = hash(&self.salt).is_multiple_of(2);
+        let ways = FaultKind::PARTS_OF_CRASH.into_iter().filter(|way| {
+            kinds.contains(way) || kinds.contains(&FaultKind::Crash) && (is_mixed || *way == FaultKind::PowerCut)
+        });
+        let rng = &mut Rng::new(hash(&(self.salt, time, peer)));
+        rng.choose(&ways.collect::<Vec<_>>()).copied().unwrap_or(FaultKind::PowerCut)
     }
 
     /// Returns this run's reaction to a signal, identified by its hash.

@@ -80,8 +80,9 @@ impl Scheduler {
         if self.ended.is_some() {
             return Step::End;
         }
+        let limit = self.time_limit.max(shards[0].overtime);
         if let Some(end) = self.window {
-            return self.window(end, until);
+            return self.window(end, until, limit);
         }
         // The exclusive end of the previous window.
         let over = self.time + 1;
@@ -100,24 +101,26 @@ impl Scheduler {
             return self.end(outcome, if self.all_down { over } else { done_at });
         }
         let next = shards.iter().filter_map(|shard| shard.next_bucket).min();
-        match next.filter(|next| next << BUCKET_BITS <= self.time_limit) {
-            Some(next) if next << BUCKET_BITS <= until => self.window((next / self.width + 1) * self.width, until),
-            None if until >= self.time_limit => self.time_is_up(),
-            _ => self.pause(until),
+        match next.filter(|next| next << BUCKET_BITS <= limit) {
+            Some(next) if next << BUCKET_BITS <= until => {
+                self.window((next / self.width + 1) * self.width, until, limit)
+            }
+            None if until >= limit => self.time_is_up(limit),
+            _ => self.pause(until.min(limit)),
         }
     }
 
     /// Returns the step for the window that ends before bucket `end`, truncated at `until`.
-    fn window(&mut self, end: u64, until: u64) -> Step {
+    fn window(&mut self, end: u64, until: u64, limit: u64) -> Step {
         let over = end << BUCKET_BITS;
-        if until < over.min(self.time_limit) {
+        if until < over.min(limit) {
             self.window = Some(end);
             self.time = self.time.max(until);
             return Step::Part { end, time_max: until };
         }
         self.window = None;
         self.time = over - 1;
-        Step::Window { end, time_max: if over > self.time_limit { self.time_limit } else { u64::MAX } }
+        Step::Window { end, time_max: if over > limit { limit } else { u64::MAX } }
     }
 
     /// Records that the run was paused at `time`, inside the window that ends before bucket `end`.
@@ -127,13 +130,13 @@ impl Scheduler {
 
     /// Advances the clock to `until` when no event is due by then.
     fn pause(&mut self, until: u64) -> Step {
-        self.time = self.time.max(until.min(self.time_limit));
+        self.time = self.time.max(until);
         Step::Pause
     }
 
-    fn time_is_up(&mut self) -> Step {
+    fn time_is_up(&mut self, limit: u64) -> Step {
         let outcome = if self.stop == StopRule::TimeLimit { Outcome::Completed } else { Outcome::TimeLimit };
-        self.end(outcome, self.time_limit)
+        self.end(outcome, limit)
     }
 
     fn end(&mut self, outcome: Outcome, at: u64) -> Step {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use rumormill_core::plan::Situation;
 use rumormill_core::time::nanos;
 use rumormill_core::{Duration, Effects, Host, Measure, Observation, PeerId, Protocol, Signature, Wire};
 use serde::Serialize;
@@ -147,6 +148,11 @@ impl Host for QueryHost<'_> {
     fn clock_steps(&self, _: PeerId) -> i64 {
         let answer = (self.ask_extra)("clock_steps", None).pop();
         answer.and_then(|digits| String::from(digits).parse().ok()).unwrap_or(0)
+    }
+
+    fn situation(&self) -> Situation {
+        let answer = (self.ask_extra)("situation", None).pop();
+        answer.and_then(|json| serde_json::from_slice(&json.0).ok()).unwrap_or_default()
     }
 
     fn peer_id(&self, number: u32) -> Option<PeerId> {

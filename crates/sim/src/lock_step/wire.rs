@@ -17,7 +17,7 @@ pub const VERSION: u32 = 1;
 pub const LINE_BYTES_MAX: u64 = 16 << 20;
 
 /// The prefix that marks an error in the program's source. Such an error ends a search without a counterexample.
-pub const REFUSED: &str = "invalid program: ";
+pub const REFUSED: &str = rumormill_core::property::REFUSED;
 
 /// The start of the error of a program that hangs.
 pub const HUNG: &str = "the program did not reply in time";

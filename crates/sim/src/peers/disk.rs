@@ -22,6 +22,9 @@ pub(crate) struct Disk<W> {
     outbox: VecDeque<Held<W>>,
     /// Write-behind batches, which block no effects. They are newer than all writes in the outbox.
     pub(crate) behind: Behind,
+    /// The write-behind batches of a killed process, which are readable but not yet safe from a power cut. They are the
+    /// last commit, and this is the time at which they become durable.
+    cached: Option<(u64, Vec<Write>)>,
     pub(crate) faults: FaultState,
 }
 
@@ -56,7 +59,8 @@ pub(crate) struct OutOfMemory;
 
 impl<W> Default for Disk<W> {
     fn default() -> Self {
-        Self { durable: BTreeMap::new(), outbox: VecDeque::new(), behind: Behind::new(), faults: FaultState::default() }
+        let (durable, outbox, behind, cached, faults) = Default::default();
+        Self { durable, outbox, behind, cached, faults }
     }
 }
 
@@ -80,6 +84,8 @@ impl<W> Disk<W> {
                 self.faults.undo.pop_front();
             }
             self.faults.undo.push_back(replaced);
+            // Writes become durable in order.
+            self.cached = None;
         }
     }
 
@@ -164,6 +170,36 @@ impl<W> Disk<W> {
         self.outbox.is_empty()
     }
 
+    /// Discards the held effects, and keeps all writes. An awaited one is being synced, which a kill does not interrupt.
+    pub(crate) fn kill(&mut self, time: u64) {
+        let behind = std::mem::take(&mut self.behind);
+        self.keep_pending(|count| count);
+        self.behind = behind;
+        self.uncache(time);
+        let Some(&(durable_at, _)) = self.behind.back() else { return };
+        let writes: Vec<Write> = self.behind.drain(..).flat_map(|(_, writes)| writes).collect();
+        self.apply(writes.clone());
+        self.cached = Some((durable_at, writes));
+    }
+
+    /// Returns whether a power cut at this time can lose writes of a killed process.
+    pub(crate) fn has_cached(&self, time: u64) -> bool {
+        self.cached.as_ref().is_some_and(|(durable_at, _)| *durable_at > time)
+    }
+
+    /// Makes such writes pending again, ahead of all others.
+    pub(crate) fn uncache(&mut self, time: u64) {
+        let Some((durable_at, writes)) = self.cached.take().filter(|(durable_at, _)| *durable_at > time) else {
+            return;
+        };
+        self.faults.undo.pop_back().into_iter().flatten().rev().for_each(|write| drop(self.replace(write)));
+        if self.outbox.is_empty() {
+            self.behind.push_front((durable_at, writes));
+        } else {
+            self.outbox.push_front(Held::Writes { durable_at, writes });
+        }
+    }
+
     /// Discards the held effects and the pending writes. With probability `keeps_unsynced`, a random prefix of the
     /// writes survives.
     pub(crate) fn crash(&mut self, plan: plan::Disk, mut draw: Rng) {
@@ -186,6 +222,7 @@ impl<W> Disk<W> {
 
     pub(crate) fn wipe(&mut self) {
         self.durable.clear();
+        self.cached = None;
         self.faults.undo.clear();
         self.faults.is_rolled_back = false;
     }

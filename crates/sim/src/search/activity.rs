@@ -25,6 +25,49 @@ pub struct Activity {
     pub faults: BTreeMap<String, u64>,
     /// The number of runs that ended at time zero with timers or messages pending.
     pub ended_at_zero: u64,
+    /// How many runs had each kind of evidence.
+    #[serde(default)]
+    pub runs: Runs,
+    /// For each host that runs a program, the number of runs at whose end it had not finished.
+    #[serde(default)]
+    pub unfinished: BTreeMap<String, u64>,
+    /// For each such host, the number of runs at whose end it had no process left.
+    #[serde(default)]
+    pub ended: BTreeMap<String, u64>,
+}
+
+/// Numbers of runs. Evidence counts for each run, because the successes of one say nothing about another.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Runs {
+    /// Runs in which an operation was invoked.
+    pub with_calls: u64,
+    /// Runs in which an operation succeeded.
+    pub with_success: u64,
+    /// Runs in which an operation succeeded after the last fault or recovery.
+    pub with_success_after_faults: u64,
+    /// Runs in which an operation was invoked after a restart.
+    pub called_after_restart: u64,
+    /// Runs in which such an operation succeeded.
+    pub answered_after_restart: u64,
+    /// Runs whose final reads were given up.
+    pub unrecovered: u64,
+    /// Runs whose history lacked the operations that a property needs.
+    pub with_vacuous_history: u64,
+}
+
+impl Runs {
+    pub(crate) fn counts(&mut self) -> [&mut u64; 7] {
+        [
+            &mut self.with_calls,
+            &mut self.with_success,
+            &mut self.with_success_after_faults,
+            &mut self.called_after_restart,
+            &mut self.answered_after_restart,
+            &mut self.unrecovered,
+            &mut self.with_vacuous_history,
+        ]
+    }
 }
 
 /// The number of calls of each handler of a [`Protocol`](rumormill_core::Protocol).
@@ -91,10 +134,14 @@ impl Activity {
         other.operations.iter().for_each(|(kind, counts)| self.operations_of(kind).add(*counts));
         other.faults.iter().for_each(|(name, count)| *self.faults.entry(name.clone()).or_default() += count);
         self.ended_at_zero += other.ended_at_zero;
+        self.runs.counts().into_iter().zip({ other.runs }.counts()).for_each(|(sum, count)| *sum += *count);
+        for (sums, counts) in [(&mut self.unfinished, &other.unfinished), (&mut self.ended, &other.ended)] {
+            counts.iter().for_each(|(name, count)| *sums.entry(name.clone()).or_default() += count);
+        }
     }
 }
 
-/// Formats one line each for the time, the handlers, the operations and the faults.
+/// Formats one line each for the time, the handlers, the operations, the runs, the programs and the faults.
 impl fmt::Display for Activity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let list = |items: Vec<String>, between| if items.is_empty() { "none".into() } else { items.join(between) };
@@ -110,6 +157,17 @@ impl fmt::Display for Activity {
             format!("{kind} {invoked} invoked, {succeeded} succeeded, {failed} failed")
         });
         writeln!(f, "operations: {}", list(operations.collect(), "; "))?;
+        let Runs { with_calls, with_success_after_faults, .. } = self.runs;
+        if with_calls > 0 {
+            writeln!(f, "runs with successes after their last fault: {with_success_after_faults} of {with_calls}")?;
+        }
+        for (title, hosts) in [("programs that had not finished", &self.unfinished), ("no process left", &self.ended)] {
+            let name =
+                |(name, &runs): (&String, _)| if runs == 1 { name.clone() } else { format!("{name} ({runs} runs)") };
+            if !hosts.is_empty() {
+                writeln!(f, "{title}: {}", list(hosts.iter().map(name).collect(), ", "))?;
+            }
+        }
         let faults = self.faults.iter().map(|(name, count)| format!("{count} {name}"));
         write!(f, "faults applied: {}", list(faults.collect(), ", "))
     }

@@ -5,18 +5,19 @@ use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use rumormill_check::workload::RECOVERS;
 use rumormill_core::plan::Plan;
 use rumormill_core::property::Property;
 use rumormill_core::{Parameters, Topology, Value};
 use serde::{Deserialize, Serialize};
 
-use super::{CargoTest, Subject};
+use super::{Assessment, CargoTest, Gap, Subject};
 use crate::{Report, Settings, Simulate, StopRule};
 
 const FORMAT: u32 = 1;
 
 /// The properties that the simulator itself checks.
-const GUARDS: [&str; 3] = ["no_panic", "no_livelock", "no_storm"];
+const GUARDS: [&str; 4] = ["no_panic", "no_livelock", "no_storm", RECOVERS];
 
 /// A saved counterexample.
 #[derive(Serialize, Deserialize)]
@@ -25,6 +26,9 @@ pub struct Case {
     /// The protocol's Rust type, or its name in an experiment.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub protocol: Option<String>,
+    /// The version of Rumormill that saved the file, from 0.1.3 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
     /// The test that saved the file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub test: Option<CargoTest>,
@@ -52,6 +56,7 @@ impl Case {
         let case = Self {
             format: FORMAT,
             protocol: Some(subject.type_name.into()),
+            version: Some(env!("CARGO_PKG_VERSION").into()),
             test: None,
             failure,
             property,
@@ -148,7 +153,16 @@ impl Case {
     /// Runs the case, and explains it if it fails.
     pub(crate) fn replay(self, subject: &Subject) -> Result<Report, String> {
         let settings = self.settings();
-        subject.run_or(&settings, || self.save(None, subject))
+        let (saved_by, current) =
+            (self.version.clone().unwrap_or("0.1.2 or earlier".into()), env!("CARGO_PKG_VERSION"));
+        let (report, Assessment { gaps, .. }) = subject.run_or(&settings, || self.save(None, subject))?;
+        if let Some(why) = gaps.iter().find(|it| it.gap == Gap::Undecided) {
+            return Err(format!("inconclusive: {why}"));
+        }
+        let version =
+            if saved_by == current { String::new() } else { format!(" It was saved by Rumormill {saved_by}.") };
+        println!("The saved failure of seed {} no longer fails.{version}", settings.seed);
+        Ok(report)
     }
 
     /// Saves the counterexample and the current test's name, by default under `target`. Returns a user-facing message.

@@ -1,12 +1,20 @@
-//! Decides whether a search without failures is a pass or inconclusive.
+//! Decides whether runs without failures are a pass or inconclusive. Every way to run a simulation ends here.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
-use rumormill_core::property::{Evidence, Gap, labels};
+use rumormill_check::workload::RECOVERS;
+use rumormill_check::{TraceChecker, general};
+use rumormill_core::dynamic::Dynamic;
+use rumormill_core::plan::Timed;
+use rumormill_core::property::{Evidence, Gap, label, labels};
 use serde::{Deserialize, Serialize};
 
-use super::{Handlers, Operations, Search};
+use super::{Handlers, Operations, Runs};
+use crate::engine::Engine;
+use crate::event::Layout;
+use crate::machine::{Control, Simulable};
+use crate::shard::activity::activity_of;
 use crate::testing::Summary;
 
 /// Why a search without failures is inconclusive.
@@ -17,6 +25,91 @@ pub struct Inconclusive {
     pub gap: Gap,
     /// The cause and the remedy.
     pub text: String,
+    /// For [`Gap::Storm`], a run that shows it, in the format that [`replay`](crate::testing::replay) reads.
+    #[serde(default)]
+    pub run: Option<String>,
+}
+
+impl Inconclusive {
+    pub(super) fn new(gap: Gap, text: &str) -> Self {
+        let allow = format!("allow = [\"{}\"] in the experiment, or Search::allow(Gap::{gap:?})", gap.name());
+        Self { gap, text: format!("{text}.\nIf that is intended, say so: {allow}."), run: None }
+    }
+}
+
+/// What one run has exercised, and what it lacks to be a pass.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Assessment {
+    /// The totals of the run, as if it were a search of one seed.
+    pub summary: Summary,
+    /// The faults and requests that were due after the end, matched no peer, or waited in vain for their trigger.
+    pub unapplied: Vec<Timed>,
+    /// The evidence that the run lacks, most serious first.
+    pub gaps: Vec<Inconclusive>,
+}
+
+impl Assessment {
+    /// Returns the gap that keeps the run from being a pass, apart from the `allowed` ones. One run need not exercise
+    /// its properties as a search must, so only calls without answers and checks without verdicts count.
+    #[must_use]
+    pub fn inconclusive(&self, allowed: &[Gap]) -> Option<&Inconclusive> {
+        let Runs { with_success, unrecovered, .. } = self.summary.activity.runs;
+        let is_decisive = |gap: Gap| match gap {
+            Gap::NoSuccess => with_success == 0 || unrecovered > 0,
+            _ => matches!(gap, Gap::NoRecovery | Gap::Undecided),
+        };
+        self.gaps.iter().find(|it| is_decisive(it.gap) && !allowed.contains(&it.gap))
+    }
+
+    pub(crate) fn of<P: Simulable, F: Layout<P>>(run: &Engine<P, F>) -> Self {
+        let (mut summary, mut witnessed) = (totals_of(run), Witnessed::default());
+        witnessed.add(run);
+        let names: Vec<&'static str> = evidence_of(run).map(|(name, _)| name).collect();
+        let built_in = general::<Dynamic>();
+        let is_own = |name: &&str| *name != RECOVERS && built_in.iter().all(|property| property.name != *name);
+        let own: Vec<&str> = names.iter().copied().filter(is_own).collect();
+        (summary.properties, summary.vacuous) = names.iter().partition(|name| witnessed.is_seen(name));
+        let mut gaps = find_gaps(if own.is_empty() { &names } else { &own }, &summary, &witnessed);
+        gaps.retain(|_| run.shards[0].activity.is_some());
+        Self { summary, unapplied: run.unapplied_faults(), gaps }
+    }
+
+    /// Judges a trace that was checked outside of the simulator.
+    #[must_use]
+    pub fn of_trace(checker: &TraceChecker) -> Self {
+        let mut summary = Summary::default();
+        (summary.vacuous, summary.properties) = checker.names().partition(|name| checker.vacuous().contains(name));
+        let gaps =
+            checker.undecided().iter().map(|(name, why)| undecided(&format!("{} is undecided: {why}", label(name))));
+        Self { summary, unapplied: Vec::new(), gaps: gaps.collect() }
+    }
+}
+
+fn evidence_of<P: Simulable, F: Layout<P>>(run: &Engine<P, F>) -> impl Iterator<Item = (&'static str, Evidence)> {
+    let peers_up = run.shards.iter().map(|shard| shard.tally.up).sum();
+    run.shards[0].monitor.iter().flat_map(move |monitor| monitor.evidence(peers_up))
+}
+
+/// Returns the totals of a run that has recorded its activity.
+pub(super) fn totals_of<P: Simulable, F: Layout<P>>(run: &Engine<P, F>) -> Summary {
+    let report = run.report();
+    let mut activity = activity_of(&run.shards, report.virtual_time.is_zero());
+    activity.virtual_time = report.virtual_time;
+    activity.runs.with_vacuous_history =
+        evidence_of(run).any(|(_, evidence)| matches!(evidence, Evidence::NeedsOperations(_))).into();
+    let faults_applied = activity.faults.values().sum();
+    Summary {
+        seeds: 1,
+        events: report.events,
+        sent: report.messages.sent,
+        dropped: report.messages.dropped,
+        crashes: run.shards.iter().flat_map(|shard| &shard.cells).map(|cell| u64::from(cell.meta.incarnation)).sum(),
+        faults_planned: faults_applied + run.unapplied_faults().len() as u64,
+        faults_applied,
+        activity,
+        ..Summary::default()
+    }
 }
 
 impl fmt::Display for Inconclusive {
@@ -25,9 +118,16 @@ impl fmt::Display for Inconclusive {
     }
 }
 
-/// The strongest evidence for each property across all runs.
+/// The strongest evidence for each property across all runs, and the first runs that got no verdict.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct Witnessed(BTreeMap<String, Best>);
+pub(super) struct Witnessed {
+    best: BTreeMap<String, Best>,
+    /// A property and the operations that it needed in some run.
+    needs: Option<(String, String)>,
+    undecided: Option<String>,
+    /// A run that was abandoned, as its description and its JSON.
+    pub(super) storm: Option<(String, String)>,
+}
 
 /// An owned version of [`Evidence`]. The variants are ordered from weakest to strongest.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -38,90 +138,144 @@ enum Best {
 }
 
 impl Witnessed {
-    pub(super) fn add(&mut self, evidence: impl IntoIterator<Item = (&'static str, Evidence)>) {
-        for (name, evidence) in evidence {
+    pub(super) fn add<P: Simulable, F: Layout<P>>(&mut self, run: &Engine<P, F>) {
+        for (name, evidence) in evidence_of(run) {
             let best = match evidence {
                 Evidence::Seen => Best::Seen,
-                Evidence::NeedsOperations(which) => Best::NeedsOperations(which.into()),
+                Evidence::NeedsOperations(which) => {
+                    self.needs.get_or_insert_with(|| (name.into(), which.into()));
+                    Best::NeedsOperations(which.into())
+                }
                 _ => Best::Absent,
             };
             self.keep(name.into(), best);
         }
+        if let Some((name, why)) = run.shards[0].monitor.as_ref().and_then(|monitor| monitor.undecided.first()) {
+            let (name, seed) = (label(name), run.settings.seed);
+            self.undecided.get_or_insert_with(|| format!("{name} is undecided in a run of seed {seed}: {why}"));
+        }
     }
 
     pub(super) fn merge(&mut self, other: Self) {
-        other.0.into_iter().for_each(|(name, best)| self.keep(name, best));
+        other.best.into_iter().for_each(|(name, best)| self.keep(name, best));
+        self.needs = self.needs.take().or(other.needs);
+        self.undecided = self.undecided.take().or(other.undecided);
+        self.storm = self.storm.take().or(other.storm);
     }
 
     fn keep(&mut self, name: String, best: Best) {
-        if self.0.get(&name).is_none_or(|known| *known < best) {
-            self.0.insert(name, best);
+        if self.best.get(&name).is_none_or(|known| *known < best) {
+            self.best.insert(name, best);
         }
     }
 
     pub(super) fn is_seen(&self, name: &str) -> bool {
-        self.0.get(name) == Some(&Best::Seen)
+        self.best.get(name) == Some(&Best::Seen)
+    }
+
+    pub(super) fn is_known(&self, name: &str) -> bool {
+        self.best.contains_key(name)
     }
 }
 
-/// Returns why a search without failures is inconclusive, if it is. Reasons in `search.allowed` are ignored.
-pub(super) fn find_gap(search: &Search<'_>, summary: &Summary, witnessed: &Witnessed) -> Option<Inconclusive> {
+/// Returns why runs without failures are inconclusive. One of the properties in `names` must have had evidence.
+pub(super) fn find_gaps(names: &[&str], summary: &Summary, witnessed: &Witnessed) -> Vec<Inconclusive> {
+    let undecided = witnessed.undecided.as_deref().map(undecided);
+    let storm = witnessed.storm.as_ref().map(|(why, run)| {
+        let text = format!("{} branches were given up in a message storm. The first: {why}", summary.abandoned);
+        Inconclusive { run: Some(run.clone()), ..Inconclusive::new(Gap::Storm, text.trim_end_matches('?')) }
+    });
+    let operations = lack_of_operations(summary, witnessed).or_else(|| lack_of_recovery(summary.activity.runs));
+    let mut gaps: Vec<Inconclusive> = [undecided, storm, operations, idleness(summary)].into_iter().flatten().collect();
+    // Each of the other gaps explains a lack of evidence, so that the user has to allow only one.
+    if gaps.iter().all(|it| it.gap == Gap::Storm) && !names.is_empty() && !names.iter().any(|it| witnessed.is_seen(it))
+    {
+        let names = labels(names);
+        let text = format!(
+            "no run gave {names} anything to check. Add the faults or requests that they are about, or other properties"
+        );
+        gaps.push(Inconclusive::new(Gap::NoEvidence, &text));
+    }
+    gaps
+}
+
+fn undecided(why: &str) -> Inconclusive {
+    Inconclusive::new(
+        Gap::Undecided,
+        &format!("{why}. That is no violation; fewer or shorter calls are easier to check"),
+    )
+}
+
+fn lack_of_operations(summary: &Summary, witnessed: &Witnessed) -> Option<Inconclusive> {
     let Operations { invoked, succeeded, failed } = summary.activity.all_operations();
-    let Handlers { message, timer, request, .. } = summary.activity.handlers;
-    let needs_operations = witnessed.0.iter().find_map(|(name, best)| match best {
+    let Runs { with_calls, with_success, with_vacuous_history, .. } = summary.activity.runs;
+    let is_most = |runs: u64| 2 * runs > with_calls;
+    let never_met = witnessed.best.iter().find_map(|(name, best)| match best {
         Best::NeedsOperations(which) => Some((name, which)),
         _ => None,
     });
-    let operations = match needs_operations {
-        Some((name, _)) if invoked == 0 || request == 0 => Some((
-            Gap::NoClients,
-            format!(
+    // Hosts reply through their clients, and protocols by themselves.
+    let has_programs = !(summary.activity.unfinished.is_empty() && summary.activity.ended.is_empty());
+    let reply = match has_programs {
+        true => "Check that the clients reach the service, which the notes of a run show",
+        false => "Complete each one (cx.complete for a client's call)",
+    };
+    let remedy = format!("{reply}, and check that the faults leave enough time for that");
+    let text = match (never_met, &witnessed.needs) {
+        (Some((name, _)), _) if invoked == 0 || summary.activity.handlers.request == 0 && succeeded == 0 => {
+            let text = format!(
                 "{name} checks the clients' history, but no client made a call. Add at(\"0s\", clients(3, \"5s\")) to the \
                  experiment's faults (Plan::with_clients in Rust), and keep some peer up while they run"
-            ),
-        )),
-        _ if invoked > 0 && succeeded == 0 => Some((
-            Gap::NoSuccess,
-            format!(
-                "no operation completed successfully: of {invoked} invoked, {failed} failed and {} got no reply. Complete \
-                 each one (cx.complete for a client's call), and check that the faults leave enough time for that",
-                invoked - failed
-            ),
-        )),
-        Some((name, which)) => Some((
-            Gap::NoSuccess,
-            format!(
-                "{name} needs {which}, which no run had. Reply to each kind of call with cx.complete, or try more seeds"
-            ),
-        )),
-        None => None,
+            );
+            return Some(Inconclusive::new(Gap::NoClients, &text));
+        }
+        _ if invoked > 0 && succeeded == 0 => format!(
+            "no operation completed successfully: of {invoked} invoked, {failed} failed and {} got no reply. {remedy}",
+            invoked - failed
+        ),
+        (Some((name, which)), _) => {
+            format!("{name} needs {which}, which no run had. Reply to each kind of call, or try more seeds")
+        }
+        _ if is_most(with_calls - with_success) => {
+            format!("no operation succeeded in {} of {with_calls} runs. {remedy}", with_calls - with_success)
+        }
+        (_, Some((name, which))) if is_most(with_vacuous_history) && with_calls > 0 => {
+            format!("{name} needs {which}, which {with_vacuous_history} of {with_calls} runs lacked. {remedy}")
+        }
+        _ => return None,
     };
-    let later = "Call done only when a peer has finished its work, or run for a fixed time with \
-                 stop = time_limit(\"10s\") (StopRule::TimeLimit in Rust)";
-    let idle = if summary.activity.ended_at_zero == summary.seeds {
-        Some(format!(
-            "every run ended at 0 s with timers or messages pending, because all peers were done at their start. {later}"
-        ))
-    } else {
-        let is_idle = message + timer + request == 0;
-        is_idle.then(|| format!("no run got beyond on_start: no message, timer or request was handled. {later}"))
-    };
-    // If the protocol has its own properties, the built-in ones do not count as evidence.
-    let all = search.subject.names();
-    let names = if search.subject.own.is_empty() { &all } else { &search.subject.own };
-    let is_unchecked = !names.is_empty() && !names.iter().any(|name| witnessed.is_seen(name));
-    let unchecked = is_unchecked.then(|| {
-        let names = labels(names);
+    Some(Inconclusive::new(Gap::NoSuccess, &text))
+}
+
+fn lack_of_recovery(runs: Runs) -> Option<Inconclusive> {
+    let text = if runs.unrecovered > 0 {
         format!(
-            "no run gave {names} anything to check. Add the faults or requests that they are about, or other properties"
+            "the final reads got no answer in {} of {} runs, so a loss could go unseen. End every fault, with restart or \
+             heal for example, and check that each kind of call succeeds without faults",
+            runs.unrecovered, runs.with_calls
         )
-    });
-    // If the runs had no operations or were idle, report only that, since it explains the lack of evidence. The user
-    // then has to allow only that one gap.
-    let unchecked = unchecked.filter(|_| operations.is_none() && idle.is_none()).map(|text| (Gap::NoEvidence, text));
-    let mut gaps = [operations, idle.map(|text| (Gap::Idle, text)), unchecked].into_iter().flatten();
-    gaps.find(|(gap, _)| !search.allowed.contains(gap)).map(|(gap, text)| {
-        let allow = format!("allow = [\"{}\"] in the experiment, or Search::allow(Gap::{gap:?})", gap.name());
-        Inconclusive { gap, text: format!("{text}.\nIf that is intended, say so: {allow}.") }
-    })
+    } else if runs.called_after_restart > 0 && runs.answered_after_restart == 0 {
+        format!(
+            "no call that followed a restart succeeded, in {} runs that had such calls. Add final_reads() to the faults \
+             (Plan::with_final_reads in Rust), to see whether the service ever recovers",
+            runs.called_after_restart
+        )
+    } else {
+        return None;
+    };
+    Some(Inconclusive::new(Gap::NoRecovery, &text))
+}
+
+fn idleness(summary: &Summary) -> Option<Inconclusive> {
+    let Handlers { message, timer, request, .. } = summary.activity.handlers;
+    let cause = if summary.activity.ended_at_zero == summary.seeds {
+        "every run ended at 0 s with timers or messages pending, because all peers were done at their start"
+    } else if message + timer + request == 0 {
+        "no run got beyond on_start: no message, timer or request was handled"
+    } else {
+        return None;
+    };
+    let remedy = "Call done only when a peer has finished its work, or run for a fixed time with \
+                  stop = time_limit(\"10s\") (StopRule::TimeLimit in Rust)";
+    Some(Inconclusive::new(Gap::Idle, &format!("{cause}. {remedy}")))
 }

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use rumormill_core::explanation::{Explanation, named_peers};
-use rumormill_core::plan::Fault;
+use rumormill_core::plan::{Fault, FileSystemModel};
 use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, Outcome, Parameters, time::nanos};
 
@@ -91,17 +91,21 @@ fn with_explainer<T>(
     guarded(|| {
         let mut run = subject.start(settings, Purpose::Audit)?;
         advance(&mut run, Instant::MAX, &mut |_| {}, &with_grace(is_cancelled)).ok_or(INTERRUPTED)?;
-        let (report, settings) = (run.report(), &Settings { plan: run.concrete_plan(), ..settings.clone() });
+        let (report, concrete) = (run.report(), &Settings { plan: run.concrete_plan(), ..settings.clone() });
+        let settings = &Settings { plan: run.scripted_plan(), ..settings.clone() };
         drop(run);
         let fails = report.outcome != Outcome::Completed;
-        fails.then(|| then(&Explainer { subject, settings, report, is_cancelled })).transpose()
+        fails.then(|| then(&Explainer { subject, settings, concrete, report, is_cancelled })).transpose()
     })
 }
 
 /// Explains one failing run. Its plan is concrete and sorted by time, so plan and timeline indices are the same.
 struct Explainer<'a> {
     subject: &'a Subject,
+    /// The settings with the calls of the final reads as requests.
     settings: &'a Settings,
+    /// The settings for runs with other faults, whose final reads differ.
+    concrete: &'a Settings,
     report: Report,
     is_cancelled: &'a dyn Fn() -> bool,
 }
@@ -206,6 +210,7 @@ impl Explainer<'_> {
                 .turning_point
                 .push("No turning point: none of the similar runs that were tried passes.".into()),
         }
+        explanation.remarks.extend(self.remark_on_file_system());
         if whole.report.digest != report.digest {
             explanation.remarks.push("Two runs with these settings differ, so the steps may not be those of the failure. Is the protocol deterministic?".into());
         }
@@ -216,6 +221,28 @@ impl Explainer<'_> {
         explanation.peers = involved.into_iter().collect();
         narrate::add_states(told, &mut explanation);
         Ok((explanation, reduced.unwrap_or(whole)))
+    }
+
+    /// For a failure with power cuts under the strict model, says whether it also occurs under the default.
+    fn remark_on_file_system(&self) -> Option<String> {
+        let mut faults = self.concrete.plan.faults.iter().map(|timed| &timed.fault);
+        let has_cuts = faults.any(|fault| matches!(fault, Fault::Crash { .. })) || self.concrete.plan.churn.is_some();
+        if !has_cuts || self.concrete.plan.file_system() != Some(FileSystemModel::Strict) {
+            return None;
+        }
+        let mut settings = self.concrete.clone();
+        for timed in &mut settings.plan.faults {
+            if let Fault::FileSystem(model) = &mut timed.fault {
+                *model = FileSystemModel::Default;
+            }
+        }
+        let mut run = self.subject.start(&settings, Purpose::Audit).ok()?;
+        advance(&mut run, Instant::MAX, &mut |_| {}, &with_grace(self.is_cancelled))?;
+        let verdict = match run.report().outcome {
+            Outcome::Completed => "passes, so this run fails only on a file system that promises no more than POSIX",
+            _ => "fails too",
+        };
+        Some(format!("This run has the strict model of power cuts. Under the default (ext4, xfs, btrfs) it {verdict}."))
     }
 
     /// The time of the failure.

@@ -5,20 +5,24 @@ use std::sync::Arc;
 
 use rumormill_core::coverage::Probe;
 use rumormill_core::dynamic::Dynamic;
+use rumormill_core::plan::{Fault, Timed};
+use rumormill_core::property::Violation;
 use rumormill_core::{Duration, Instant, Outcome, Rng};
 use serde::{Deserialize, Serialize};
 
 use super::corpus::{Path, Reseeding};
-use super::evidence::Witnessed;
+use super::evidence::{Witnessed, totals_of};
+use super::liveness::without_faults;
 use super::part::Failed;
-use super::subject::{Purpose, advance, advance_within, guarded};
-use super::{Fork, Search};
-use crate::Report;
+use super::subject::{Purpose, advance, advance_within, guarded, reason};
+use super::{Case, Fork, Search};
 use crate::determinism::RERUN_EVERY;
 use crate::director::log_uniform;
 use crate::machine::{CheckedEngine, Control};
 use crate::shard::coverage::Hit;
+use crate::shard::guards::{EVENT_LIMIT, NO_STORM};
 use crate::testing::Summary;
+use crate::{Report, Settings};
 
 /// The maximum number of branches in one job.
 const BRANCHES_MAX: u64 = 64;
@@ -83,17 +87,15 @@ impl JobOutput {
     fn record_end(&mut self, run: &CheckedEngine) -> Report {
         let report = run.report();
         let has_passed = report.outcome == Outcome::Completed;
-        self.record_evidence(run);
+        self.witnessed.add(run);
         (self.outcome, self.digest) = (Some(report.outcome), has_passed.then_some(report.digest.0));
         self.failure = (!has_passed).then(|| Failed::of(run, None));
         report
     }
-
-    fn record_evidence(&mut self, run: &CheckedEngine) {
-        let shard = &run.shards[0];
-        shard.monitor.iter().for_each(|monitor| self.witnessed.add(monitor.evidence(shard.tally.up)));
-    }
 }
+
+/// A run that has passed, and its fault window.
+type PassedRun = (Box<CheckedEngine>, Range<u64>);
 
 /// What the jobs of one round share.
 pub(super) struct Worker<'a> {
@@ -110,6 +112,9 @@ impl Worker<'_> {
     pub(super) fn run_job(&self, job: &Job) -> JobOutput {
         let run = |job: &Job| self.run_isolated(job).unwrap_or_else(|| self.run_here(job));
         let (seed, mut first) = (job.seed(), run(job));
+        if let Some(control) = first.failure.as_ref().and_then(Failed::unrecovered).and_then(|it| self.control(it)) {
+            return if let Job::Seed(_) = job { control } else { JobOutput::default() };
+        }
         if first.digest.is_none() || !(seed - self.search.seeds.start()).is_multiple_of(RERUN_EVERY) {
             return first;
         }
@@ -125,6 +130,14 @@ impl Worker<'_> {
             (again.outcome, again.failure) = (Some(Outcome::Failed), Some(failure));
         }
         again
+    }
+
+    /// Runs settings without their faults, and returns that run if its final reads get no answer either. The faults are
+    /// then not to blame, and the clients may never have reached the service.
+    fn control(&self, settings: &Settings) -> Option<JobOutput> {
+        let mut output = JobOutput::default();
+        guarded(|| self.run_counted(&without_faults(settings), &mut output)).ok()??;
+        (output.totals.activity.runs.unrecovered > 0).then_some(output)
     }
 
     pub(super) fn run_here(&self, job: &Job) -> JobOutput {
@@ -144,22 +157,45 @@ impl Worker<'_> {
 
     fn run_seed(&self, seed: u64, output: &mut JobOutput) -> Result<(), String> {
         let settings = self.search.settings_of(seed);
-        let mut run = self.search.subject.start(&settings, Purpose::Search)?;
-        run.shards[0].activity = Some(Box::default());
-        let window = fault_window(&run);
-        let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, self.is_over) else { return Ok(()) };
-        let report = output.record_end(&run);
-        output.totals.events = report.events;
-        if output.failure.is_some() {
-            return Ok(());
-        }
-        let (faults, totals) = (run.fault_counts(), &mut output.totals);
-        (totals.seeds, totals.sent, totals.dropped) = (1, report.messages.sent, report.messages.dropped);
-        (totals.crashes, totals.faults_planned, totals.faults_applied) =
-            (faults.crashes, faults.planned, faults.applied);
-        totals.activity = run.shards[0].take_activity(report.virtual_time);
+        let Some((mut run, window)) = self.run_counted(&settings, output)? else { return Ok(()) };
         output.runs.push((Path { seed, peers: settings.peers, reseedings: Vec::new() }, take_hits(&mut run), window));
         Ok(())
+    }
+
+    /// Runs settings to their end. If the run passes, counts it as a seed, and returns it with its fault window.
+    fn run_counted(&self, settings: &Settings, output: &mut JobOutput) -> Result<Option<PassedRun>, String> {
+        let mut run = self.search.subject.start(settings, Purpose::Search)?;
+        run.shards[0].activity = Some(Box::default());
+        let window = fault_window(&run);
+        let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, self.is_over) else { return Ok(None) };
+        output.totals.events = output.record_end(&run).events;
+        if output.failure.is_some() {
+            return Ok(None);
+        }
+        output.totals = totals_of(&*run);
+        Ok(Some((run, window)))
+    }
+
+    /// Advances a branch. Returns `None` if the time is up, or if the branch reaches its event limit and is abandoned.
+    fn advance_branch(&self, run: &mut CheckedEngine, until: Instant, output: &mut JobOutput) -> Option<()> {
+        let events = run.shards[0].event_limit;
+        // The limit is checked by a monitor, which a subject without properties lacks.
+        if advance_within(run, until, events.saturating_mul(2), &mut |_| {}, self.is_over).is_none() {
+            output.totals.abandoned += u64::from(!(self.is_over)());
+            return None;
+        }
+        let report = run.scheduler.ended.filter(|outcome| *outcome == Outcome::Violated).map(|_| run.report());
+        let is_storm = |it: &Violation| it.property == NO_STORM && it.text.starts_with(EVENT_LIMIT);
+        let Some(report) = report.filter(|report| report.violations.iter().any(is_storm)) else { return Some(()) };
+        let mut settings = Settings { plan: run.concrete_plan(), ..run.settings.clone() };
+        settings.plan.faults.retain(|timed| !matches!(timed.fault, Fault::EventLimit { .. }));
+        settings.plan.faults.insert(0, Timed { at: Duration::ZERO, fault: Fault::EventLimit { events } });
+        let Violation { time, peer, text, .. } = &report.violations[0];
+        let why =
+            format!("in a branch of seed {}, at {:.3} s on peer {peer}, {text}", settings.seed, time.as_secs_f64());
+        output.witnessed.storm.get_or_insert((why, Case::json(&self.search.subject, &settings, &report, &reason(run))));
+        output.totals.abandoned += 1;
+        None
     }
 
     fn audit(&self, seed: u64, output: &mut JobOutput) -> Result<(), String> {
@@ -181,16 +217,15 @@ impl Worker<'_> {
         let is_cut_short = self.search.subject.has_invariants() && !variant.is_multiple_of(4);
         let end =
             Instant::from_nanos(if is_cut_short { window.end + (window.end - window.start) / 10 } else { u64::MAX });
-        let go_to = |run: &mut CheckedEngine, time| advance_within(run, time, events_max, &mut |_| {}, self.is_over);
-        let mut reached = go_to(&mut run, end);
+        run.shards[0].event_limit = events_max;
+        let mut reached = self.advance_branch(&mut run, end, output);
         let suspect = reached.and_then(|()| self.suspect(&run, output));
         if suspect.is_some() {
-            reached = go_to(&mut run, Instant::MAX);
+            reached = self.advance_branch(&mut run, Instant::MAX, output);
         }
         output.totals.events = run.events();
-        output.totals.abandoned = (reached.is_none() && !(self.is_over)()).into();
         let Some(()) = reached else { return Ok(()) };
-        output.record_evidence(&run);
+        output.witnessed.add(&*run);
         if run.scheduler.ended.is_none_or(|outcome| outcome == Outcome::Completed) {
             output.totals.branches = 1;
             output.false_suspects.extend(suspect);
@@ -276,11 +311,7 @@ impl Worker<'_> {
         rng: &mut Rng,
         output: &mut JobOutput,
     ) -> Option<()> {
-        let go_to = |run: &mut CheckedEngine, time, output: &mut JobOutput| {
-            let reached = advance_within(run, time, events_max, &mut |_| {}, self.is_over);
-            output.totals.abandoned += u64::from(reached.is_none() && !(self.is_over)());
-            reached
-        };
+        run.shards[0].event_limit = events_max;
         let (window, trunk_events) = (fault_window(run), run.events());
         let (duration, has_states) = (window.end - window.start, self.search.subject.has_abstract_states());
         let reseeding = Reseeding {
@@ -297,7 +328,7 @@ impl Worker<'_> {
             (false, true) => (duration / 6, duration),
         };
         let horizon = point.time + log_uniform(rng, shortest, longest);
-        go_to(run, Instant::from_nanos(horizon), output)?;
+        self.advance_branch(run, Instant::from_nanos(horizon), output)?;
         let (hits, faulty_events) = (take_hits(run), run.events());
         // Checking liveness means running the branch to its end, which is expensive. If there are also invariants to
         // check, spend at most a quarter of the events on it.
@@ -307,11 +338,11 @@ impl Worker<'_> {
         if is_due || suspect.is_some() {
             run.shards[0].coverage = None;
             run.shards[0].direct(|director, _| director.heal_by(horizon + 1));
-            go_to(run, Instant::MAX, output)?;
+            self.advance_branch(run, Instant::MAX, output)?;
             output.healing_events += run.events() - faulty_events;
         }
         output.totals.events += run.events().saturating_sub(trunk_events);
-        output.record_evidence(run);
+        output.witnessed.add(&*run);
         if run.scheduler.ended.is_some_and(|outcome| outcome != Outcome::Completed) {
             let first_reseeding = path.reseedings.first().unwrap_or(&reseeding);
             output.failure = Some(Failed::of(run, Some(Duration::from_nanos(first_reseeding.time))));

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use rumormill_check::workload::RECOVERS;
 use rumormill_core::coverage::Probe;
 use serde::{Deserialize, Serialize};
 
 use super::corpus::{Corpus, Covered};
 use super::evidence::{self, Witnessed};
 use super::{Activity, Finding, Findings, Search, shrinker};
-use crate::lock_step::wire::{HUNG, REFUSED};
+use crate::lock_step::wire::HUNG;
 use crate::machine::{CheckedEngine, Control};
 use crate::testing::Summary;
 use crate::{Digest, Report, Settings};
@@ -86,9 +87,8 @@ pub(super) struct FailedRun {
 impl Failed {
     pub(super) fn of(run: &CheckedEngine, branched_at: Option<Duration>) -> Self {
         let (report, plan) = (run.report(), run.concrete_plan());
-        let mut texts = report.violations.iter().map(|violation| &violation.text).chain(&report.failure);
-        if let Some(text) = texts.find_map(|text| text.split_once(REFUSED)).map(|(_, why)| why.into()) {
-            return Self::Invalid { seed: run.settings.seed, text };
+        if let Some(text) = report.refusal() {
+            return Self::Invalid { seed: run.settings.seed, text: text.into() };
         }
         let cause = report.violations.first().map_or(report.outcome.name(), |violation| &violation.property).into();
         let settings = Settings { plan, ..run.settings.clone() };
@@ -99,6 +99,12 @@ impl Failed {
             branched_at,
             settings,
         }))
+    }
+
+    /// Returns the settings of a run in which the service has not recovered.
+    pub(super) fn unrecovered(&self) -> Option<&Settings> {
+        let Self::Run(run) = self else { return None };
+        (run.cause == RECOVERS && run.settings.plan.final_reads().is_some()).then_some(&run.settings)
     }
 
     pub(super) fn cause(&self) -> Cause {
@@ -135,10 +141,14 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() ->
         part.causes.into_iter().for_each(|cause| cause.add_to(&mut causes));
         failure = failure.or(part.failure);
     }
-    (summary.properties, summary.vacuous) =
-        search.subject.names().into_iter().partition(|name| witnessed.is_seen(name));
-    let inconclusive =
-        (failure.is_none() && summary.seeds > 0).then(|| evidence::find_gap(search, &summary, &witnessed));
+    let all = search.subject.names();
+    let recovers = Some(RECOVERS).filter(|name| witnessed.is_known(name) && !all.contains(name));
+    (summary.properties, summary.vacuous) = all.iter().copied().chain(recovers).partition(|it| witnessed.is_seen(it));
+    // If the protocol has its own properties, the built-in ones do not count as evidence.
+    let names = if search.subject.own.is_empty() { &all } else { &search.subject.own };
+    let inconclusive = (failure.is_none() && summary.seeds > 0).then(|| {
+        evidence::find_gaps(names, &summary, &witnessed).into_iter().find(|it| !search.allowed.contains(&it.gap))
+    });
     summary.message_orders = corpus.values(0);
     for (item, coverage) in (1..).zip(search.subject.coverage.iter()) {
         match coverage.probe {

@@ -3,12 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use rumormill_core::plan::{Conditions, DiskFault, Fault, Intercept, Messages, NatKind, Peers};
+use rumormill_core::plan::{Conditions, DiskFault, Fault, Intercept, Messages, NatKind, Peers, Timed};
 
 use crate::Settings;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum ActiveFault {
+pub(crate) enum ActiveFault {
     /// A fault that affects one peer, as (fault name, peer).
     Peer(&'static str, u32),
     /// A partition or a cut.
@@ -22,10 +22,8 @@ pub(super) enum ActiveFault {
 
 /// Returns whether a plan entry is part of the workload or the network model rather than an adversarial fault.
 pub(super) fn is_input(fault: &Fault) -> bool {
-    matches!(
-        fault,
-        Fault::Request { .. } | Fault::Join { .. } | Fault::Set { .. } | Fault::Wait | Fault::Sessions { .. }
-    ) || matches!(fault, Fault::Reseed { .. })
+    matches!(fault, Fault::Request { .. } | Fault::Join { .. } | Fault::Set { .. } | Fault::Reseed { .. })
+        || fault.is_scaffolding()
 }
 
 /// Returns whether a plan entry is a recovery, such as a heal or a restart, which only undoes earlier faults.
@@ -43,16 +41,26 @@ pub(super) fn is_recovery(fault: &Fault) -> bool {
 
 /// Removes redundant recoveries from a time-ordered plan, and returns the faults still in effect at its end.
 pub(super) fn remove_redundant_recoveries(settings: &mut Settings) -> BTreeSet<ActiveFault> {
-    let (seed, count, usual) = (settings.seed, settings.peers, settings.plan.network.conditions);
-    let stops_peers = settings.plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Disk { .. }));
+    active_faults(&mut settings.plan.faults, settings.seed, settings.peers, settings.plan.network.conditions)
+}
+
+/// Like [`remove_redundant_recoveries`], for a run of `count` peers whose links have the `usual` conditions.
+pub(crate) fn active_faults(
+    faults: &mut Vec<Timed>,
+    seed: u64,
+    count: u32,
+    usual: Conditions,
+) -> BTreeSet<ActiveFault> {
+    let stops_peers = faults.iter().any(|timed| matches!(timed.fault, Fault::Disk { .. }));
     let mut active = BTreeSet::new();
-    settings.plan.faults.retain(|timed| {
+    faults.retain(|timed| {
         let (fault, before) = (&timed.fault, active.len());
         let each = |name, peers: &Peers| {
             peers.resolve(seed, count).into_iter().map(|peer| ActiveFault::Peer(name, peer)).collect()
         };
         let affected: Vec<ActiveFault> = match fault {
-            Fault::Crash { peers } | Fault::Shutdown { peers } | Fault::Restart { peers, .. } => each("down", peers),
+            Fault::Crash { peers } | Fault::Kill { peers } | Fault::Shutdown { peers } => each("down", peers),
+            Fault::Restart { peers, .. } => each("down", peers),
             Fault::Disk { peers, fault: DiskFault::Fill | DiskFault::Free } => each("full", peers),
             Fault::Disk { peers, fault } if *fault != DiskFault::Copy => each("down", peers),
             Fault::Pause { peers } | Fault::Resume { peers } => each("paused", peers),

@@ -219,6 +219,7 @@ impl Shrinker<'_> {
     fn fails(&self, report: &Report) -> bool {
         let mut violated = report.violations.iter().map(|violation| &violation.property);
         report.outcome == self.report.outcome
+            && report.refusal().is_none()
             && panic_location(report) == panic_location(&self.report)
             && self.property.as_ref().is_none_or(|wanted| violated.any(|name| name == wanted))
     }
@@ -322,9 +323,7 @@ impl Shrinker<'_> {
     /// recoveries, starting from the end.
     fn remove_faults(&mut self) -> bool {
         let removable = |plan: &Plan, with_recoveries: bool| -> Vec<usize> {
-            let is_removable = |fault: &Fault| {
-                !matches!(fault, Fault::Wait | Fault::Sessions { .. }) && (with_recoveries || !is_recovery(fault))
-            };
+            let is_removable = |fault: &Fault| !fault.is_scaffolding() && (with_recoveries || !is_recovery(fault));
             (0..plan.faults.len()).filter(|&index| is_removable(&plan.faults[index].fault)).collect()
         };
         let (mut has_shrunk, mut chunk) = (false, removable(&self.best.plan, false).len().max(1));
@@ -392,7 +391,7 @@ impl Shrinker<'_> {
             let previous =
                 index.checked_sub(1).map_or(earliest, |before| self.best.plan.faults[before].at.max(earliest));
             let gap = timed.at.saturating_sub(previous);
-            let is_movable = timed.fault != Fault::Wait && gap >= 2 * MILLISECOND;
+            let is_movable = !timed.fault.is_scaffolding() && gap >= 2 * MILLISECOND;
             let mut shifts = [gap.saturating_sub(MILLISECOND), gap / 2].into_iter().filter(|_| is_movable);
             let is_moved = shifts.any(|shift| {
                 let (best, report, reason) = (self.best.clone(), self.report.clone(), self.reason.clone());
@@ -460,7 +459,7 @@ fn restrict(settings: &mut Settings) {
 /// Returns variants of a fault with one peer fewer, half its duration, or an intact disk.
 fn weaker(fault: &Fault, peers: u32) -> Vec<Fault> {
     let mut variants = Vec::new();
-    let is_fixed = matches!(fault, Fault::Partition { .. } | Fault::Link { .. });
+    let is_fixed = matches!(fault, Fault::Partition { .. } | Fault::Link { .. } | Fault::FinalReads(_));
     for (place, selection) in fault.peers().into_iter().enumerate().filter(|_| !is_fixed && !is_recovery(fault)) {
         let numbers = match selection {
             Peers::Numbers(numbers) if numbers.len() > 1 => numbers.clone(),

@@ -5,6 +5,7 @@ pub(super) mod cargo_test;
 use std::any::Any;
 use std::sync::Arc;
 
+use rumormill_check::workload::RECOVERS;
 use rumormill_check::{RUNTIME_PROPERTIES, general};
 use rumormill_core::coverage::{Coverage, Probe};
 use rumormill_core::dynamic::{self, Config, Dynamic};
@@ -13,9 +14,9 @@ use rumormill_core::property::{Property, Rule, label, select};
 use rumormill_core::trace::Event;
 use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Value};
 
-use super::Exchange;
 use super::exhaustive::{Identify, Identity};
 use super::isolation::Isolate;
+use super::{Assessment, Exchange};
 use crate::machine::{self, CheckedEngine, Control};
 use crate::shard::coverage::CoverageRecorder;
 use crate::shard::coverage::fields::{self, ReadFields};
@@ -268,7 +269,7 @@ impl Subject {
 
     pub(super) fn declares_liveness(&self, name: &str) -> bool {
         let mut named = self.audit.properties.iter().filter(|property| property.name == name);
-        named.any(|property| matches!(&property.rule, Rule::Trace(monitor) if monitor().is_liveness()))
+        name == RECOVERS || named.any(|property| matches!(&property.rule, Rule::Trace(it) if it().is_liveness()))
     }
 
     pub(super) fn has_abstract_states(&self) -> bool {
@@ -325,16 +326,30 @@ impl Subject {
     /// # Errors
     /// When the run fails or cannot start. The text includes an explanation.
     pub fn run(&self, settings: &Settings) -> Result<Report, String> {
+        self.run_or(settings, String::new).map(|(report, _)| report)
+    }
+
+    /// Like [`Subject::run`], and also judges the run's evidence.
+    #[doc(hidden)]
+    pub fn run_and_assess(&self, settings: &Settings) -> Result<(Report, Assessment), String> {
         self.run_or(settings, String::new)
     }
 
-    /// Like [`Subject::run`], but calls `on_failure` if the run fails, and appends its text.
-    pub(super) fn run_or(&self, settings: &Settings, on_failure: impl FnOnce() -> String) -> Result<Report, String> {
+    /// Like [`Subject::run_and_assess`], but calls `on_failure` if the run fails, and appends its text.
+    pub(super) fn run_or(
+        &self,
+        settings: &Settings,
+        on_failure: impl FnOnce() -> String,
+    ) -> Result<(Report, Assessment), String> {
         guarded(|| {
             let mut run = self.start(settings, Purpose::Audit)?;
+            run.shards[0].activity = Some(Box::default());
             advance(&mut run, Instant::MAX, &mut |_| {}, &|| false);
-            if run.report().outcome == Outcome::Completed {
-                return Ok(run.report());
+            let report = run.report();
+            if let Some(why) = report.refusal() {
+                return Err(why.into());
+            } else if report.outcome == Outcome::Completed {
+                return Ok((report, Assessment::of(&*run)));
             }
             let (reason, lines) = (reason(&run), self.story(settings, &|| false).lines());
             Err(format!("{reason}\n{}{}", lines.join("\n"), on_failure()))
@@ -343,8 +358,9 @@ impl Subject {
 
     /// Makes a new run check only one property. Unless `record` is set, only the events that it reads are built.
     pub(super) fn check_only(&self, run: &mut CheckedEngine, name: &str, record: bool) {
-        let properties = self.audit.properties.iter().filter(|property| property.name == name);
-        run.install_monitors(&Checks::new(properties.cloned().collect()));
+        let mut checks = self.audit.with_recovery_of(&run.settings.plan);
+        checks.properties.retain(|property| property.name == name);
+        run.install_monitors(&checks);
         if !record {
             run.build_checked_events_only();
         }

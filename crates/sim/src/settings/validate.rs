@@ -35,11 +35,16 @@ impl Settings {
             span(&format!("plan.faults[{index}].at"), timed.at)?;
             self.check_fault(&format!("plan.faults[{index}]"), &timed.fault)?;
             self.fits_time_limit(&format!("plan.faults[{index}]"), timed)?;
-            let is_sessions = |timed: &Timed| matches!(timed.fault, Fault::Sessions { .. });
-            if is_sessions(timed) && (!timed.at.is_zero() || self.plan.faults[..index].iter().any(is_sessions)) {
-                let why = "sessions() applies to the whole run; give it once, at time 0".into();
-                return Err(SettingsError::Value { field: format!("plan.faults[{index}]"), why });
-            }
+            let (name, is_setting) = (timed.fault.name(), timed.fault.is_setting());
+            let is_repeated = || self.plan.faults[..index].iter().any(|earlier| earlier.fault.name() == name);
+            let why = match timed.fault {
+                _ if is_setting && (!timed.at.is_zero() || is_repeated()) => {
+                    format!("{name}() applies to the whole run; give it once, at time 0")
+                }
+                Fault::FinalReads(_) if is_repeated() => format!("{name}() follows the last fault; give it once"),
+                _ => continue,
+            };
+            return Err(SettingsError::Value { field: format!("plan.faults[{index}]"), why });
         }
         self.plan.churn.as_ref().map_or(Ok(()), |churn| self.churn(churn))
     }
@@ -69,10 +74,10 @@ impl Settings {
                 wrong("only the faults of when() have a triggering peer")
             }
             Fault::Join { peers: Peers::Role(_) } => wrong("a peer that has not started has no role"),
-            Fault::Nemesis(_) | Fault::Clients(_)
+            Fault::Nemesis(_) | Fault::Clients(_) | Fault::FinalReads(_)
                 if fault.peers().iter().any(|peers| matches!(peers, Peers::Role(_))) =>
             {
-                wrong("a nemesis and clients take peers by number, not by role")
+                wrong("a nemesis, clients and final reads take peers by number, not by role")
             }
             Fault::Nemesis(nemesis) if nemesis.duration.is_zero() => wrong("a nemesis must last longer than 0"),
             Fault::Nemesis(nemesis) if nemesis.kinds.is_empty() && nemesis.requests.is_empty() => {
@@ -93,16 +98,18 @@ impl Settings {
                 span(&format!("{field}.timeout"), *timeout)?;
                 self.peers(&format!("{field}.peers"), peers)
             }
+            Fault::FinalReads(reads) if reads.within < Duration::from_millis(1) => {
+                wrong("final reads need at least 1 ms")
+            }
+            Fault::FinalReads(reads) => {
+                span(&format!("{field}.within"), reads.within)?;
+                self.peers(&format!("{field}.peers"), &reads.peers)
+            }
             Fault::When { nth: 0, .. } => wrong("occurrences are counted from 1"),
             Fault::When { peers, faults, .. } => {
                 for (index, Timed { at, fault }) in faults.iter().enumerate() {
-                    if let Fault::When { .. }
-                    | Fault::Nemesis(_)
-                    | Fault::Clients(_)
-                    | Fault::Join { .. }
-                    | Fault::Sessions { .. }
-                    | Fault::Wait = fault
-                    {
+                    use Fault::{Clients, Join, Nemesis, When};
+                    if fault.is_scaffolding() || matches!(fault, When { .. } | Nemesis(_) | Clients(_) | Join { .. }) {
                         return wrong(&format!("{} cannot be triggered; give it a time", fault.name()));
                     }
                     let (field, mut fault) = (format!("{field}.faults[{index}]"), fault.clone());
@@ -156,6 +163,7 @@ impl Settings {
                 Err(SettingsError::Value { field: format!("{field}.commits"), why })
             }
             Fault::Crash { peers }
+            | Fault::Kill { peers }
             | Fault::Shutdown { peers }
             | Fault::Disk { peers, .. }
             | Fault::Restart { peers, .. }

@@ -1,5 +1,6 @@
 //! One activation: calls a handler, then applies its effects or holds them until its writes are durable.
 
+use rumormill_core::plan::Situation;
 use rumormill_core::trace::Kind;
 use rumormill_core::{Activation, Context, Instant, PeerId, Wire};
 
@@ -12,7 +13,7 @@ use crate::event::{Event, Hold, Input, Layout};
 use crate::limits::WRITE_BEHIND_LAG;
 use crate::machine::Simulable;
 use crate::peers::disk::Held;
-use crate::peers::{HELD, SKEWED, clock};
+use crate::peers::{HELD, SKEWED, STOPPING, clock};
 use crate::recording::{Kinds, Recording};
 
 /// The time, peer and cause of an activation.
@@ -43,7 +44,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         self.tally.digest.add(entry, time, u64::from(number) << 32 | u64::from(activation), content);
         let is_skewed = cell.meta.is(SKEWED);
         let now = if is_skewed { self.clocks[&(index as u64)].local_time(time) } else { time };
-        let me = PeerId(u64::from(number));
+        let (me, ending, incarnation) = (PeerId(u64::from(number)), cell.meta.ending(), cell.meta.incarnation);
         let parts = Activation {
             me,
             now: Instant::from_nanos(now),
@@ -58,6 +59,8 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 fault_point: &|name| self.fault_points.reach(time, number, name, self.director.as_deref()),
                 clock_steps: &|| if is_skewed { clock::steps(&self.timeline, &self.happened, number) } else { 0 },
                 has_read: false.into(),
+                situation: Situation { file_system: self.shared.file_system, ending, incarnation },
+                delays_stop: &self.delays_stop,
             },
         };
         let wrote = if F::Recorder::ON {
@@ -108,7 +111,8 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let &Trigger { time, index, cause } = trigger;
         if let Some(why) = self.failure_of(index, effects) {
             effects.clear();
-            return self.crash(time, index, &why);
+            let is_stopping = self.cells[index].meta.is(STOPPING);
+            return if is_stopping { self.finish_stop(time, index, &why) } else { self.crash(time, index, &why) };
         }
         let place = self.place(index);
         let (mut writes, mut is_awaited) = (Vec::new(), false);

@@ -1,22 +1,20 @@
-//! Counts the handler calls, operations and faults in one run of a search.
+//! Counts the handler calls, operations and faults of one run.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
+use rumormill_check::workload::success_of;
 use rumormill_core::plan::Fault;
-use rumormill_core::trace::COMPLETED;
+use rumormill_core::trace::{COMPLETED, PROGRAM};
 use rumormill_core::view::{FAILED, INVOKED, RETURNED};
-use serde_json::Value;
 
 use super::Shard;
 use super::buffer::Observed;
+use crate::calls::{self, kind_of};
 use crate::digest::Entry;
 use crate::event::{Input, Layout};
 use crate::machine::Simulable;
-use crate::search::{Activity, Handlers};
-
-/// The maximum number of characters in the name of an operation kind.
-const KIND_CHARS_MAX: usize = 40;
+use crate::peers::UP;
+use crate::search::{Activity, Handlers, Runs};
 
 #[derive(Default)]
 pub(crate) struct ActivityRecorder {
@@ -24,26 +22,37 @@ pub(crate) struct ActivityRecorder {
     calls: Table,
     /// The operations that peers initiated themselves, as opposed to client calls.
     begun: Table,
+    has_restarted: bool,
+    /// For each peer that is a program: its name, and whether it is running.
+    programs: BTreeMap<u32, (String, bool)>,
 }
 
-/// Operation counts by kind, and each in-flight operation's kind by (peer, id). Client calls use peer 0.
+/// Operation counts by kind, with the operations in flight by (peer, id). Client calls use peer 0.
 #[derive(Default)]
 struct Table {
     activity: Activity,
-    in_flight: BTreeMap<(u32, u64), String>,
+    /// Each operation's kind, and whether it began after a restart.
+    in_flight: BTreeMap<(u32, u64), (String, bool)>,
 }
 
 impl Table {
-    fn invoke(&mut self, key: (u32, u64), text: &str) {
+    fn invoke(&mut self, key: (u32, u64), text: &str, follows_restart: bool) {
         let kind = kind_of(text);
         self.activity.operations_of(&kind).invoked += 1;
-        self.in_flight.insert(key, kind);
+        self.activity.runs.with_calls = 1;
+        self.activity.runs.called_after_restart |= u64::from(follows_restart);
+        self.in_flight.insert(key, (kind, follows_restart));
     }
 
     fn complete(&mut self, key: (u32, u64), has_succeeded: bool) {
-        let Some(kind) = self.in_flight.remove(&key) else { return };
-        let counts = self.activity.operations_of(&kind);
-        *if has_succeeded { &mut counts.succeeded } else { &mut counts.failed } += 1;
+        let Some((kind, follows_restart)) = self.in_flight.remove(&key) else { return };
+        if !has_succeeded {
+            return self.activity.operations_of(&kind).failed += 1;
+        }
+        self.activity.operations_of(&kind).succeeded += 1;
+        let runs = &mut self.activity.runs;
+        (runs.with_success, runs.with_success_after_faults) = (1, 1);
+        runs.answered_after_restart |= u64::from(follows_restart);
     }
 }
 
@@ -64,104 +73,73 @@ impl ActivityRecorder {
 
     /// Counts a request as a client call if it has an `id` or its text begins with `#ID`.
     pub(super) fn requested(&mut self, id: Option<u64>, text: &str) {
-        let named = text.trim_start().strip_prefix('#').and_then(|rest| rest.split_once(' '));
-        let named = named.and_then(|(id, operation)| Some((id.parse().ok()?, operation)));
+        let named = calls::split(text);
         let call = match id {
             Some(id) => Some((id, named.map_or(text, |(_, operation)| operation))),
             None => named.filter(|(id, _)| !self.calls.in_flight.contains_key(&(0, *id))),
         };
-        call.into_iter().for_each(|(id, operation)| self.calls.invoke((0, id), operation));
+        call.into_iter().for_each(|(id, operation)| self.calls.invoke((0, id), operation, self.has_restarted));
     }
 
-    /// Counts a note if it invokes or completes an operation.
+    /// Records a fault or a recovery, which earlier successes do not follow.
+    pub(super) fn disturbed(&mut self, is_restart: bool) {
+        self.has_restarted |= is_restart;
+        for table in [&mut self.calls, &mut self.begun] {
+            table.activity.runs.with_success_after_faults = 0;
+        }
+    }
+
+    /// Counts a note if it invokes or completes an operation, or has the status of a program.
     pub(super) fn noted(&mut self, peer: u32, note: &Observed) {
         match note.name.as_str() {
             COMPLETED => {
                 success_of(&note.text).into_iter().for_each(|success| self.calls.complete((0, note.value), success));
             }
-            INVOKED => self.begun.invoke((peer, note.value), &note.text),
+            INVOKED => self.begun.invoke((peer, note.value), &note.text, self.has_restarted),
             name @ (RETURNED | FAILED) => self.begun.complete((peer, note.value), name == RETURNED),
+            PROGRAM => _ = self.programs.insert(peer, (note.text.clone(), note.value == 1)),
             _ => {}
         }
     }
 }
 
-impl<P: Simulable, F: Layout<P>> Shard<P, F> {
-    /// Takes the activity statistics of a run that ended at time `end`.
-    pub(crate) fn take_activity(&mut self, end: Duration) -> Activity {
-        let ActivityRecorder { handlers, calls, begun } = *self.activity.take().unwrap_or_default();
-        // Prefer client calls if there are any, because peer-initiated operations are then only parts of those calls.
-        let table = if calls.activity.operations.is_empty() { begun } else { calls };
-        let mut activity = Activity { virtual_time: end, handlers, ..table.activity };
-        for (scheduled, _) in self.timeline.iter().zip(&self.happened).filter(|(_, happened)| **happened) {
-            if !matches!(scheduled.fault, Fault::Wait | Fault::Request { .. } | Fault::Sessions { .. }) {
-                *activity.faults.entry(scheduled.fault.name().into()).or_default() += 1;
+/// Returns the activity of a run with these shards, apart from its time and the verdicts of its properties.
+pub(crate) fn activity_of<P: Simulable, F: Layout<P>>(shards: &[Shard<P, F>], has_ended_at_zero: bool) -> Activity {
+    let (first, mut activity) = (&shards[0], Activity::default());
+    // Prefer client calls if there are any, because peer-initiated operations are then only parts of those calls.
+    let has_calls = first.activity.as_ref().is_some_and(|it| !it.calls.activity.operations.is_empty());
+    for shard in shards {
+        let Some(recorder) = &shard.activity else { continue };
+        let table = if has_calls { &recorder.calls } else { &recorder.begun };
+        let mut part = Activity { handlers: recorder.handlers, ..table.activity.clone() };
+        // Every shard sees every call.
+        if has_calls && !shard.is_first() {
+            part.operations.values_mut().for_each(|counts| counts.invoked = 0);
+        }
+        for (peer, (name, is_running)) in &recorder.programs {
+            if shard.cells[(peer - shard.first) as usize].meta.is(UP) {
+                *if *is_running { &mut part.unfinished } else { &mut part.ended }.entry(name.clone()).or_default() += 1;
             }
         }
-        if end.is_zero() {
-            let mut pending = self.calendar.entries().into_iter();
+        if has_ended_at_zero {
+            let mut pending = shard.calendar.entries().into_iter();
             let is_cut_short = pending.any(|(_, event)| matches!(event.input, Input::Timer(_) | Input::Message(_)));
-            activity.ended_at_zero = is_cut_short.into();
+            part.ended_at_zero = u64::from(is_cut_short && activity.ended_at_zero == 0);
         }
-        activity
+        activity.add(&part);
     }
-}
-
-/// The kind of an operation: `write` for `write 7`, `{"write":7}` and `{"f":"write","value":7}`.
-fn kind_of(text: &str) -> String {
-    fn tag(value: &Value) -> Option<&str> {
-        match value {
-            Value::String(name) => Some(name),
-            Value::Array(items) => items.first()?.as_str(),
-            Value::Object(fields) if fields.len() == 1 && !fields.contains_key("f") => {
-                fields.keys().next().map(|it| &**it)
-            }
-            Value::Object(fields) => {
-                let named = ["f", "type", "op"].into_iter().filter_map(|name| fields.get(name));
-                named.chain(fields.values()).find_map(tag)
-            }
-            _ => None,
+    activity.runs.counts().into_iter().for_each(|count| *count = (*count).min(1));
+    let unrecovered = first.director.as_ref().is_some_and(|director| director.has_given_up()).into();
+    activity.runs = Runs { unrecovered, ..activity.runs };
+    for (scheduled, _) in first.timeline.iter().zip(&first.happened).filter(|(_, happened)| **happened) {
+        if is_disturbance(&scheduled.fault) {
+            *activity.faults.entry(scheduled.fault.name().into()).or_default() += 1;
         }
     }
-    let json = text.starts_with(['{', '[', '"']).then(|| serde_json::from_str::<Value>(text).ok()).flatten();
-    let name = json.as_ref().map_or(text, |json| tag(json).unwrap_or_default());
-    let word = name.chars().take_while(|letter| letter.is_alphabetic() || "-_".contains(*letter));
-    Some(word.take(KIND_CHARS_MAX).collect::<String>()).filter(|word| !word.is_empty()).unwrap_or("other".into())
+    activity
 }
 
-/// Returns whether a call succeeded: false for Jepsen's `fail` or a serialized `Err`, and `None` for `info`.
-fn success_of(result: &str) -> Option<bool> {
-    let may_differ =
-        result.starts_with('{') && ["\"fail\"", "\"info\"", "\"Err\""].iter().any(|it| result.contains(it));
-    let json = may_differ.then(|| serde_json::from_str::<Value>(result).ok()).flatten().unwrap_or_default();
-    (json["type"] != "info").then(|| json["type"] != "fail" && json.get("Err").is_none())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{kind_of, success_of};
-
-    #[test]
-    fn the_operation_kind_is_parsed_from_text_and_json() {
-        let forms = [
-            "write 7",
-            "Write(7)",
-            r#""write""#,
-            r#"{"write":7}"#,
-            r#"["write",7]"#,
-            r#"{"a":"x","f":"write"}"#,
-            r#"{"key":1,"access":{"write":7}}"#,
-        ];
-        for text in forms {
-            assert_eq!(kind_of(text).to_lowercase(), "write", "{text}");
-        }
-        assert_eq!(["", "7", "{", "{}"].map(kind_of), ["other"; 4]);
-    }
-
-    #[test]
-    fn operation_outcome_is_parsed_from_json_result() {
-        let results = ["null", r#"{"type":"ok","value":"fail"}"#, r#"{"type": "fail"}"#, r#"{"Err":"busy"}"#];
-        assert_eq!(results.map(success_of), [Some(true), Some(true), Some(false), Some(false)]);
-        assert_eq!(success_of(r#"{"type":"info"}"#), None);
-    }
+/// Returns whether an entry of a plan counts as a fault.
+pub(crate) fn is_disturbance(fault: &Fault) -> bool {
+    !fault.is_scaffolding() && !matches!(fault, Fault::Request { .. })
 }

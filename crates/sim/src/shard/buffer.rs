@@ -3,7 +3,10 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-use rumormill_core::trace::{COMPLETED, Kind, POSITION, RANGES, REACHED, ranges_text, related_text};
+use rumormill_core::plan::Situation;
+use rumormill_core::trace::{
+    CLIENT, COMPLETED, GAVE_UP, Kind, POSITION, PROGRAM, RANGES, REACHED, ranges_text, related_text,
+};
 use rumormill_core::view::{FAILED, INVOKED, RETURNED};
 use rumormill_core::{Effects, Host, Observation, PeerId, Protocol, Signature};
 
@@ -147,8 +150,12 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
     fn observe(&mut self, observation: Observation<'_>) {
         let skippable = match observation {
             Observation::Placed { .. } | Observation::Covers { .. } | Observation::Note(_) => Some(Kind::Note),
-            // Never skip these notes, because a search uses them to count operations.
-            Observation::Published { name: INVOKED | RETURNED | FAILED, .. } if RECORDING => None,
+            // Never skip these notes, because they are the evidence of a run.
+            Observation::Published { name: INVOKED | RETURNED | FAILED | GAVE_UP | CLIENT | PROGRAM, .. }
+                if RECORDING =>
+            {
+                None
+            }
             Observation::Published { .. } => Some(Kind::Note),
             Observation::Measured { .. } => Some(Kind::Measured),
             Observation::Related { .. } => Some(Kind::Related),
@@ -207,6 +214,9 @@ pub(crate) struct ShardHost<'a, W> {
     pub(crate) clock_steps: &'a dyn Fn() -> i64,
     /// Whether the handler has read its disk.
     pub(crate) has_read: Cell<bool>,
+    pub(crate) situation: Situation,
+    /// Set when the handler delays its graceful stop.
+    pub(crate) delays_stop: &'a Cell<bool>,
 }
 
 impl<W> ShardHost<'_, W> {
@@ -257,6 +267,14 @@ impl<W> Host for ShardHost<'_, W> {
 
     fn clock_steps(&self, _: PeerId) -> i64 {
         (self.clock_steps)()
+    }
+
+    fn situation(&self) -> Situation {
+        self.situation
+    }
+
+    fn delay_stop(&self) {
+        self.delays_stop.set(true);
     }
 
     fn peer_id(&self, number: u32) -> Option<PeerId> {

@@ -3,22 +3,74 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rumormill_core::plan::{Intercept, Timed};
+use rumormill_core::plan::{Churn, Fault, Intercept, Timed};
+use rumormill_core::time::nanos;
 use rumormill_core::trace::{Kind, REACHED};
 use rumormill_core::{Rng, Wire};
 
+use super::activity::is_disturbance;
 use super::buffer::Effect;
-use super::{CauseOf, Shard};
+use super::{CauseOf, Shard, Shared};
 use crate::director::{Director, InFlight, Kinds, RunView, Signal};
 use crate::event::{Event, Input, Layout};
 use crate::faults::ScheduledFault;
 use crate::machine::Simulable;
 use crate::network::{Fate, Loss, Packet};
-use crate::peers::UP;
+use crate::peers::{AWAY, STOPPING, UP};
+use crate::search::recoveries::active_faults;
+
+/// How often the final reads look whether a peer has stopped, or is back from churn.
+const POLL: u64 = 100_000_000;
+
+/// What a fault or a recovery means for the evidence of a run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Disturbance {
+    /// It affects only some messages, or one handler.
+    Minor,
+    Major,
+    Restart,
+}
 
 impl<P: Simulable, F: Layout<P>> RunView for Shard<P, F> {
     fn is_up(&self, peer: u32) -> bool {
         self.cells[(peer - self.first) as usize].meta.is(UP)
+    }
+
+    fn stopping(&self, peers: &mut dyn Iterator<Item = u32>) -> usize {
+        let is_stopping = |peer: &u32| self.cells[(peer - self.first) as usize].meta.is(STOPPING);
+        if self.stopping == 0 { 0 } else { peers.filter(is_stopping).count() }
+    }
+
+    fn requests(&self) -> Vec<&str> {
+        let mut entries: Vec<&ScheduledFault> = self.applied().collect();
+        entries.sort_by_key(|entry| entry.at);
+        entries
+            .iter()
+            .filter_map(|it| if let Fault::Request { text, .. } = &it.fault { Some(&**text) } else { None })
+            .collect()
+    }
+
+    fn busy_until(&self, time: u64) -> u64 {
+        let limit = self.shared.time_limit;
+        let churn = match &self.shared.churn {
+            Some(Churn::Exponential { until, .. }) => nanos(*until),
+            Some(Churn::Schedule { absences, .. }) => absences.iter().map(|it| nanos(it.2)).max().unwrap_or(0),
+            _ => 0,
+        };
+        let planned = self.timeline.iter().filter(|it| it.at <= limit).map(|it| it.end()).fold(churn, u64::max);
+        let is_away = time <= limit && self.cells.iter().any(|cell| cell.meta.is(AWAY));
+        planned.min(limit).max(if self.stopping > 0 || is_away { time + POLL } else { 0 })
+    }
+
+    fn has_active_faults(&self, time: u64) -> bool {
+        let faults = self.applied().filter(|it| is_disturbance(&it.fault));
+        let mut faults: Vec<Timed> =
+            faults.map(|it| Timed { at: Duration::from_nanos(it.at), fault: it.fault.clone() }).collect();
+        faults.sort_by_key(|timed| timed.at);
+        let Shared { seed, peers, conditions, .. } = *self.shared;
+        !active_faults(&mut faults, seed, peers, conditions).is_empty()
+            || self.applied().any(|it| it.end() > time)
+            || self.cells.iter().any(|cell| cell.meta.is(AWAY | STOPPING))
     }
 
     fn is_pending(&self, time: u64, source: u32) -> bool {
@@ -35,6 +87,19 @@ impl<P: Simulable, F: Layout<P>> RunView for Shard<P, F> {
 }
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
+    /// Returns the entries of the timeline that have been applied.
+    fn applied(&self) -> impl Iterator<Item = &ScheduledFault> {
+        self.timeline.iter().zip(&self.happened).filter(|(_, happened)| **happened).map(|(entry, _)| &**entry)
+    }
+
+    /// Reports a fault or a recovery to the activity recorder and the final reads.
+    pub(super) fn disturb(&mut self, time: u64, disturbance: Disturbance) {
+        self.activity.iter_mut().for_each(|activity| activity.disturbed(disturbance == Disturbance::Restart));
+        if self.shared.has_final_reads {
+            self.direct(|director, _| director.disturbed(time, disturbance == Disturbance::Minor));
+        }
+    }
+
     /// Calls the director, if there is one, then schedules its new faults and its next wake-up.
     pub(crate) fn direct(&mut self, call: impl FnOnce(&mut Director, &Self)) {
         let Some(mut director) = self.director.take() else { return };
@@ -44,6 +109,10 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
         for (at, fault) in director.decided.drain(..) {
             self.add_fault(Arc::new(ScheduledFault::new(at, fault, self.shared.seed, self.shared.peers)));
+        }
+        for (at, fault) in director.finals.drain(..) {
+            let scheduled = ScheduledFault::new(at, fault, self.shared.seed, self.shared.peers);
+            self.add_fault(Arc::new(scheduled.of_final_reads()));
         }
         director.take_ghost_commands().for_each(|command| self.apply_ghost_command(command));
         if let Some(due) = director.due().filter(|due| self.director_due.is_none_or(|known| *due < known)) {
@@ -88,8 +157,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     pub(super) fn signal_send(&mut self, packet: Packet, message: &P::Message, fate: Fate) {
         let flight = |arrives| InFlight { from: packet.from, to: packet.to, kind: message.former_kind(), arrives };
         if let Some((itemized, latency)) = &mut self.itemized {
-            let plain = latency
-                .map_or_else(|| self.network.plain_arrival(packet), |it| packet.time + rumormill_core::time::nanos(it));
+            let plain = latency.map_or_else(|| self.network.plain_arrival(packet), |it| packet.time + nanos(it));
             let mut list = |at: u64, action| {
                 itemized.push(Timed { at: Duration::from_nanos(at), fault: flight(at).intercept(action) });
             };

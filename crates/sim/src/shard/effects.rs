@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use rumormill_core::trace::{COMPLETED, Kind};
+use rumormill_core::trace::Kind;
 use rumormill_core::{Measure, PeerId, Wire, time::nanos};
 
 use super::activate::Trigger;
@@ -31,8 +31,8 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             Effect::Done => self.done(trigger),
             Effect::Observe(observed) => {
                 let number = self.first + trigger.index as u32;
-                if observed.kind == Kind::Note && observed.name == COMPLETED {
-                    self.direct(|director, _| director.completed(trigger.time, observed.value));
+                if observed.kind == Kind::Note && self.director.iter().any(|it| it.watches_note(&observed.name)) {
+                    self.direct(|director, _| director.noted(trigger.time, number, &observed));
                 }
                 if let Some(activity) = self.activity.as_mut().filter(|_| observed.kind == Kind::Note) {
                     activity.noted(number, &observed);

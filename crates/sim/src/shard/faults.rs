@@ -2,12 +2,14 @@
 
 use std::sync::Arc;
 
-use rumormill_core::plan::Fault;
+use rumormill_core::plan::{DiskFate, Fault};
 use rumormill_core::time::nanos;
 use rumormill_core::trace::Kind;
 use rumormill_core::{Parameters, PeerId, Rng};
 
 use super::activate::Trigger;
+use super::activity::is_disturbance;
+use super::director_hooks::Disturbance;
 use super::observer::Hook;
 use super::{CauseOf, Shard};
 use crate::digest::{Entry, hash_bytes};
@@ -15,7 +17,7 @@ use crate::event::{Event, Input, Layout};
 use crate::faults::ScheduledFault;
 use crate::machine::Simulable;
 use crate::peers::clock::Clock;
-use crate::peers::{BACKLOGGED, CRASHED, INTERCEPTED, SKEWED, UP};
+use crate::peers::{BACKLOGGED, CRASHED, INTERCEPTED, RESTARTS, SKEWED, STOPPING, UP, WIPES};
 use crate::recording::Recording;
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
@@ -30,7 +32,11 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             Fault::Request { .. } if is_scripted => return cause,
             Fault::Request { text, .. } => self.activity.iter_mut().for_each(|it| it.requested(None, text)),
             Fault::Reseed { .. } => self.reseeded_at = time,
-            Fault::Wait => (self.waits, self.tally.done_at) = (self.waits.saturating_sub(1), time),
+            Fault::Wait => {
+                (self.waits, self.tally.done_at) = (self.waits.saturating_sub(1), time);
+                self.overran_to = if self.shared.has_final_reads { time } else { self.overran_to };
+            }
+            Fault::EventLimit { events } => self.event_limit = *events,
             Fault::DropInFlight | Fault::Nat { .. } => {
                 self.cells.iter_mut().for_each(|cell| cell.meta.set(INTERCEPTED, true))
             }
@@ -57,8 +63,13 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
 
     /// Marks the fault at this timeline index as applied, and adds it to the digest and the trace.
     pub(super) fn record_fault(&mut self, time: u64, place: usize) -> CauseOf<P, F> {
-        let fault = &self.timeline[place].fault;
         self.happened[place] = true;
+        match &self.timeline[place].fault {
+            Fault::Intercept { .. } | Fault::FaultPoint { .. } => self.disturb(time, Disturbance::Minor),
+            fault if is_disturbance(fault) => self.disturb(time, Disturbance::Major),
+            _ => {}
+        }
+        let fault = &self.timeline[place].fault;
         if self.is_first() {
             // Hash the number of faults applied so far. The timeline index depends on whether a fault was injected.
             self.tally.digest.add(Entry::Fault, time, self.faults, content(fault));
@@ -102,18 +113,19 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let meta = self.cells[index].meta;
         match fault {
             Fault::Crash { .. } => self.crash(time, index, "crashed by the plan"),
+            Fault::Kill { .. } => self.kill(trigger),
             Fault::Shutdown { .. } => self.shut_down(trigger),
             Fault::Disk { fault, .. } => self.disk_fault(time, index, *fault),
             Fault::Restart { disk, .. } if meta.is(CRASHED) => self.reboot(time, index, *disk),
+            Fault::Restart { disk, .. } if meta.is(STOPPING) => {
+                self.cells[index].meta.set(if *disk == DiskFate::Lost { RESTARTS | WIPES } else { RESTARTS }, true);
+            }
             Fault::Join { .. } if !meta.is(UP | CRASHED) => self.boot(time, index, Kind::Started),
-            Fault::Pause { .. } if meta.is(UP) || !self.begun => {
+            Fault::Pause { .. } if meta.is(UP) && !meta.is(STOPPING) || !self.begun => {
                 self.backlogs.entry(index as u64).or_default().paused = true;
                 self.cells[index].meta.set(BACKLOGGED, true);
             }
-            Fault::Resume { .. } if meta.is(BACKLOGGED) => {
-                self.backlogs.entry(index as u64).or_default().paused = false;
-                self.drain_backlog(time, index);
-            }
+            Fault::Resume { .. } => self.resume(time, index),
             Fault::Slow { by, .. } => {
                 self.backlogs.entry(index as u64).or_default().by = nanos(*by);
                 self.cells[index].meta.set(BACKLOGGED, true);
@@ -128,6 +140,13 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 self.admit(time, Event { to, from, cause, input: Input::Fault(place as u32) });
             }
             _ => {}
+        }
+    }
+
+    pub(super) fn resume(&mut self, time: u64, index: usize) {
+        if self.cells[index].meta.is(BACKLOGGED) {
+            self.backlogs.entry(index as u64).or_default().paused = false;
+            self.drain_backlog(time, index);
         }
     }
 

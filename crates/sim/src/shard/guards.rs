@@ -9,6 +9,11 @@ use crate::limits::{PENDING_EVENTS, PENDING_EVENTS_PER_PEER, SHORT_TIMERS_PER_MI
 use crate::machine::Simulable;
 use crate::recording::{Recording, text_of};
 
+pub(crate) const NO_STORM: &str = "no_storm";
+
+/// The start of the text of a violation that the event limit has caused.
+pub(crate) const EVENT_LIMIT: &str = "the run has had more than";
+
 /// Timers shorter than this many nanoseconds count towards the livelock limit.
 pub(super) const SHORT_TIMER: u64 = 1_000;
 
@@ -42,17 +47,24 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         is_livelocked
     }
 
-    /// Returns whether a checked run has too many pending messages and timers to add another.
+    /// Returns whether a checked run has had too many events, or has too many pending, to add a message or a timer.
     #[inline]
     pub(super) fn is_flooded(&mut self, trigger: &Trigger<CauseOf<P, F>>, last: &dyn std::fmt::Debug) -> bool {
         if !F::Recorder::ON || self.monitor.is_none() {
             return false;
         }
+        if self.tally.events > self.event_limit {
+            let limit = self.event_limit;
+            self.abort(trigger, NO_STORM, || {
+                format!("{EVENT_LIMIT} {limit} events, and it adds {}; does each cause another?", text_of(last))
+            });
+            return true;
+        }
         let limit = PENDING_EVENTS.max(PENDING_EVENTS_PER_PEER * u64::from(self.shared.peers));
         let pending = self.calendar.len() + self.outgoing.iter().map(Vec::len).sum::<usize>();
         let is_flooded = pending as u64 >= limit;
         if is_flooded {
-            self.abort(trigger, "no_storm", || {
+            self.abort(trigger, NO_STORM, || {
                 format!(
                     "{limit} messages and timers are pending, and it adds {}; does each cause several more?",
                     text_of(last)

@@ -1,19 +1,20 @@
-//! Starts, crashes and restarts of peers.
+//! Starts and restarts of peers, and the three ways to go down: a power cut, a kill and a graceful stop.
 
 use rumormill_core::Rng;
-use rumormill_core::plan::{DiskFate, DiskFault, Fault};
+use rumormill_core::plan::{DiskFate, DiskFault, Ending, Fault};
 use rumormill_core::rng::mix;
 use rumormill_core::trace::Kind;
 
 use super::activate::Trigger;
 use super::announce::BATCH;
+use super::director_hooks::Disturbance;
 use super::observer::Hook;
 use super::{CauseOf, Shard};
 use crate::digest::Entry;
 use crate::event::Layout;
 use crate::machine::Simulable;
 use crate::network::Loss;
-use crate::peers::{AWAY, BACKLOGGED, CRASHED, DONE, FINISHED, GONE, HELD, UP};
+use crate::peers::{AWAY, BACKLOGGED, CRASHED, DONE, FINISHED, GONE, HELD, RESTARTS, STOPPING, UP, WIPES};
 use crate::recording::Recording;
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
@@ -57,20 +58,60 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
     }
 
+    /// Calls `on_stop`, and returns whether the peer has asked to keep running.
+    fn call_on_stop(&mut self, trigger: Trigger<CauseOf<P, F>>, ending: Ending) -> bool {
+        self.cells[trigger.index].meta.set_ending(ending);
+        self.notify(&trigger, Hook::Stop);
+        self.activate(trigger, Entry::Request, (1, "stop"), P::on_stop);
+        self.delays_stop.take()
+    }
+
     /// Stops a peer gracefully: runs `on_stop`, then flushes its pending writes and held effects.
     pub(super) fn shut_down(&mut self, trigger: Trigger<CauseOf<P, F>>) {
         let Trigger { time, index, .. } = trigger;
+        let meta = self.cells[index].meta;
+        if meta.is(STOPPING) {
+            return self.cells[index].meta.set(RESTARTS | WIPES, false);
+        }
+        if meta.is(UP) && self.call_on_stop(trigger, Ending::Shutdown) && self.cells[index].meta.is(UP) {
+            self.cells[index].meta.set(STOPPING, true);
+            self.stopping += 1;
+            // systemd follows its SIGTERM with a SIGCONT.
+            return self.resume(time, index);
+        }
+        self.finish_stop(time, index, "shut down by the plan");
+    }
+
+    /// Ends a graceful stop.
+    pub(super) fn finish_stop(&mut self, time: u64, index: usize, why: &str) {
         if self.cells[index].meta.is(UP) {
-            self.notify(&trigger, Hook::Stop);
-            self.activate(trigger, Entry::Request, (1, "stop"), P::on_stop);
             self.flush_until(time, index, u64::MAX);
         }
-        self.crash(time, index, "shut down by the plan");
+        self.go_down(time, index, Ending::Shutdown, why);
+    }
+
+    /// Kills a peer's process. A simulated machine outlives it, and gets `on_stop` to close its connections.
+    pub(super) fn kill(&mut self, trigger: Trigger<CauseOf<P, F>>) {
+        let Trigger { time, index, .. } = trigger;
+        self.cells[index].meta.set(RESTARTS | WIPES, false);
+        if self.cells[index].meta.is(UP) && self.shared.file_system.is_some() {
+            self.call_on_stop(trigger, Ending::Kill);
+            self.flush_until(time, index, u64::MAX);
+        }
+        self.go_down(time, index, Ending::Kill, "killed by the plan");
+    }
+
+    /// Cuts a peer's power. If it is down already, that still reaches what it has left unsynced.
+    pub(super) fn crash(&mut self, time: u64, index: usize, why: &str) {
+        self.cells[index].meta.set(RESTARTS | WIPES, false);
+        self.go_down(time, index, Ending::PowerCut, why);
     }
 
     pub(super) fn disk_fault(&mut self, time: u64, index: usize, fault: DiskFault) {
         if let DiskFault::LosePending { writes } = fault {
-            self.disks.entry(index as u64).or_default().keep_pending(|pending| pending.saturating_sub(writes as usize));
+            let disk = self.disks.entry(index as u64).or_default();
+            disk.uncache(time);
+            disk.keep_pending(|pending| pending.saturating_sub(writes as usize));
             return self.crash(time, index, "crashed by the plan");
         }
         if !matches!(fault, DiskFault::Copy | DiskFault::Fill | DiskFault::Free) {
@@ -90,12 +131,17 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let init = self.shared.init(self.first + index as u32, self.cells[index].meta.incarnation);
         self.director.iter_mut().for_each(|director| director.exited(init.seat.peerid, None));
         self.cells[index].state = P::new_peer(&self.config, init);
+        self.disturb(time, Disturbance::Restart);
         self.boot(time, index, Kind::Restarted);
     }
 
-    pub(super) fn crash(&mut self, time: u64, index: usize, why: &str) {
-        self.crash_sessions(time, index);
+    fn go_down(&mut self, time: u64, index: usize, ending: Ending, why: &str) {
+        self.crash_sessions(time, index, ending == Ending::Kill);
         if !self.cells[index].meta.is(UP) {
+            if ending == Ending::PowerCut {
+                self.cells[index].meta.set_ending(ending);
+                self.crash_disk(time, index, ending);
+            }
             // A crash at time zero, before the first boot, keeps the peer from booting. In any other case the peer is
             // already down or has not joined yet.
             if !self.begun && !self.cells[index].meta.is(CRASHED) && !self.joins_later(index) {
@@ -106,7 +152,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
         self.tally.digest.add(Entry::Crash, time, self.place(index), 0);
         let meta = &mut self.cells[index].meta;
-        meta.set(UP | DONE | HELD, false);
+        let before = *meta;
+        meta.set(UP | DONE | HELD | STOPPING | RESTARTS | WIPES, false);
+        meta.set_ending(ending);
         meta.set(CRASHED, true);
         (meta.unmet, meta.incarnation) = (0, meta.incarnation.wrapping_add(1));
         self.tally.up -= 1;
@@ -115,18 +163,29 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         self.recorder.write(time, self.first + index as u32, Kind::Crashed, CauseOf::<P, F>::default(), |event| {
             event.text = why.into();
         });
-        self.crash_disk(index);
+        self.crash_disk(time, index, ending);
         self.crash_backlog(time, index);
         self.targets.forget(index);
-        self.exclude_if_gone(index);
+        if before.is(STOPPING) {
+            (self.stopping, self.tally.done_at, self.overran_to) = (self.stopping - 1, time, time);
+        }
+        if before.is(RESTARTS) {
+            self.reboot(time, index, if before.is(WIPES) { DiskFate::Lost } else { DiskFate::Kept });
+        } else {
+            self.exclude_if_gone(index);
+        }
     }
 
-    fn crash_disk(&mut self, index: usize) {
+    fn crash_disk(&mut self, time: u64, index: usize, ending: Ending) {
         let number = u64::from(self.first + index as u32);
         let incarnation = u64::from(self.cells[index].meta.incarnation);
         let draw = Rng::new(mix(self.shared.seed ^ 0x6469_736b) ^ (number << 16 | incarnation));
-        if let Some(disk) = self.disks.get_mut(&(index as u64)) {
+        let Some(disk) = self.disks.get_mut(&(index as u64)) else { return };
+        if ending == Ending::PowerCut {
+            disk.uncache(time);
             disk.crash(self.shared.disk, draw);
+        } else {
+            disk.kill(time);
         }
     }
 

@@ -171,15 +171,19 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
     }
 
-    /// Ends the sessions of a peer that is crashing. On half of its links, what it has sent has not left it yet.
-    pub(super) fn crash_sessions(&mut self, time: u64, index: usize) {
+    /// Ends the sessions of a peer that is going down. After a kill, its machine sends what is left and closes them. In
+    /// other cases, on half of its links, what it has sent has not left it yet.
+    pub(super) fn crash_sessions(&mut self, time: u64, index: usize, is_kill: bool) {
         let Some(sessions) = &self.sessions else { return };
         let (seed, peer) = (self.shared.seed, self.first + index as u32);
         for (other, session) in sessions.endpoints_of(peer).map(|(other, it)| (other, it.session)).collect::<Vec<_>>() {
-            if let Some(endpoint) = self.endpoint(peer, other) {
-                (endpoint.lost, endpoint.sends_in, endpoint.awaits_down) = (session, None, false);
+            let Some(endpoint) = self.endpoint(peer, other) else { continue };
+            (endpoint.lost, endpoint.sends_in, endpoint.awaits_down) = (session, None, false);
+            if is_kill && endpoint.is_open {
+                let close = Packet { time, from: peer, to: other, sequence: !session, bytes: 0 };
+                self.tell_down(self.network.plain_arrival(close), other, peer);
             }
-            let is_unsent = Rng::new(hash(&(seed, peer, other, session))).chance(0.5);
+            let is_unsent = !is_kill && Rng::new(hash(&(seed, peer, other, session))).chance(0.5);
             self.endpoint(other, peer).filter(|_| is_unsent).into_iter().for_each(|endpoint| endpoint.lost = session);
             self.end_session(time, peer, other);
         }

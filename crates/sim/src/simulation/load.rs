@@ -131,7 +131,7 @@ fn check<P: Simulable>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> 
     let has_happened =
         |&place: &u32| head.timeline.get(place as usize).is_some_and(|(at, ..)| *at <= head.scheduler.now());
     ensure(head.pending.intercepts.values().flatten().all(has_happened), "an intercept is missing")?;
-    ensure(!head.timeline.iter().any(|(_, fault, _)| fault.is_adaptive()), "a fault is adaptive")?;
+    ensure(!head.timeline.iter().any(|(_, fault, _)| fault.needs_director()), "a fault is adaptive")?;
     let mut faults = head.timeline.iter().map(|it| &it.1).chain(settings.plan.faults.iter().map(|it| &it.fault));
     ensure(!faults.any(|fault| matches!(fault, Fault::Sessions { .. })), "its links have sessions")?;
     ensure(body.backlogs.iter().all(|backlog| exists(backlog.peer)), "a backlog belongs to no peer")?;

@@ -43,8 +43,8 @@ pub struct SaveError {
 impl SaveError {
     pub(super) fn unsupported_plan() -> Self {
         let why =
-            "its plan has a nemesis, clients, aimed faults or sessions; take a snapshot() instead, or save a run of \
-                   its concrete_plan() without sessions"
+            "its plan has a nemesis, clients, aimed faults, final reads or sessions, or a peer has just been killed with \
+             writes pending; take a snapshot() instead, or save a run of its concrete_plan() without sessions"
                 .into();
         Self { why, source: None }
     }

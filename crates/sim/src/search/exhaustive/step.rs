@@ -271,6 +271,8 @@ impl Model<'_> {
             peers: self.settings.peers,
             fault_point: &fault_point,
             clock_steps: &|| 0,
+            situation: Default::default(),
+            delays_stop: &false.into(),
             has_read: Cell::new(false),
         };
         let mut rng = Rng::new(self.samples[choice.sample].into());

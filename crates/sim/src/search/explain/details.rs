@@ -5,7 +5,7 @@ use std::fmt::Debug;
 
 use rumormill_core::dynamic::Dynamic;
 use rumormill_core::explanation::Change;
-use rumormill_core::trace::{COMPLETED, Kind, REACHED};
+use rumormill_core::trace::{COMPLETED, GAVE_UP, Kind, REACHED};
 use rumormill_core::view::{CELL, FAILED, INVOKED, LOG, MATRIX, RETURNED, ROLE};
 
 use super::journal::Input;
@@ -125,7 +125,7 @@ fn note(Observed { kind, name, text, value, .. }: &Observed) -> Option<String> {
         (Kind::Entered, _) => format!("becomes {name}"),
         (Kind::Indicated, _) => format!("indicates {text}"),
         (Kind::Crashed, _) => format!("halts: {text}"),
-        (Kind::Note, "") => format!("note: {text}"),
+        (Kind::Note, "" | GAVE_UP) => format!("note: {text}"),
         (Kind::Note, "warning") => format!("warning: {text}"),
         (Kind::Note, REACHED) => format!("reaches {text:?}"),
         (Kind::Note, INVOKED) => format!("begins #{value}: {}", text.split('\t').next()?),

@@ -60,7 +60,11 @@ pub(super) fn narrate(run: &Recorded, whole: &Journal, shown: &[Step], step: &St
             let is_empty = faults.any(|it| matches!(it.fault, Fault::Restart { disk: DiskFate::Lost, .. }));
             format!("peer {peer} restarts{}", if is_empty { " with an empty disk" } else { "" })
         }
-        Input::Stop => format!("peer {peer} shuts down"),
+        Input::Stop => {
+            let mut faults = timeline.iter().filter(|it| it.at == step.time && it.names(peer));
+            let is_killed = faults.any(|it| matches!(it.fault, Fault::Kill { .. }));
+            format!("peer {peer} {}", if is_killed { "is killed" } else { "shuts down" })
+        }
         Input::Link(other, Link::Up) => format!("peer {peer} is connected to peer {other}"),
         Input::Link(other, Link::Down) => format!("peer {peer} notices that it is not connected to peer {other}"),
         Input::Timer { .. } => format!("peer {peer}'s timer fires"),

@@ -54,7 +54,10 @@ impl Reducer<'_> {
             Input::Timer { .. } => !self.keeps_timers,
             Input::Link(..) => false,
             Input::Fault(_) if self.has_sessions => matches!(self.explainer.fault(step), Some(Fault::Request { .. })),
-            _ => !step.is_lifecycle() && !matches!(self.explainer.fault(step), Some(Fault::Set { .. })),
+            _ => {
+                !step.is_lifecycle()
+                    && !matches!(self.explainer.fault(step), Some(Fault::Set { .. } | Fault::EventLimit { .. }))
+            }
         }
     }
 

@@ -33,7 +33,7 @@ pub(super) struct TurningPoint {
 /// Looks for a passing run that differs from the failing one by a single change. Changes to `relevant` steps are tried
 /// first, starting with the latest, because those runs share the longest prefix with the failing one.
 pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]) -> Option<TurningPoint> {
-    let settings = explainer.settings;
+    let settings = explainer.concrete;
     let sent_at = |step: &Step| Some(whole.steps[whole.position(step.origin?)?].time);
     let affects = |fault: &Step, step: &Step| match (explainer.fault(fault), step.input) {
         (Some(Fault::Intercept { messages, .. }), Input::Message { from, kind, .. }) => {
@@ -54,7 +54,7 @@ pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]
     let [needed, others] = [needed, others].map(|faults: Vec<(&Step, &Fault)>| {
         faults.into_iter().take(CANDIDATES_MAX).map(|(step, fault)| {
             // A fault point fires some time after its entry in the plan.
-            let planned = if let Input::Fault(index) = step.input { settings.plan.faults.get(index) } else { None };
+            let planned = if let Input::Fault(it) = step.input { explainer.settings.plan.faults.get(it) } else { None };
             let (mut candidate, at) = (settings.clone(), planned.map_or(Duration::ZERO, |timed| timed.at));
             candidate.plan.faults.retain(|timed| (timed.at, &timed.fault) != (at, fault));
             let (at, fault) = (narrate::seconds(step.time), fault.describe(settings.peers));

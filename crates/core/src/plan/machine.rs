@@ -1,0 +1,80 @@
+//! The ways in which a peer goes down, and what they leave of a simulated machine's files.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Fault, FinalReads, Plan, Timed};
+
+/// How long a server may take to exit after `SIGTERM`, before it is killed. `docker stop` waits as long.
+pub const STOP_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// What a power cut leaves of the changes that a program has not synced.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum FileSystemModel {
+    /// What at least one of ext4, xfs and btrfs does. Syncing a file also persists its name and those of its folders,
+    /// and the changes of one folder survive as a prefix.
+    #[default]
+    Default,
+    /// Only what POSIX promises: `fsync` of a file persists its contents, and `fsync` of a folder its entries.
+    Strict,
+}
+
+impl FileSystemModel {
+    /// All models.
+    pub const ALL: &[Self] = &[Self::Default, Self::Strict];
+
+    /// Returns the name that experiments use.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Default => "default",
+            Self::Strict => "strict",
+        }
+    }
+}
+
+/// How a peer goes down.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Ending {
+    /// [`Fault::Crash`](super::Fault::Crash), and every other cause but the two below.
+    #[default]
+    PowerCut,
+    /// [`Fault::Kill`](super::Fault::Kill).
+    Kill,
+    /// [`Fault::Shutdown`](super::Fault::Shutdown).
+    Shutdown,
+}
+
+/// What a peer that simulates a machine must know of its run.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Situation {
+    /// The model of the plan. Without one, the machine behaves as in release 0.1.2.
+    pub file_system: Option<FileSystemModel>,
+    /// In `on_stop`, how the peer is going down. In `on_start`, the worst that has happened since it last ran.
+    pub ending: Ending,
+    /// How often the peer has gone down before.
+    pub incarnation: u16,
+}
+
+impl Plan {
+    /// Adds what a plan for simulated machines has by default: a model of their file systems and, if it has clients,
+    /// final reads with this much time.
+    #[doc(hidden)]
+    pub fn add_machine_defaults(&mut self, model: FileSystemModel, recovery_time: Option<Duration>) {
+        if self.file_system().is_none() {
+            self.faults.push(Timed { at: Duration::ZERO, fault: Fault::FileSystem(model) });
+        }
+        let called = self.faults.iter().find_map(|timed| match &timed.fault {
+            Fault::Clients(clients) => Some(clients.peers.clone()),
+            _ => None,
+        });
+        if let Some((peers, within)) = called.zip(recovery_time).filter(|_| self.final_reads().is_none()) {
+            let fault = Fault::FinalReads(FinalReads { peers, ..FinalReads::new(within) });
+            self.faults.push(Timed { at: Duration::ZERO, fault });
+        }
+    }
+}

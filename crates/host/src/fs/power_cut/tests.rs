@@ -1,0 +1,156 @@
+use std::collections::BTreeSet;
+
+use rumormill_core::plan::{Ending, FileSystemModel, Situation};
+
+use crate::fs::{FileSystem, Node, ROOT};
+
+fn mount(records: &[Vec<u8>], model: FileSystemModel, ending: Ending, seed: u64) -> FileSystem {
+    FileSystem::mount(&[], records, Situation { file_system: Some(model), ending, incarnation: 0 }, seed).0
+}
+
+/// Returns a file's contents, with each run of equal bytes as one.
+fn read(files: &FileSystem, path: &str) -> Option<String> {
+    let mut contents = files.contents(files.lookup(ROOT, path.as_bytes()).ok()?).unwrap().read(0, usize::MAX);
+    contents.dedup();
+    Some(String::from_utf8(contents).unwrap())
+}
+
+fn journal(model: FileSystemModel, work: impl Fn(&mut FileSystem)) -> Vec<Vec<u8>> {
+    let mut files = mount(&[], model, Ending::PowerCut, 0);
+    put(&mut files, "old", b"o");
+    files.sync(None);
+    work(&mut files);
+    files.journal.into_iter().map(|record| record.value).collect()
+}
+
+fn put(files: &mut FileSystem, path: &str, data: &[u8]) -> Node {
+    let file = files.create(ROOT, path.as_bytes(), false).unwrap();
+    files.write(file, 0, data);
+    file
+}
+
+/// Returns what `look` can see after `work` and a power cut.
+fn seen<T: Ord + std::fmt::Debug>(
+    model: FileSystemModel,
+    look: impl Fn(&FileSystem) -> T,
+    work: impl Fn(&mut FileSystem),
+) -> Vec<T> {
+    let records = journal(model, work);
+    let outcome = |seed| {
+        let mut first = mount(&records, model, Ending::PowerCut, seed);
+        let mut records = records.clone();
+        records.extend(first.journal.drain(..).map(|record| record.value));
+        for ending in [Ending::PowerCut, Ending::Kill] {
+            assert_eq!(look(&mount(&records, model, ending, !seed)), look(&first), "{ending:?} changed the file");
+        }
+        look(&first)
+    };
+    (0..500).map(outcome).collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+/// Returns the contents that `path` can have after `work` and a power cut, which must be the same under both models.
+fn outcomes(path: &str, work: impl Fn(&mut FileSystem)) -> Vec<Option<String>> {
+    let [default, strict] = under_both(path, work);
+    assert_eq!(default, strict);
+    default
+}
+
+fn under_both(path: &str, work: impl Fn(&mut FileSystem)) -> [Vec<Option<String>>; 2] {
+    [FileSystemModel::Default, FileSystemModel::Strict].map(|model| seen(model, |files| read(files, path), &work))
+}
+
+fn some<const N: usize>(texts: [&str; N]) -> Vec<Option<String>> {
+    texts.map(|text| Some(text.into())).into()
+}
+
+#[test]
+fn a_replaced_file_is_safe_only_if_both_it_and_its_directory_were_synced() {
+    let replace = |syncs_file: bool, syncs_directory: bool| {
+        outcomes("old", |files| {
+            let file = files.create(ROOT, b"new", false).unwrap();
+            files.write(file, 0, b"n");
+            syncs_file.then(|| files.sync(Some(file)));
+            files.rename((ROOT, b"new"), (ROOT, b"old")).unwrap();
+            syncs_directory.then(|| files.sync(Some(ROOT)));
+        })
+    };
+    assert_eq!(replace(false, false), some(["", "\0", "n", "o"]));
+    assert_eq!(replace(false, true), some(["", "\0", "n"]));
+    assert_eq!(replace(true, false), some(["n", "o"]));
+    assert_eq!(replace(true, true), some(["n"]));
+}
+
+#[test]
+fn writes_tear_only_between_sectors() {
+    let append = |length: usize| {
+        outcomes("old", move |files| {
+            let file = files.lookup(ROOT, b"old").unwrap();
+            files.write(file, 1, &vec![b'a'; length]);
+        })
+    };
+    assert_eq!(append(511), some(["o", "o\0", "oa"]));
+    assert_eq!(append(512), some(["o", "o\0", "o\0a", "oa", "oa\0"]));
+}
+
+#[test]
+fn a_synced_file_keeps_its_name_only_under_the_default_model() {
+    let create = |files: &mut FileSystem| {
+        files.create(ROOT, b"a", true).unwrap();
+        files.create(ROOT, b"a/b", true).unwrap();
+        let file = put(files, "a/b/new", b"n");
+        files.sync(Some(file));
+    };
+    assert_eq!(under_both("a/b/new", create), [some(["n"]), vec![None, Some("n".into())]]);
+    let rename = |files: &mut FileSystem| {
+        let file = put(files, "new", b"n");
+        files.rename((ROOT, b"new"), (ROOT, b"old")).unwrap();
+        files.sync(Some(file));
+    };
+    assert_eq!(under_both("old", rename), [some(["n"]), some(["n", "o"])]);
+}
+
+#[test]
+fn the_changes_of_a_folder_survive_as_a_prefix_only_under_the_default_model() {
+    let names = |files: &FileSystem| ["a", "b"].into_iter().filter(|it| read(files, it).is_some()).collect::<String>();
+    let create = |files: &mut FileSystem| _ = (put(files, "a", b"1"), put(files, "b", b"2"));
+    assert_eq!(seen(FileSystemModel::Default, names, create), ["", "a", "ab"]);
+    assert_eq!(seen(FileSystemModel::Strict, names, create), ["", "a", "ab", "b"]);
+}
+
+#[test]
+fn a_write_with_o_dsync_syncs_only_its_pages() {
+    let write_at = |offset: usize| {
+        outcomes("old", move |files| {
+            let file = files.lookup(ROOT, b"old").unwrap();
+            files.write(file, 0, b"n");
+            files.write(file, offset as u64, b"s");
+            files.sync_range(file, offset..offset + 1);
+        })
+    };
+    assert_eq!(write_at(100), some(["n\0s"]));
+    assert_eq!(write_at(1 << 13), some(["n\0s", "o\0s"]));
+}
+
+#[test]
+fn a_kill_and_a_graceful_stop_lose_nothing_and_sync_nothing() {
+    for ending in [Ending::Kill, Ending::Shutdown] {
+        let mut records = journal(FileSystemModel::Default, |files| _ = put(files, "new", b"n"));
+        let files = mount(&records, FileSystemModel::Default, ending, 1);
+        assert_eq!(read(&files, "new"), Some("n".into()));
+        records.extend(files.journal.into_iter().map(|record| record.value));
+        let is_lost = |seed| read(&mount(&records, FileSystemModel::Default, Ending::PowerCut, seed), "new").is_none();
+        assert!((0..20).any(is_lost));
+    }
+}
+
+#[test]
+fn a_second_fsync_does_not_write_what_a_failed_one_dropped() {
+    let retry = |files: &mut FileSystem| {
+        let file = files.lookup(ROOT, b"old").unwrap();
+        files.write(file, 0, b"n");
+        files.fail_sync(file);
+        files.sync(Some(file));
+        assert_eq!(files.contents(file).unwrap().read(0, 9), b"n");
+    };
+    assert_eq!(outcomes("old", retry), some(["o"]));
+}

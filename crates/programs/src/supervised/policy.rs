@@ -1,0 +1,58 @@
+//! Decides what the end of a process means for its host: nothing, a failure, or a restart.
+
+use rumormill_core::Duration;
+use rumormill_host::linux::Exit;
+use serde::Deserialize;
+
+/// The delay before a first restart, which is systemd's `RestartSec`. It doubles while the program keeps ending.
+const RESTART_DELAY: Duration = Duration::from_millis(100);
+const RESTART_DELAY_MAX: Duration = Duration::from_secs(5);
+
+/// When a host's command is started again, as with systemd's `Restart=`.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Hash, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Restart {
+    #[default]
+    No,
+    OnFailure,
+    Always,
+}
+
+/// What an experiment expects of a host's processes.
+#[derive(Clone, Copy, Hash)]
+pub(super) struct Policy {
+    pub restart: Restart,
+    /// Whether crashes, errors and having no process left are accepted.
+    pub may_die: bool,
+}
+
+/// What has become of a host's processes since its command was started.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Fate {
+    pub is_stopping: bool,
+    pub has_failed: bool,
+    /// Whether no process is left.
+    pub has_ended: bool,
+}
+
+impl Policy {
+    /// Returns why the end of a process fails the run, if it does. A program that is being stopped may exit as it likes.
+    pub fn failure(self, exit: Exit, is_stopping: bool) -> Option<String> {
+        match exit.crash_signal() {
+            _ if self.may_die => None,
+            Some(signal) => Some(format!("{exit} ({signal})")),
+            None if exit.fails_the_command() && !is_stopping && self.restart == Restart::No => Some(exit.to_string()),
+            None => None,
+        }
+    }
+
+    /// Returns whether a host without processes starts its command again.
+    pub fn restarts(self, fate: Fate) -> bool {
+        !fate.is_stopping && (self.restart == Restart::Always || self.restart == Restart::OnFailure && fate.has_failed)
+    }
+}
+
+/// Returns the delay before a restart, given the previous one and how long the program has run.
+pub(super) fn restart_delay(previous: Duration, uptime: Duration) -> Duration {
+    if uptime > RESTART_DELAY_MAX { RESTART_DELAY } else { (2 * previous).clamp(RESTART_DELAY, RESTART_DELAY_MAX) }
+}

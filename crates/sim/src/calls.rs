@@ -1,0 +1,65 @@
+//! Reads the text of clients' calls, such as `#7 {"f":"write","value":7}`.
+
+use serde_json::Value;
+
+/// The maximum number of characters in the name of an operation kind.
+const KIND_CHARS_MAX: usize = 40;
+
+/// Splits a call into its id and its operation.
+pub(crate) fn split(text: &str) -> Option<(u64, &str)> {
+    let (id, operation) = text.trim_start().strip_prefix('#')?.split_once(' ')?;
+    Some((id.parse().ok()?, operation))
+}
+
+/// The kind of an operation: `write` for `write 7`, `{"write":7}` and `{"f":"write","value":7}`.
+pub(crate) fn kind_of(text: &str) -> String {
+    fn tag(value: &Value) -> Option<&str> {
+        match value {
+            Value::String(name) => Some(name),
+            Value::Array(items) => items.first()?.as_str(),
+            Value::Object(fields) if fields.len() == 1 && !fields.contains_key("f") => {
+                fields.keys().next().map(|it| &**it)
+            }
+            Value::Object(fields) => {
+                let named = ["f", "type", "op"].into_iter().filter_map(|name| fields.get(name));
+                named.chain(fields.values()).find_map(tag)
+            }
+            _ => None,
+        }
+    }
+    let json = text.starts_with(['{', '[', '"']).then(|| serde_json::from_str::<Value>(text).ok()).flatten();
+    let name = json.as_ref().map_or(text, |json| tag(json).unwrap_or_default());
+    let word = name.chars().take_while(|letter| letter.is_alphabetic() || "-_".contains(*letter));
+    Some(word.take(KIND_CHARS_MAX).collect::<String>()).filter(|word| !word.is_empty()).unwrap_or("other".into())
+}
+
+#[cfg(test)]
+mod tests {
+    use rumormill_check::workload::success_of;
+
+    use super::kind_of;
+
+    #[test]
+    fn the_operation_kind_is_parsed_from_text_and_json() {
+        let forms = [
+            "write 7",
+            "Write(7)",
+            r#""write""#,
+            r#"{"write":7}"#,
+            r#"["write",7]"#,
+            r#"{"a":"x","f":"write"}"#,
+            r#"{"key":1,"access":{"write":7}}"#,
+        ];
+        for text in forms {
+            assert_eq!(kind_of(text).to_lowercase(), "write", "{text}");
+        }
+        assert_eq!(["", "7", "{", "{}"].map(kind_of), ["other"; 4]);
+    }
+
+    #[test]
+    fn operation_outcome_is_parsed_from_json_result() {
+        let results = ["null", r#"{"type":"ok","value":"fail"}"#, r#"{"type": "fail"}"#, r#"{"Err":"busy"}"#];
+        assert_eq!(results.map(success_of), [Some(true), Some(true), Some(false), Some(false)]);
+        assert_eq!(success_of(r#"{"type":"info"}"#), None);
+    }
+}

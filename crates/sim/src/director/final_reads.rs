@@ -1,0 +1,271 @@
+//! The final reads: calls that follow the last fault, and go on until the service has answered them.
+//!
+//! They depend only on the seed and on the run so far, so a concrete plan repeats them from its one entry. The property
+//! `recovers` gives the verdict: it is violated if calls go unanswered for the whole of `within`. Where an answer cannot
+//! be demanded, the calls therefore end after half of that time.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use rumormill_check::workload::success_of;
+use rumormill_core::plan::words::span;
+use rumormill_core::plan::{Fault, FinalReads};
+use rumormill_core::rng::mix;
+use rumormill_core::trace::{CLIENT, COMPLETED, GAVE_UP};
+use rumormill_core::{Duration, Rng, time::nanos};
+
+use super::goals::{self, Goal};
+use super::{RunView, one};
+use crate::lock_step::wire::REFUSED;
+use crate::shard::buffer::Observed;
+
+/// The maximum number of peers that one round calls.
+const CALLEES_MAX: usize = 5;
+
+/// The pause after a first round that failed. It doubles until `within` has room for `ROUNDS` rounds. Many are needed,
+/// because a client may pick one of several servers at random, of which only the leader answers.
+const FIRST_PAUSE: u64 = 50_000_000;
+const ROUNDS: u64 = 60;
+
+/// How long a round waits for a reply at least, if `within` has room for that.
+const REPLY_TIME: u64 = 500_000_000;
+
+/// A read that has never succeeded may be of a key that does not exist, so this many refusals count as an answer.
+const REFUSALS_MAX: u32 = 3;
+
+#[derive(Clone)]
+pub(super) struct ActiveFinalReads {
+    plan: FinalReads,
+    peers: Vec<u32>,
+    /// Those of `peers` that have declared themselves clients of the service.
+    clients: BTreeMap<u32, Client>,
+    /// Whether the reads wait for the other entries of an adaptive plan. In a concrete plan they keep their time.
+    is_postponed: bool,
+    has_begun: bool,
+    has_given_up: bool,
+    due: Option<u64>,
+    rng: Rng,
+    next_id: u64,
+    /// The calls of the whole run that have succeeded.
+    succeeded: BTreeSet<u64>,
+    is_disturbed: bool,
+    /// What is left to do. `None` if that is still to be planned.
+    goals: Option<VecDeque<Goal>>,
+    attempt: Attempt,
+    /// The times of the first and the last round since the last success or fault, as `recovers` sees them.
+    unanswered: Option<(u64, u64)>,
+    rounds: usize,
+}
+
+/// The work on the first goal.
+#[derive(Clone, Default)]
+struct Attempt {
+    /// The calls that have not ended, and those of them that are of the last round.
+    calls: BTreeSet<u64>,
+    awaited: BTreeSet<u64>,
+    pause: u64,
+    refusals: u32,
+}
+
+/// A host that runs a client, with what an error must say if it hangs.
+#[derive(Clone, Default)]
+struct Client {
+    name: String,
+    last_note: Option<String>,
+    /// Whether it has ended a call since the reads began.
+    has_replied: bool,
+    /// The time and the text of the first call since it last ended one.
+    silent_since: Option<(u64, String)>,
+}
+
+/// The entries that the final reads add to the timeline, and an error that ends the run.
+#[derive(Default)]
+pub(super) struct Output {
+    pub begins: Option<Fault>,
+    pub entries: Vec<Fault>,
+    pub calls: Vec<(u64, String)>,
+    pub failure: Option<String>,
+}
+
+impl ActiveFinalReads {
+    pub(super) fn new(plan: FinalReads, at: u64, is_postponed: bool, seed: u64, peers: u32) -> Self {
+        Self {
+            peers: plan.peers.resolve(seed, peers),
+            clients: BTreeMap::new(),
+            plan,
+            is_postponed,
+            has_begun: false,
+            has_given_up: false,
+            due: Some(at),
+            rng: Rng::new(mix(seed ^ 0x0066_696e_616c)),
+            next_id: 0,
+            succeeded: BTreeSet::new(),
+            is_disturbed: false,
+            goals: None,
+            attempt: Attempt::default(),
+            unanswered: None,
+            rounds: 0,
+        }
+    }
+
+    pub(super) fn due(&self) -> Option<u64> {
+        self.due
+    }
+
+    pub(super) fn has_given_up(&self) -> bool {
+        self.has_given_up
+    }
+
+    /// Returns the entry of the plan and its earliest time, until the reads begin.
+    pub(super) fn outstanding(&self) -> Option<(u64, Fault)> {
+        self.due.filter(|_| !self.has_begun).map(|due| (due, Fault::FinalReads(self.plan.clone())))
+    }
+
+    /// Records a fault or a recovery. The reads must follow the last one, so they start over unless it `is_minor`.
+    pub(super) fn disturbed(&mut self, time: u64, is_minor: bool) {
+        (self.is_disturbed, self.unanswered) = (true, None);
+        if self.has_begun && !is_minor {
+            (self.goals, self.attempt, self.has_given_up, self.due) = (None, Attempt::default(), false, Some(time + 1));
+        }
+    }
+
+    pub(super) fn noted(&mut self, time: u64, peer: u32, note: &Observed) {
+        match (note.name.as_str(), self.clients.get_mut(&peer)) {
+            (name @ (COMPLETED | GAVE_UP), client) => {
+                client.into_iter().for_each(|it| (it.has_replied, it.silent_since) = (self.has_begun, None));
+                self.ended(time, peer, note.value, success_of(&note.text).filter(|_| name == COMPLETED));
+            }
+            (CLIENT, None) if self.peers.contains(&peer) => {
+                self.clients.insert(peer, Client { name: note.text.clone(), ..Client::default() });
+            }
+            ("", Some(client)) => client.last_note = Some(note.text.clone()),
+            _ => {}
+        }
+    }
+
+    /// Handles the end of a call: a success, a refusal, or `None` if its outcome is unknown.
+    fn ended(&mut self, time: u64, peer: u32, id: u64, is_success: Option<bool>) {
+        if is_success == Some(true) {
+            self.succeeded.insert(id);
+            self.unanswered = None;
+        }
+        let Some(goals) = self.goals.as_mut().filter(|_| self.due.is_some()) else { return };
+        let (is_own, was_awaited) = (self.attempt.calls.remove(&id), self.attempt.awaited.remove(&id));
+        self.attempt.refusals += u32::from(is_own && is_success == Some(false));
+        let is_met = match goals.front() {
+            Some(Goal::Reply(client)) => *client == peer,
+            Some(Goal::Read { has_succeeded: false, .. }) if self.attempt.refusals >= REFUSALS_MAX => true,
+            _ => is_own && is_success == Some(true),
+        };
+        if is_met {
+            goals.pop_front();
+            (self.attempt, self.due) = (Attempt::default(), Some(time + 1));
+        } else if was_awaited && self.attempt.awaited.is_empty() {
+            self.due = Some(time + self.attempt.pause);
+        }
+    }
+
+    /// Does what is due. `others_end` is a time until which the other generators of the plan are busy.
+    pub(super) fn wake(&mut self, time: u64, others_end: Option<u64>, run_view: &dyn RunView) -> Output {
+        let mut output = Output::default();
+        if self.due.is_none_or(|due| due > time) {
+            return output;
+        }
+        if !self.has_begun {
+            let busy_until = run_view.busy_until(time).max(others_end.unwrap_or(0));
+            if self.is_postponed && busy_until >= time {
+                self.due = Some(busy_until + 1);
+                return output;
+            }
+            (self.has_begun, output.begins) = (true, Some(Fault::FinalReads(self.plan.clone())));
+        }
+        let mut goals = self.goals.take().unwrap_or_else(|| self.plan_goals(run_view));
+        while let Some(Goal::Reply(client)) = goals.front()
+            && (self.clients[client].has_replied || !run_view.is_up(*client))
+        {
+            goals.pop_front();
+        }
+        match goals.front() {
+            Some(goal) if !self.is_time_up(time, goal, run_view) => self.call(time, goal, run_view, &mut output),
+            unmet => {
+                output.failure = unmet.and_then(|goal| self.hung_client(time, goal, run_view));
+                (self.has_given_up, self.due) = (unmet.is_some(), None);
+                output.entries.push(Fault::Wait);
+            }
+        }
+        self.goals = Some(goals);
+        output
+    }
+
+    fn plan_goals(&mut self, run_view: &dyn RunView) -> VecDeque<Goal> {
+        let requests = run_view.requests();
+        self.next_id = self.next_id.max(goals::last_id(&requests) + 1);
+        let mut goals = goals::plan(&requests, &self.succeeded, &mut self.rng, run_view);
+        goals.extend(self.clients.keys().map(|&client| Goal::Reply(client)));
+        goals
+    }
+
+    fn is_time_up(&self, time: u64, goal: &Goal, run_view: &dyn RunView) -> bool {
+        let (within, Some((first, last))) = (nanos(self.plan.within), self.unanswered) else { return false };
+        let is_expected = || match goal {
+            // A service that has never answered, although nothing has disturbed it, has nothing to recover from.
+            Goal::Read { has_succeeded, .. } | Goal::Other { has_succeeded, .. } => *has_succeeded || self.is_disturbed,
+            Goal::Reply(_) => false,
+        };
+        let is_demanded = || self.plan.is_required && is_expected() && !run_view.has_active_faults(time);
+        last - first >= within || time - first >= within / 2 && !is_demanded()
+    }
+
+    /// Makes one round of calls.
+    fn call(&mut self, time: u64, goal: &Goal, run_view: &dyn RunView, output: &mut Output) {
+        let mut peers: Vec<u32> = match goal {
+            Goal::Reply(client) => vec![*client],
+            _ if self.clients.is_empty() => self.peers.clone(),
+            _ => self.clients.keys().copied().collect(),
+        };
+        peers.retain(|&peer| run_view.is_up(peer));
+        let first = self.rounds * CALLEES_MAX % peers.len().max(1);
+        peers.rotate_left(first);
+        self.attempt.awaited.clear();
+        for peer in peers.into_iter().take(CALLEES_MAX) {
+            let id = self.next_id;
+            let Some(text) = goal.text(id, self.rounds, &mut self.rng, run_view) else {
+                output.failure = Some("final_reads needs a protocol that implements Launch::operation".into());
+                break;
+            };
+            self.next_id += 1;
+            self.attempt.calls.insert(id);
+            self.attempt.awaited.insert(id);
+            if let Some(client) = self.clients.get_mut(&peer) {
+                client.silent_since.get_or_insert_with(|| (time, text.clone()));
+            }
+            output.calls.push((id, text.clone()));
+            output.entries.push(Fault::Request { peers: one(peer), text });
+        }
+        let longest = (nanos(self.plan.within) / ROUNDS).max(1);
+        self.attempt.pause = (2 * self.attempt.pause).max(FIRST_PAUSE).min(longest);
+        self.unanswered.get_or_insert((time, time)).1 = time;
+        self.due = Some(time + self.attempt.pause.max(REPLY_TIME.min(10 * longest)));
+        self.rounds += 1;
+    }
+
+    /// Returns an error if a goal is unmet because its clients hang. The service may then be fine, or broken.
+    fn hung_client(&self, time: u64, goal: &Goal, run_view: &dyn RunView) -> Option<String> {
+        let silence = |client: &Client| client.silent_since.as_ref().map_or(0, |(since, _)| time - since);
+        // One call may take a while, but a client with a timeout ends several in this time.
+        let hangs = |client: &Client| silence(client) >= nanos(self.plan.within) / 3;
+        let mut called = self.clients.iter().filter(|(peer, _)| !matches!(goal, Goal::Reply(it) if it != *peer));
+        let (_, client) = called.clone().next()?;
+        if !called.all(|(_, client)| hangs(client)) || run_view.has_active_faults(time) {
+            return None;
+        }
+        // A service that promises no recovery may keep a client waiting.
+        let (_, call) = client.silent_since.as_ref().filter(|_| self.plan.is_required || !self.is_disturbed)?;
+        let Client { name, last_note, .. } = client;
+        let last_line = last_note.as_ref().map(|note| format!(" Its last line was: {note}")).unwrap_or_default();
+        Some(format!(
+            "{REFUSED}the client {name} hangs: no operation has completed for {}, and {call} still waits. Give each call a \
+             timeout, after which its outcome is unknown, and flush each reply.{last_line}",
+            span(Duration::from_millis(silence(client) / 1_000_000))
+        ))
+    }
+}

@@ -1,0 +1,100 @@
+//! Chooses the operations of the final reads, for any workload, from the text of its calls.
+
+use std::collections::{BTreeSet, VecDeque};
+
+use rumormill_core::Rng;
+use serde_json::{Value, json};
+
+use super::RunView;
+use crate::calls::{self, kind_of};
+
+/// The maximum number of distinct reads, and of keys in a read-only transaction. The latest ones are kept.
+const READS_MAX: usize = 8;
+const KEYS_MAX: usize = 32;
+
+/// The number of operations that are drawn to learn what a workload has, or to find one of a kind.
+const SAMPLES: usize = 48;
+
+/// Something that must succeed. `has_succeeded` says whether it has earlier in the run.
+#[derive(Clone)]
+pub(super) enum Goal {
+    /// A read, as the text that follows its id.
+    Read { operation: String, has_succeeded: bool },
+    /// One operation of any of these kinds. They take turns, because some may fail for good, such as a `cas`.
+    Other { kinds: Vec<String>, has_succeeded: bool },
+    /// This client ends any call in any way.
+    Reply(u32),
+}
+
+impl Goal {
+    /// Returns the text of a call for this round, or `None` if the protocol has no operations.
+    pub(super) fn text(&self, id: u64, round: usize, rng: &mut Rng, run_view: &dyn RunView) -> Option<String> {
+        match self {
+            Self::Read { operation, .. } => Some(format!("#{id} {operation}")),
+            Self::Other { kinds, .. } if !kinds.is_empty() => {
+                let mut drawn = (0..SAMPLES).map_while(|_| run_view.operation(rng, id));
+                let wanted = drawn.find(|text| kind_of(operation_of(text)) == kinds[round % kinds.len()]);
+                wanted.or_else(|| run_view.operation(rng, id))
+            }
+            _ => run_view.operation(rng, id),
+        }
+    }
+}
+
+fn operation_of(text: &str) -> &str {
+    calls::split(text).map_or(text, |(_, operation)| operation)
+}
+
+fn is_read(operation: &str) -> bool {
+    ["read", "get"].contains(&&*kind_of(operation).to_lowercase())
+}
+
+/// Returns a number that no id of these requests exceeds. Calls that do not show their ids are numbered from 1.
+pub(super) fn last_id(requests: &[&str]) -> u64 {
+    let ids = requests.iter().filter_map(|text| calls::split(text)).map(|(id, _)| id);
+    ids.fold(requests.len() as u64, u64::max).min(u64::MAX >> 2)
+}
+
+/// Plans reads of what the `requests` have touched, one other operation, and the same reads again. The first reads show
+/// a loss before an update can hide it, and the last ones let a checker judge that update.
+pub(super) fn plan(
+    requests: &[&str],
+    succeeded: &BTreeSet<u64>,
+    rng: &mut Rng,
+    run_view: &dyn RunView,
+) -> VecDeque<Goal> {
+    let calls: Vec<(u64, &str)> = requests.iter().rev().filter_map(|text| calls::split(text)).collect();
+    let successes = || calls.iter().filter(|(id, _)| succeeded.contains(id)).map(|(_, operation)| *operation);
+    // A workload may derive keys from ids, so the samples have the ids of earlier calls.
+    let sample = |index: usize| run_view.operation(rng, calls.get(index % calls.len().max(1)).map_or(1, |it| it.0));
+    let samples: Vec<String> = (0..SAMPLES).map_while(sample).collect();
+
+    let sampled = samples.iter().filter_map(|text| calls::split(text));
+    let mut seen = BTreeSet::new();
+    let reads = calls.iter().copied().chain(sampled).map(|(_, it)| it).filter(|it| seen.insert(*it) && is_read(it));
+    let read = |it: &str| Goal::Read { operation: it.into(), has_succeeded: successes().any(|other| other == it) };
+    let mut reads: Vec<Goal> = reads.take(READS_MAX).map(read).collect();
+    let transaction = read_only_transaction(&calls);
+    reads.extend(transaction.map(|operation| Goal::Read { operation, has_succeeded: !succeeded.is_empty() }));
+
+    let others = samples.iter().map(|text| operation_of(text)).filter(|operation| !is_read(operation));
+    let kinds = Vec::from_iter(others.map(kind_of).collect::<BTreeSet<_>>());
+    let has_succeeded = !succeeded.is_empty() && (calls.is_empty() || successes().any(|it| !is_read(it)));
+    let other = (reads.is_empty() || !kinds.is_empty()).then_some(Goal::Other { kinds, has_succeeded });
+    reads.iter().cloned().chain(other).chain(reads.iter().cloned()).collect()
+}
+
+/// Returns a transaction that reads the keys of calls such as `{"f":"txn","value":[["append",1,7]]}`.
+fn read_only_transaction(calls: &[(u64, &str)]) -> Option<String> {
+    let transactions = calls.iter().filter_map(|(_, it)| serde_json::from_str::<Value>(it).ok());
+    let steps = transactions.filter(|it| it["f"] == "txn").filter_map(|it| it["value"].as_array().cloned()).flatten();
+    let mut reads: Vec<Value> = Vec::new();
+    for step in steps.take(8 * KEYS_MAX) {
+        // Elle's workloads abbreviate their steps, and `multi-register` does not.
+        let read = json!([if step[0] == "read" || step[0] == "write" { "read" } else { "r" }, step[1], null]);
+        if reads.len() < KEYS_MAX && !reads.contains(&read) {
+            reads.push(read);
+        }
+    }
+    (!reads.is_empty()).then(|| json!({ "f": "txn", "value": reads }).to_string())
+}

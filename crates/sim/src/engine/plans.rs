@@ -1,0 +1,51 @@
+//! What has become of a run's plan: the concrete plan that repeats the run, and the faults that never happened.
+
+use std::time::Duration;
+
+use rumormill_core::plan::{Fault, Peers, Plan, Timed};
+
+use super::Engine;
+use crate::event::Layout;
+use crate::faults::ScheduledFault;
+use crate::machine::Simulable;
+
+fn timed(scheduled: &ScheduledFault) -> Timed {
+    Timed { at: Duration::from_nanos(scheduled.at), fault: scheduled.fault.clone() }
+}
+
+impl<P: Simulable, F: Layout<P>> Engine<P, F> {
+    /// Returns the timeline and the director's outstanding entries, with or without the calls of the final reads.
+    pub(super) fn plan_so_far(&self, has_final_calls: bool) -> Plan {
+        let shard = &self.shards[0];
+        let timeline = shard.timeline.iter().filter(|it| has_final_calls || !it.is_final).map(|it| timed(it));
+        let mut faults: Vec<Timed> = timeline.chain(shard.director.iter().flat_map(|it| it.outstanding())).collect();
+        faults.sort_by_key(|timed| timed.at);
+        if let Some(mut reads) = shard.director.as_ref().and_then(|director| director.outstanding_final_reads()) {
+            if self.settings.plan.is_adaptive() {
+                let last = faults.last().map_or(Duration::ZERO, |last| last.at).min(self.settings.time_limit);
+                reads.at = reads.at.max(last + Duration::from_nanos(1));
+            }
+            faults.insert(faults.partition_point(|timed| timed.at <= reads.at), reads);
+        }
+        Plan { faults, ..self.settings.plan.clone() }
+    }
+
+    /// Returns a plan that repeats the run without a director. The calls of the final reads are then requests.
+    pub(crate) fn scripted_plan(&self) -> Plan {
+        let mut plan = self.plan_so_far(true);
+        for timed in &mut plan.faults {
+            if let Fault::FinalReads(reads) = &mut timed.fault {
+                reads.peers = Peers::Numbers(Vec::new());
+            }
+        }
+        plan
+    }
+
+    /// Returns the faults and requests that were due after the end, matched no peer, or waited in vain for their trigger.
+    pub(crate) fn unapplied_faults(&self) -> Vec<Timed> {
+        let shard = &self.shards[0];
+        let late = shard.timeline.iter().zip(&shard.happened).filter(|(_, happened)| !**happened);
+        let aimed = shard.director.iter().flat_map(|director| director.unapplied());
+        late.map(|(it, _)| timed(it)).chain(aimed).filter(|timed| !timed.fault.is_scaffolding()).collect()
+    }
+}
