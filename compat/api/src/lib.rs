@@ -1,6 +1,6 @@
-//! A compile test of the Rust API of the releases fd13aca and 6e0076a, written as a downstream crate would use it.
+//! A compile test of the Rust API of the releases fd13aca, 6e0076a and 528c42f, as a downstream crate would use it.
 //!
-//! `paths` and `paths_6e0076a` were each generated once from a release's rustdoc JSON. They name the public paths, call
+//! Each of the `paths` modules was generated once from a release's rustdoc JSON. They name the public paths, call
 //! every function with its argument types, and implement the traits. Do not edit them to follow a change: a compile
 //! error here means that the change breaks users, so restore the old name as a deprecated alias.
 #![allow(deprecated)]
@@ -9,6 +9,7 @@
 mod macros;
 mod exported_macros;
 mod paths;
+mod paths_528c42f;
 mod paths_6e0076a;
 mod template;
 
