@@ -1,4 +1,4 @@
-"""Programs written against the package of release 6e0076a keep working."""
+"""Programs written against the package of the releases 6e0076a and 528c42f keep working."""
 
 import inspect
 import pkgutil
@@ -32,10 +32,14 @@ def test_every_name_and_signature_is_kept():
     lines = [line for line in (FIXTURES / "python.txt").read_text().splitlines() if not line.startswith("#")]
     assert lines
     for line in lines:
-        path, has_parameters, parameters = line.removeprefix("async ").removesuffix(")").partition("(")
+        declaration = line.removeprefix("async ").removeprefix("exception ")
+        path, has_parameters, parameters = declaration.removesuffix(")").partition("(")
         module, name = path.split(":")
         assert name.split(".")[0] in pkgutil.resolve_name(module).__all__, line
         found = pkgutil.resolve_name(path)
+        if line.startswith("exception "):
+            assert issubclass(found, Exception), line
+            continue
         assert callable(found) == bool(has_parameters), line
         assert inspect.iscoroutinefunction(found) == line.startswith("async "), line
         if has_parameters:

@@ -1,7 +1,7 @@
 //! Access to the files in `fixtures/`.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use tempfile::TempDir;
@@ -29,7 +29,11 @@ pub fn rows(name: &str) -> Vec<Vec<String>> {
 /// Extracts an archive into a temporary directory, which the test may modify.
 pub fn unpack(name: &str) -> TempDir {
     let directory = folder();
-    let status = Command::new("tar").arg("-xzf").arg(path(name)).current_dir(directory.path()).status().unwrap();
-    assert!(status.success(), "tar cannot extract {name}");
+    unpack_into(name, directory.path());
     directory
+}
+
+pub fn unpack_into(name: &str, directory: &Path) {
+    let status = Command::new("tar").arg("-xzf").arg(path(name)).current_dir(directory).status().unwrap();
+    assert!(status.success(), "tar cannot extract {name}");
 }

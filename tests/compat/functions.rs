@@ -1,6 +1,7 @@
 //! The built-in functions for experiment files keep their signatures and semantics.
 
-use rumormill::core::plan::Plan;
+use rumormill::core::plan::{Plan, Timed};
+use rumormill::core::property::Gap;
 use rumormill::core::{Duration, Parameters, Topology};
 use rumormill::experiment::{Experiment, Values};
 
@@ -25,5 +26,17 @@ fn released_starlark_functions_produce_unchanged_plans() {
             assert_eq!(found, frozen, "case {case}");
         }
         assert_eq!(setup.plan, plan, "case {case}");
+    }
+}
+
+#[test]
+fn sessions_fault_points_and_allowed_gaps_resolve_as_released() {
+    let experiment = Experiment::read("functions", fixture::text("functions-2.star"), None).unwrap();
+    assert_eq!(experiment.allowed_gaps(), [Gap::NoClients, Gap::NoSuccess, Gap::Idle, Gap::NoEvidence]);
+    let cases: Vec<Vec<Timed>> = serde_json::from_str(&fixture::text("functions-2.json")).unwrap();
+    assert_eq!(cases.len(), 3);
+    for (case, faults) in cases.into_iter().enumerate() {
+        let setup = experiment.resolve(&Values::from_iter([("case".into(), case.into())])).unwrap();
+        assert_eq!(setup.plan.faults, faults, "case {case}");
     }
 }

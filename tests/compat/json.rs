@@ -54,6 +54,10 @@ impl Scenario {
                 fs::write(directory.join(file), words.join(" ")).unwrap();
                 (0, String::new())
             }
+            ["UNPACK", archive] => {
+                fixture::unpack_into(archive, directory);
+                (0, String::new())
+            }
             ["READ", file] => (0, fs::read_to_string(directory.join(file)).unwrap()),
             ["SOCKET", path, ref messages @ ..] => (101, frames(self.servers.last().unwrap(), path, messages, frozen)),
             [method @ ("GET" | "POST" | "PUT" | "DELETE"), path, ref body @ ..] => {
@@ -136,6 +140,11 @@ fn run_json_retains_all_released_fields() {
 #[test]
 fn search_and_history_json_retains_all_released_fields() {
     check("searches");
+}
+
+#[test]
+fn failure_and_proof_json_retains_all_released_fields() {
+    check("failures");
 }
 
 #[test]

@@ -1,5 +1,5 @@
-//! Compatibility with the releases fd13aca and 6e0076a: their stored data, command lines, HTTP routes, JSON fields,
-//! experiment files, lock-step children and simulation digests.
+//! Compatibility with the releases fd13aca, 6e0076a and 528c42f: their stored data, command lines, HTTP routes, JSON
+//! fields, experiment files, lock-step children and simulation digests.
 //!
 //! The files in `fixtures/` describe those releases. A failure here means that a change breaks users: fix the change.
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
@@ -11,6 +11,7 @@ mod support;
 mod aliases;
 mod commands;
 mod digests;
+mod failures;
 mod fields;
 mod fixture;
 mod functions;
@@ -21,3 +22,5 @@ mod runs;
 mod server;
 mod services;
 mod snapshots;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod supervised;

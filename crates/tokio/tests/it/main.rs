@@ -1,6 +1,7 @@
 //! Runs tokio and std code on simulated hosts.
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
+mod compat;
 mod determinism;
 mod differential;
 mod failures;

@@ -1,0 +1,78 @@
+//! The failures that 528c42f saved and recorded still open, and still fail with the same property.
+
+use std::fs;
+use std::path::Path;
+
+use rumormill::trace::Run;
+use serde_json::Value;
+
+use crate::fixture;
+use crate::support::run;
+
+/// Checks that `show` and `export` read the whole run in `runs/failed`, and that it has violated `property`.
+pub fn assert_run_opens(directory: &Path, property: &str) {
+    let folder = directory.join("runs/failed");
+    let stored = |file: &str| serde_json::from_slice::<Value>(&fs::read(folder.join(file)).unwrap()).unwrap();
+    let (file, shown) = (stored("run.json"), run(directory, ["show", "failed", "--json"]).expect(0).json());
+    // Skip `name`: it comes from the run's folder, which was renamed for the fixture.
+    for (field, value) in file.as_object().unwrap().iter().filter(|(field, _)| *field != "name") {
+        assert_contains(&shown["run"][field], value, field);
+    }
+    assert_eq!(shown["run"]["violations"][0]["property"], property);
+    assert_eq!(shown["summary"]["events"], file["trace_events"]);
+    let table = run(directory, ["export", "failed", "--format", "csv"]).expect(0).out;
+    assert_eq!(file["trace_events"], csv::Reader::from_reader(table.as_bytes()).records().count());
+
+    // The commands ignore an unreadable explanation, so only the library shows that it is still understood.
+    let explanation = Run::at(&folder).unwrap().explanation().expect("explanation.json is no longer readable");
+    assert_contains(&serde_json::to_value(explanation).unwrap(), &stored("explanation.json"), "explanation.json");
+}
+
+/// Asserts that `found` equals `released`, except that its objects may have further fields.
+fn assert_contains(found: &Value, released: &Value, path: &str) {
+    match (found, released) {
+        (Value::Object(_), Value::Object(fields)) => {
+            fields.iter().for_each(|(name, value)| assert_contains(&found[name], value, &format!("{path}.{name}")));
+        }
+        (Value::Array(found), Value::Array(items)) if found.len() == items.len() => {
+            found.iter().zip(items).for_each(|(found, item)| assert_contains(found, item, &format!("{path}[]")));
+        }
+        _ => assert_eq!(found, released, "{path}"),
+    }
+}
+
+/// Runs both files of the saved failure `name`. Each must violate `property`, and pass with the flag `fix`.
+pub fn assert_still_fails(directory: &Path, name: &str, property: &str, fix: &str) {
+    for file in ["star", "json"].map(|extension| format!("failures/{name}.{extension}")) {
+        let report = run(directory, ["run", &file, "--no-record", "--json"]).expect(1).json();
+        assert_eq!(report["violations"][0]["property"], property, "{file}: {report:#}");
+        run(directory, ["run", &file, "--no-record", fix]).expect(0);
+    }
+}
+
+#[test]
+fn a_counterexample_of_an_exhaustive_check_still_fails() {
+    let directory = fixture::unpack("exhaustive.tar.gz");
+    assert_still_fails(directory.path(), "tickets-seed-1", "unique_tickets", "--durable=yes");
+}
+
+#[test]
+fn a_recorded_counterexample_and_its_report_replay_to_their_digest() {
+    let directory = fixture::unpack("exhaustive.tar.gz");
+    assert_run_opens(directory.path(), "unique_tickets");
+    for recorded in ["failed", "runs/failed/report.html"] {
+        let replay = run(directory.path(), ["replay", recorded, "--json"]).expect(0).json();
+        assert_eq!(replay["replayed"].as_str().unwrap(), replay["recorded"], "{recorded}");
+    }
+}
+
+/// Its replay needs the test's executable, so `rumormill-tokio` replays the saved failure in its own tests.
+#[test]
+fn a_recorded_run_of_a_tokio_test_opens() {
+    assert_run_opens(fixture::unpack("tokio.tar.gz").path(), "linearizable");
+}
+
+#[test]
+fn a_recorded_run_of_servers_opens() {
+    assert_run_opens(fixture::unpack("servers.tar.gz").path(), "valid_history");
+}
