@@ -8,6 +8,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::store::Store;
+use crate::support::processes::signal;
 use crate::support::{CommandOutput, finish, folder, root, rumormill, run, within};
 
 /// Waits until all reachable replicas have converged. Each command starts a new session, so it might otherwise miss the
@@ -128,8 +129,23 @@ fn a_server_crash_is_invisible_to_the_client() {
     movies(folder.path(), &store, &["rate", "#1", "3"]).expect(0);
     for replica in store.line["replicas"].as_array().unwrap().iter().take(2) {
         let pid: u32 = replica["pid"].as_u64().unwrap().try_into().unwrap();
-        crate::support::processes::signal(pid, "KILL");
+        signal(pid, "KILL");
         assert_eq!(movies(folder.path(), &store, &["view", "#1"]).expect(0).json()["stars"], json!(3.0));
         movies(folder.path(), &store, &["rate", "#1", "3"]).expect(0);
     }
+}
+
+#[test]
+fn a_frozen_server_is_listed_as_unreachable_and_is_not_changed() {
+    let folder = folder();
+    let store = Store::up(folder.path(), &["--lease", "none"]);
+    let change = |words: &[&str]| run(folder.path(), [&["movies", "--server", &store.url(), "change"], words].concat());
+    signal(store.process_of(3), "STOP");
+    let (listed, refused) = (change(&[]), change(&["3", "offline"]));
+    // Resume it before any assertion, because a frozen process delays the store's shutdown.
+    signal(store.process_of(3), "CONT");
+    listed.expect(0).expect_stdout(&["server 3: unreachable"]);
+    refused.expect(1).expect_stderr(&["server 3 is unreachable"]);
+    let all_online = || change(&[]).out == "server 1: online\nserver 2: online\nserver 3: online\n";
+    assert!(within(Duration::from_secs(30), all_online), "{:#?}", change(&[]));
 }

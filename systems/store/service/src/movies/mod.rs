@@ -9,7 +9,7 @@ mod servers;
 pub use embedded::Embedded;
 pub(crate) use on_demand::OnDemand;
 pub use remote::Remote;
-pub use servers::{Servers, ServersError};
+pub use servers::{ServerState, Servers, ServersError};
 
 /// The former name of [`ServersError`].
 #[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.

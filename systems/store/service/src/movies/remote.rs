@@ -8,7 +8,7 @@ use rumormill_store_protocol::apps::ratings::{Answer, Average, Counts, Movie, Mo
 use serde_json::{Value, json};
 use ureq::http::{Method, Request};
 
-use super::servers::{Servers, ServersError};
+use super::servers::{ServerState, Servers, ServersError};
 use rumormill_cli::client::{self, escaped};
 
 /// The header that carries the session token.
@@ -116,11 +116,15 @@ impl Servers for Remote {
     }
 
     fn services(&mut self) -> Result<Vec<Service>, ServersError> {
+        Ok(self.states()?.into_iter().map(|state| state.service().unwrap_or(Service::Offline)).collect())
+    }
+
+    fn states(&mut self) -> Result<Vec<ServerState>, ServersError> {
         let answer = self.call(Method::GET, "/v1/replicas", None)?.unwrap_or(Value::Null);
         let replicas = answer["replicas"].as_array().cloned().unwrap_or_default();
         // Skip the spares. They are numbered after the front ends, so they begin at the first gap in the numbers.
         let in_order = replicas.iter().zip(1_u64..).take_while(|(replica, number)| replica["replica"] == *number);
-        Ok(in_order.map(|(replica, _)| service(&replica["service"])).collect())
+        Ok(in_order.map(|(replica, _)| state(replica)).collect())
     }
 
     fn switch(&mut self, server: u32, service: Service) -> Result<(), ServersError> {
@@ -176,11 +180,18 @@ pub(super) fn fuzz(bytes: &[u8]) {
     for update in [deleted, imported] {
         let _ = format!("{:?}", changed(&update, &answer));
     }
-    let _ = service(&answer["service"]);
+    let _ = state(&answer);
 }
 
-fn service(value: &Value) -> Service {
-    serde_json::from_value(value.clone()).unwrap_or_default()
+/// Parses a row of `GET /v1/replicas`. Only a replica that has responded reports a service state.
+fn state(replica: &Value) -> ServerState {
+    match serde_json::from_value(replica["service"].clone()) {
+        Err(_) => ServerState::Unreachable,
+        Ok(Service::Online) if replica["member"] == false => ServerState::Spare,
+        Ok(Service::Online) if replica["fenced"] == true => ServerState::CatchingUp,
+        Ok(Service::Online) if replica["out_of_touch"] == true => ServerState::LeaseExpired,
+        Ok(service) => ServerState::Service(service),
+    }
 }
 
 fn movie(value: &Value) -> Option<(Movie, Average)> {
@@ -205,6 +216,23 @@ fn is_local(base: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_replica_that_can_serve_calls_is_online() {
+        fn reached(service: &str, member: bool, fenced: bool, out_of_touch: bool) -> Value {
+            json!({ "service": service, "member": member, "fenced": fenced, "out_of_touch": out_of_touch })
+        }
+        for (replica, expected) in [
+            (reached("online", true, false, false), ServerState::Service(Service::Online)),
+            (reached("offline", true, true, true), ServerState::Service(Service::Offline)),
+            (reached("online", false, true, false), ServerState::Spare),
+            (reached("online", true, true, false), ServerState::CatchingUp),
+            (reached("online", true, false, true), ServerState::LeaseExpired),
+            (json!({ "reached": false, "member": true }), ServerState::Unreachable),
+        ] {
+            assert_eq!(state(&replica), expected, "{replica}");
+        }
+    }
 
     #[test]
     fn loopback_addresses_bypass_the_proxy() {

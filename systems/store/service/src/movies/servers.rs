@@ -17,17 +17,53 @@ pub trait Servers {
     /// If no server answers.
     fn query(&mut self, query: Query) -> Result<Answer, ServersError>;
 
-    /// Returns each server's service state, starting with server 1.
+    /// Returns each server's service state, starting with server 1. An unreachable server counts as offline.
     ///
     /// # Errors
     /// If the states cannot be fetched.
     fn services(&mut self) -> Result<Vec<Service>, ServersError>;
+
+    /// Like [`Servers::services`], but also tells which servers cannot serve calls, and why.
+    ///
+    /// # Errors
+    /// If the states cannot be fetched.
+    fn states(&mut self) -> Result<Vec<ServerState>, ServersError> {
+        Ok(self.services()?.into_iter().map(ServerState::Service).collect())
+    }
 
     /// Sets a server's service state.
     ///
     /// # Errors
     /// If there is no such server, or it cannot be reached.
     fn switch(&mut self, server: u32, service: Service) -> Result<(), ServersError>;
+}
+
+/// Whether a server serves calls.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ServerState {
+    /// It behaves as its service state says.
+    Service(Service),
+    /// It does not respond, so its service state is unknown.
+    Unreachable,
+    /// It is set online, but is no member of the store.
+    Spare,
+    /// It is set online, but has lost its disk and not caught up yet.
+    CatchingUp,
+    /// It is set online, but its lease has expired.
+    LeaseExpired,
+}
+
+impl ServerState {
+    /// Returns the service state to which the server is set, or `None` if it is unreachable.
+    #[must_use]
+    pub fn service(self) -> Option<Service> {
+        match self {
+            Self::Service(service) => Some(service),
+            Self::Unreachable => None,
+            Self::Spare | Self::CatchingUp | Self::LeaseExpired => Some(Service::Online),
+        }
+    }
 }
 
 /// Why a request to the servers failed.

@@ -5,7 +5,7 @@ use rumormill_store_protocol::Service;
 use rumormill_store_protocol::apps::ratings::{Answer, Average, Movie, MovieId, Query, Score, Update, UserId};
 use serde_json::{Value, json};
 
-use crate::movies::{Servers, ServersError};
+use crate::movies::{ServerState, Servers, ServersError};
 use rumormill_cli::output;
 
 /// A user's action on a movie.
@@ -160,6 +160,17 @@ pub(super) fn state(service: Service) -> &'static str {
     }
 }
 
+/// Names a server's state in the words of `store status`.
+fn label(server: ServerState) -> &'static str {
+    match server {
+        ServerState::Service(service) => state(service),
+        ServerState::Unreachable => "unreachable",
+        ServerState::Spare => "spare",
+        ServerState::CatchingUp => "catching up",
+        ServerState::LeaseExpired => "lease expired",
+    }
+}
+
 pub(super) fn service(text: &str) -> Option<Service> {
     [Service::Online, Service::Offline, Service::Overloaded]
         .into_iter()
@@ -172,17 +183,21 @@ pub(super) fn change(
     server: Option<u32>,
     wanted: Option<Service>,
 ) -> Result<Outcome, ServersError> {
-    let now = servers.services()?;
-    let listed = |all: &[Service]| {
-        let row = |(service, number): (&Service, u32)| json!({ "server": number, "state": state(*service) });
+    let now = servers.states()?;
+    let listed = |all: &[ServerState]| {
+        let row = |(server, number): (&ServerState, u32)| json!({ "server": number, "state": label(*server) });
         all.iter().zip(1..).map(row).collect::<Vec<Value>>()
     };
     let Some(server) = server else {
-        let lines = now.iter().zip(1..).map(|(service, number)| format!("server {number}: {}", state(*service)));
+        let lines = now.iter().zip(1..).map(|(server, number)| format!("server {number}: {}", label(*server)));
         return Ok(Outcome { text: lines.collect::<Vec<_>>().join("\n"), json: json!({ "servers": listed(&now) }) });
     };
     let unknown = ServersError::NoSuchServer { number: server, servers: now.len() as u32 };
-    let before = *(server as usize).checked_sub(1).and_then(|place| now.get(place)).ok_or(unknown)?;
+    let found = (server as usize).checked_sub(1).and_then(|place| now.get(place)).ok_or(unknown)?;
+    // Send nothing to an unreachable server: a frozen one would apply the change long after this command has failed.
+    let before = found.service().ok_or_else(|| {
+        ServersError::Other(format!("server {server} is unreachable, so it was not changed; check that it is running"))
+    })?;
     let otherwise = if before == Service::Online { Service::Offline } else { Service::Online };
     let after = wanted.unwrap_or(otherwise);
     servers.switch(server, after)?;
