@@ -14,6 +14,7 @@ mod injected_bugs;
 mod membership;
 mod ordering;
 mod overlay;
+mod permissions;
 mod ratings_client;
 mod redis;
 mod redis_differential;

@@ -109,22 +109,24 @@ pub(super) async fn authorize(
         return next.run(auth::authenticated(request)).await;
     }
     let Some(admission) = node.admission() else { return auth::unauthorized(request.headers(), "its token") };
-    let needs = match *request.method() {
-        _ if matches!(
-            request.uri().path(),
-            "/v1/invitations" | "/v1/revocations" | "/v1/leave" | "/v1/backup" | "/v1/gc"
-        ) =>
-        {
-            Right::Admin
-        }
-        Method::GET | Method::HEAD => Right::Read,
-        _ => Right::Write,
-    };
+    let needs = permission(request.method(), request.uri().path());
     let Some(Invitation { right, .. }) = sent.and_then(|text| text.parse().ok()) else {
         return auth::unauthorized(request.headers(), "its token, or an invitation to its closed ring");
     };
     match admission.check(right.chain(), &right.key(), needs) {
         Ok(_) => next.run(auth::authenticated(request)).await,
         Err(error) => Problem::new(StatusCode::FORBIDDEN, error.to_string()).into_response(),
+    }
+}
+
+/// Returns the permission that an invitation must grant for a request.
+fn permission(method: &Method, path: &str) -> Right {
+    match (method, path) {
+        (_, "/v1/invitations" | "/v1/revocations" | "/v1/leave" | "/v1/backup" | "/v1/gc") => Right::Admin,
+        // This read is a POST only because its hashes need a body. `/v1/blocks/missing` is no read: during a garbage
+        // collection it writes the blocks that it finds again.
+        (&Method::POST, "/v1/blocks/read") => Right::Read,
+        (&Method::GET | &Method::HEAD, _) => Right::Read,
+        _ => Right::Write,
     }
 }
