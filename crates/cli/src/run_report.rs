@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use rumormill_core::Outcome;
-use rumormill_core::plan::words::span;
 use rumormill_core::plan::{Fault, Timed};
 use rumormill_core::property::{Gap, labels};
 use rumormill_sim::search::{Activity, Assessment, Inconclusive, Operations};
@@ -159,7 +158,7 @@ fn missed_faults(file: &RunFile, assessment: Option<&Assessment>) -> Option<Stri
         _ => timed.fault.is_adaptive(),
     };
     let aimed: Vec<&Timed> = assessment.iter().flat_map(|it| &it.unapplied).filter(is_aimed).collect();
-    let named = aimed.iter().take(NAMED_MAX).map(|timed| format!("\nat {}, {}", span(timed.at), timed.fault));
+    let named = aimed.iter().take(NAMED_MAX).map(|timed| format!("\n{}", timed.fault));
     let why = match (late, aimed.len()) {
         (0, 0) => return None,
         (_, 0) => "the run ended first",

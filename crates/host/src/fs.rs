@@ -295,6 +295,11 @@ impl FileSystem {
         node.ok_or(ENOENT).and_then(|node| if needs_directory { self.entries(node).map(|_| node) } else { Ok(node) })
     }
 
+    /// Returns the number of records so far, unless the file system behaves as in release 0.1.2.
+    pub(crate) fn position(&self) -> Option<u64> {
+        self.model.map(|_| self.position)
+    }
+
     /// Returns a directory's entries, without `.` and `..`.
     pub fn entries(&self, directory: Node) -> Result<&BTreeMap<Vec<u8>, Node>, Errno> {
         self.current.directories.get(&directory).ok_or(ENOTDIR)

@@ -1,7 +1,7 @@
 //! The system calls of Linux on x86-64, for one host.
 //!
 //! One thread runs at a time, until its next system call. The kernel then draws the next one from those that are ready.
-//! Running takes no virtual time, unless a host never becomes idle.
+//! Running takes no virtual time, unless a host changes files or never becomes idle.
 //!
 //! A host usually has one process. With a [`Tracer`] it runs whole programs, which also have child processes, signals and
 //! the real machine's read-only files.
@@ -27,7 +27,7 @@ use crate::net::Network;
 use crate::{Errno, MILLISECOND, SECOND};
 use descriptors::Descriptors;
 pub use processes::Exit;
-use threads::{Blocked, Thread};
+use threads::{Blocked, Progress, Thread};
 use traced::Traced;
 pub use traced::{HOME, INTERRUPTED, NATIVE, Tracer};
 
@@ -42,6 +42,10 @@ pub const DISK_ERROR: &str = "the disk fails";
 /// it stays busy, so that a loop that waits for the clock ends, and one that never ends is cheap to simulate.
 const BUSY_CALLS: u32 = 20_000;
 const BUSY_TIME_MAX: u64 = 128 * MILLISECOND;
+
+/// The time for which a host may stand still after it has changed a file. Otherwise all calls of a step would happen at
+/// one instant, and no kill could come between a truncation and the write that follows it.
+const FILE_CHANGE_TIME: u64 = MILLISECOND / 4;
 
 /// What the clocks show when a run starts: 1 January 2025, and one day since the boot.
 const REALTIME_START: u64 = 1_735_689_600 * SECOND;
@@ -188,6 +192,9 @@ pub struct Kernel {
     changes: u64,
     busy_until: u64,
     busy_time: u64,
+    /// The changes of files since the host was last idle, and the thread that stands still after one, or 0.
+    file_changes: u32,
+    halted_thread: u32,
 }
 
 impl Kernel {
@@ -209,6 +216,8 @@ impl Kernel {
             changes: 0,
             busy_until: 0,
             busy_time: 0,
+            file_changes: 0,
+            halted_thread: 0,
             machine,
         }
     }
@@ -235,9 +244,18 @@ impl Kernel {
     pub fn run(&mut self, process: &mut dyn Process) -> Result<Option<u64>, Stop> {
         self.fire_alarms(process);
         if self.monotonic >= self.busy_until {
-            let is_busy = self.run_threads(process)?;
-            self.busy_time = if is_busy { (2 * self.busy_time).clamp(MILLISECOND, BUSY_TIME_MAX) } else { 0 };
-            self.busy_until = self.monotonic + self.busy_time;
+            let delay = match self.run_threads(process)? {
+                Progress::Idle => {
+                    (self.busy_time, self.file_changes) = (0, 0);
+                    0
+                }
+                Progress::Busy => {
+                    self.busy_time = (2 * self.busy_time).clamp(MILLISECOND, BUSY_TIME_MAX);
+                    self.busy_time
+                }
+                Progress::ChangedFile => FILE_CHANGE_TIME,
+            };
+            self.busy_until = self.monotonic + delay;
         }
         self.network.flush(&mut || process.fault_point(SPLIT_WRITE));
         let threads = self.threads.iter().filter_map(Thread::deadline).chain(self.timer_deadline()).min();

@@ -17,7 +17,8 @@ use super::{PROCESSES_MAX, Progress, Resolved};
 /// The interval at which requests are polled and progress is published.
 const TICK: Duration = Duration::from_millis(40);
 
-const SUPPORTED: &str = "a program with its own sockets can only crash, restart, pause, resume, join and shut down";
+const SUPPORTED: &str =
+    "a program with its own sockets can only crash, be killed, restart, pause, resume, join and shut down";
 
 /// Rejects settings and faults that are unsupported for external programs that manage their own sockets.
 pub(super) fn check(resolved: &Resolved, is_on_cluster: bool) -> Result<(), Problem> {

@@ -5,10 +5,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant as Wall};
 
 use crate::{Checked, Runnable, Simulated};
+use rumormill_check::workload::RECOVERS;
 use rumormill_core::plan::{Plan, Timed};
+use rumormill_core::property::Gap;
 use rumormill_core::trace::Sink;
 use rumormill_core::{Instant, Outcome};
-use rumormill_sim::{Report, catch_panic};
+use rumormill_sim::search::without_faults;
+use rumormill_sim::{Report, Settings, catch_panic};
 use rumormill_trace::{Messages, RunFile, Target};
 
 use super::gauges::Gauges;
@@ -45,10 +48,24 @@ fn simulation(
 
 /// Simulates the run once to resolve its adaptive plan into concrete faults. Also returns the unapplied ones.
 pub(super) fn concrete_plan(protocol: &dyn Runnable, resolved: &Resolved) -> Option<(Plan, Vec<Timed>)> {
-    let simulate = || {
+    let run = |resolved: &Resolved| {
         let mut simulation = simulation(protocol, resolved, None)?;
         simulation.run_until(Instant::MAX);
-        Some((simulation.concrete_plan()?, simulation.assess().map(|it| it.unapplied).unwrap_or_default()))
+        Some(simulation)
+    };
+    let simulate = || {
+        let simulation = run(resolved)?;
+        let (mut plan, assessment, report) = (simulation.concrete_plan()?, simulation.assess(), simulation.report());
+        drop(simulation);
+        // As in a search, the faults are not to blame if the service does not answer without them either.
+        if plan.final_reads().is_some() && report.violations.first().is_some_and(|it| it.property == RECOVERS) {
+            let mut control = resolved.clone();
+            control.setup.plan = without_faults(&Settings { plan: plan.clone(), ..resolved.settings() }).plan;
+            if run(&control).and_then(|it| it.assess()).is_some_and(|it| it.summary.activity.runs.unrecovered > 0) {
+                plan.allow(&[Gap::NoRecovery]);
+            }
+        }
+        Some((plan, assessment.map(|it| it.unapplied).unwrap_or_default()))
     };
     catch_panic(simulate).ok()?
 }

@@ -57,6 +57,8 @@ pub use exhaustive::{Budgets, Counterpath, Exhaustive, Extent, Verdict};
 pub use exhaustive::{Identity, TIME_BUDGET};
 #[doc(hidden)]
 pub use isolation::Fork;
+#[doc(hidden)]
+pub use liveness::without_faults;
 pub use part::{Cause, Part};
 #[doc(hidden)]
 pub use remote::{Exchange, SEARCH_VERSION};

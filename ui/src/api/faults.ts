@@ -62,6 +62,7 @@ export type Fault =
   | { conditions: Conditions }
   | { crash: { peers: Peers } }
   | { restart: { peers: Peers; disk: "kept" | "lost" } }
+  | { kill: { peers: Peers } }
   | { shutdown: { peers: Peers } }
   | { disk: { peers: Peers; fault: DiskFault } }
   | { pause: { peers: Peers } }
@@ -70,6 +71,9 @@ export type Fault =
   | { clock: { peers: Peers; offset_ns: number; drift_ppm: number } }
   | { nat: { peers: Peers; kind: string; timeout: Span } }
   | { sessions: { timeout: Span } }
+  | { file_system: "default" | "strict" }
+  | { final_reads: { peers: Peers; within: Span } }
+  | { event_limit: { events: number } }
   | { fault_point: { peers: Peers; name: string } }
   | { reseed: { peers: Peers; seed: number } }
   | { join: { peers: Peers } }

@@ -22,7 +22,7 @@ const KEYS: [string, [string, string][]][] = [
   [
     "Faults",
     [
-      ["k", "kill the selected peers"],
+      ["k", "crash the selected peers"],
       ["p", "pause or resume them"],
       ["x", "cut the selected link"],
     ],

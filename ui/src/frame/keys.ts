@@ -58,7 +58,7 @@ function selectedPeers(): number[] {
   return at.peer !== null ? [at.peer] : lassoed.peek();
 }
 
-function kill(): boolean {
+function crash(): boolean {
   const numbers = selectedPeers();
   if (numbers.length === 0) return false;
   void applyFaults({ crash: { peers: { numbers } } });
@@ -130,7 +130,7 @@ const SHORTCUTS: Record<string, KeyHandler> = {
     fitRequests.value += 1;
     return true;
   },
-  k: kill,
+  k: crash,
   p: pauseOrResume,
   x: cut,
   "/": search,

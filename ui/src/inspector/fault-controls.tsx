@@ -108,12 +108,20 @@ export function PeerFaultControls({ peers, model }: { peers: number[]; model: Ru
     <FaultSection title="Inject a fault">
       <div class="acts">
         {up && (
-          <ActionButton
-            name="kill"
-            text="Kill"
-            title={`Crash ${who} immediately, without a clean shutdown (k)`}
-            press={() => void applyFaults({ crash: { peers: selector } })}
-          />
+          <>
+            <ActionButton
+              name="kill"
+              text="Crash"
+              title={`Cut the power of ${who}, which can lose unsynced writes (k)`}
+              press={() => void applyFaults({ crash: { peers: selector } })}
+            />
+            <ActionButton
+              name="sigkill"
+              text="Kill"
+              title={`Kill ${who}, which closes connections and loses no write`}
+              press={() => void applyFaults({ kill: { peers: selector } })}
+            />
+          </>
         )}
         {down && (
           <>

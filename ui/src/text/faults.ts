@@ -165,6 +165,7 @@ export function describeFault(fault: Fault, size = Number.POSITIVE_INFINITY): st
     const how = fault.restart.disk === "kept" ? "from disk" : "with an empty disk";
     return clause(fault.restart.peers, ["restart", "restarts"], ` ${how}`);
   }
+  if ("kill" in fault) return clause(fault.kill.peers, ["are", "is"], " killed");
   if ("shutdown" in fault) return clause(fault.shutdown.peers, ["shut", "shuts"], " down");
   if ("disk" in fault)
     return `disk of ${describePeers(fault.disk.peers)}: ${describeDiskFault(fault.disk.fault)}`;
@@ -193,6 +194,11 @@ export function describeFault(fault: Fault, size = Number.POSITIVE_INFINITY): st
   }
   if ("sessions" in fault)
     return `links have sessions, with a timeout of ${formatDuration(secondsOf(fault.sessions.timeout))}`;
+  if ("file_system" in fault)
+    return `power cuts follow the ${fault.file_system} model of file systems`;
+  if ("final_reads" in fault)
+    return `the final reads begin, and have ${formatDuration(secondsOf(fault.final_reads.within))} to succeed`;
+  if ("event_limit" in fault) return `the run may have ${exact(fault.event_limit.events)} events`;
   if ("fault_point" in fault)
     return `the fault point "${fault.fault_point.name}" fires at ${describePeers(fault.fault_point.peers)}`;
   if ("reseed" in fault)

@@ -42,7 +42,6 @@ struct Recovery {
     unanswered: Option<(Instant, Instant)>,
     /// Whether a call has succeeded since the last fault.
     has_succeeded: bool,
-    has_ever_succeeded: bool,
     /// Whether calls do not count yet, because the final reads are still to come.
     is_waiting: bool,
     /// The text of the first unanswered call, and of the last reply since.
@@ -52,8 +51,8 @@ struct Recovery {
 
 impl Recovery {
     fn new(within: Duration) -> Self {
-        let (unanswered, has_succeeded, has_ever_succeeded, is_waiting, call, refusal) = Default::default();
-        Self { within, unanswered, has_succeeded, has_ever_succeeded, is_waiting, call, refusal }
+        let (unanswered, has_succeeded, is_waiting, call, refusal) = Default::default();
+        Self { within, unanswered, has_succeeded, is_waiting, call, refusal }
     }
 
     fn called(&mut self, time: Instant, text: &str) {
@@ -73,7 +72,7 @@ impl Monitor for Recovery {
         let call = || event.text.split_once(REQUEST).map(|(_, request)| request).filter(|it| it.starts_with('#'));
         match (event.kind, &*event.name) {
             (Kind::Note, COMPLETED) if success_of(&event.text) == Some(true) => {
-                (self.unanswered, self.has_succeeded, self.has_ever_succeeded) = (None, true, true);
+                (self.unanswered, self.has_succeeded) = (None, true);
             }
             (Kind::Note, COMPLETED | GAVE_UP) => self.refusal = Some(quoted(&event.text)),
             (Kind::Fault, "wait") => {}
@@ -96,11 +95,10 @@ impl Monitor for Recovery {
             return Ok(());
         };
         let [first, last] = [first, last].map(|instant| span(Duration::from_nanos(instant.as_nanos())));
-        let reply = self.refusal.as_ref().map_or("no reply came".into(), |reply| format!("the last reply was {reply}"));
-        let before = if self.has_ever_succeeded { "" } else { ", and no earlier call had succeeded" };
+        let reply = self.refusal.as_ref().map(|reply| format!(" (the last reply: {reply})")).unwrap_or_default();
         Err(format!(
-            "the service never recovered: {} was not answered, {reply}{before}. The faults had ended, but no call \
-             succeeded from {first} on, although the clients called until {last}",
+            "the service never recovered, and left {} unanswered{reply}. The faults had ended, but no call succeeded \
+             from {first} on, although the clients called until {last}",
             self.call
         ))
     }

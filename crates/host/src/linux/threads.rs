@@ -25,6 +25,14 @@ const POLLS: [i64; 6] = [
 const EMPTY_POLLS: u32 = 8;
 const POLL_DELAY_MAX: u64 = 10 * MILLISECOND;
 
+/// Why the threads of a host have stopped running.
+pub(super) enum Progress {
+    Idle,
+    /// Some thread is still ready.
+    Busy,
+    ChangedFile,
+}
+
 #[derive(Clone, Copy)]
 pub(super) struct Thread {
     pub identity: NewThread,
@@ -75,15 +83,18 @@ impl Kernel {
         }
     }
 
-    /// Returns whether some thread is still ready after the number of steps that makes a host busy.
-    pub(super) fn run_threads(&mut self, process: &mut dyn Process) -> Result<bool, Stop> {
-        let (mut reviewed, mut last) = (None, 0);
+    /// Runs the threads that are ready, for at most the number of steps that makes a host busy.
+    pub(super) fn run_threads(&mut self, process: &mut dyn Process) -> Result<Progress, Stop> {
+        let (mut reviewed, mut last) = (None, std::mem::take(&mut self.halted_thread));
         for _ in 0..if self.traced.is_some() { BUSY_CALLS / 10 } else { BUSY_CALLS } {
             while reviewed.replace(self.changes + self.network.changes) != reviewed {
                 self.review_waits(process)?;
             }
-            let Some(Thread { identity, process: owner, state, .. }) = self.choose(last) else { return Ok(false) };
+            let Some(Thread { identity, process: owner, state, .. }) = self.choose(last) else {
+                return Ok(Progress::Idle);
+            };
             last = identity.id;
+            let position = self.files.position();
             self.switch_to(process, owner);
             let state = match process.resume(identity.id, state.unwrap_or(0)) {
                 Step::Call(Call(libc::SYS_exit, _)) if self.threads_of(owner).count() > 1 || self.traced.is_none() => {
@@ -117,8 +128,19 @@ impl Kernel {
                 Step::Unsupported(what) => return Err(Stop::Unsupported(what)),
             };
             self.thread(identity.id).into_iter().for_each(|thread| thread.state = state);
+            if state.is_ok() && self.files.position() != position && self.stands_still() {
+                self.halted_thread = identity.id;
+                return Ok(Progress::ChangedFile);
+            }
         }
-        Ok(true)
+        Ok(Progress::Busy)
+    }
+
+    /// Counts a change of a file, and returns whether it takes time. The nth does with probability 2/n, so that a
+    /// program that writes much is hardly slowed down.
+    fn stands_still(&mut self) -> bool {
+        self.file_changes += 1;
+        self.schedule.0.chance(2.0 / f64::from(self.file_changes))
     }
 
     pub(super) fn thread(&mut self, id: u32) -> Option<&mut Thread> {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::Path;
 
-use rumormill_check::jepsen::Datum;
+use rumormill_check::jepsen::{Datum, Operation, Outcome};
 use rumormill_core::plan::{Fault, Peers, Timed};
 use rumormill_core::trace::{Kind, Sink};
 use rumormill_core::{Duration, Instant, Rng};
@@ -27,6 +27,9 @@ use crate::process::{excerpt, ready};
 /// The timeouts for all nodes to answer `init` and `topology`, and for the final `kafka` polls.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(10);
 const FINAL_POLLS: Duration = Duration::from_secs(10);
+
+/// The least time for which nodes are called after the faults, since a first call may meet an election.
+const RECOVERY_TIME_MIN: Duration = Duration::from_secs(2);
 
 /// The pause before a failed final read is repeated.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
@@ -158,8 +161,34 @@ impl Test<'_> {
         if self.options.workload.final_function().is_some() {
             self.run(self.options.recovery_time, |_| false)?;
             self.read_all_nodes()?;
+        } else {
+            self.await_recovery()?;
         }
         self.supervise()
+    }
+
+    /// Goes on calling for up to the recovery time, unless the last call has followed the last fault and succeeded. A
+    /// real machine may just be slow, so nodes that stay silent get no verdict.
+    fn await_recovery(&mut self) -> Result<(), Abort> {
+        let (operations, last_fault) = (&self.clients.history.operations, self.steps.last().map_or(0, |it| it.time));
+        let is_success = |operation: &Operation| operation.outcome == Outcome::Ok;
+        if !operations.iter().any(is_success)
+            || operations.last().is_some_and(|it| is_success(it) && it.times[0] > last_fault)
+        {
+            return Ok(());
+        }
+        let first = operations.len();
+        let has_recovered = |test: &Self| test.clients.history.operations[first..].iter().any(is_success);
+        self.clients.next = Some(self.now());
+        self.run(self.options.recovery_time.max(RECOVERY_TIME_MIN), has_recovered)?;
+        self.clients.next = None;
+        self.run(Duration::MAX, |test| test.clients.is_idle())?;
+        if !has_recovered(self) {
+            let why = "the service never recovered: no call succeeded after the faults had ended; see node-logs, or raise \
+                       --recovery-time";
+            self.found.analysis.undecided = Some(why.into());
+        }
+        Ok(())
     }
 
     /// Performs the final reads, retrying failed ones for up to the recovery time.

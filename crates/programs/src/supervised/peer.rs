@@ -174,8 +174,8 @@ impl Supervised {
 
     /// Ends the search for a client that is gone, which says nothing about the servers.
     fn refuse_client(&self, config: &Config, why: &str) -> ! {
-        let remedy = "A client must go on until its input ends, and reply \"info\" to a call that it cannot complete";
-        self.refuse(config, &format!("is a client, and {why}. {remedy}{}", self.last_lines()))
+        let remedy = "A client must go on until its input ends, and reply \"info\" to a call that goes wrong";
+        self.refuse(config, &format!("{why}. {remedy}{}", self.last_lines()))
     }
 
     /// Starts the host's command.
@@ -200,7 +200,11 @@ impl Supervised {
         let (policy, unanswered) = (self.host(config).policy, self.client.as_ref().and_then(Client::unanswered));
         match failure {
             Some(why) if self.client.is_some() && !is_of_0_1_2(cx) => self.refuse_client(config, &why),
-            Some(why) => return self.fail(config, &why),
+            Some(why) => {
+                // An explanation omits a step that has no effect.
+                (!is_of_0_1_2(cx)).then(|| cx.note(format_args!("{} {why}", self.name(config))));
+                return self.fail(config, &why);
+            }
             None if !fate.has_ended => return,
             None if self.node.is_some() && !policy.may_die => return self.fail(config, "ended"),
             None if is_of_0_1_2(cx) => return,
@@ -218,6 +222,7 @@ impl Supervised {
         } else if fate.is_stopping {
             cx.set_timer(Duration::ZERO, Timer::Stopped);
         } else if has_served && config.programs.workload.is_some() && self.client.is_none() && !policy.may_die {
+            cx.note("its last process ends");
             self.fail(config, "is a server, and has no process left");
         }
     }

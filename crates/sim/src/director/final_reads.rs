@@ -263,8 +263,8 @@ impl ActiveFinalReads {
         let Client { name, last_note, .. } = client;
         let last_line = last_note.as_ref().map(|note| format!(" Its last line was: {note}")).unwrap_or_default();
         Some(format!(
-            "{REFUSED}the client {name} hangs: no operation has completed for {}, and {call} still waits. Give each call a \
-             timeout, after which its outcome is unknown, and flush each reply.{last_line}",
+            "{REFUSED}{name} hangs: no operation has completed for {}, and {call} still waits. A client must give \
+             each call a timeout, after which its outcome is unknown, and flush each reply.{last_line}",
             span(Duration::from_millis(silence(client) / 1_000_000))
         ))
     }

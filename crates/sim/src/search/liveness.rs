@@ -15,7 +15,8 @@ use crate::{Report, Settings};
 const PREFIXES: u32 = 8;
 
 /// Returns the settings with their workload, but without faults.
-pub(super) fn without_faults(settings: &Settings) -> Settings {
+#[must_use]
+pub fn without_faults(settings: &Settings) -> Settings {
     let mut fault_free = settings.clone();
     fault_free.plan.faults.retain(|timed| is_input(&timed.fault));
     (fault_free.plan.churn, fault_free.plan.network.conditions) = (None, Conditions::default());

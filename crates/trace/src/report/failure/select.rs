@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
 use rumormill_core::Instant;
 use rumormill_core::explanation::named_peers;
-use rumormill_core::plan::Fault;
 use rumormill_core::trace::{Event, EventId, Kind, LABEL, TCP_CONTROL};
 use rumormill_core::view::ROLE;
 
@@ -26,6 +25,9 @@ const STEPS_MAX: usize = 12;
 
 /// Each causal chain takes several scans, so in a trace with more events than this, only the violation's is computed.
 const SHORT_TRACE: u64 = 1_000_000;
+
+/// The names of the plan's entries that are no faults.
+const SCAFFOLDING: [&str; 3] = ["wait", "file_system", "event_limit"];
 
 /// The parts of a trace that explain a violation.
 #[derive(Default)]
@@ -80,7 +82,7 @@ impl Evidence {
                 Kind::Note if is_external && event.name == LABEL => _ = evidence.names.insert(event.peer.0, event.text),
                 // External programs keep running after a violation, so ignore later events.
                 _ if is_external && event.time.as_secs_f64() > violation.at_s => {}
-                Kind::Fault if operation.is_none() && event.name != Fault::Wait.name() => faults.push(event),
+                Kind::Fault if operation.is_none() && !SCAFFOLDING.contains(&&*event.name) => faults.push(event),
                 Kind::Note if event.name == ROLE && is_named => {
                     has_roles = true;
                     roles.push(event);
