@@ -1,11 +1,6 @@
 MEMBERS = ["a", "b", "c"]
 
-# etcd does not sync all folders in which it creates its first files, so a power cut could lose its whole log.
 ETCD = [
-    "sh",
-    "-c",
-    'test -d data || { (sleep 3; sync) & }; exec "$@"',
-    "sh",
     "etcd",
     "--name={host}",
     "--data-dir=data",

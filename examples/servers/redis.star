@@ -9,8 +9,7 @@ experiment(
     about = "A client adds to a set in an unmodified Redis with an append-only file.",
     protocol = servers(
         [
-            # Redis does not sync the folder in which it creates this one, so a power cut could lose all its files.
-            host("redis", ["sh", "-c", REDIS], files = {"appendonlydir/keep": ""}),
+            host("redis", ["sh", "-c", REDIS]),
             host("client", ["python3", "redis_client.py", "redis://redis"], client = True),
         ],
         workload = "set",

@@ -3,14 +3,14 @@
 use crate::Defect;
 use crate::support::{folder, root, rumormill};
 
-/// The clients end before the server's only restart.
-const FAULTS: &str = "at('0s', clients(1, '100ms')), at('700ms', crash(1)), at('800ms', restart(1))";
+/// The clients wait for an interpreter to start, and end before the server's only restart.
+const FAULTS: &str = "at('1s', clients(1, '100ms')), at('1700ms', crash(1)), at('1800ms', restart(1))";
 
 /// What a protocol has to ask for. Hosts have final reads by default.
 const FINAL_READS: &str = "at('0s', final_reads(within = '2s'))";
 
 /// Gives a storm the time to reach a low limit.
-const EVENT_LIMIT: &str = "at('0s', event_limit(800)), at('3s', wait())";
+const EVENT_LIMIT: &str = "at('0s', event_limit(800)), at('4s', wait())";
 
 const EXPLORE: &str = "explore t.star --seeds 1..2 --threads 1";
 

@@ -92,7 +92,7 @@ fn expected(way: Way, defect: Defect) -> Verdict {
             // In real time, a slow machine looks the same.
             MaelstromTest => Inconclusive("the service never recovered"),
             Exhaustive => DoesNotApply("it proves safety within budgets, and names the final reads as left out"),
-            Launched if defect == Defect::Hangs => Broken("time limit"),
+            Launched if defect == Defect::Hangs => Broken("time-limit"),
             Launched => no_history,
         },
         Defect::Forgets => match way {

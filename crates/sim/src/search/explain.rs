@@ -25,6 +25,7 @@ use super::part::failure_text;
 use super::subject::{Purpose, Subject, advance, advance_within, guarded, with_grace};
 use crate::lock_step::wire::HUNG;
 use crate::machine::{CheckedEngine, Control};
+use crate::shard::guards::EVENT_LIMIT;
 use crate::{Report, Settings, catch_panic};
 use details::Describer;
 use journal::{Input, Journal, Step};
@@ -133,9 +134,11 @@ impl Explainer<'_> {
             if is_at_end { 0 } else { ((report.events + report.faults) as usize).saturating_sub(DESCRIBED_MAX) };
         let whole = self.record(self.settings, first..first + DESCRIBED_MAX, self.end(), true)?;
         let text = failure_text(report);
-        // Do not reduce a run whose program hung, because every replay would wait for the timeout.
+        // Do not reduce a run whose program hung, because every replay would wait for the timeout. Nor one
+        // that has too many events, of which none can go.
         let needed = match violation.is_some()
             && !text.contains(HUNG)
+            && !text.starts_with(EVENT_LIMIT)
             && report.events.max(report.messages.sent) <= REDUCED_MAX
             && !(self.is_cancelled)()
         {
