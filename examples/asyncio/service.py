@@ -17,6 +17,7 @@ from aiohttp import ClientError, ClientSession, ClientTimeout, web
 class Replica:
     def __init__(self, folder: Path, replicas: list[str], syncs_directory: bool = True) -> None:
         self.file, self.replicas, self.syncs_directory = folder / "register", replicas, syncs_directory
+        self.sync_directory()  # A process that was killed may have left a rename that a power cut could still undo.
         # A counter, a tie-breaker and the value.
         self.stored: list[Any] = json.loads(self.file.read_text()) if self.file.exists() else [0, "", None]
         self.lock = asyncio.Lock()
@@ -27,6 +28,9 @@ class Replica:
             file.flush()
             os.fsync(file)
         temporary.replace(self.file)
+        self.sync_directory()
+
+    def sync_directory(self) -> None:
         if self.syncs_directory:
             os.fsync(directory := os.open(self.file.parent, os.O_RDONLY))
             os.close(directory)

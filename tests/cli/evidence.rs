@@ -79,6 +79,43 @@ fn vacuous_search_is_inconclusive_by_default() {
 }
 
 #[test]
+fn successes_before_the_first_restart_are_no_pass() {
+    let start = "def on_start(self, cx): self.is_old = cx.stored('old', False); cx.persist('old', True); cx.done()";
+    let serve = SERVE.replace("call):", "call):\n    if self.is_old: return");
+    let body = format!("workload = 'register'\nvalue = None\n{start}\n{serve}");
+    let faults = "at('0s', clients(2, '2s')), at('500ms', kill(1)), at('600ms', restart(1))";
+    let counted = "runs with successes after their last fault: 0 of 3";
+    explore(&body, &format!("faults = [{faults}]"), &[]).expect(3).expect_stdout(&[counted, "Add final_reads()"]);
+    let faults = format!("faults = [{faults}, at('0s', final_reads())]");
+    explore(&body, &faults, &[]).expect(1).expect_stdout(&["the service never recovered"]);
+    explore(&body, &format!("{faults}, allow = ['no-recovery']"), &[]).expect(0).expect_stdout(&[counted]);
+}
+
+#[test]
+fn a_slow_recovery_passes_within_the_time_allowed() {
+    let start = "def on_start(self, cx): self.value = cx.stored('value', None); self.started = cx.now; cx.done()";
+    let serve = "def on_request(self, cx, call):
+    if self.started > 0 and cx.now < self.started + 20: return
+    if call.f == 'write': self.value = call.value; cx.persist('value', call.value)
+    cx.complete(call, self.value)";
+    let body = format!("workload = 'register'\n{start}\n{serve}");
+    let faults = "at('0s', clients(2, '400ms')), at('1s', crash(1)), at('2s', restart(1))";
+    let within = |time| explore(&body, &format!("faults = [{faults}, at('0s', final_reads({time}))]"), &[]);
+    within("").expect(0).expect_stdout(&["after their last fault: 3 of 3"]);
+    within("within = '10s'").expect(1);
+}
+
+#[test]
+fn a_single_run_reports_what_it_did_not_exercise() {
+    let folder = folder();
+    let faults = "faults = [at('0s', clients(1, '1s')), at('0s', crash(role('leeder')))]";
+    write(folder.path(), &format!("{REGISTER}{SERVE}"), faults);
+    let output = run(folder.path(), ["run", "e", "--peers", "1", "--no-record"]).expect(0);
+    assert!(!output.out.contains("all hold"), "{output:#?}");
+    output.expect_stdout(&["no evidence for", "invoked", "never happened", "leeder"]);
+}
+
+#[test]
 fn inconclusive_results_are_reported_by_sharded_searches_and_by_the_lab() {
     let folder = folder();
     write(folder.path(), &format!("{REGISTER}def on_request(self, cx, call): pass"), CLIENTS);

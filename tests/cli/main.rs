@@ -5,6 +5,8 @@ mod chart;
 mod check;
 mod compare;
 mod documented;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod endings;
 mod errors;
 mod evidence;
 mod examples;

@@ -15,7 +15,7 @@ fn source(name: &str) -> String {
     root().join(name).display().to_string()
 }
 
-fn write(folder: &Path, peers: usize, protocol: &str, faults: &str) {
+pub fn write(folder: &Path, peers: usize, protocol: &str, faults: &str) {
     let fixed = r#"title = "t", topology = full(), network = latency(uniform = ("1ms", "5ms"))"#;
     let parameters = format!(r#"[count("peers", {peers}), text("mode", "")]"#);
     let text = format!("experiment({fixed}, parameters = {parameters}, protocol = {protocol}, faults = [{faults}])");
@@ -37,11 +37,11 @@ fn shell(folder: &Path, script: &str, more: &str, faults: &str) {
     write(folder, 1, &format!(r#"servers([host("a", ["sh", "-c", {script:?}])]{more})"#), faults);
 }
 
-fn simulate(folder: &Path, seed: u64) -> CommandOutput {
+pub fn simulate(folder: &Path, seed: u64) -> CommandOutput {
     run(folder, ["run", "t.star", "--no-record", "--json", &format!("--seed={seed}")])
 }
 
-fn violation(report: &Value) -> &str {
+pub fn violation(report: &Value) -> &str {
     report["violations"][0]["text"].as_str().unwrap_or_else(|| panic!("{report:#}"))
 }
 
@@ -181,18 +181,6 @@ fn a_program_sees_linux_and_can_report_its_own_operations() {
         let report = simulate(folder.path(), seed).expect(1).json();
         assert!(violation(&report).ends_with("nothing had written: #1000002 read 4"), "{report:#}");
     }
-}
-
-#[test]
-fn a_power_cut_loses_what_was_not_synced_and_a_kill_does_not() {
-    let folder = folder();
-    let script = "if test -e new; then test -s data -a new -nt old; else : >old; sleep 0.5; : >new; sync; echo a >data; sleep 9; fi";
-    let failures = |more, stop| {
-        shell(folder.path(), script, more, &format!(r#"at("1s", {stop}(1)), at("2s", restart(1)), at("3s", wait())"#));
-        (1..=6).filter(|seed| simulate(folder.path(), *seed).code != Some(0)).count()
-    };
-    assert!(failures("", "crash") > 0);
-    assert_eq!((failures(", power_cuts = False", "crash"), failures("", "shutdown")), (0, 0));
 }
 
 #[test]

@@ -39,8 +39,12 @@ impl<W: Workload> Recorder<W> {
     fn complete(&mut self, event: &Event) -> Result<(), String> {
         let id = event.value;
         let record = self.records.get_mut(&id).ok_or_else(|| format!("#{id} completes, but was never called"))?;
-        let reply =
-            serde_json::from_str(&event.text).map_err(|error| format!("the reply to #{id} is unreadable: {error}"))?;
+        let reply = match serde_json::from_str(&event.text) {
+            Ok(reply) => reply,
+            // A refusal that the workload has no reply for leaves the outcome unknown.
+            Err(_) if super::success_of(&event.text) != Some(true) => return Ok(()),
+            Err(error) => return Err(format!("the reply to #{id} is unreadable: {error}")),
+        };
         if let Some((_, first)) = &record.completed {
             return if *first == reply {
                 Ok(())

@@ -142,7 +142,7 @@ fn a_full_disk_crashes_the_peer_before_it_acknowledges_the_write() {
 }
 
 #[test]
-fn graceful_shutdown_flushes_pending_writes() {
+fn a_shutdown_and_a_kill_lose_no_pending_write() {
     let kept = |fault: Fault| {
         let mut settings = settings(1, disk(10, 0.0), DiskFate::Kept);
         settings.plan.faults[0].fault = fault;
@@ -152,6 +152,7 @@ fn graceful_shutdown_flushes_pending_writes() {
     };
     let more = kept(Fault::Shutdown { peers: server() }) - kept(Fault::Crash { peers: server() });
     assert!((8..=12).contains(&more), "the writes of 10 ms: {more}");
+    assert_eq!(kept(Fault::Kill { peers: server() }), kept(Fault::Shutdown { peers: server() }));
 }
 
 #[test]

@@ -6,6 +6,7 @@ mod churn;
 mod determinism;
 mod disk;
 mod engines;
+mod evidence;
 mod exhaustive;
 mod exhaustive_coverage;
 mod explanations;

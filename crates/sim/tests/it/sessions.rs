@@ -172,6 +172,24 @@ fn on_link_is_called_only_with_sessions_and_each_side_learns_in_its_own_time() {
 }
 
 #[test]
+fn a_kill_closes_a_session_before_a_power_cut_would_be_noticed() {
+    let seeds_that_notice = |fault: Fault| {
+        let has_noticed = |seed: &u64| {
+            let plan = Plan::default().with_fault(ms(0), Fault::Sessions { timeout: ms(5_000) });
+            let settings = streams(*seed, plan.with_fault(ms(200), fault.clone()));
+            let settings = Settings { stop: StopRule::TimeLimit, time_limit: ms(260), ..settings };
+            let mut simulation = Simulation::<Stream>::new((), settings).unwrap();
+            simulation.run();
+            simulation.state(2).unwrap().changes.contains(&(1, false))
+        };
+        (1..=10).filter(has_noticed).count()
+    };
+    let peers = || peers([1]);
+    assert_eq!([Fault::Kill { peers: peers() }, Fault::Shutdown { peers: peers() }].map(seeds_that_notice), [10, 10]);
+    assert!(seeds_that_notice(Fault::Crash { peers: peers() }) < 3);
+}
+
+#[test]
 fn random_loss_duplication_and_reordering_only_delay_a_session() {
     let conditions =
         Conditions { loss: 0.1, duplication: 0.5, reordering: 0.5, reordering_by: ms(250), ..Default::default() };

@@ -29,6 +29,8 @@ struct Replica {
 
 /// Serves one replica. `replicas` lists the addresses of all, including this one.
 pub async fn serve(address: &str, folder: PathBuf, replicas: Vec<String>) -> io::Result<()> {
+    // A process that was killed may have left a rename that a power cut could still undo.
+    File::open(&folder).await?.sync_all().await?;
     let stored = match fs::read(folder.join("value.json")).await {
         Err(error) if error.kind() == ErrorKind::NotFound => (0, None),
         text => serde_json::from_slice(&text?)?,
