@@ -155,6 +155,10 @@ impl Launch for Abd {
         Call::<Register>::draw(rng, id)
     }
 
+    fn all_operations(_: &Option<Bug>, id: u64) -> Option<Vec<String>> {
+        Call::<Register>::texts(id, &[RegisterOp::Read, RegisterOp::Write(id)])
+    }
+
     fn properties() -> Vec<Property<Self>> {
         vec![linearizable::<_, Register>()]
     }

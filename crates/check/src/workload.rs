@@ -62,7 +62,18 @@ impl<W: Workload> Call<W> {
     /// Generates a random call in text form.
     #[must_use]
     pub fn draw(rng: &mut Rng, id: u64) -> Option<String> {
-        Some(format!("#{id} {}", serde_json::to_string(&W::draw(rng, id)).ok()?))
+        Self::text(id, &W::draw(rng, id))
+    }
+
+    /// Returns the text forms of calls with these operations, for
+    /// [`Launch::all_operations`](rumormill_core::Launch::all_operations).
+    #[must_use]
+    pub fn texts(id: u64, operations: &[W::Operation]) -> Option<Vec<String>> {
+        operations.iter().map(|operation| Self::text(id, operation)).collect()
+    }
+
+    fn text(id: u64, operation: &W::Operation) -> Option<String> {
+        Some(format!("#{id} {}", serde_json::to_string(operation).ok()?))
     }
 
     /// Parses the text of a call.

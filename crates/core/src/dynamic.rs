@@ -37,6 +37,12 @@ pub trait Hosted: Protocol {
     /// See [`Launch::operation`].
     fn draw_operation(config: &Self::Config, rng: &mut Rng, id: u64) -> Option<String>;
 
+    /// See [`Launch::all_operations`].
+    fn list_operations(config: &Self::Config, id: u64) -> Option<Vec<String>> {
+        let _ = (config, id);
+        None
+    }
+
     /// See [`Launch::think_time`].
     fn client_think_time(config: &Self::Config) -> Option<crate::Duration> {
         let _ = config;
@@ -76,6 +82,10 @@ impl<P: Launch> Hosted for P {
 
     fn draw_operation(config: &P::Config, rng: &mut Rng, id: u64) -> Option<String> {
         P::operation(config, rng, id)
+    }
+
+    fn list_operations(config: &P::Config, id: u64) -> Option<Vec<String>> {
+        P::all_operations(config, id)
     }
 
     fn client_think_time(config: &P::Config) -> Option<crate::Duration> {
@@ -257,6 +267,10 @@ impl<T: Threading> Hosted for Dynamic<T> {
 
     fn draw_operation(config: &Config<T>, rng: &mut Rng, id: u64) -> Option<String> {
         config.0.draw_operation(rng, id)
+    }
+
+    fn list_operations(config: &Config<T>, id: u64) -> Option<Vec<String>> {
+        config.0.list_operations(id)
     }
 
     fn client_think_time(config: &Config<T>) -> Option<crate::Duration> {

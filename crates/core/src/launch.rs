@@ -44,6 +44,13 @@ pub trait Launch: Protocol {
         None
     }
 
+    /// Returns every text that [`Launch::operation`] can draw for `id`, if there are few. Without them an exhaustive
+    /// check samples the operations, and so proves nothing.
+    fn all_operations(config: &Self::Config, id: u64) -> Option<Vec<String>> {
+        let _ = (config, id);
+        None
+    }
+
     /// Returns the mean time between a reply and a [client](crate::plan::Clients)'s next call. By default each seed
     /// draws its own.
     fn think_time(config: &Self::Config) -> Option<Duration> {

@@ -17,8 +17,37 @@ impl Model {
     /// `{"type":"fail"}`.
     #[must_use]
     pub fn draw(self, rng: &mut Rng, id: u64) -> String {
-        let (unique, is_read) = (Datum::Int(id as i64), rng.chance(0.5));
-        let mut below = |bound| rng.below(bound) as i64;
+        self.call(id, |bound| rng.below(bound))
+    }
+
+    /// Returns every call that [`Model::draw`] can generate, unless there are more than 32. It serves
+    /// [`Launch::all_operations`](rumormill_core::Launch::all_operations).
+    #[must_use]
+    pub fn all_calls(self, id: u64) -> Option<Vec<String>> {
+        const CALLS_MAX: usize = 32;
+        // Each prefix of choices is continued with zeros, and every other continuation becomes a further prefix.
+        let (mut calls, mut prefixes) = (Vec::new(), vec![Vec::new()]);
+        while let Some(prefix) = prefixes.pop() {
+            if calls.len() == CALLS_MAX {
+                return None;
+            }
+            let mut chosen = Vec::new();
+            calls.push(self.call(id, |bound| {
+                let given = prefix.get(chosen.len()).copied();
+                if given.is_none() {
+                    prefixes.extend((1..bound).map(|other| [&chosen[..], &[other]].concat()));
+                }
+                chosen.push(given.unwrap_or(0));
+                given.unwrap_or(0)
+            }));
+        }
+        Some(calls)
+    }
+
+    /// Builds a call. `choose` returns a number below its argument.
+    fn call(self, id: u64, mut choose: impl FnMut(u64) -> u64) -> String {
+        let mut below = |bound| choose(bound) as i64;
+        let (unique, is_read) = (Datum::Int(id as i64), below(2) == 0);
         let (f, value) = match self {
             Self::Register if !is_read => ("write", unique),
             Self::CasRegister if !is_read && below(2) == 0 => ("write", below(5).into()),

@@ -118,6 +118,7 @@ pub trait AnyConfig<T: Threading> {
     fn as_any(&self) -> &dyn Any;
     fn new_peer(&self, init: Init) -> Dynamic<T>;
     fn draw_operation(&self, rng: &mut Rng, id: u64) -> Option<String>;
+    fn list_operations(&self, id: u64) -> Option<Vec<String>>;
     fn think_time(&self) -> Option<Duration>;
     fn reconfigure(&self, parameters: &Parameters) -> Result<Config<T>, ParameterError>;
     fn parse_request(&self, text: &str) -> Option<Request>;
@@ -215,6 +216,10 @@ impl<P: Launch + 'static, T: Erase<P>> AnyConfig<T> for TypedConfig<P> {
 
     fn draw_operation(&self, rng: &mut Rng, id: u64) -> Option<String> {
         P::operation(&self.0, rng, id)
+    }
+
+    fn list_operations(&self, id: u64) -> Option<Vec<String>> {
+        P::all_operations(&self.0, id)
     }
 
     fn think_time(&self) -> Option<Duration> {
