@@ -109,6 +109,7 @@ class _Run:
     fault_point: Callable[[str], bool]
     watch: Any = None
     """The checks and coverage items to evaluate after each handler."""
+    new_random: Callable[[int], Random] = Random
 
 
 @dataclass(slots=True)
@@ -177,7 +178,7 @@ class Context:
     def random(self) -> Random:
         """Random numbers that follow from the run's seed."""
         if self._random is None:
-            self._random, self._peer.has_drawn = Random(self._seed), True
+            self._random, self._peer.has_drawn = self._peer.run.new_random(self._seed), True
         return self._random
 
     def send(self, to: int, message: Any) -> None:

@@ -24,7 +24,6 @@ from rumormill._checks import Check, Probe, World, declared
 from rumormill._codec import TAG_IN_JSON, encode, parse, restore, unpack
 from rumormill._debugger import Terminal, refuse_breakpoint
 from rumormill._display import opaque, state_tree
-from rumormill._key import key_of
 from rumormill._lint import Refusal, lint, refuse_lazy_result
 from rumormill._loader import load, overrides, roles_of
 from rumormill._reason import describe
@@ -121,10 +120,11 @@ class Child:
         self.runs: dict[int, _Run] = {}
         self.peers: dict[int, _Peer] = {}
         self.memories: dict[int, dict[Any, Any]] = {}
-        self.copy_errors: dict[int, Exception] = {}
+        self.copy_errors: dict[int, BaseException] = {}
         self.printed = io.StringIO()
         # Whether the commands that are being executed may hold values that need `restore`.
         self.has_tags = False
+        self.commands: dict[str, Callable[[Any], str | None]] = {}
 
     def hello(self) -> dict[str, object]:
         """Returns the first line."""
@@ -185,6 +185,8 @@ class Child:
         try:
             return self.peers[handle]
         except KeyError:
+            if isinstance(refusal := self.copy_errors.get(handle), Refusal):
+                raise refusal from None
             raise TypeError(f"the state cannot be copied: {self.copy_errors.get(handle)}") from None
 
     def activate(self, handler: str, fields: list[Any], *arguments: Any) -> str:
@@ -289,22 +291,10 @@ class Child:
         return encode({"tree": state_tree(self.peer(handle).state)})
 
     def key(self, handle: int) -> str:
-        shared = [run.config for run in self.runs.values()]
-        if handle in self.memories:
-            # An empty memory has the key of one that the host has not used yet.
-            return encode({"state": {"key": key_of(self.memories[handle], shared) if self.memories[handle] else ""}})
-        peer = self.peer(handle)
-        key = key_of((peer.state, sorted((peer.disk or {}).items())), shared)
-        return encode(
-            {
-                "state": {
-                    "key": key,
-                    "random": peer.has_drawn,
-                    "clock": peer.has_read_clock,
-                    "timers": [*(peer.timers or ())],
-                }
-            }
-        )
+        """Only an exhaustive check asks for keys, so only its child pays for importing their code."""
+        from rumormill._exhaustive import Exhaustive
+
+        return Exhaustive(self, self.commands).key(handle)
 
     def world(self, peers: list[list[Any]]) -> World:
         return World((self.peer(handle), is_up) for handle, is_up in peers)
@@ -381,7 +371,7 @@ def main(target: str) -> None:
     sys.stdout, sys.breakpointhook = child.printed, child.terminal.breakpoint
     # Full collections would walk the states of all peers again and again.
     gc.set_threshold(50_000, 20, 100)
-    methods: dict[str, Callable[[Any], str | None]] = {name: getattr(child, name) for name in dir(child)}
+    methods = child.commands = {name: getattr(child, name) for name in dir(child)}
     replies = channel.unsent
     replies.append(encode(child.hello()))
     while True:

@@ -81,6 +81,9 @@ def tagged(value: Any) -> Any:
         if math.isfinite(value):
             return value
         content = repr(value)
+    elif plain := getattr(kind, "_stands_for", None):
+        # An exhaustive check has replaced a set.
+        return tagged(plain(value))
     else:
         advice = "use JSON values, dataclasses, enums, tuples, sets, deques or bytes"
         raise TypeError(f"a value of type {kind.__name__} cannot be sent or stored; {advice}")

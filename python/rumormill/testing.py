@@ -56,7 +56,8 @@ def prove(
     """Checks every execution within budgets such as `{"timeouts": 2, "crashes": 1}`, and returns the JSON verdict.
 
     Without budgets it raises them until `time_budget` ends. `symmetry` has groups of interchangeable peers. Raises
-    AssertionError with a shortest counterexample, or with the reason why the check is no proof.
+    AssertionError with a shortest counterexample, or with the reason why the check is no proof. If the experiment
+    allows what was sampled, the verdict lists the properties under "held", and none under "proved".
     """
     __tracebackhide__ = True
     flags = [f"--symmetry={','.join(map(str, group))}" for group in symmetry]

@@ -10,10 +10,9 @@ use crate::Invocation;
 
 /// The Python SDK's modules, which are embedded. A child loads this copy, so it needs no installed package
 /// and its SDK version always matches the host's.
-const MODULES: [(&str, &str); 11] = [
+const MODULES: [(&str, &str); 10] = [
     ("rumormill._codec", include_str!("../python/_codec.py")),
     ("rumormill", include_str!("../python/__init__.py")),
-    ("rumormill._key", include_str!("../python/_key.py")),
     ("rumormill._lint", include_str!("../python/_lint.py")),
     ("rumormill._display", include_str!("../python/_display.py")),
     ("rumormill._reason", include_str!("../python/_reason.py")),
@@ -22,6 +21,16 @@ const MODULES: [(&str, &str); 11] = [
     ("rumormill._loader", include_str!("../python/_loader.py")),
     ("rumormill._child", include_str!("../python/_child.py")),
     ("rumormill.testing", include_str!("../python/testing.py")),
+];
+
+/// The modules that only the child of an exhaustive check loads. They have a variable of their own.
+const EXHAUSTIVE_MODULES: [(&str, &str); 6] = [
+    ("rumormill._key", include_str!("../python/_key.py")),
+    ("rumormill._globals", include_str!("../python/_globals.py")),
+    ("rumormill._inputs", include_str!("../python/_inputs.py")),
+    ("rumormill._orders", include_str!("../python/_orders.py")),
+    ("rumormill._tracked", include_str!("../python/_tracked.py")),
+    ("rumormill._exhaustive", include_str!("../python/_exhaustive.py")),
 ];
 
 /// The package for asyncio programs, which only their children load. It has an environment variable of its own, since
@@ -43,6 +52,7 @@ import importlib.machinery, json, os
 if sys.version_info < (3, 10):
     sys.exit('Python 3.10 or later is needed; name its interpreter in RUMORMILL_PYTHON')
 sources = dict(json.loads(os.environ.pop('RUMORMILL_SDK')) + json.loads(os.environ.pop('RUMORMILL_SDK_ASYNCIO')))
+sources.update(json.loads(os.environ.pop('RUMORMILL_SDK_EXHAUSTIVE')))
 class Embedded:
     def find_spec(self, name, *_):
         return importlib.machinery.ModuleSpec(name, self, is_package=True) if name in sources else None
@@ -150,6 +160,7 @@ impl Interpreter {
 pub fn invocation(target: &str, folder: &Path) -> Invocation {
     let environment = [
         ("PYTHONHASHSEED", "0".into()),
+        ("RUMORMILL_SDK_EXHAUSTIVE", serde_json::json!(EXHAUSTIVE_MODULES).to_string()),
         ("RUMORMILL_SDK", serde_json::json!(MODULES).to_string()),
         ("RUMORMILL_SDK_ASYNCIO", serde_json::json!(ASYNCIO_MODULES).to_string()),
     ];
