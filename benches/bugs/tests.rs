@@ -11,7 +11,7 @@ use rumormill_core::{Duration, Parameters, Value};
 use rumormill_examples::two_phase_commit::TwoPhaseCommit;
 use rumormill_examples::{abd, paxos};
 use rumormill_raft_protocol::ReplicatedLog;
-use rumormill_sim::search::{Case, Exhaustive, Finding, Progress, Subject};
+use rumormill_sim::search::{Case, Exhaustive, Finding, Gap, Progress, Subject};
 use rumormill_sim::testing::replay;
 use rumormill_sim::{Settings, Simulate};
 use rumormill_test_kit::{is_full, scaled, skip};
@@ -131,15 +131,17 @@ fn exhaustive(system: &str, bug: &str, budgets: &str) -> Exhaustive<'static> {
 }
 
 #[test]
-fn two_phase_commit_and_paxos_are_proved_within_budgets() {
+fn correct_protocols_pass_an_exhaustive_check() {
     for (system, budgets, property) in [
         ("2pc", "timeouts=3,crashes=2,duplicates=1", "atomicity"),
         ("paxos", scaled("timeouts=2", "timeouts=2,crashes=1"), "agreement"),
         ("abd", "operations=2", "linearizable"),
     ] {
         let check = exhaustive(system, "none", budgets);
-        let check = if system == "abd" { check.symmetry(1..=3) } else { check };
-        assert_eq!(check.check().unwrap().proved, [property]);
+        // Two-phase commit draws its votes, and Paxos its values and pauses.
+        let check = if system == "abd" { check.symmetry(1..=3) } else { check.allow(Gap::Sampled) };
+        let verdict = check.check().unwrap();
+        assert_eq!((verdict.is_proof(), verdict.held), (system == "abd", vec![property.to_string()]));
     }
 }
 

@@ -9,7 +9,7 @@ use crate::support::{CommandOutput, folder, run};
 const LOCK: &str = "\
 def on_start(self, cx):
     self.owner, self.holds = cx.stored('owner'), False
-    if cx.me > 1: cx.set_timer(cx.random.uniform(0.1, 0.2), 'ask'); cx.set_timer(9, 'give up')
+    if cx.me > 1: cx.set_timer(cx.random.choice([0.1, 0.2]), 'ask'); cx.set_timer(9, 'give up')
     cx.done()
 def on_timer(self, cx, timer):
     if timer == 'ask': cx.send(1, 'ask')
@@ -28,7 +28,12 @@ def one_owner(self, memory):
 held = Coverage.sometimes(staticmethod(lambda peers: any(peer.holds for peer in peers.values())))";
 
 fn lock(folder: &std::path::Path, options: &str) -> CommandOutput {
-    write(folder, &LOCK.replace("    cx.done()", "    self.me = cx.me\n    cx.done()"), "topology = full()");
+    check(folder, LOCK, "", options)
+}
+
+fn check(folder: &std::path::Path, body: &str, more: &str, options: &str) -> CommandOutput {
+    let body = body.replace("    cx.done()", "    self.me = cx.me\n    cx.done()");
+    write(folder, &body, &format!("topology = full(), {more}"));
     run(folder, "explore e --exhaustive".split(' ').chain(options.split_whitespace()))
 }
 
@@ -37,7 +42,7 @@ fn a_python_protocol_is_proved_and_its_bug_is_saved_as_an_ordinary_failure() {
     let folder = folder();
     let proof = lock(folder.path(), "--budgets timeouts=2,crashes=1 --json").expect(0).json();
     assert_eq!((&proof["proved"], &proof["reached"]), (&json!(["one_owner"]), &json!(["held"])), "{proof:#}");
-    assert!(proof["limits"][0].as_str().unwrap().starts_with("sampled: a handler that draws"), "{proof:#}");
+    assert!(proof["limits"] == json!([]) && proof["cross_checks"].as_u64() > Some(0), "{proof:#}");
     let reduced = lock(folder.path(), "--budgets timeouts=2,crashes=1 --json --symmetry 2,3").expect(0).json();
     let [all, orbits] = [proof, reduced].map(|it| it["completed"][0]["states"].as_u64().unwrap());
     assert!(orbits < all && all <= 2 * orbits, "{orbits} of {all}");
@@ -49,6 +54,17 @@ fn a_python_protocol_is_proved_and_its_bug_is_saved_as_an_ordinary_failure() {
     assert_eq!(again["violations"][0]["property"], "one_owner");
     assert_eq!(run(folder.path(), ["replay", "latest", "--json"]).expect(0).json()["replayed"], again["digest"]);
     run(folder.path(), ["run", "failures/e-seed-1.star", "--step=1", "--no-record"]).expect(0);
+}
+
+#[test]
+fn a_sampled_check_passes_only_if_that_is_allowed_and_is_never_called_a_proof() {
+    let (folder, body) = (folder(), LOCK.replace("choice([0.1, 0.2])", "uniform(0.1, 0.2)"));
+    let crash = "faults = [at('1s', crash(1)), at('2s', restart(1))]";
+    for (allowed, code) in [("", 3), ("'sampled'", 0)] {
+        let checked = check(folder.path(), &body, &format!("{crash}, allow = [{allowed}]"), "--budgets timeouts=2");
+        assert!(checked.out.starts_with("no violation in ") && !checked.out.contains("proved"), "{}", checked.out);
+        checked.expect(code).expect_stdout(&["sampled: a handler that draws", "left out of the plan: crash"]);
+    }
 }
 
 #[test]

@@ -86,7 +86,7 @@ impl ExhaustiveArgs {
         Ok(match verdict.violation {
             Some(_) => Exit::Failed,
             None if verdict.is_cancelled => Exit::Interrupted,
-            None if verdict.is_proof() => Exit::Success,
+            None if verdict.is_pass() => Exit::Success,
             None => INCONCLUSIVE,
         })
     }

@@ -46,11 +46,16 @@ pub enum Gap {
     Idle,
     /// None of the protocol's properties had anything to check.
     NoEvidence,
+    /// An exhaustive check tried only some random numbers, clock readings or operations.
+    Sampled,
+    /// An exhaustive check compared states without one of their fields.
+    HiddenState,
 }
 
 impl Gap {
     /// All variants.
-    pub const ALL: &[Self] = &[Self::NoClients, Self::NoSuccess, Self::Idle, Self::NoEvidence];
+    pub const ALL: &[Self] =
+        &[Self::NoClients, Self::NoSuccess, Self::Idle, Self::NoEvidence, Self::Sampled, Self::HiddenState];
 
     /// Returns the name used in experiment files and in JSON.
     #[must_use]
@@ -60,6 +65,8 @@ impl Gap {
             Self::NoSuccess => "no-success",
             Self::Idle => "idle",
             Self::NoEvidence => "no-evidence",
+            Self::Sampled => "sampled",
+            Self::HiddenState => "hidden-state",
         }
     }
 }

@@ -32,6 +32,8 @@ pub(super) struct Keyed {
     pub(super) random: bool,
     #[serde(default)]
     pub(super) clock: bool,
+    /// Its random choices, each as the number of alternatives and the index of the chosen one, if they are known.
+    pub(super) draws: Option<Vec<(u64, u64)>>,
     /// The bodies of the timers that are still pending.
     pub(super) timers: Option<Vec<serde_json::Value>>,
 }

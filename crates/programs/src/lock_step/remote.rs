@@ -117,13 +117,13 @@ impl Remote {
     /// # Errors
     /// When the child fails, or cannot copy the state.
     pub fn identify(state: &Dynamic) -> Result<Identity, String> {
-        let Keyed { key, random, clock, timers } = state.downcast_ref::<Self>().object.key()?;
+        let Keyed { key, random, clock, draws, timers } = state.downcast_ref::<Self>().object.key()?;
         let is_pending = move |timer: &dynamic::Timer| {
             let body = timer.downcast_ref::<Self>().body.get();
             timers.as_ref().is_none_or(|timers| serde_json::from_str(body).is_ok_and(|body| timers.contains(&body)))
         };
         let (inputs, is_pending) = (Some((random, clock)), Some(Box::new(is_pending) as _));
-        Ok(Identity { key: key.into(), incomplete: None, inputs, is_pending })
+        Ok(Identity { key: key.into(), incomplete: None, inputs, draws, is_pending })
     }
 
     fn update_environment(&mut self, config: &Config, neighbors: &[PeerId], number: impl Fn(PeerId) -> u32) {
@@ -329,6 +329,11 @@ impl Launch for Remote {
             Err(_) if lock(&config.object.child).is_broken() => Some(format!("#{id}")),
             other => fail(other.err().unwrap_or_else(|| "the program generated no operation".into())),
         }
+    }
+
+    fn all_operations(config: &Config, id: u64) -> Option<Vec<String>> {
+        let workload = config.host.workload.as_ref().filter(|_| !config.host.hello.draws_operations)?;
+        workload.model.all_calls(id)
     }
 
     fn batches(config: &Config) -> bool {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::subject::guarded;
-use super::{Case, Output, Search, Subject, Task, rounds};
+use super::{Case, Gap, Output, Search, Subject, Task, rounds};
 use crate::testing::Failure;
 use crate::{Settings, Simulate};
 use breadth_first::{End, Explorer};
@@ -19,7 +19,12 @@ use space::{Space, Stop};
 mod audit;
 mod breadth_first;
 mod budgets;
+mod continuation;
+mod cross_check;
+mod draws;
+mod faults;
 mod history;
+mod limits;
 mod model;
 mod probes;
 mod properties;
@@ -30,6 +35,7 @@ mod symmetry;
 mod timing;
 mod verdict;
 mod visited;
+mod wording;
 
 pub use budgets::Budgets;
 pub(super) use step::Identify;
@@ -41,7 +47,7 @@ pub const TIME_BUDGET: Duration = Duration::from_secs(30);
 
 const MEMORY_LIMIT: u64 = 2_000_000_000;
 
-/// An exhaustive check: every order of deliveries and timers, and every loss, within [`Budgets`].
+/// An exhaustive check: every order of deliveries and timers within [`Budgets`].
 ///
 /// ```no_run
 /// use rumormill_sim::Settings;
@@ -90,6 +96,13 @@ impl<'a> Exhaustive<'a> {
     pub fn symmetry(mut self, peers: impl IntoIterator<Item = u32>) -> Self {
         self.options.symmetry.push(peers.into_iter().collect());
         self
+    }
+
+    /// Lets the check pass despite [`Gap::Sampled`] or [`Gap::HiddenState`], though not as a proof, or despite
+    /// [`Gap::Idle`].
+    #[must_use]
+    pub fn allow(self, gap: Gap) -> Self {
+        Self { search: self.search.allow(gap), ..self }
     }
 
     /// Ends the check when it would need more than about this many bytes. The default is 2 GB.
@@ -144,12 +157,13 @@ impl<'a> Exhaustive<'a> {
     /// Runs the check as a test, and saves any counterexample as [`Search::check`] does.
     ///
     /// # Errors
-    /// Unless every property of the protocol holds within some completed budgets, which are those given, if any.
+    /// Unless every property of the protocol holds within some completed budgets, which are those given, if any. Also
+    /// when something was sampled or a field was hidden, unless that is [allowed](Exhaustive::allow).
     pub fn check(&self) -> Result<Verdict, Failure> {
         let Search { subject, folder, .. } = &self.search;
         subject.serve_if_requested();
         let verdict = self.run().map_err(Failure::NotProved)?;
-        if verdict.is_proof() {
+        if verdict.is_pass() {
             return Ok(verdict);
         }
         let case = verdict.counterexample.as_ref().and_then(|found| Case::parse(&found.json).ok());
@@ -167,9 +181,9 @@ pub(super) fn run(search: &Search<'_>, options: &Options) -> Result<Verdict, Str
             match Space::new(&model, &options.symmetry).and_then(|space| raise(search, options, space, &is_over)) {
                 Ok(verdict) => return Ok(verdict),
                 Err(Stop::ReadsClock) => model.is_timed = true,
-                Err(Stop::DependsOnTime(name)) => {
+                Err(Stop::Unchecked(name, why)) => {
                     model.properties.retain(|property| property.name != name);
-                    model.unchecked.push((name, "it depends on the time"));
+                    model.unchecked.push((name, why));
                 }
                 Err(Stop::Invalid(why)) => return Err(why),
             }
@@ -191,18 +205,26 @@ fn raise(
     let mut next = Some(model.applicable(options.budgets.unwrap_or_default())?);
     while let Some(budgets) = next.take() {
         match explorer.explore(budgets)? {
-            (extent, End::Completed) => {
+            (extent, End::Completed(unsettled)) => {
+                if let Some((path, unsettled)) = unsettled.filter(|_| verdict.unsettled.is_none()) {
+                    verdict.unsettled = Some(unsettled.describe(&mut explorer.space(), &path)?);
+                }
                 verdict.completed.push(extent);
                 evidence = explorer.space().evidence.clone();
                 next = options.budgets.is_none().then(|| budgets::next(&verdict.completed, raised)).flatten();
             }
             (extent, End::Limit(limit)) => verdict.unfinished = Some((extent, limit.into())),
+            (extent, End::Storm(message)) => {
+                verdict.unfinished = Some((extent, "a message storm".into()));
+                verdict.inconclusive = Some(continuation::describe_storm(&explorer.space(), message));
+            }
             (extent, End::Violated(paths)) => {
                 (verdict.violation, verdict.counterexample) = timing::realize(search, &mut explorer.space(), &paths)?;
                 verdict.unfinished = Some((extent, "a violation".into()));
             }
         }
     }
-    verdict.conclude(&explorer.space(), &evidence);
+    verdict.conclude(&explorer.space(), &evidence, &search.allowed);
+    cross_check::run(search, model, &mut verdict)?;
     Ok(Verdict { is_cancelled: search.is_cancelled(), ..verdict })
 }

@@ -179,7 +179,11 @@ fn each_kind_of_step_is_found_by_a_shortest_path_and_replays() {
             steps(&verdict).len() == length && steps(&verdict)[length - 1].starts_with(last),
             "{mode}: {verdict:?}"
         );
-        assert!(budgets.is_empty() || check(mode, "timeouts=1").run().unwrap().is_proof(), "{mode}");
+        if !budgets.is_empty() {
+            // A pause makes even the first timer late, which the model's clock does not show.
+            let lower = check(mode, "timeouts=1").run().unwrap();
+            assert!(if mode == "clock" { lower.is_found_by_cross_check } else { lower.is_proof() }, "{lower}");
+        }
     }
     let plan =
         Plan::default().with_fault(ms(5_000), Fault::Request { peers: Peers::Numbers(vec![1]), text: "go".into() });
@@ -201,11 +205,6 @@ fn a_path_without_a_real_timing_says_so() {
     let verdict = check("timers", "timeouts=1").run().unwrap();
     assert!(verdict.counterexample.is_none() && !verdict.is_proof());
     assert!(verdict.to_string().contains("  1  peer 1 handles its timer 200\n\nNo real timing was found"), "{verdict}");
-}
-
-#[test]
-fn the_use_of_the_clock_is_reported() {
-    assert!(check("clock", "timeouts=1").check().unwrap().to_string().contains("sampled: a handler reads the clock"));
 }
 
 #[test]
@@ -280,11 +279,10 @@ fn a_property_that_needs_the_time_only_in_a_rare_state_is_not_proved() {
 
 #[test]
 fn a_handler_that_depends_on_a_period_or_a_window_of_time_is_said_to_read_the_clock() {
-    for (mode, limit) in
-        [("slots", "a handler reads the clock"), ("window", "a handler reads the clock"), ("plain", "the time")]
-    {
+    let reads = "sampled: a handler reads the clock";
+    for (mode, limit) in [("slots", reads), ("window", reads), ("plain", "assumed: no handler reads the clock")] {
         let limits = check(mode, "").run().unwrap().limits;
-        assert!(limits.len() == 1 && limits[0].starts_with(&format!("sampled: {limit}")), "{mode}: {limits:?}");
+        assert!(limits.len() == 1 && limits[0].starts_with(limit), "{mode}: {limits:?}");
     }
 }
 

@@ -157,9 +157,11 @@ fn collector(
 
 fn checked(protocol: u64, peers: u32, budgets: Budgets) -> BTreeSet<View> {
     // The random walks before the search have no budgets, so only views after the first progress report count.
+    // Nor do those of the cross-check's simulations, in which time passes.
     let is_searching = Arc::new(std::sync::atomic::AtomicBool::new(false));
     let (flag, never) = (Arc::clone(&is_searching), false.into());
-    let (property, views) = collector(move |_| flag.load(std::sync::atomic::Ordering::Relaxed));
+    let (property, views) =
+        collector(move |world| world.time.as_nanos() == 0 && flag.load(std::sync::atomic::Ordering::Relaxed));
     let subject = Subject::new(vec![property]).with_snapshots::<Random>().with_serialized_states::<Random>();
     let parameters = Parameters([("protocol".into(), Value::Count(protocol))].into());
     let search = Search::of(subject, 1..=1, move |seed| Settings {

@@ -8,6 +8,7 @@ mod disk;
 mod engines;
 mod exhaustive;
 mod exhaustive_coverage;
+mod exhaustive_proofs;
 mod explanations;
 mod fault_points;
 mod faults;

@@ -5,8 +5,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Mutex, MutexGuard};
 
 use super::budgets::{Budgets, UNITS};
+use super::continuation::{Continuations, Unsettled};
 use super::space::{Id, Space, Stop};
-use super::successors::{Move, Step, Successors, lock};
+use super::successors::{Move, PEERS, Step, Successors, lock};
 use super::verdict::Extent;
 use super::visited::{Segment, Visited};
 use crate::catch_panic;
@@ -17,6 +18,11 @@ const BLOCK_STATES: usize = 256;
 
 /// The number of shortest counterexamples among which one that has a real timing is sought.
 const PATHS_MAX: usize = 200;
+
+/// The check looks for a message storm only from this many states, or from this depth, so that a nearer violation is
+/// found first.
+const STORM_STATES: u64 = 10_000;
+const STORM_DEPTH: usize = 64;
 
 /// How a state was first reached: the block of its parent, then the index of the move and of the parent in that block.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,7 +39,10 @@ struct Block {
 pub(super) type Path = (Vec<Step>, Id);
 
 pub(super) enum End {
-    Completed,
+    /// With the steps to a state that does not settle, if there is one.
+    Completed(Option<(Vec<Step>, Unsettled)>),
+    /// A message of a storm, whose states have no end.
+    Storm(Id),
     /// What has ended the search early.
     Limit(&'static str),
     /// The shortest paths to violations.
@@ -57,6 +66,11 @@ struct Worker<'s, 'a> {
     filled: Vec<Block>,
     /// The violations found, each with the length of its path, and the link to its state.
     found: Vec<(usize, Link, Id)>,
+    continuations: Continuations,
+    /// The first state that does not settle: the length of its path, its link, and what happens instead.
+    unsettled: Option<(usize, Link, Unsettled)>,
+    /// The state with the most messages in flight.
+    longest: Vec<u32>,
     transitions: u64,
     finals: u64,
 }
@@ -88,7 +102,8 @@ impl<'s, 'a> Explorer<'s, 'a> {
     ) -> Self {
         let worker = |_| {
             let (moves, current, filled, found, transitions, finals) = Default::default();
-            Worker { successors: Successors::new(space), moves, current, filled, found, transitions, finals }
+            let (successors, (continuations, unsettled, longest)) = (Successors::new(space), Default::default());
+            Worker { successors, moves, current, filled, found, continuations, unsettled, longest, transitions, finals }
         };
         Self { space, workers: (0..search.threads).map(worker).collect(), search, memory_limit, is_over }
     }
@@ -117,7 +132,11 @@ impl<'s, 'a> Explorer<'s, 'a> {
             is_full,
             end,
         };
-        self.workers.iter_mut().for_each(|it| (it.successors.limiting, it.transitions, it.finals) = (0, 0, 0));
+        for worker in &mut self.workers {
+            (worker.successors.limiting, worker.transitions, worker.finals) = (0, 0, 0);
+            (worker.unsettled, worker.longest) = (None, Vec::new());
+        }
+        let mut calm_length = 0;
         let end = loop {
             self.work(&shared);
             let ended = lock(&shared.end).take().transpose()?;
@@ -133,7 +152,9 @@ impl<'s, 'a> Explorer<'s, 'a> {
             } else if is_full || ended.is_some() {
                 break End::Limit(ended.unwrap_or(MEMORY));
             } else if !self.deepen(&mut shared) {
-                break End::Completed;
+                break End::Completed(self.unsettled(&shared)?);
+            } else if let Some(message) = self.storm(&shared, &mut calm_length)? {
+                break End::Storm(message);
             }
         };
         let limiting = self.workers.iter().fold(0, |units, worker| units | worker.successors.limiting);
@@ -198,28 +219,44 @@ impl<'s, 'a> Explorer<'s, 'a> {
         !queue.is_empty()
     }
 
-    /// Repeats the moves that have led to the nearest violations.
+    /// Returns a message of a storm that the longest state can start. States up to `calm_length` have been tried.
+    fn storm(&mut self, shared: &Shared, calm_length: &mut usize) -> Result<Option<Id>, Stop> {
+        let is_due = shared.states.load(Relaxed) >= STORM_STATES || shared.depth >= STORM_DEPTH;
+        let longest = self.workers.iter_mut().max_by_key(|worker| worker.longest.len());
+        let Some(worker) = longest.filter(|it| is_due && it.longest.len() > *calm_length) else { return Ok(None) };
+        *calm_length = worker.longest.len();
+        super::continuation::storm(&mut worker.successors, &worker.longest, self.is_over)
+    }
+
+    fn unsettled(&mut self, shared: &Shared) -> Result<Option<(Vec<Step>, Unsettled)>, Stop> {
+        let nearest = self.workers.iter().filter_map(|worker| worker.unsettled).min_by_key(|it| (it.0, it.1));
+        nearest.map(|(length, link, unsettled)| Ok((self.steps(shared, length, link)?, unsettled))).transpose()
+    }
+
+    /// Returns the paths to the nearest violations.
     fn paths(&mut self, shared: &Shared) -> Result<Vec<Path>, Stop> {
         let mut found = Vec::from_iter(self.workers.iter_mut().flat_map(|worker| worker.found.drain(..)));
         found.sort_unstable();
-        let (initial, shortest) = (self.initial(), found[0].0);
+        let nearest = found.iter().take_while(|it| it.0 == found[0].0).take(PATHS_MAX);
+        nearest.map(|&(length, link, violation)| Ok((self.steps(shared, length, link)?, violation))).collect()
+    }
+
+    /// Repeats the moves that have led to a state.
+    fn steps(&mut self, shared: &Shared, length: usize, mut link: Link) -> Result<Vec<Step>, Stop> {
+        let mut choices = Vec::new();
+        for _ in 0..length {
+            choices.push(link.1 as usize / BLOCK_STATES);
+            link = *shared.links[link.0 as usize].get(link.1 as usize % BLOCK_STATES).unwrap_or(&link);
+        }
+        let (mut state, mut steps) = (self.initial(), Vec::new());
         let Worker { successors, moves, .. } = &mut self.workers[0];
-        let path = |&(length, mut link, violation): &(usize, Link, Id)| {
-            let mut choices = Vec::new();
-            for _ in 0..length {
-                choices.push(link.1 as usize / BLOCK_STATES);
-                link = *shared.links[link.0 as usize].get(link.1 as usize % BLOCK_STATES).unwrap_or(&link);
-            }
-            let (mut state, mut steps) = (initial.clone(), Vec::new());
-            for (depth, choice) in choices.into_iter().rev().enumerate() {
-                moves.clear();
-                successors.moves(&state, depth, shared.limit, moves)?;
-                steps.push(successors.step(&state, &moves[choice]));
-                successors.apply(&std::mem::take(&mut state), &moves[choice], &mut state);
-            }
-            Ok((steps, violation))
-        };
-        found.iter().take_while(|it| it.0 == shortest).take(PATHS_MAX).map(path).collect()
+        for (depth, choice) in choices.into_iter().rev().enumerate() {
+            moves.clear();
+            successors.moves(&state, depth, shared.limit, moves)?;
+            steps.push(successors.step(&state, &moves[choice]));
+            successors.apply(&std::mem::take(&mut state), &moves[choice], &mut state);
+        }
+        Ok(steps)
     }
 }
 
@@ -248,13 +285,12 @@ impl Worker<'_, '_> {
         self.moves.clear();
         while let Some((length, more)) = rest.split_first() {
             let (state, first) = (&more[..*length as usize], self.moves.len());
-            if self.successors.moves(state, shared.depth, shared.limit, &mut self.moves)?
-                && self.successors.checks_finals
-            {
-                finals.push((states.len(), self.successors.check_final(state)?));
+            let is_final = self.successors.moves(state, shared.depth, shared.limit, &mut self.moves)?;
+            if is_final && self.successors.checks_finals {
+                finals.push((states.len(), self.successors.check_final(&state[PEERS..][..shared.peers])?));
             }
             self.successors.canonicalize(state, &mut self.moves[first..]);
-            states.push((state, first..self.moves.len()));
+            states.push((state, first..self.moves.len(), is_final));
             rest = &more[*length as usize..];
             if std::mem::take(&mut self.successors.has_missed) && is_over() {
                 return Ok(false);
@@ -270,7 +306,9 @@ impl Worker<'_, '_> {
         self.found.extend(failed.map(|(index, it)| (shared.depth, shared.links[number as usize][index], it)));
         std::hint::black_box(self.moves.iter().fold(0, |all, next| all ^ shared.visited.touch(next.fingerprint)));
         let mut new = 0;
-        for (index, (state, moves)) in states.into_iter().enumerate() {
+        for (index, (state, moves, is_final)) in states.into_iter().enumerate() {
+            // A state settles if a due successor does. A new successor is deeper, so that argument is never circular.
+            let mut may_be_stuck = self.successors.checks_finals && !is_final && shared.depth >= shared.peers;
             for (choice, place) in moves.enumerate() {
                 let (next, link) = (&self.moves[place], Link(number, (choice * BLOCK_STATES + index) as u32));
                 let mut violation = next.violation;
@@ -281,6 +319,10 @@ impl Worker<'_, '_> {
                     self.successors.apply(state, next, words);
                     words[start - 1] = (words.len() - start) as u32;
                     violation = self.successors.check(next, &words[start..])?;
+                    may_be_stuck = may_be_stuck && !self.successors.is_due(state, next);
+                    if words.len() - start > self.longest.len() {
+                        self.longest = words[start..].into();
+                    }
                     links.push(link);
                     new += 1;
                     if links.len() == BLOCK_STATES {
@@ -288,6 +330,13 @@ impl Worker<'_, '_> {
                     }
                 }
                 self.found.extend((violation != 0).then_some((shared.depth + 1, link, violation)));
+            }
+            if may_be_stuck && self.unsettled.is_none() && self.found.is_empty() {
+                let unsettled = self.continuations.settle(&mut self.successors, state)?;
+                self.unsettled = unsettled.map(|it| (shared.depth, shared.links[number as usize][index], it));
+                if std::mem::take(&mut self.successors.has_missed) && is_over() {
+                    return Ok(false);
+                }
             }
         }
         shared.visited.release(self.moves.len() as u64 - new);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use rumormill_check::RUNTIME_PROPERTIES;
 use rumormill_core::dynamic::{Config, Dynamic, Hosted};
-use rumormill_core::plan::{Churn, DiskFate, Fault, FaultKind, Peers};
+use rumormill_core::plan::{Fault, FaultKind, Peers};
 use rumormill_core::property::{Property, Rule};
 use rumormill_core::{PeerId, Rng};
 
@@ -20,6 +20,12 @@ pub(super) const PEERS_MAX: u32 = 16;
 
 /// The number of random streams with which a handler that draws is run.
 pub(super) const SAMPLES: usize = 64;
+
+/// That number for a handler whose draws have so few alternatives that all can be found.
+pub(super) const SAMPLES_MAX: usize = 2_048;
+
+/// The number of seeds or incarnations that are compared to see whether something depends on them.
+const SEEDS_COMPARED: u64 = 16;
 
 /// Sampling ends once it has this many different results.
 pub(super) const RESULTS_MAX: usize = 16;
@@ -37,8 +43,6 @@ pub(super) struct Model<'a> {
     /// The properties that can be checked, and the others with the reason.
     pub properties: Vec<Property<Dynamic>>,
     pub unchecked: Vec<(&'static str, &'static str)>,
-    /// The names of the plan's faults that the model lacks.
-    pub ignored: BTreeSet<&'static str>,
     /// Which budgets are raised by default.
     pub raised: [bool; 4],
     pub down_max: u32,
@@ -50,6 +54,8 @@ pub(super) struct Model<'a> {
     pub is_remote: bool,
     /// Whether the state with which a peer is created depends on the seed.
     pub has_random_init: bool,
+    /// Whether the topology, or the peers that the plan selects, depend on the seed.
+    pub has_random_roles: bool,
     /// The id of the clients' first operation.
     pub first_id: u64,
     /// An estimate of the memory that a state needs, apart from what its key shows.
@@ -57,7 +63,7 @@ pub(super) struct Model<'a> {
 }
 
 /// What the plan says of one peer.
-#[derive(Default)]
+#[derive(Default, PartialEq)]
 pub(super) struct Role {
     pub neighbors: Vec<PeerId>,
     pub may_crash: bool,
@@ -79,15 +85,15 @@ impl<'a> Model<'a> {
         let mut model = Self {
             subject,
             keys: Keys::new(settings.seed, settings.peers),
-            roles: (0..settings.peers).map(|_| Role::default()).collect(),
+            roles: Vec::new(),
             samples: samples(),
             properties: Vec::new(),
             unchecked: Vec::new(),
-            ignored: BTreeSet::new(),
             raised: [true; 4],
             down_max: PEERS_MAX,
-            is_lossy: settings.plan.network.conditions.loss > 0.0,
+            is_lossy: super::faults::loses_messages(&settings.plan),
             has_random_init: false,
+            has_random_roles: false,
             first_id: 1,
             item_bytes: if subject.copy.is_some() { 2_000 } else { 300 },
             settings,
@@ -102,32 +108,24 @@ impl<'a> Model<'a> {
         model.is_remote = identify(&model.new_state(1, 0))?.inputs.is_some();
         for peer in 1..=model.settings.peers {
             let key = |incarnation| identify(&model.new_state(peer, incarnation)).map(|it| it.key);
-            let keys = (0..if model.has_random_init { 0 } else { 16 }).map(key).collect::<Result<BTreeSet<_>, _>>()?;
+            let incarnations = 0..if model.has_random_init { 0 } else { SEEDS_COMPARED };
+            let keys = incarnations.map(key).collect::<Result<BTreeSet<_>, _>>()?;
             model.has_random_init |= keys.len() > 1;
         }
         Ok(model)
     }
 
     fn read_plan(&mut self) -> Result<(), String> {
-        let Settings { seed, peers, topology, ref plan, .. } = self.settings;
-        let (mut crashing, mut called) = (Peers::All, Peers::All);
+        let Settings { seed, peers, ref plan, .. } = self.settings;
         for timed in plan.schedule() {
             match &timed.fault {
                 Fault::Nemesis(nemesis) => {
                     let has = |kinds: &[FaultKind]| nemesis.kinds.iter().any(|kind| kinds.contains(kind));
                     self.raised[1] = has(&[FaultKind::Crash, FaultKind::Kill]);
                     self.raised[2] = has(&[FaultKind::Duplicate]) || plan.network.conditions.duplication > 0.0;
-                    self.is_lossy |= has(&[FaultKind::Loss, FaultKind::Partition, FaultKind::Crash]);
-                    (crashing, self.down_max) = (nemesis.peers.clone(), nemesis.down_max.unwrap_or(peers).min(peers));
-                    self.ignored.extend((!nemesis.requests.is_empty()).then_some("the nemesis's requests"));
-                    self.ignored.extend((!nemesis.lose_disks.resolve(seed, peers).is_empty()).then_some("lost disks"));
+                    self.down_max = nemesis.down_max.unwrap_or(peers).min(peers);
                 }
-                Fault::Clients(clients) => called = clients.peers.clone(),
-                Fault::Request { peers: asked, text } if !timed.fault.is_adaptive() => {
-                    asked
-                        .resolve(seed, peers)
-                        .iter()
-                        .for_each(|it| self.roles[*it as usize - 1].requests.push(text.clone()));
+                Fault::Request { text, .. } if !timed.fault.is_adaptive() => {
                     self.first_id = self.first_id.max(super::history::id_of(text).map_or(0, |id| id.saturating_add(1)));
                 }
                 Fault::Sessions { .. } => {
@@ -137,31 +135,48 @@ impl<'a> Model<'a> {
                             .into(),
                     );
                 }
-                Fault::Restart { disk: DiskFate::Lost, .. } => _ = self.ignored.insert("lost disks"),
-                Fault::Set { .. } | Fault::Disk { .. } | Fault::Shutdown { .. } | Fault::Join { .. } => {
-                    self.ignored.insert(timed.fault.name());
-                }
-                Fault::When { .. } | Fault::Request { .. } => _ = self.ignored.insert(timed.fault.name()),
-                Fault::Partition { .. } | Fault::Cut { .. } | Fault::Crash { .. } | Fault::Nat { .. } => {
-                    self.is_lossy = true
-                }
-                Fault::Conditions(it) | Fault::Link { conditions: Some(it), .. } => self.is_lossy |= it.loss > 0.0,
-                fault => self.is_lossy |= fault.name() == "drop",
+                _ => {}
             }
         }
-        if let Some(Churn::Exponential { disk: DiskFate::Lost, .. } | Churn::Schedule { disk: DiskFate::Lost, .. }) =
-            plan.churn
-        {
-            self.ignored.insert("lost disks");
+        self.roles = self.roles_with(seed);
+        self.has_random_roles = (1..SEEDS_COMPARED).any(|step| self.roles_with(seed.wrapping_add(step)) != self.roles);
+        Ok(())
+    }
+
+    fn roles_with(&self, seed: u64) -> Vec<Role> {
+        let Settings { peers, topology, ref plan, .. } = self.settings;
+        let mut roles = Vec::from_iter((0..peers).map(|_| Role::default()));
+        let (mut crashing, mut called) = (&Peers::All, &Peers::All);
+        for timed in plan.schedule() {
+            match &timed.fault {
+                Fault::Nemesis(nemesis) => crashing = &nemesis.peers,
+                Fault::Clients(clients) => called = &clients.peers,
+                Fault::Request { peers: asked, text } => {
+                    for peer in asked.resolve(seed, peers) {
+                        roles[peer as usize - 1].requests.push(text.clone());
+                    }
+                }
+                _ => {}
+            }
         }
         let has_workload = self.draw(0, 0).is_some();
         let ([crashing, called], mut row) = ([crashing, called].map(|it| it.resolve(seed, peers)), Vec::new());
-        for (peer, role) in (1..).zip(&mut self.roles) {
+        for (peer, role) in (1..).zip(&mut roles) {
             topology.neighbors(seed, peers, peer, &mut row);
             role.neighbors = row.iter().map(|&neighbor| PeerId(neighbor.into())).collect();
             (role.may_crash, role.takes_calls) = (crashing.contains(&peer), has_workload && called.contains(&peer));
         }
-        Ok(())
+        roles
+    }
+
+    /// Returns the numbers of the peers that have some role.
+    pub fn peers_that(&self, has_role: fn(&Role) -> bool) -> Vec<u32> {
+        (1..).zip(&self.roles).filter(|(_, role)| has_role(role)).map(|(peer, _)| peer).collect()
+    }
+
+    /// Returns the names of the `eventually` properties.
+    pub fn eventual(&self) -> Vec<&'static str> {
+        self.properties.iter().filter(|it| matches!(it.rule, Rule::Eventually(_))).map(|it| it.name).collect()
     }
 
     fn select_properties(&mut self) {
@@ -199,13 +214,24 @@ impl<'a> Model<'a> {
         Err(Stop::Invalid(format!("{budgets}: {why}")))
     }
 
-    /// Returns the different texts that a client may draw for the operation with this index.
-    pub fn operations(&self, index: u32) -> BTreeSet<String> {
-        let mut texts = BTreeSet::new();
-        for sample in 0..SAMPLES {
-            texts.extend((texts.len() < RESULTS_MAX).then(|| self.draw(index, sample)).flatten());
+    /// Returns the texts that a client may draw for the operation with this index, and whether they are only a sample.
+    pub fn operations(&self, index: u32) -> Result<(BTreeSet<String>, bool), String> {
+        let mut drawn = (0..SAMPLES).filter_map(|sample| self.draw(index, sample));
+        let Some(all) = Dynamic::list_operations(&self.config, self.first_id.saturating_add(index.into())) else {
+            let mut texts = BTreeSet::new();
+            while texts.len() < RESULTS_MAX
+                && let Some(text) = drawn.next()
+            {
+                texts.insert(text);
+            }
+            return Ok((texts, true));
+        };
+        match drawn.find(|text| !all.contains(text)) {
+            Some(text) => {
+                Err(format!("Launch::operation drew {text}, which Launch::all_operations lacks; add it there"))
+            }
+            None => Ok((all.into_iter().collect(), false)),
         }
-        texts
     }
 
     pub fn draw(&self, index: u32, sample: usize) -> Option<String> {
@@ -218,6 +244,6 @@ impl<'a> Model<'a> {
 fn samples() -> Vec<u32> {
     let mut seeds = Vec::from_iter(0..4096_u32);
     seeds.sort_by_cached_key(|&seed| Rng::new(seed.into()).next_u64());
-    let ranks = (1..SAMPLES as u16 - 1).map(|index| usize::from(index.reverse_bits() >> 4));
+    let ranks = (1..SAMPLES_MAX as u16 - 1).map(|index| usize::from(index.reverse_bits() >> 4));
     [0, 4095].into_iter().chain(ranks).map(|rank| seeds[rank]).collect()
 }

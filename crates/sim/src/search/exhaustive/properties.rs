@@ -18,6 +18,11 @@ use crate::monitor::checked;
 /// A property's name, and why it does not hold.
 pub(super) type Violation = (&'static str, String);
 
+/// Whether a property's error only says that its checker could not decide, which is no violation.
+pub(super) fn is_undecided(why: &str) -> bool {
+    why.starts_with("undecided: ")
+}
+
 /// A function of some ids. Its answer is the id of a violation, or else 0 or what is said here.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Question {
@@ -106,6 +111,9 @@ impl Space<'_> {
         }
         let answer = match self.evaluate(question, ids)? {
             Err((_, ref why)) if let Some((_, why)) = why.split_once(REFUSED) => return Err(Stop::Invalid(why.into())),
+            Err((name, why)) if is_undecided(&why) => {
+                return Err(Stop::Unchecked(name, "its checker could not decide a history"));
+            }
             result => result.unwrap_or_else(|violation| self.intern_violation(violation)),
         };
         self.bytes += 100;
@@ -155,12 +163,9 @@ impl Space<'_> {
                 return Ok(Ok(0));
             }
             if depends_on_time {
-                return Err(Stop::DependsOnTime(property.name));
+                return Err(Stop::Unchecked(property.name, "it depends on the time"));
             }
             memory.extend(next);
-            if question == Question::Final && matches!(property.rule, Rule::Eventually(_)) {
-                evidence.push(property.name);
-            }
             if let Err(why) = outcome {
                 result = Err((property.name, why));
                 break;

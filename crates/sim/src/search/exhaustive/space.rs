@@ -8,8 +8,9 @@ use rumormill_core::dynamic::{Dynamic, Message};
 use rumormill_core::property::{Invariant, Rule};
 
 use super::budgets::{CRASH, DOWN, OPERATION, TIMEOUT};
+use super::draws::Draws;
 use super::history::Entry;
-use super::model::{Model, RESULTS_MAX, SAMPLES};
+use super::model::{Model, RESULTS_MAX, SAMPLES, SAMPLES_MAX};
 use super::probes::Probes;
 use super::properties::Question;
 use super::step::{Action, Choice, Local, Output, Status};
@@ -48,8 +49,8 @@ pub(super) const fn owner(id: Id) -> usize {
 pub(super) enum Stop {
     /// It must begin again, with clocks.
     ReadsClock,
-    /// It must begin again, without this property.
-    DependsOnTime(&'static str),
+    /// It must begin again without this property, for this reason.
+    Unchecked(&'static str, &'static str),
     Invalid(String),
 }
 
@@ -114,7 +115,11 @@ pub(super) struct Variant {
 /// What any handler has used.
 #[derive(Default)]
 pub(super) struct Used {
-    pub randomness: bool,
+    /// Whether one has drawn random numbers whose alternatives were not all tried.
+    pub sampled_draws: bool,
+    pub sampled_operations: bool,
+    /// Whether any but `on_start` has run.
+    pub inputs: bool,
     /// Whether one may have read the clock.
     pub clock: bool,
     pub targets: bool,
@@ -230,7 +235,12 @@ impl<'a> Space<'a> {
             _ if rest.status != Status::Up => Vec::new(),
             FIRST_CALL.. if !model.roles[owner(local)].takes_calls => Vec::new(),
             FIRST_CALL.. => {
-                let texts = self.operations.entry(event).or_insert_with(|| model.operations(event - FIRST_CALL));
+                if !self.operations.contains_key(&event) {
+                    let (texts, is_sample) = model.operations(event - FIRST_CALL)?;
+                    self.used.sampled_operations |= is_sample;
+                    self.operations.insert(event, texts);
+                }
+                let texts = &self.operations[&event];
                 texts.iter().map(|text| Action::Request { text: text.clone(), is_planned: false }).collect()
             }
             _ => match &self.items[index(event)] {
@@ -245,21 +255,17 @@ impl<'a> Space<'a> {
     /// Runs an action with every choice that can matter.
     fn enumerate(&mut self, id: Id, action: &Action, outcomes: &mut Vec<Outcome>) -> Result<(), Stop> {
         let (model, mut tried, mut untried) = (self.model, BTreeSet::new(), BTreeSet::from([Choice::default()]));
-        let mut probed = Vec::new();
+        // The draws so far, for each choice apart from its random stream.
+        let (mut probed, mut drawn) = (Vec::new(), BTreeMap::<Choice, Draws>::new());
         let results_max = outcomes.len() + if model.is_timed { TIMED_RESULTS_MAX } else { RESULTS_MAX };
         while let Some(choice) = untried.pop_first() {
             if !tried.insert(choice.clone()) {
                 continue;
             }
-            let (after, output) = model.step(self.local(id), action, &choice, 0)?;
+            let (after, mut output) = model.step(self.local(id), action, &choice, 0)?;
             let result = (after.rest.key(), output.key());
             if output.may_have_read_clock && !model.is_timed && !probed.contains(&result) {
-                for skew in self.probes.times() {
-                    let (later, later_output) = model.step(self.local(id), action, &choice, skew)?;
-                    if (later.rest.key(), later_output.key()) != result {
-                        return Err(Stop::ReadsClock);
-                    }
-                }
+                output.has_drawn |= self.probe(id, action, &choice, &result, output.has_drawn)?;
                 probed.push(result);
             }
             let local = self.local(id);
@@ -271,18 +277,22 @@ impl<'a> Space<'a> {
                 untried.insert(Choice { fired: fired.into_iter().collect(), ..choice.clone() });
             }
             let next_sample = Choice { sample: choice.sample + 1, ..choice.clone() };
-            self.used.randomness |= output.has_drawn;
+            self.used.inputs |= !matches!(action, Action::Start { .. } | Action::Crash);
             self.used.clock |= output.may_have_read_clock;
             self.used.targets |= output.has_targets;
             self.used.incomplete = self.used.incomplete.or(output.incomplete);
-            let has_drawn = output.has_drawn;
+            let draws = drawn.entry(Choice { sample: 0, ..choice.clone() }).or_default();
+            draws.add(if output.has_drawn { output.draws.clone() } else { Some(Vec::new()) });
             for outcome in self.outcomes_of(id, action, choice, after, output)? {
                 merge(outcomes, outcome);
             }
-            untried.extend(
-                (has_drawn && next_sample.sample < SAMPLES && outcomes.len() < results_max).then_some(next_sample),
-            );
+            let goes_on = match draws.is_enumerable() {
+                true => !draws.is_complete() && next_sample.sample < SAMPLES_MAX,
+                false => next_sample.sample < SAMPLES && outcomes.len() < results_max,
+            };
+            untried.extend(goes_on.then_some(next_sample));
         }
+        self.used.sampled_draws |= !drawn.values().all(Draws::is_complete);
         Ok(())
     }
 
@@ -301,7 +311,9 @@ impl<'a> Space<'a> {
         }
         let Output { sends, timers, mut entries, reached, writes, waits, panic, has_drawn, has_read_disk, .. } = output;
         let is_silent = sends.is_empty() && entries.is_empty() && writes == 0 && panic.is_none();
-        let is_unchanged = is_silent && (old.status, &old.state_key) == (after.rest.status, &after.rest.state_key);
+        let is_same_state = (old.status, &old.state_key) == (after.rest.status, &after.rest.state_key);
+        // A timer that does nothing still moves the clock to its deadline.
+        let is_unchanged = is_silent && is_same_state && old.clock == after.rest.clock;
         let timers_left = old.timers.len() - usize::from(matches!(action, Action::Timer(_)));
         let is_stale = is_unchanged && timers.is_empty() && after.rest.timers.len() == timers_left;
         let (cost, is_due) = match (action, old.status) {

@@ -10,6 +10,7 @@ use rumormill_core::view::INVOKED;
 use rumormill_core::{Activation, Context, Init, Instant, PeerId, Protocol, Rng, Seat, Wire, WireError};
 use serde::Serialize;
 
+use super::draws::Draw;
 use super::history::{Entry, Phase, id_of};
 use super::model::Model;
 use crate::catch_panic;
@@ -29,6 +30,8 @@ pub struct Identity {
     pub incomplete: Option<&'static str>,
     /// For a state in another process, whether its last handler drew random numbers, and whether it read the clock.
     pub inputs: Option<(bool, bool)>,
+    /// The random choices of that handler, if they are known: the number of alternatives, and the chosen one.
+    pub draws: Option<Vec<(u64, u64)>>,
     /// Tells whether a timer is still pending, if the protocol can cancel timers.
     pub is_pending: Option<Box<TimerFilter>>,
 }
@@ -72,6 +75,9 @@ pub(super) struct Rest {
 pub(super) struct PendingTimer {
     pub text: String,
     deadline: u64,
+    /// Its duration in nanoseconds. Without clocks, timers that differ only in it are equal.
+    #[serde(skip)]
+    pub after: u64,
     #[serde(skip)]
     timer: Timer,
 }
@@ -117,6 +123,8 @@ pub(super) struct Output {
     pub waits: bool,
     pub panic: Option<String>,
     pub has_drawn: bool,
+    /// See [`Identity::draws`].
+    pub draws: Option<Vec<Draw>>,
     pub has_read_disk: bool,
     pub has_targets: bool,
     pub may_have_read_clock: bool,
@@ -242,11 +250,11 @@ impl Model<'_> {
             return refusal.map_or(Ok((Local { state, rest }, output)), Err);
         }
         self.apply(effects, &mut rest, &mut output)?;
-        let Identity { key, incomplete, inputs, is_pending } = (self.identify)(&state)?;
+        let Identity { key, incomplete, inputs, draws, is_pending } = (self.identify)(&state)?;
         rest.timers.retain(|it| is_pending.as_ref().is_none_or(|is_pending| is_pending(&it.timer)));
         rest.timers.sort_by(|one, other| (&one.text, one.deadline).cmp(&(&other.text, other.deadline)));
         (output.has_drawn, output.may_have_read_clock) = inputs.unwrap_or((output.has_drawn, true));
-        (rest.state_key, output.incomplete) = (key, incomplete);
+        (rest.state_key, output.incomplete, output.draws) = (key, incomplete, draws);
         Ok((Local { state, rest }, output))
     }
 
@@ -307,7 +315,7 @@ impl Model<'_> {
                 Effect::SetTimer { after, timer } => {
                     let deadline = if self.is_timed { rest.clock.saturating_add(nanos(after)) } else { 0 };
                     output.timers.push((format!("{timer:?}"), nanos(after)));
-                    rest.timers.push(PendingTimer { text: format!("{timer:?}"), deadline, timer });
+                    rest.timers.push(PendingTimer { text: format!("{timer:?}"), deadline, after: nanos(after), timer });
                 }
                 Effect::Persist(write, is_awaited) => {
                     rest.pending.push(*write);

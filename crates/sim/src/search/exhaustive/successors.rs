@@ -20,11 +20,11 @@ pub(super) const PEERS: usize = 3;
 const EMPTY_SLOTS: usize = 1 << 13;
 
 /// An outcome, as a thread keeps it.
-struct Cached {
-    edge: Edge,
+pub(super) struct Cached {
+    pub edge: Edge,
     /// What it adds to a fingerprint, apart from the first three words and the delivered message.
     delta: u64,
-    sends: Box<[Id]>,
+    pub sends: Box<[Id]>,
     /// Its event, and its index among that event's outcomes.
     source: (u32, u32),
 }
@@ -52,14 +52,14 @@ pub(super) struct Step {
 }
 
 pub(super) struct Successors<'s, 'a> {
-    space: &'s Mutex<Space<'a>>,
-    peers: usize,
+    pub space: &'s Mutex<Space<'a>>,
+    pub peers: usize,
     has_memory: bool,
     checks_worlds: bool,
     pub checks_finals: bool,
     /// The ranges of `cached`, by local state and event.
     ranges: Sparse<(u32, u32)>,
-    cached: Vec<Cached>,
+    pub cached: Vec<Cached>,
     /// A direct-mapped cache of the keys of `ranges` that have no outcomes. Most have none, and this is much faster.
     empty: Box<[u64; EMPTY_SLOTS]>,
     answers: Sparse<Id>,
@@ -79,7 +79,7 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     tries.find_map(Result::ok).unwrap_or_else(|| mutex.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
-fn sum(ids: &[Id]) -> u64 {
+pub(super) fn sum(ids: &[Id]) -> u64 {
     ids.iter().fold(0, |sum, id| sum.wrapping_add(term(*id)))
 }
 
@@ -116,6 +116,15 @@ impl<'s, 'a> Successors<'s, 'a> {
         for row in &space.symmetry.rows[std::mem::replace(&mut self.rows, space.symmetry.rows.len())..] {
             let terms = &mut self.image_terms[index(row[0]) * self.order..];
             terms.iter_mut().zip(row).for_each(|(slot, image)| *slot = term(*image));
+        }
+    }
+
+    /// Returns the range of `cached` that has the outcomes of an event.
+    #[inline(always)]
+    pub fn range(&mut self, local: Id, event: u32) -> Result<(u32, u32), Stop> {
+        match self.ranges.get(&(u64::from(local) << 32 | u64::from(event))) {
+            Some(range) => Ok(*range),
+            None => self.fetch(local, event),
         }
     }
 
@@ -200,10 +209,7 @@ impl<'s, 'a> Successors<'s, 'a> {
         if self.empty[slot] == key {
             return Ok(true);
         }
-        let (first, end) = match self.ranges.get(&key) {
-            Some(range) => *range,
-            None => self.fetch(local, event)?,
-        };
+        let (first, end) = self.range(local, event)?;
         if first == end {
             self.empty[slot] = key;
         }
@@ -301,8 +307,13 @@ impl<'s, 'a> Successors<'s, 'a> {
         if self.checks_worlds { self.ask(Question::World, next.world, || locals.into()) } else { Ok(0) }
     }
 
-    pub fn check_final(&mut self, state: &[u32]) -> Result<Id, Stop> {
-        let locals = &state[PEERS..][..self.peers];
+    /// Whether a run without further faults could take this move.
+    pub fn is_due(&self, state: &[u32], next: &Move) -> bool {
+        let edge = self.cached[next.cached as usize].edge;
+        edge.is_due && next.head[0] == state[0].wrapping_add(edge.cost)
+    }
+
+    pub fn check_final(&mut self, locals: &[Id]) -> Result<Id, Stop> {
         self.ask(Question::Final, sum(locals), || locals.into())
     }
 

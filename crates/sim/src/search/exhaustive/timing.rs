@@ -13,6 +13,7 @@ use rumormill_core::{Instant, Wire};
 use super::breadth_first::Path;
 use super::space::{Id, Item, Outcome, Space, Stop, TIMERS, Variant, index, owner};
 use super::step::{Action, Rest, Status};
+use super::successors;
 use super::verdict::Counterpath;
 use crate::director::{InFlight, one};
 use crate::limits::WRITE_BEHIND_LAG;
@@ -27,6 +28,9 @@ const LATENCIES: [u64; 2] = [1_000_000, LATENCY_MIN.as_nanos() as u64];
 
 /// A replay is given up after this many events.
 const EVENTS_MAX: u64 = 1_000_000;
+
+/// That number for a replay that goes on after its path, where a message storm may follow, unless it must reach its end.
+const CONTINUED_EVENTS_MAX: u64 = 1_000;
 
 struct Step {
     peer: usize,
@@ -57,28 +61,9 @@ pub(super) fn realize(
     for (path, violation) in
         paths.iter().enumerate().take_while(|(number, _)| *number == 0 || !is_over()).map(|it| it.1)
     {
-        let mut steps = Vec::new();
-        for step in path {
-            let outcome = space.outcomes(step.local, step.event)?[step.outcome].clone();
-            let [before, after] = [step.local, outcome.edge.next].map(|id| space.local(id).rest.clone());
-            let idle_timers = space.outcomes(step.local, TIMERS)?.iter().filter_map(|it| match it.action {
-                Action::Timer(index) if it.is_idle => Some(before.timers[index].text.clone()),
-                _ => None,
-            });
-            let (peer, idle_timers) = (owner(step.local), idle_timers.collect());
-            steps.push(Step {
-                peer,
-                outcome,
-                event: step.event,
-                is_repeated: step.is_repeated,
-                before,
-                after,
-                idle_timers,
-            });
-        }
+        let steps = resolve(space, path)?;
         let Item::Violation(property, text) = &space.items[index(*violation)] else { continue };
-        let told = steps.iter().filter(|step| step.before.status != Status::Unstarted).map(Step::describe);
-        let mut told = Counterpath { property: property.to_string(), text: text.clone(), steps: told.collect() };
+        let mut told = Counterpath { property: property.to_string(), text: text.clone(), steps: describe(&steps) };
         if let Some(found) = reproduce(search, space, &steps, property) {
             let same = found.report.violations.iter().find(|violation| violation.property == *property);
             same.into_iter().for_each(|violation| told.text.clone_from(&violation.text));
@@ -89,13 +74,32 @@ pub(super) fn realize(
     Ok((first, None))
 }
 
+/// Describes the steps of a path after the peers' first starts.
+pub(super) fn describe_path(space: &mut Space<'_>, path: &[successors::Step]) -> Result<Vec<String>, Stop> {
+    Ok(describe(&resolve(space, path)?))
+}
+
+fn describe(steps: &[Step]) -> Vec<String> {
+    steps.iter().filter(|step| step.before.status != Status::Unstarted).map(Step::describe).collect()
+}
+
+fn resolve(space: &mut Space<'_>, path: &[successors::Step]) -> Result<Vec<Step>, Stop> {
+    let mut steps = Vec::new();
+    for &successors::Step { local, event, outcome, is_repeated } in path {
+        let outcome = space.outcomes(local, event)?[outcome].clone();
+        let [before, after] = [local, outcome.edge.next].map(|id| space.local(id).rest.clone());
+        let idle_timers = space.outcomes(local, TIMERS)?.iter().filter_map(|it| match it.action {
+            Action::Timer(index) if it.is_idle => Some(before.timers[index].text.clone()),
+            _ => None,
+        });
+        let idle_timers = idle_timers.collect();
+        steps.push(Step { peer: owner(local), outcome, event, is_repeated, before, after, idle_timers });
+    }
+    Ok(steps)
+}
+
 fn reproduce(search: &Search<'_>, space: &Space<'_>, steps: &[Step], property: &str) -> Option<Counterexample> {
-    let violating = |settings: &Settings| {
-        let mut run = search.subject.start(settings, Purpose::Audit).ok()?;
-        advance_within(&mut run, Instant::MAX, EVENTS_MAX, &mut |_| {}, &|| false);
-        let report = run.report();
-        report.violations.iter().any(|violation| violation.property == property).then(|| (report, reason(&run)))
-    };
+    let is_eventual = space.model.eventual().contains(&property);
     let schedules = LATENCIES.map(|latency| {
         let longest = Schedule::new(steps, latency, &[]);
         [Schedule::new(steps, latency, &Vec::from_iter(longest.fired.iter().flatten().map(|timer| timer.0))), longest]
@@ -105,22 +109,52 @@ fn reproduce(search: &Search<'_>, space: &Space<'_>, steps: &[Step], property: &
         for schedule in schedules.as_flattened() {
             let Some(times) = schedule.solve(is_total, is_strict) else { continue };
             for ending in [Ending::Delayed, Ending::Dropped, Ending::Stopped] {
-                let mut settings = schedule.settings(space, &times, ending);
-                let Some(result) = violating(&settings) else { continue };
-                let is_over = rounds::deadline(search, Some(GRACE));
-                let (report, reason) = prune(&mut settings, result, |it| if is_over() { None } else { violating(it) });
-                return Some(Counterexample::explained(search, settings, report, reason, &|| search.is_cancelled()));
+                let events_max =
+                    if is_eventual || ending == Ending::Stopped { EVENTS_MAX } else { CONTINUED_EVENTS_MAX };
+                if let Some(found) = confirm(search, schedule.settings(space, &times, ending), property, events_max) {
+                    return Some(found);
+                }
             }
         }
     }
     None
 }
 
+/// Returns the explained run of these settings, without needless faults, if it violates the property within
+/// this many events.
+pub(super) fn confirm(
+    search: &Search<'_>,
+    mut settings: Settings,
+    property: &str,
+    events_max: u64,
+) -> Option<Counterexample> {
+    let violating = |settings: &Settings, events_max: u64| {
+        let mut run = search.subject.start(settings, Purpose::Audit).ok()?;
+        advance_within(&mut run, Instant::MAX, events_max, &mut |_| {}, &after_about(events_max));
+        let report = Some(run.report()).filter(|report| report.events <= events_max)?;
+        report.violations.iter().any(|violation| violation.property == property).then(|| (report, reason(&run)))
+    };
+    let result = violating(&settings, events_max)?;
+    let is_over = rounds::deadline(search, Some(GRACE));
+    let (report, reason) =
+        prune(&mut settings, result, |it, events_max| if is_over() { None } else { violating(it, events_max) });
+    // The explanation tries similar runs, which can be far longer.
+    Some(Counterexample::explained(search, settings, report, reason, &rounds::deadline(search, Some(2 * GRACE))))
+}
+
+/// Returns an interruption that comes after at least this many events, even if they are all at one instant. A run asks
+/// about every hundred events, and whenever its time has doubled.
+pub(super) fn after_about(events: u64) -> impl Fn() -> bool {
+    const DOUBLINGS_MAX: u64 = 40;
+    let polls = std::cell::Cell::new(0);
+    move || polls.replace(polls.get() + 1) > events / 100 + DOUBLINGS_MAX
+}
+
 /// Removes the faults without which the run fails as soon. A search's shrinker would accept longer runs.
 fn prune(
     settings: &mut Settings,
     mut best: (Report, String),
-    violating: impl Fn(&Settings) -> Option<(Report, String)>,
+    violating: impl Fn(&Settings, u64) -> Option<(Report, String)>,
 ) -> (Report, String) {
     for timed in
         settings.plan.faults.clone().iter().rev().filter(|it| it.fault != Fault::Wait && !is_recovery(&it.fault))
@@ -129,8 +163,7 @@ fn prune(
         let Some(place) = candidate.plan.faults.iter().position(|it| it == timed) else { continue };
         candidate.plan.faults.remove(place);
         remove_redundant_recoveries(&mut candidate);
-        let is_as_soon = |(report, _): &(Report, String)| report.events <= best.0.events;
-        if let Some(result) = violating(&candidate).filter(is_as_soon) {
+        if let Some(result) = violating(&candidate, best.0.events) {
             (*settings, best) = (candidate, result);
         }
     }

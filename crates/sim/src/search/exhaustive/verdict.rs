@@ -1,15 +1,13 @@
-//! What an exhaustive check has proved, and its wording.
+//! What an exhaustive check has found, and whether that is a proof.
 
 use std::collections::BTreeSet;
-use std::fmt;
 
 use rumormill_core::coverage::Probe;
-use rumormill_core::property::{Rule, label, labels};
+use rumormill_core::property::{Gap, Rule, labels};
 use serde::{Deserialize, Serialize};
 
-use super::Budgets;
-use super::model::{Model, RESULTS_MAX, SAMPLES};
-use super::space::{Space, TIMED_RESULTS_MAX};
+use super::space::Space;
+use super::{Budgets, faults, limits};
 use crate::search::Counterexample;
 
 /// The result of an exhaustive check.
@@ -22,8 +20,21 @@ pub struct Verdict {
     pub completed: Vec<Extent>,
     /// The budgets that were begun but not completed, and what ended them. They are not proved.
     pub unfinished: Option<(Extent, String)>,
-    /// The properties that hold within the completed budgets.
+    /// The properties that hold within the completed budgets. It is empty unless the verdict [is a
+    /// proof](Verdict::is_proof).
     pub proved: Vec<String>,
+    /// The properties that were checked and not violated within the completed budgets, whether or not that is a proof.
+    #[serde(default)]
+    pub held: Vec<String>,
+    /// What keeps the check from being a proof, even if it is allowed: [`Gap::Sampled`] or [`Gap::HiddenState`].
+    #[serde(default)]
+    pub gaps: Vec<Gap>,
+    /// The faults that the completed budgets cover.
+    #[serde(default)]
+    pub covered: Vec<String>,
+    /// The faults of the plan that they do not cover.
+    #[serde(default)]
+    pub left_out: Vec<String>,
     /// The properties that were not checked, each with the reason.
     pub unchecked: Vec<(String, String)>,
     /// The `sometimes` and `reachable` assertions that some state satisfies.
@@ -32,11 +43,20 @@ pub struct Verdict {
     pub unreached: Vec<String>,
     /// What was sampled, left out or assumed.
     pub limits: Vec<String>,
+    /// A path after which a run without further faults reached no final state in which `eventually` holds.
+    #[serde(default)]
+    pub unsettled: Option<Counterpath>,
+    /// The number of simulated runs that have cross-checked the result.
+    #[serde(default)]
+    pub cross_checks: u64,
+    /// Whether the violation is one that the check missed, and the last of those runs found. Its path has no steps.
+    #[serde(default)]
+    pub is_found_by_cross_check: bool,
     /// A shortest path to a violation within the unfinished budgets.
     pub violation: Option<Counterpath>,
     /// That path as a run of the simulator, unless no timing was found for it.
     pub counterexample: Option<Box<Counterexample>>,
-    /// Why the check is no proof, although it has found no violation.
+    /// Why the check does not pass, although it has found no violation.
     pub inconclusive: Option<String>,
     /// Whether the check was cancelled.
     pub is_cancelled: bool,
@@ -75,199 +95,95 @@ pub struct Counterpath {
 }
 
 impl Verdict {
-    /// Whether all of the protocol's properties hold within the completed budgets.
+    /// Whether all of the protocol's properties hold within the completed budgets, with nothing sampled or hidden.
     #[must_use]
     pub fn is_proof(&self) -> bool {
+        self.is_pass() && self.gaps.is_empty()
+    }
+
+    /// Whether the verdict is a proof, or would be one but for gaps that are allowed.
+    #[must_use]
+    pub fn is_pass(&self) -> bool {
         self.violation.is_none() && self.inconclusive.is_none()
     }
 
-    /// Returns the completed budgets that go farthest in one kind, and the three that go farthest in all together.
-    fn shown(&self) -> Vec<&Extent> {
-        let volume = |it: &Extent| it.budgets.to_array().iter().map(|count| count + 1).product::<u32>();
-        let is_shown = |extent: &&Extent| {
-            let rank = |it: &Extent, kind: usize| (it.budgets.to_array()[kind], volume(it));
-            self.completed.iter().filter(|other| volume(other) > volume(extent)).count() < 3
-                || (0..4).any(|kind| self.completed.iter().all(|other| rank(other, kind) <= rank(extent, kind)))
-        };
-        self.completed.iter().filter(is_shown).collect()
-    }
-
     /// Fills in what follows from the extents. `evidence` is that of the completed budgets.
-    pub(super) fn conclude(&mut self, space: &Space<'_>, evidence: &BTreeSet<String>) {
+    pub(super) fn conclude(&mut self, space: &Space<'_>, evidence: &BTreeSet<String>, allowed: &[Gap]) {
         let (model, all) = (space.model, self.completed.clone());
         self.completed.retain(|it| {
             !all.iter().any(|other| other != it && other.covers(it.budgets.to_array()) && other.states >= it.states)
         });
         self.completed.sort_by_key(|extent| std::cmp::Reverse(extent.budgets.to_array()));
         self.peers = model.settings.peers;
+        self.sort_properties(space, evidence);
+        let assertions = model.subject.coverage.iter().filter(|item| !matches!(item.probe, Probe::States(_)));
+        (self.reached, self.unreached) =
+            assertions.map(|it| it.name.to_string()).partition(|it| space.evidence.contains(it));
+        if !self.held.is_empty() {
+            self.covered = faults::covered(model, &all, &self.held);
+            self.left_out = faults::left_out(model, &all);
+        }
+        (self.limits, self.gaps) = limits::of(space, &all, &self.left_out);
+        if self.is_pass() {
+            self.inconclusive = self.objection(space, allowed);
+        }
+        if self.is_proof() {
+            self.proved = self.held.clone();
+        }
+    }
+
+    /// Sorts the properties into those that held and those that were not checked.
+    fn sort_properties(&mut self, space: &Space<'_>, evidence: &BTreeSet<String>) {
+        let model = space.model;
         let unselected = model.subject.unchecked.iter().map(|name| (*name, "it was not selected"));
         let unchecked =
             model.unchecked.iter().copied().filter(|it| it.0 != "done_means_targets_met" || space.used.targets);
         self.unchecked.extend(unchecked.chain(unselected).map(|(name, why)| (name.into(), why.into())));
-        for property in model.properties.iter().filter(|_| !all.is_empty() && self.violation.is_none()) {
+        if self.completed.is_empty() || self.violation.is_some() {
+            return;
+        }
+        let has_final_states = self.completed.iter().any(|extent| extent.final_states > 0);
+        for property in &model.properties {
             let why = match property.rule {
-                _ if evidence.contains(property.name) => None,
-                Rule::Eventually(_) => Some("no final state is within the budgets"),
-                Rule::Trace(_) => Some("the budgets allow too few operations"),
+                Rule::Eventually(_) if !has_final_states => Some("no final state is within the budgets"),
+                Rule::Eventually(_) if self.unsettled.is_some() => {
+                    Some("some executions never reach a final state in which it holds")
+                }
+                Rule::Trace(_) if !evidence.contains(property.name) => {
+                    Some("the budgets allow too few operations, or too few of them succeed")
+                }
                 _ => None,
             };
             match why {
                 Some(why) => self.unchecked.push((property.name.into(), why.into())),
-                None => self.proved.push(property.name.into()),
+                None => self.held.push(property.name.into()),
             }
         }
-        let assertions = model.subject.coverage.iter().filter(|item| !matches!(item.probe, Probe::States(_)));
-        (self.reached, self.unreached) =
-            assertions.map(|it| it.name.to_string()).partition(|it| space.evidence.contains(it));
-        self.limits = limits(model, space, &all);
-        let own = self.unchecked.iter().map(|it| &*it.0).filter(|name| model.subject.own.contains(name));
-        self.inconclusive = match &*Vec::from_iter(own) {
-            _ if self.violation.is_some() => None,
-            _ if all.is_empty() => {
-                Some("no budgets were completed; use fewer peers, lower budgets or higher limits".into())
-            }
-            own @ [_, ..] => Some(format!(
-                "{} could not be checked; select the other properties, and search seeds for the rest",
-                labels(own)
-            )),
-            _ if self.proved.is_empty() => Some("no property was checked".into()),
-            _ if all.iter().all(|it| it.transitions == 0) => {
-                Some("nothing happens within the budgets; raise them".into())
-            }
-            _ => None,
-        };
     }
-}
 
-fn limits(model: &Model<'_>, space: &Space<'_>, completed: &[super::Extent]) -> Vec<String> {
-    let results = if model.is_timed { TIMED_RESULTS_MAX } else { RESULTS_MAX };
-    let crashing = Vec::from_iter((1..).zip(&model.roles).filter(|it| it.1.may_crash).map(|it| it.0));
-    let called = Vec::from_iter((1..).zip(&model.roles).filter(|it| it.1.takes_calls).map(|it| it.0));
-    let named = |peers: &[u32]| rumormill_core::plan::Peers::Numbers(peers.into());
-    let [has_crashes, has_calls] = [1, 3].map(|kind| completed.iter().any(|it| it.budgets.to_array()[kind] > 0));
-    let ends = if model.is_lossy { "the messages that are left are lost" } else { "every message has been delivered" };
-    let lines = [
-        (
-            space.used.randomness,
-            format!(
-                "sampled: a handler that draws random numbers ran with {SAMPLES} draws, or until it had {results} results"
-            ),
-        ),
-        (
-            model.has_random_init,
-            format!("sampled: the peers are created with the random numbers of seed {}", model.settings.seed),
-        ),
-        (
-            model.is_timed,
-            "sampled: a handler reads the clock, which showed only the deadline of the peer's last timer".into(),
-        ),
-        (space.used.clock && !model.is_timed, "sampled: the time, which made no difference where it was tried".into()),
-        (
-            has_calls,
-            format!("sampled: each operation is one of the first {RESULTS_MAX} different ones of {SAMPLES} draws"),
-        ),
-        (has_calls && called.len() < model.roles.len(), format!("assumed: clients call only {}", named(&called))),
-        (
-            has_crashes && crashing.len() < model.roles.len(),
-            format!("assumed: no peer crashes but {}", named(&crashing)),
-        ),
-        (
-            has_crashes && model.down_max < model.settings.peers,
-            format!("assumed: at most {} down at once", model.down_max),
-        ),
-        (
-            completed.iter().any(|it| it.final_states > 0),
-            format!("assumed: in a final state all peers have restarted, no timer is left, and {ends}"),
-        ),
-        (
-            space.used.incomplete.is_some(),
-            format!(
-                "assumed: {} has a field that is not serialized, and states that differ only in it behave alike",
-                space.used.incomplete.unwrap_or_default()
-            ),
-        ),
-        (
-            space.symmetry.order() > 1,
-            format!("counted once: states that differ only by one of {} renumberings", space.symmetry.order()),
-        ),
-        (
-            !model.ignored.is_empty(),
-            format!("left out of the plan: {}", Vec::from_iter(model.ignored.iter().copied()).join(", ")),
-        ),
-    ];
-    lines.into_iter().filter(|line| line.0).map(|line| line.1).collect()
-}
-
-/// Groups the digits of a number in threes.
-fn count(number: u64) -> String {
-    if number < 1000 { number.to_string() } else { format!("{},{:03}", count(number / 1000), number % 1000) }
-}
-
-impl fmt::Display for Verdict {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut lines = Vec::new();
-        if let (Some(Counterpath { property, text, steps }), Some((extent, _))) = (&self.violation, &self.unfinished) {
-            lines.push(format!("{} is violated: {text}", label(property)));
-            let (steps_count, states) = (steps.len(), count(extent.states));
-            let plural = if steps_count == 1 { "" } else { "s" };
-            lines.push(format!(
-                "A shortest path within {} has {steps_count} step{plural} after the starts ({states} states).\n",
-                extent.budgets
-            ));
-            match &self.counterexample {
-                Some(found) => lines.extend(found.explanation.iter().cloned()),
-                None => {
-                    lines.extend((1..).zip(steps).map(|(number, step)| format!("{number:3}  {step}")));
-                    lines.push(
-                        "\nNo real timing was found for these steps, so they are not saved as a run. They need wrong \
-                         clocks, or timers that fire early or out of order. If the protocol may rely on time, as a lease \
-                         does, search seeds instead."
-                            .into(),
-                    );
-                }
-            }
-            return f.write_str(&lines.join("\n"));
-        }
-        if !self.proved.is_empty() {
-            lines.push(format!(
-                "proved for {} peers, in every order and with any loss: {}",
-                self.peers,
-                labels(&self.proved)
-            ));
-        }
-        if !self.completed.is_empty() {
-            lines.push("  timeouts  crashes  duplicates  operations         states    transitions  depth".into());
-        }
-        let shown = self.shown();
-        for Extent { budgets, is_limiting, states, transitions, depth, .. } in &shown {
-            let [timeouts, crashes, duplicates, operations] = std::array::from_fn(|kind| {
-                if is_limiting[kind] { budgets.to_array()[kind].to_string() } else { "any".into() }
-            });
-            let (states, transitions) = (count(*states), count(*transitions));
-            lines.push(format!(
-                "{timeouts:>10}{crashes:>9}{duplicates:>12}{operations:>12}{states:>15}{transitions:>15}{depth:>7}"
-            ));
-        }
-        if let more @ 1.. = self.completed.len() - shown.len() {
-            lines.push(format!("  and {more} more between these"));
-        }
-        let chance = self.completed.iter().map(|extent| extent.collision_chance).reduce(|sum, chance| sum + chance);
-        lines.extend(
-            chance.map(|chance| format!("the chance of a fingerprint collision is about {chance:.0e} at most")),
-        );
-        if let Some((Extent { budgets, states, depth, .. }, limit)) = &self.unfinished {
-            lines.push(format!(
-                "not proved: {budgets}, which {limit} ended at depth {depth}, after {} states",
-                count(*states)
-            ));
-        }
-        lines.extend(self.unchecked.iter().map(|(name, why)| format!("not checked: {}, because {why}", label(name))));
-        for (title, names) in [("reached", &self.reached), ("never reached", &self.unreached)] {
-            lines.extend((!names.is_empty()).then(|| format!("{title}: {}", names.join("; "))));
-        }
-        lines.extend(
-            self.limits.iter().cloned().chain(self.inconclusive.iter().map(|why| format!("inconclusive: {why}"))),
-        );
-        f.write_str(&lines.join("\n"))
+    /// Returns why a check without a violation does not pass.
+    fn objection(&self, space: &Space<'_>, allowed: &[Gap]) -> Option<String> {
+        let unchecked = self.unchecked.iter().map(|it| &*it.0);
+        let own = Vec::from_iter(unchecked.filter(|name| space.model.subject.own.contains(name)));
+        let is_idle = !space.used.inputs || self.completed.iter().all(|extent| extent.transitions == 0);
+        let gaps = Vec::from_iter(self.gaps.iter().copied().filter(|gap| !allowed.contains(gap)));
+        let why = if self.completed.is_empty() {
+            "no budgets were completed; use fewer peers, lower budgets or higher limits".into()
+        } else if self.unsettled.is_some() {
+            "some executions never reach a final state with the properties satisfied; see whether the steps above \
+             leave a peer waiting for ever, and search seeds for a run that shows it"
+                .into()
+        } else if !own.is_empty() {
+            format!("{} could not be checked; select the other properties, and search seeds for the rest", labels(&own))
+        } else if self.held.is_empty() {
+            "no property was checked".into()
+        } else if is_idle && !allowed.contains(&Gap::Idle) {
+            "nothing happens within the budgets but the peers' starts; raise them".into()
+        } else if !gaps.is_empty() {
+            limits::objection(&gaps)
+        } else {
+            return None;
+        };
+        Some(why)
     }
 }
