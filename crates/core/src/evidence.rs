@@ -59,6 +59,10 @@ pub enum Gap {
     Undecided,
     /// A run was given up for having too many events.
     Storm,
+    /// An exhaustive check tried only some random numbers, clock readings or operations.
+    Sampled,
+    /// An exhaustive check compared states without one of their fields.
+    HiddenState,
 }
 
 impl Gap {
@@ -71,6 +75,8 @@ impl Gap {
         Self::NoRecovery,
         Self::Undecided,
         Self::Storm,
+        Self::Sampled,
+        Self::HiddenState,
     ];
 
     /// Returns the name used in experiment files and in JSON.
@@ -84,6 +90,8 @@ impl Gap {
             Self::NoRecovery => "no-recovery",
             Self::Undecided => "undecided",
             Self::Storm => "storm",
+            Self::Sampled => "sampled",
+            Self::HiddenState => "hidden-state",
         }
     }
 }

@@ -100,6 +100,9 @@ fn with_explainer<T>(
     })
 }
 
+/// How many events a replay may have, beyond ten times those of the failing run.
+const CONTINUED_MAX: u64 = 10_000;
+
 /// Explains one failing run. Its plan is concrete and sorted by time, so plan and timeline indices are the same.
 struct Explainer<'a> {
     subject: &'a Subject,
@@ -305,6 +308,9 @@ impl Explainer<'_> {
             self.subject.check_only(&mut engine, property, describe);
             let journal = Journal::new(0..usize::MAX, self.end(), describe.then(|| Describer::new(self.subject.view)));
             script::replay(&mut engine, journal, steps, matching)?;
+            // What follows the steps may be a message storm, which the original run was spared.
+            let shard = &mut engine.shards[0];
+            shard.event_limit = shard.event_limit.min(10 * self.report.events + CONTINUED_MAX);
             finish(&mut engine);
             Some(Recorded::new(engine))
         };

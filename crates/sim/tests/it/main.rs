@@ -9,6 +9,7 @@ mod engines;
 mod evidence;
 mod exhaustive;
 mod exhaustive_coverage;
+mod exhaustive_proofs;
 mod explanations;
 mod fault_points;
 mod faults;
