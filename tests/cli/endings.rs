@@ -30,7 +30,7 @@ fn log_of(folder: &Path) -> String {
 #[test]
 fn only_a_power_cut_loses_writes_even_those_that_a_kill_has_kept() {
     let folder = folder();
-    let script = "if test -e old; then test -s data; else : >old; sync; sleep 0.999; echo a >data; sleep 99; fi";
+    let script = "if test -e old; then test -s data; else : >old; sync; sleep 0.99; echo a >data; sleep 99; fi";
     let failures = |ways: &[&str]| {
         host(folder.path(), script, "", &downs(ways));
         failing_seeds(folder.path())
@@ -79,6 +79,14 @@ fn a_crash_signal_in_any_process_fails_the_run_unless_the_host_may_die() {
 }
 
 #[test]
+fn a_program_is_also_found_in_the_folder_of_its_experiment() {
+    let folder = folder();
+    mock_program(folder.path(), "my-service", "exit 7");
+    write(folder.path(), 1, "servers([host('a', ['my-service'])])", "");
+    assert!(log_of(folder.path()).ends_with("exited with the code 7"));
+}
+
+#[test]
 fn a_restart_policy_starts_the_command_again() {
     let folder = folder();
     for (policy, code, is_restarted) in [("on-failure", 3, true), ("on-failure", 0, false), ("always", 0, true)] {
@@ -107,7 +115,8 @@ fn a_client_that_breaks_its_protocol_is_an_error_of_the_harness() {
 fn a_failure_under_the_strict_model_says_whether_the_default_has_it() {
     let folder = folder();
     let explore = |sync: &str, model: &str| {
-        let script = format!("test -e /tmp/old && exec test -s new; : >/tmp/old; sync; echo a >new; {sync} sleep 99");
+        let script =
+            format!("test -e /tmp/has-run && exec test -s new; : >/tmp/has-run; sync; echo a >new; {sync} sleep 99");
         host(folder.path(), &script, "", &format!("at('0s', file_system({model:?})), {}", downs(&["crash"])));
         run(folder.path(), ["explore", "t.star", "--seeds=1..8"])
     };
@@ -126,8 +135,9 @@ fn a_saved_failure_keeps_its_path_and_says_what_differs_once_it_passes() {
         command.env_remove("PYTHONPATH").env("PATH", path).envs(more.iter().copied());
         finish(command.args(words.split(' ')).spawn().unwrap())
     };
-    let digest = command("explore t.star --seed=1 --json", &path, &[]).expect(1).json()["failure"]["digest"].take();
+    command("explore t.star --seed=1", &path, &[]).expect(1);
     let again = "run failures/t-seed-1.star --no-record --json";
+    let digest = command(again, &path, &[]).expect(1).json()["digest"].take();
     let longer = command(again, &format!("{path}:/nowhere"), &[]).expect(1).expect_stderr(&["the saved one is used"]);
     assert_eq!(longer.json()["digest"], digest);
 

@@ -105,6 +105,32 @@ fn a_slow_recovery_passes_within_the_time_allowed() {
     within("within = '10s'").expect(1);
 }
 
+/// Explores three peers of which each counts by itself, unless this condition makes it ignore a call.
+fn explore_counters(ignores: &str, faults: &str) -> CommandOutput {
+    let (folder, start) = (folder(), "self.is_old = cx.stored('old', False); cx.persist('old', True); cx.done()");
+    let body = format!(
+        "@staticmethod\ndef operation(random, unique): return ('count', None)\n\
+         @always_each\ndef is_sane(self): return self.is_old in (False, True)\n\
+         def on_start(self, cx): {start}\ndef on_request(self, cx, call):\n    if not ({ignores}): cx.complete(call)"
+    );
+    let faults = format!("faults = [at('0s', clients(3, '2s', timeout = '20ms')), at('0s', final_reads()), {faults}]");
+    write(folder.path(), &body, &faults);
+    run(folder.path(), ["explore", "e", "--seeds", "1..3", "--time-budget", "5s"])
+}
+
+#[test]
+fn each_peer_must_recover_unless_only_a_leader_answers() {
+    let restart = "at('1s', crash(2)), at('1100ms', restart(2))";
+    explore_counters("self.is_old", restart).expect(1).expect_stdout(&["no call succeeded at peer"]);
+    explore_counters("cx.me != (2 if cx.now < 1 else 3)", restart).expect(0);
+}
+
+#[test]
+fn restarts_before_the_first_success_are_no_pass() {
+    let restart = "at('1s', crash(2)), at('1100ms', restart(2))";
+    explore_counters("cx.now < 1.5", restart).expect(3).expect_stdout(&["the restarts could lose nothing"]);
+}
+
 #[test]
 fn a_single_run_reports_what_it_did_not_exercise() {
     let folder = folder();

@@ -103,7 +103,7 @@ fn expected(way: Way, defect: Defect) -> Verdict {
         },
         Defect::Storms => match way {
             Rust | Python | Run | LockStep | Maelstrom => Broken("no_storm"),
-            Exhaustive => Inconclusive("no violation"),
+            Exhaustive => Inconclusive("storm"),
             // A host that is always sending also has to wait for its network, so its storm is an outage.
             Tokio | Asyncio | Servers => NEVER_RECOVERED,
             MaelstromTest | Launched => DoesNotApply("real processes have no bound on events, only their time limit"),
@@ -120,7 +120,7 @@ fn expected(way: Way, defect: Defect) -> Verdict {
             Rust | Python | Run | LockStep | Tokio | Asyncio | Servers | Maelstrom => {
                 Inconclusive("no operation completed successfully")
             }
-            Exhaustive => Inconclusive("a successful read"),
+            Exhaustive => Inconclusive("too few of them succeed"),
             MaelstromTest => Inconclusive("succeeded"),
             Launched => Broken("END"),
         },

@@ -12,7 +12,7 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 
-use rumormill_core::property::Property;
+use rumormill_core::property::{Property, REFUSED};
 use rumormill_core::{Context, Instant, Protocol, Rng};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -144,10 +144,7 @@ pub fn checked_by<P: Protocol, W: Workload>(
     on_history(name, "the clients' history passes this checker", move |records: &[Record<W>]| {
         match to_history(records) {
             Some(history) => checker(&history).naming(|id| Some(id.number)).map_err(|text| letter_sessions(&text)),
-            None => Verdict::Undecided {
-                why: "the checker does not know these operations; implement Workload::kind".into(),
-            }
-            .naming(|_| None),
+            None => Err(format!("{REFUSED}the checker does not know these operations; implement Workload::kind")),
         }
     })
 }

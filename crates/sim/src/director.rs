@@ -11,6 +11,7 @@ use rumormill_core::rng::mix;
 use rumormill_core::trace::COMPLETED;
 use rumormill_core::{Rng, time::nanos};
 
+mod answers;
 mod clients;
 mod episodes;
 mod final_reads;

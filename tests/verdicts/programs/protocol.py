@@ -14,10 +14,11 @@ class Server(Protocol):
         cx.done()
         assert not (self.has_restarted and self.defect == "dies"), "the server dies"
         if self.has_restarted and self.defect == "storms":
-            cx.send(cx.me, "alarm")
+            cx.send(cx.me, 0)
 
     def on_message(self, cx, sender, message):
-        cx.send(cx.me, message)
+        self.alarms = message + 1
+        cx.send(cx.me, self.alarms)
 
     def on_request(self, cx, call):
         if self.defect == "nothingruns" or (self.has_restarted and self.defect == "hangs"):

@@ -46,19 +46,23 @@ struct Recovery {
     is_waiting: bool,
     /// The text of the first unanswered call, and of the last reply since.
     call: String,
+    /// Who was asked, such as `peer 2`, if all unanswered calls had the same callee.
+    callee: Option<String>,
     refusal: Option<String>,
 }
 
 impl Recovery {
     fn new(within: Duration) -> Self {
-        let (unanswered, has_succeeded, is_waiting, call, refusal) = Default::default();
-        Self { within, unanswered, has_succeeded, is_waiting, call, refusal }
+        let (unanswered, has_succeeded, is_waiting, call, callee, refusal) = Default::default();
+        Self { within, unanswered, has_succeeded, is_waiting, call, callee, refusal }
     }
 
-    fn called(&mut self, time: Instant, text: &str) {
+    fn called(&mut self, time: Instant, callee: &str, text: &str) {
+        let callee = callee.strip_suffix(" is");
         if self.unanswered.is_none() {
-            (self.call, self.refusal) = (quoted(text), None);
+            (self.call, self.callee, self.refusal) = (quoted(text), callee.map(String::from), None);
         }
+        self.callee.take_if(|known| Some(&**known) != callee);
         self.unanswered.get_or_insert((time, time)).1 = time;
     }
 }
@@ -69,16 +73,16 @@ fn quoted(text: &str) -> String {
 
 impl Monitor for Recovery {
     fn event(&mut self, event: &Event) -> Result<(), String> {
-        let call = || event.text.split_once(REQUEST).map(|(_, request)| request).filter(|it| it.starts_with('#'));
+        let call = || event.text.split_once(REQUEST).filter(|(_, request)| request.starts_with('#'));
         match (event.kind, &*event.name) {
             (Kind::Note, COMPLETED) if success_of(&event.text) == Some(true) => {
                 (self.unanswered, self.has_succeeded) = (None, true);
             }
             (Kind::Note, COMPLETED | GAVE_UP) => self.refusal = Some(quoted(&event.text)),
             (Kind::Fault, "wait") => {}
-            (Kind::Fault, _) if let Some(text) = call() => {
+            (Kind::Fault, _) if let Some((callee, text)) = call() => {
                 if !self.is_waiting {
-                    self.called(event.time, text);
+                    self.called(event.time, callee, text);
                 }
             }
             (Kind::Fault | Kind::Crashed | Kind::Restarted, name) => {
@@ -96,9 +100,10 @@ impl Monitor for Recovery {
         };
         let [first, last] = [first, last].map(|instant| span(Duration::from_nanos(instant.as_nanos())));
         let reply = self.refusal.as_ref().map(|reply| format!(" (the last reply: {reply})")).unwrap_or_default();
+        let callee = self.callee.as_ref().map(|callee| format!(" at {callee}")).unwrap_or_default();
         Err(format!(
-            "the service never recovered, and left {} unanswered{reply}. The faults had ended, but no call succeeded \
-             from {first} on, although the clients called until {last}",
+            "the service never recovered, and left {} unanswered{reply}. The faults had ended, but no call succeeded\
+             {callee} from {first} on, although the clients called until {last}",
             self.call
         ))
     }

@@ -248,10 +248,11 @@ impl Programs {
 
     /// Finds a program on `PATH` or, if its name has a slash, from the experiment's folder.
     fn executable(&self, name: &str) -> Option<String> {
-        let path = if name.contains('/') { self.folder.as_os_str() } else { self.inherited.0.get("PATH")?.as_ref() };
+        let path = self.inherited.0.get("PATH").filter(|_| !name.contains('/'));
+        let folders = path.into_iter().flat_map(std::env::split_paths).chain([self.folder.clone()]);
         let is_executable =
             |file: &PathBuf| file.metadata().is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o111 != 0);
-        let file = std::env::split_paths(path).map(|folder| folder.join(name)).find(is_executable)?;
+        let file = folders.map(|folder| folder.join(name)).find(is_executable)?;
         std::path::absolute(file).ok()?.to_str().map(String::from)
     }
 

@@ -13,6 +13,7 @@ use rumormill_core::rng::mix;
 use rumormill_core::trace::{CLIENT, COMPLETED, GAVE_UP};
 use rumormill_core::{Duration, Rng, time::nanos};
 
+use super::answers::Answers;
 use super::goals::{self, Goal};
 use super::{RunView, one};
 use crate::lock_step::wire::REFUSED;
@@ -45,8 +46,7 @@ pub(super) struct ActiveFinalReads {
     due: Option<u64>,
     rng: Rng,
     next_id: u64,
-    /// The calls of the whole run that have succeeded.
-    succeeded: BTreeSet<u64>,
+    answers: Answers,
     is_disturbed: bool,
     /// What is left to do. `None` if that is still to be planned.
     goals: Option<VecDeque<Goal>>,
@@ -98,7 +98,7 @@ impl ActiveFinalReads {
             due: Some(at),
             rng: Rng::new(mix(seed ^ 0x0066_696e_616c)),
             next_id: 0,
-            succeeded: BTreeSet::new(),
+            answers: Answers::default(),
             is_disturbed: false,
             goals: None,
             attempt: Attempt::default(),
@@ -123,6 +123,7 @@ impl ActiveFinalReads {
     /// Records a fault or a recovery. The reads must follow the last one, so they start over unless it `is_minor`.
     pub(super) fn disturbed(&mut self, time: u64, is_minor: bool) {
         (self.is_disturbed, self.unanswered) = (true, None);
+        self.answers.disturbed();
         if self.has_begun && !is_minor {
             (self.goals, self.attempt, self.has_given_up, self.due) = (None, Attempt::default(), false, Some(time + 1));
         }
@@ -145,7 +146,7 @@ impl ActiveFinalReads {
     /// Handles the end of a call: a success, a refusal, or `None` if its outcome is unknown.
     fn ended(&mut self, time: u64, peer: u32, id: u64, is_success: Option<bool>) {
         if is_success == Some(true) {
-            self.succeeded.insert(id);
+            self.answers.succeeded(id, peer);
             self.unanswered = None;
         }
         let Some(goals) = self.goals.as_mut().filter(|_| self.due.is_some()) else { return };
@@ -158,9 +159,11 @@ impl ActiveFinalReads {
         };
         if is_met {
             goals.pop_front();
-            (self.attempt, self.due) = (Attempt::default(), Some(time + 1));
-        } else if was_awaited && self.attempt.awaited.is_empty() {
-            self.due = Some(time + self.attempt.pause);
+            // The rest of the round gets its time too: a slower peer may be the one that has lost something.
+            self.attempt = Attempt { awaited: std::mem::take(&mut self.attempt.awaited), ..Attempt::default() };
+        }
+        if (is_met || was_awaited) && self.attempt.awaited.is_empty() {
+            self.due = Some(time + self.attempt.pause.max(1));
         }
     }
 
@@ -179,10 +182,9 @@ impl ActiveFinalReads {
             (self.has_begun, output.begins) = (true, Some(Fault::FinalReads(self.plan.clone())));
         }
         let mut goals = self.goals.take().unwrap_or_else(|| self.plan_goals(run_view));
-        while let Some(Goal::Reply(client)) = goals.front()
-            && (self.clients[client].has_replied || !run_view.is_up(*client))
-        {
+        while goals.front().is_some_and(|goal| self.is_needless(time, goal, run_view)) {
             goals.pop_front();
+            self.attempt = Attempt::default();
         }
         match goals.front() {
             Some(goal) if !self.is_time_up(time, goal, run_view) => self.call(time, goal, run_view, &mut output),
@@ -199,9 +201,22 @@ impl ActiveFinalReads {
     fn plan_goals(&mut self, run_view: &dyn RunView) -> VecDeque<Goal> {
         let requests = run_view.requests();
         self.next_id = self.next_id.max(goals::last_id(&requests) + 1);
-        let mut goals = goals::plan(&requests, &self.succeeded, &mut self.rng, run_view);
+        let mut goals = goals::plan(&requests, &self.answers, &mut self.rng, run_view);
         goals.extend(self.clients.keys().map(|&client| Goal::Reply(client)));
         goals
+    }
+
+    /// Returns whether a goal for one peer is already met, or cannot be demanded.
+    fn is_needless(&self, time: u64, goal: &Goal, run_view: &dyn RunView) -> bool {
+        match *goal {
+            Goal::Reply(client) => self.clients[&client].has_replied || !run_view.is_up(client),
+            Goal::Server { peer, .. } => {
+                let must_recover = self.plan.is_required && self.is_disturbed && self.peers.contains(&peer);
+                let is_able = || run_view.is_up(peer) && !run_view.has_active_faults(time);
+                self.answers.has_recovered(peer) || !must_recover || !is_able()
+            }
+            Goal::Read { .. } | Goal::Other { .. } => false,
+        }
     }
 
     fn is_time_up(&self, time: u64, goal: &Goal, run_view: &dyn RunView) -> bool {
@@ -209,6 +224,7 @@ impl ActiveFinalReads {
         let is_expected = || match goal {
             // A service that has never answered, although nothing has disturbed it, has nothing to recover from.
             Goal::Read { has_succeeded, .. } | Goal::Other { has_succeeded, .. } => *has_succeeded || self.is_disturbed,
+            Goal::Server { .. } => true,
             Goal::Reply(_) => false,
         };
         let is_demanded = || self.plan.is_required && is_expected() && !run_view.has_active_faults(time);
@@ -217,10 +233,10 @@ impl ActiveFinalReads {
 
     /// Makes one round of calls.
     fn call(&mut self, time: u64, goal: &Goal, run_view: &dyn RunView, output: &mut Output) {
-        let mut peers: Vec<u32> = match goal {
-            Goal::Reply(client) => vec![*client],
-            _ if self.clients.is_empty() => self.peers.clone(),
-            _ => self.clients.keys().copied().collect(),
+        let mut peers: Vec<u32> = match goal.peer() {
+            Some(peer) => vec![peer],
+            None if self.clients.is_empty() => self.peers.clone(),
+            None => self.clients.keys().copied().collect(),
         };
         peers.retain(|&peer| run_view.is_up(peer));
         let first = self.rounds * CALLEES_MAX % peers.len().max(1);
@@ -253,7 +269,7 @@ impl ActiveFinalReads {
         let silence = |client: &Client| client.silent_since.as_ref().map_or(0, |(since, _)| time - since);
         // One call may take a while, but a client with a timeout ends several in this time.
         let hangs = |client: &Client| silence(client) >= nanos(self.plan.within) / 3;
-        let mut called = self.clients.iter().filter(|(peer, _)| !matches!(goal, Goal::Reply(it) if it != *peer));
+        let mut called = self.clients.iter().filter(|(peer, _)| goal.peer().is_none_or(|it| it == **peer));
         let (_, client) = called.clone().next()?;
         if !called.all(|(_, client)| hangs(client)) || run_view.has_active_faults(time) {
             return None;

@@ -6,6 +6,7 @@ use rumormill_core::Rng;
 use serde_json::{Value, json};
 
 use super::RunView;
+use super::answers::Answers;
 use crate::calls::{self, kind_of};
 
 /// The maximum number of distinct reads, and of keys in a read-only transaction. The latest ones are kept.
@@ -22,15 +23,27 @@ pub(super) enum Goal {
     Read { operation: String, has_succeeded: bool },
     /// One operation of any of these kinds. They take turns, because some may fail for good, such as a `cas`.
     Other { kinds: Vec<String>, has_succeeded: bool },
+    /// Any operation at a peer that has served before. It is also offered a `read` that it has answered, since it may
+    /// have only some of the keys.
+    Server { peer: u32, read: Option<String> },
     /// This client ends any call in any way.
     Reply(u32),
 }
 
 impl Goal {
+    /// Returns the only peer that can meet the goal, if there is one.
+    pub(super) const fn peer(&self) -> Option<u32> {
+        match self {
+            Self::Server { peer, .. } | Self::Reply(peer) => Some(*peer),
+            Self::Read { .. } | Self::Other { .. } => None,
+        }
+    }
+
     /// Returns the text of a call for this round, or `None` if the protocol has no operations.
     pub(super) fn text(&self, id: u64, round: usize, rng: &mut Rng, run_view: &dyn RunView) -> Option<String> {
         match self {
             Self::Read { operation, .. } => Some(format!("#{id} {operation}")),
+            Self::Server { read: Some(operation), .. } if round.is_multiple_of(2) => Some(format!("#{id} {operation}")),
             Self::Other { kinds, .. } if !kinds.is_empty() => {
                 let mut drawn = (0..SAMPLES).map_while(|_| run_view.operation(rng, id));
                 let wanted = drawn.find(|text| kind_of(operation_of(text)) == kinds[round % kinds.len()]);
@@ -55,16 +68,12 @@ pub(super) fn last_id(requests: &[&str]) -> u64 {
     ids.fold(requests.len() as u64, u64::max).min(u64::MAX >> 2)
 }
 
-/// Plans reads of what the `requests` have touched, one other operation, and the same reads again. The first reads show
-/// a loss before an update can hide it, and the last ones let a checker judge that update.
-pub(super) fn plan(
-    requests: &[&str],
-    succeeded: &BTreeSet<u64>,
-    rng: &mut Rng,
-    run_view: &dyn RunView,
-) -> VecDeque<Goal> {
+/// Plans reads of what the `requests` have touched, one other operation, a success at each server, and the same reads again.
+/// The first reads show a loss before an update can hide it, and the last ones let a checker judge the updates.
+pub(super) fn plan(requests: &[&str], answers: &Answers, rng: &mut Rng, run_view: &dyn RunView) -> VecDeque<Goal> {
+    let succeeded = &answers.peer_of;
     let calls: Vec<(u64, &str)> = requests.iter().rev().filter_map(|text| calls::split(text)).collect();
-    let successes = || calls.iter().filter(|(id, _)| succeeded.contains(id)).map(|(_, operation)| *operation);
+    let successes = || calls.iter().filter(|(id, _)| succeeded.contains_key(id)).map(|(_, operation)| *operation);
     // A workload may derive keys from ids, so the samples have the ids of earlier calls.
     let sample = |index: usize| run_view.operation(rng, calls.get(index % calls.len().max(1)).map_or(1, |it| it.0));
     let samples: Vec<String> = (0..SAMPLES).map_while(sample).collect();
@@ -81,7 +90,10 @@ pub(super) fn plan(
     let kinds = Vec::from_iter(others.map(kind_of).collect::<BTreeSet<_>>());
     let has_succeeded = !succeeded.is_empty() && (calls.is_empty() || successes().any(|it| !is_read(it)));
     let other = (reads.is_empty() || !kinds.is_empty()).then_some(Goal::Other { kinds, has_succeeded });
-    reads.iter().cloned().chain(other).chain(reads.iter().cloned()).collect()
+    let read_at = |peer| calls.iter().find(|(id, it)| succeeded.get(id) == Some(&peer) && is_read(it));
+    let server = |peer| Goal::Server { peer, read: read_at(peer).map(|(_, it)| it.to_string()) };
+    let servers = answers.servers().into_iter().map(server);
+    reads.iter().cloned().chain(other).chain(servers).chain(reads.iter().cloned()).collect()
 }
 
 /// Returns a transaction that reads the keys of calls such as `{"f":"txn","value":[["append",1,7]]}`.

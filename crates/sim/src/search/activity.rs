@@ -46,6 +46,10 @@ pub struct Runs {
     pub with_success: u64,
     /// Runs in which an operation succeeded after the last fault or recovery.
     pub with_success_after_faults: u64,
+    /// Runs in which an operation was invoked before a restart.
+    pub called_before_restart: u64,
+    /// Runs in which an operation succeeded before a restart.
+    pub answered_before_restart: u64,
     /// Runs in which an operation was invoked after a restart.
     pub called_after_restart: u64,
     /// Runs in which such an operation succeeded.
@@ -57,11 +61,13 @@ pub struct Runs {
 }
 
 impl Runs {
-    pub(crate) fn counts(&mut self) -> [&mut u64; 7] {
+    pub(crate) fn counts(&mut self) -> [&mut u64; 9] {
         [
             &mut self.with_calls,
             &mut self.with_success,
             &mut self.with_success_after_faults,
+            &mut self.called_before_restart,
+            &mut self.answered_before_restart,
             &mut self.called_after_restart,
             &mut self.answered_after_restart,
             &mut self.unrecovered,

@@ -185,7 +185,9 @@ pub(super) fn find_gaps(names: &[&str], summary: &Summary, witnessed: &Witnessed
         let text = format!("{} branches were given up in a message storm. The first: {why}", summary.abandoned);
         Inconclusive { run: Some(run.clone()), ..Inconclusive::new(Gap::Storm, text.trim_end_matches('?')) }
     });
-    let operations = lack_of_operations(summary, witnessed).or_else(|| lack_of_recovery(summary.activity.runs));
+    let runs = summary.activity.runs;
+    let operations = lack_of_operations(summary, witnessed);
+    let operations = operations.or_else(|| lack_of_recovery(runs)).or_else(|| lack_of_stakes(runs));
     let mut gaps: Vec<Inconclusive> = [undecided, storm, operations, idleness(summary)].into_iter().flatten().collect();
     // Each of the other gaps explains a lack of evidence, so that the user has to allow only one.
     if gaps.iter().all(|it| it.gap == Gap::Storm) && !names.is_empty() && !names.iter().any(|it| witnessed.is_seen(it))
@@ -254,7 +256,7 @@ fn lack_of_recovery(runs: Runs) -> Option<Inconclusive> {
              heal for example, and check that each kind of call succeeds without faults",
             runs.unrecovered, runs.with_calls
         )
-    } else if runs.called_after_restart > 0 && runs.answered_after_restart == 0 {
+    } else if is_telling(runs.called_after_restart, runs) && runs.answered_after_restart == 0 {
         format!(
             "no call that followed a restart succeeded, in {} runs that had such calls. Add final_reads() to the faults \
              (Plan::with_final_reads in Rust), to see whether the service ever recovers",
@@ -264,6 +266,23 @@ fn lack_of_recovery(runs: Runs) -> Option<Inconclusive> {
         return None;
     };
     Some(Inconclusive::new(Gap::NoRecovery, &text))
+}
+
+/// Reports restarts that could lose nothing, as when a server takes longer to start than the faults last.
+fn lack_of_stakes(runs: Runs) -> Option<Inconclusive> {
+    let text = format!(
+        "no operation succeeded before a restart, in {} runs that had such calls, so the restarts could lose nothing. \
+         Start the faults later, when the service is ready",
+        runs.called_before_restart
+    );
+    let is_lacking = is_telling(runs.called_before_restart, runs) && runs.answered_before_restart == 0;
+    is_lacking.then(|| Inconclusive::new(Gap::NoSuccess, &text))
+}
+
+/// Returns whether this many runs without a success are more than bad luck with their faults.
+fn is_telling(count: u64, runs: Runs) -> bool {
+    const TELLING: u64 = 3;
+    count > 0 && count >= TELLING.min(runs.with_calls)
 }
 
 fn idleness(summary: &Summary) -> Option<Inconclusive> {

@@ -85,7 +85,11 @@ impl ActivityRecorder {
     pub(super) fn disturbed(&mut self, is_restart: bool) {
         self.has_restarted |= is_restart;
         for table in [&mut self.calls, &mut self.begun] {
-            table.activity.runs.with_success_after_faults = 0;
+            let runs = &mut table.activity.runs;
+            runs.with_success_after_faults = 0;
+            if is_restart {
+                (runs.called_before_restart, runs.answered_before_restart) = (runs.with_calls, runs.with_success);
+            }
         }
     }
 

@@ -267,7 +267,7 @@ fn the_faults_of_the_plan_that_were_left_out_are_named() {
     let with = |fault| Plan::default().with_fault(ms(500), fault);
     let crash = || Plan::default().with_crash(ms(100)..ms(200), peer());
     let nemesis = |nemesis| Plan::default().with_nemesis(nemesis);
-    let sparing = Nemesis { peers: Peers::Numbers(vec![2]), kinds: vec![FaultKind::Crash], ..Nemesis::new(ms(100)) };
+    let sparing = Nemesis { peers: Peers::Numbers(vec![2]), kinds: vec![FaultKind::PowerCut], ..Nemesis::new(ms(100)) };
     for (plan, budgets, left_out) in [
         (crash(), "", "crash"),
         (crash(), "crashes=1", ""),
@@ -277,8 +277,8 @@ fn the_faults_of_the_plan_that_were_left_out_are_named() {
             "crash (the plan has 2, which is more than the budget)",
         ),
         (crash().with_nemesis(sparing), "crashes=1", "crash of peer 1"),
-        (nemesis(Nemesis::new(ms(100))), "", "crash, duplicate"),
-        (nemesis(Nemesis::new(ms(100))), "crashes=1,duplicates=1", ""),
+        (nemesis(Nemesis::new(ms(100))), "", "crash, duplicate, shutdown, sigkill"),
+        (nemesis(Nemesis::new(ms(100))), "crashes=1,duplicates=1", "shutdown, sigkill"),
         (with(Fault::Shutdown { peers: peer() }), "crashes=1", "shutdown"),
         (with(Fault::Restart { peers: peer(), disk: DiskFate::Lost }), "crashes=1", "lost disks"),
     ] {

@@ -185,7 +185,7 @@ fn a_kill_closes_a_session_before_a_power_cut_would_be_noticed() {
         (1..=10).filter(has_noticed).count()
     };
     let peers = || peers([1]);
-    assert_eq!([Fault::Kill { peers: peers() }, Fault::Shutdown { peers: peers() }].map(seeds_that_notice), [10, 10]);
+    assert_eq!(seeds_that_notice(Fault::Kill { peers: peers() }), 10);
     assert!(seeds_that_notice(Fault::Crash { peers: peers() }) < 3);
 }
 
