@@ -19,9 +19,11 @@ async fn serve(defect: Defect) -> Result {
     let (socket, has_restarted) = (UdpSocket::bind("0.0.0.0:7").await?, stored.is_some());
     let (mut value, mut request) = (stored.filter(|_| defect != Defect::Forgets).unwrap_or("null".into()), [0; 32]);
     assert!(!has_restarted || defect != Defect::Dies, "the server dies");
-    while has_restarted && defect == Defect::Storms {
-        socket.send_to(b"alarm", "client1:9").await?;
-        tokio::time::sleep(ms(100)).await;
+    if has_restarted && defect == Defect::Storms {
+        loop {
+            socket.send_to(b"alarm", "client1:9").await?;
+            tokio::time::sleep(ms(100)).await;
+        }
     }
     loop {
         let (length, client) = socket.recv_from(&mut request).await?;

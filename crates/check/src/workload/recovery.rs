@@ -80,11 +80,8 @@ impl Monitor for Recovery {
             }
             (Kind::Note, COMPLETED | GAVE_UP) => self.refusal = Some(quoted(&event.text)),
             (Kind::Fault, "wait") => {}
-            (Kind::Fault, _) if let Some((callee, text)) = call() => {
-                if !self.is_waiting {
-                    self.called(event.time, callee, text);
-                }
-            }
+            (Kind::Fault, _) if self.is_waiting && call().is_some() => {}
+            (Kind::Fault, _) if let Some((callee, text)) = call() => self.called(event.time, callee, text),
             (Kind::Fault | Kind::Crashed | Kind::Restarted, name) => {
                 self.is_waiting &= name != "final_reads";
                 (self.unanswered, self.has_succeeded) = (None, false);

@@ -63,7 +63,7 @@ pub(crate) enum State {
 
 /// The state specific to each kind of job.
 pub(crate) enum Work {
-    Explore(ExploreJob),
+    Explore(Box<ExploreJob>),
     Sweep(SweepJob),
 }
 

@@ -58,7 +58,7 @@ fn begin(lab: &Lab, new: NewExploration, mut order: Order) -> Result<Arc<Job>, A
             .next("start it with --experiments DIR")
     })?;
     let dirs = OutputDirs { experiments: experiments.to_path_buf(), runs: lab.manager.runs_dir().to_path_buf() };
-    let work = Work::Explore(ExploreJob::new(order.values.clone(), new.time_limit_s, new.seeds));
+    let work = Work::Explore(Box::new(ExploreJob::new(order.values.clone(), new.time_limit_s, new.seeds)));
     let workbench = lab.workbench.clone();
     let run = move |job: &Job| match &job.work {
         Work::Explore(exploring) => exploring.run(job, &workbench, &order, &dirs),
