@@ -74,6 +74,8 @@ def run(experiment: str | os.PathLike[str], **options: object) -> dict[str, Any]
     """Runs one seed, such as a saved failure. Raises AssertionError unless it completes, or returns the JSON report."""
     __tracebackhide__ = True
     report, passed = _command("run", experiment, options, "--no-record")
+    if why := report.get("inconclusive"):
+        raise AssertionError(f"seed {report['seed']} is inconclusive: {why['text']}")
     if not passed:
         raise AssertionError(
             f"seed {report['seed']}: {_reason(report['outcome'], report['violations'], report['error'])}"

@@ -288,7 +288,8 @@ COUNTS = """
 
 
 def test_interleaved_runs_keep_their_own_checks_and_memories():
-    found = explore(write(TICKER + COUNTS, "[at('0s', nemesis('1s', kinds = ['crash']))]"), range(1, 70), threads=1)
+    faults = "[at('0s', nemesis('1s', kinds = ['power_cut']))]"  # A stop is a step that the ticker does not count.
+    found = explore(write(TICKER + COUNTS, faults), range(1, 70), threads=1)
     assert found["held"] == 69 and found["summary"]["branches"] > 0
 
 

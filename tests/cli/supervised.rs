@@ -112,7 +112,8 @@ fn a_failure_is_shrunk_saved_with_hashes_and_replayed_also_in_the_lab() {
     let flags = "maelstrom explore --json -w echo --node-count 2 --time-limit 1 --nemesis partition --bin node.sh";
     let found = run(folder.path(), flags.split(' ')).expect(1).json();
     let failure = &found["failure"];
-    assert_eq!((&failure["peers"], &failure["faults"]), (&1.into(), &1.into()), "{found:#}");
+    // The final reads make the only call that is needed.
+    assert_eq!((&failure["peers"], &failure["faults"]), (&1.into(), &0.into()), "{found:#}");
     assert!(failure["explanation"].to_string().contains("nonsense"), "{found:#}");
     assert_eq!(processes_with(node.to_str().unwrap()), 0);
 

@@ -37,9 +37,10 @@ const BANNED: [(&str, &str); 29] = [
 ];
 
 /// Permitted uses that cannot affect a run's determinism, as pairs of file and banned identifier.
-const ALLOWED: [(&str, &str); 10] = [
+const ALLOWED: [(&str, &str); 11] = [
     ("crates/sim/src/engine/threads.rs", "std::thread"),
     ("crates/sim/src/explore.rs", "std::thread"),
+    ("crates/sim/src/search/case.rs", "println!("),
     ("crates/sim/src/search/case.rs", "std::fs"),
     ("crates/sim/src/search/exhaustive/breadth_first.rs", "std::thread"),
     ("crates/sim/src/search/remote.rs", "std::time::Instant"),

@@ -54,7 +54,7 @@ impl Run for CheckArgs {
         }
         Ok(match checked.undecided {
             _ if !checked.violations.is_empty() => Exit::Failed,
-            Some(_) => crate::search_report::INCONCLUSIVE,
+            Some(_) => crate::exit::INCONCLUSIVE,
             None => Exit::Success,
         })
     }

@@ -7,8 +7,9 @@ use rumormill_sim::search::{Budgets, Exhaustive, Progress, TIME_BUDGET};
 use serde_json::json;
 
 use super::bar::Bar;
+use super::exit::INCONCLUSIVE;
 use super::interrupt::Interrupt;
-use super::search_report::{INCONCLUSIVE, print_saved};
+use super::search_report::print_saved;
 use super::{CommandResult, Exit, JsonArgs, output, size};
 
 #[derive(clap::Args)]

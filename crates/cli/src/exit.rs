@@ -14,6 +14,9 @@ pub enum Exit {
     Code(u8),
 }
 
+/// The exit code of a check that found no failure, but has too little evidence to count as a pass.
+pub(crate) const INCONCLUSIVE: Exit = Exit::Code(3);
+
 /// The error of a command, classified by exit code.
 pub enum Failure {
     /// Invalid usage or input: exit code 2.

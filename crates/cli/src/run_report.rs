@@ -10,8 +10,8 @@ use rumormill_trace::{Messages, RunFile, Target, Violation};
 use serde::Serialize;
 
 use super::args::JsonArgs;
+use super::exit::INCONCLUSIVE;
 use super::interrupt::Interrupt;
-use super::search_report::INCONCLUSIVE;
 use super::{Exit, check, output};
 
 /// The maximum number of faults that are named among those that never happened.

@@ -5,11 +5,9 @@ use rumormill_run::{Cause, Failure, Found, Step, TRIES_MAX};
 pub(crate) use rumormill_sim::search::shell_word;
 
 use super::bar::Bar;
+use super::exit::INCONCLUSIVE;
 use super::interrupt::Interrupt;
 use super::{CommandResult, Exit, JsonArgs, check, output};
-
-/// The exit code of a search that found no failure, but exercised too little of the protocol to count as a pass.
-pub(crate) const INCONCLUSIVE: Exit = Exit::Code(3);
 
 pub(crate) fn show_shrinking(bar: &Bar, step: Step) {
     if let Step::Shrinking { seed, tries, .. } = step {

@@ -52,7 +52,8 @@ def run_host(host: Host) -> None:
         try:
             result = await host.call(call.f, call.value)
         except expected as error:
-            host.cx._publish("gave up", call.id, f"the outcome of #{call.id} is unknown: {type(error).__name__}")
+            why = f"the outcome of #{call.id} is unknown: {type(error).__name__}"
+            host.cx._publish("gave up", call.id or 0, why)
         except Exception as error:
             machine.fail(outside(describe, error))
         else:

@@ -31,7 +31,7 @@ pub fn recovers<P: Protocol>(within: Duration) -> Property<P> {
 #[doc(hidden)]
 #[must_use]
 pub fn recovers_finally<P: Protocol>(within: Duration) -> Property<P> {
-    let monitor = move || Recovery { is_waiting: true, ..Recovery::new(within) };
+    let monitor = move || Recovery { has_final_reads: true, is_waiting: true, ..Recovery::new(within) };
     Property::on_trace(RECOVERS, "calls succeed again once the faults have ended", monitor)
 }
 
@@ -42,6 +42,7 @@ struct Recovery {
     unanswered: Option<(Instant, Instant)>,
     /// Whether a call has succeeded since the last fault.
     has_succeeded: bool,
+    has_final_reads: bool,
     /// Whether calls do not count yet, because the final reads are still to come.
     is_waiting: bool,
     /// The text of the first unanswered call, and of the last reply since.
@@ -54,11 +55,13 @@ struct Recovery {
 impl Recovery {
     fn new(within: Duration) -> Self {
         let (unanswered, has_succeeded, is_waiting, call, callee, refusal) = Default::default();
-        Self { within, unanswered, has_succeeded, is_waiting, call, callee, refusal }
+        Self { within, unanswered, has_succeeded, has_final_reads: false, is_waiting, call, callee, refusal }
     }
 
     fn called(&mut self, time: Instant, callee: &str, text: &str) {
         let callee = callee.strip_suffix(" is");
+        // A violation that names an id lets shrinking remove the other calls, which only final reads make up for.
+        let text = text.split_once(' ').filter(|_| !self.has_final_reads).map_or(text, |(_, operation)| operation);
         if self.unanswered.is_none() {
             (self.call, self.callee, self.refusal) = (quoted(text), callee.map(String::from), None);
         }

@@ -46,7 +46,7 @@ pub struct Runs {
     pub with_success: u64,
     /// Runs in which an operation succeeded after the last fault or recovery.
     pub with_success_after_faults: u64,
-    /// Runs in which an operation was invoked before a restart.
+    /// Runs with final reads in which an operation was invoked before a restart.
     pub called_before_restart: u64,
     /// Runs in which an operation succeeded before a restart.
     pub answered_before_restart: u64,

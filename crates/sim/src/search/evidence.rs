@@ -6,7 +6,7 @@ use std::fmt;
 use rumormill_check::workload::RECOVERS;
 use rumormill_check::{TraceChecker, general};
 use rumormill_core::dynamic::Dynamic;
-use rumormill_core::plan::Timed;
+use rumormill_core::plan::{Fault, Timed};
 use rumormill_core::property::{Evidence, Gap, label, labels};
 use serde::{Deserialize, Serialize};
 
@@ -47,6 +47,7 @@ pub struct Assessment {
     pub unapplied: Vec<Timed>,
     /// The evidence that the run lacks, most serious first.
     pub gaps: Vec<Inconclusive>,
+    has_nemesis: bool,
 }
 
 impl Assessment {
@@ -56,6 +57,8 @@ impl Assessment {
     pub fn inconclusive(&self, allowed: &[Gap]) -> Option<&Inconclusive> {
         let Runs { with_success, unrecovered, .. } = self.summary.activity.runs;
         let is_decisive = |gap: Gap| match gap {
+            // A nemesis may leave the calls of one seed no chance. Only final reads can tell.
+            Gap::NoSuccess | Gap::NoRecovery if self.has_nemesis => unrecovered > 0,
             Gap::NoSuccess => with_success == 0 || unrecovered > 0,
             _ => matches!(gap, Gap::NoRecovery | Gap::Undecided),
         };
@@ -72,7 +75,8 @@ impl Assessment {
         (summary.properties, summary.vacuous) = names.iter().partition(|name| witnessed.is_seen(name));
         let mut gaps = find_gaps(if own.is_empty() { &names } else { &own }, &summary, &witnessed);
         gaps.retain(|_| run.shards[0].activity.is_some());
-        Self { summary, unapplied: run.unapplied_faults(), gaps }
+        let has_nemesis = run.settings.plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Nemesis(_)));
+        Self { summary, unapplied: run.unapplied_faults(), gaps, has_nemesis }
     }
 
     /// Judges a trace that was checked outside of the simulator.
@@ -82,7 +86,7 @@ impl Assessment {
         (summary.vacuous, summary.properties) = checker.names().partition(|name| checker.vacuous().contains(name));
         let gaps =
             checker.undecided().iter().map(|(name, why)| undecided(&format!("{} is undecided: {why}", label(name))));
-        Self { summary, unapplied: Vec::new(), gaps: gaps.collect() }
+        Self { summary, unapplied: Vec::new(), gaps: gaps.collect(), has_nemesis: false }
     }
 }
 

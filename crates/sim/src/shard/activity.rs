@@ -135,6 +135,8 @@ pub(crate) fn activity_of<P: Simulable, F: Layout<P>>(shards: &[Shard<P, F>], ha
     activity.runs.counts().into_iter().for_each(|count| *count = (*count).min(1));
     let unrecovered = first.director.as_ref().is_some_and(|director| director.has_given_up()).into();
     activity.runs = Runs { unrecovered, ..activity.runs };
+    // Only the successes of final reads can hide that nothing succeeded before.
+    activity.runs.called_before_restart &= u64::from(first.shared.has_final_reads);
     for (scheduled, _) in first.timeline.iter().zip(&first.happened).filter(|(_, happened)| **happened) {
         if is_disturbance(&scheduled.fault) {
             *activity.faults.entry(scheduled.fault.name().into()).or_default() += 1;

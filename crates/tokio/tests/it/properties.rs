@@ -118,9 +118,10 @@ fn register(cluster: &mut Cluster) {
 }
 
 #[test]
-fn a_lost_write_is_shrunk_to_two_operations_and_replays() {
+fn a_lost_write_is_shrunk_to_one_operation_and_its_final_reads() {
     let text = fails(&["linearizable", "peer 1 restarts"], register);
-    assert_eq!(text.matches("is asked").count(), 2, "{text}");
+    let (calls, final_reads) = text.split_once("the final reads begin").unwrap();
+    assert!(calls.matches("is asked").count() == 1 && final_reads.contains("is asked"), "{text}");
     let file = text.split("rumormill run ").nth(1).unwrap().split(" --watch").next().unwrap().trim_matches('\'');
     assert!(replay(file, register).unwrap_err().to_string().contains("property linearizable was violated"));
     let error =

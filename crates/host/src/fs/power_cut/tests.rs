@@ -1,3 +1,5 @@
+//! What a power cut can leave under each model.
+
 use std::collections::BTreeSet;
 
 use rumormill_core::plan::{Ending, FileSystemModel, Situation};
