@@ -64,7 +64,7 @@ pub(crate) enum State {
 /// The state specific to each kind of job.
 pub(crate) enum Work {
     Explore(Box<ExploreJob>),
-    Sweep(SweepJob),
+    Sweep(Box<SweepJob>),
 }
 
 #[derive(Debug, Serialize)]

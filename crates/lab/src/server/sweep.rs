@@ -63,7 +63,7 @@ fn begin(lab: &Lab, sweep: Sweep) -> Result<Arc<Job>, ApiError> {
         Work::Explore(_) => Ok(()),
     };
     let experiment = sweep.order.experiment.clone();
-    Ok(lab.jobs.start(experiment, Work::Sweep(SweepJob::new(sweep)), run)?)
+    Ok(lab.jobs.start(experiment, Work::Sweep(Box::new(SweepJob::new(sweep))), run)?)
 }
 
 /// `GET /api/sweeps/{job}`: every parameter value of the sweep, with its measurements so far.
