@@ -3,7 +3,9 @@ STORE = """
 test -d store || { rm -rf new && cp -r '{folder}/shop/{address}' new && sync && mv new store && sync; }
 exec rumormill store serve --dir store
 """
-CLIENT = "exec python3 '{folder}/redis_client.py' redis://:$(cat '{folder}/shop/10.0.0.1/token')@h1"
+
+# A write can take more than a second.
+CLIENT = "exec python3 '{folder}/redis_client.py' redis://:$(cat '{folder}/shop/10.0.0.1/token')@h1?socket_timeout=3"
 
 experiment(
     title = "The store's binary under power cuts",
@@ -16,5 +18,5 @@ experiment(
     parameters = [count("peers", 4, min = 4, max = 4)],
     topology = full(),
     network = latency(uniform = ("1ms", "5ms")),
-    faults = [at("0s", nemesis("2s", kinds = ["crash"], settle = "3s")), at("0s", clients(1, "5s"))],
+    faults = [at("0s", nemesis("2s", kinds = ["crash"], settle = "3s")), at("0s", clients(1, "5s", timeout = "4s"))],
 )
