@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::ValueEnum;
 use rumormill_core::Outcome;
 use rumormill_core::explanation::Explanation;
+use rumormill_core::plan::Fault;
 use rumormill_experiment::{Experiment, Problem, Values};
 use rumormill_run::cluster::{Cluster, Engine, Work};
 use rumormill_run::{Mode, Order, Resolved, StartError, Sweep, Workbench};
@@ -163,6 +164,7 @@ pub(crate) fn print_explanation(explanation: &Explanation) {
 /// Executes a run until it ends.
 pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Interrupt) -> Result<Ended, Failure> {
     let experiment = resolved.experiment.clone();
+    let has_nemesis = resolved.setup.plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Nemesis(_)));
     rumormill_programs::lock_step::allow_breakpoints();
     let handle = workbench.start(resolved, Box::new(RunBar::new())).map_err(|error| match error {
         StartError::Record(error) => Failure::input(error),
@@ -176,7 +178,7 @@ pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Int
     }
     let has_passed = file.outcome == Some(Outcome::Completed);
     let changes = has_passed.then(|| workbench.changes_since_saved(&experiment)).flatten();
-    Ok(Ended { file, folder, assessment, allowed: experiment.allowed_gaps(), changes })
+    Ok(Ended { file, folder, assessment, allowed: experiment.allowed_gaps(), has_nemesis, changes })
 }
 
 /// Returns the cluster to use for `--as cluster`.

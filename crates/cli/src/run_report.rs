@@ -24,6 +24,8 @@ pub(crate) struct Ended {
     pub(crate) folder: Option<PathBuf>,
     pub(crate) assessment: Option<Assessment>,
     pub(crate) allowed: Vec<Gap>,
+    /// Whether a nemesis has drawn its faults, which its concrete plan no longer shows.
+    pub(crate) has_nemesis: bool,
     /// If it is a saved failure that has passed, what differs from the time when it was saved.
     pub(crate) changes: Option<Vec<String>>,
 }
@@ -86,10 +88,12 @@ impl Ended {
     }
 
     /// Returns why a run that has completed is no pass. A saved failure is shrunk, and may have too few calls for the
-    /// usual evidence; that must not keep the regression test of a fixed bug from passing.
+    /// usual evidence; that must not keep the regression test of a fixed bug from passing. And a nemesis may leave the
+    /// calls of one seed no chance.
     fn inconclusive(&self) -> Option<&Inconclusive> {
         let assessment = self.assessment.as_ref().filter(|_| self.file.outcome == Some(Outcome::Completed))?;
-        let is_excused = self.changes.is_some() && assessment.summary.activity.runs.unrecovered == 0;
+        let may_lack_calls = self.changes.is_some() || self.has_nemesis;
+        let is_excused = may_lack_calls && assessment.summary.activity.runs.unrecovered == 0;
         assessment.inconclusive(&self.allowed).filter(|why| !is_excused || why.gap == Gap::Undecided)
     }
 
