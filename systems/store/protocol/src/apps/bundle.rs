@@ -28,6 +28,14 @@ pub fn instantiate(config: crate::Config) -> rumormill_core::dynamic::Config {
     rumormill_core::dynamic::Config::new::<crate::Store<Bundle>>(config)
 }
 
+/// The same for `Store<KeyValue>`, which the scenarios, the soak test, the bug benchmark and the fuzz targets all run.
+#[cfg(debug_assertions)]
+#[doc(hidden)]
+#[inline(never)]
+pub fn instantiate_key_value(config: crate::Config) -> rumormill_core::dynamic::Config {
+    rumormill_core::dynamic::Config::new::<crate::Store<KeyValue>>(config)
+}
+
 /// An update of either application.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Update {

@@ -1,7 +1,6 @@
 //! Differential test against Python's miros: random charts produce identical spy logs and traces.
 //!
 //! `cargo xtask test` installs miros from PyPI into `target/miros`. Without it, the comparison is skipped.
-#![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;

@@ -3,7 +3,6 @@
 //!
 //! Two behaviors follow Samek rather than SCXML. A transition's action runs before any state is exited, not between
 //! exit and entry. A state that contains the target is not exited unless the transition requests it.
-#![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::collections::BTreeSet;
 use std::time::Duration;

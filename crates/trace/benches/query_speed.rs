@@ -1,4 +1,4 @@
-//! Measures query latency: `cargo run --release -p rumormill-trace --example query_speed -- RUN_FOLDER`.
+//! Measures query latency: `cargo bench -p rumormill-trace --bench query_speed -- RUN_FOLDER`.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 use std::path::PathBuf;
@@ -9,7 +9,8 @@ use rumormill_core::trace::EventId;
 use rumormill_trace::{Part, Pattern, Picture, Run, SearchQuery, Spacetime, SpacetimeQuery};
 
 fn main() {
-    let folder = PathBuf::from(std::env::args().nth(1).expect("the folder of a recorded run"));
+    let folder =
+        PathBuf::from(std::env::args().skip(1).find(|word| word != "--bench").expect("the folder of a recorded run"));
     let run = timed("open", || Run::at(&folder).unwrap());
     println!("{} events of {} peers", run.len(), run.file().peers);
     let whole = timed("spacetime, the whole run", || run.spacetime(&SpacetimeQuery::default()));

@@ -1,5 +1,4 @@
 //! Checks that the examples behave as documented.
-#![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -8,9 +7,9 @@ use rumormill_charts::Actor;
 use rumormill_core::property::Property;
 use rumormill_sim::search::{Search, Subject};
 
-#[path = "../examples/alarm.rs"]
+#[path = "../../examples/alarm.rs"]
 mod alarm;
-#[path = "../examples/election.rs"]
+#[path = "../../examples/election.rs"]
 mod election;
 
 #[test]

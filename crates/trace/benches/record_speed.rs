@@ -1,4 +1,4 @@
-//! Measures write and read throughput of recordings: `cargo run --release -p rumormill-trace --example record_speed`.
+//! Measures write and read throughput of recordings: `cargo bench -p rumormill-trace --bench record_speed`.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 use std::borrow::Cow;
@@ -13,7 +13,8 @@ const PEERS: u64 = 1000;
 
 /// Records and reads a synthetic flood that resembles the simulator's: sends with their text, and deliveries.
 fn main() {
-    let events: u64 = std::env::args().nth(1).map_or(4_000_000, |count| count.parse().unwrap());
+    let events: u64 =
+        std::env::args().skip(1).find(|word| word != "--bench").map_or(4_000_000, |count| count.parse().unwrap());
     let runs = tempfile::tempdir().unwrap();
     let mut recorder =
         Recorder::create(runs.path(), RunFile { experiment: "speed".into(), ..RunFile::default() }).unwrap();

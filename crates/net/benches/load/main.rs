@@ -1,6 +1,6 @@
 //! Benchmarks two nodes in two processes: latency, throughput, and throughput with a disk write for each message.
 //!
-//! Run `cargo run --release -p rumormill-net --example load [-- ROW]`, where `ROW` filters rows by substring.
+//! Run `cargo bench -p rumormill-net --bench load [-- ROW]`, where `ROW` filters rows by substring.
 //! CPU time is the sum of both processes; on a busy machine it is more meaningful than wall time.
 #![allow(clippy::unwrap_used)]
 
@@ -31,7 +31,9 @@ fn main() {
     let local = LocalSet::new();
     match std::env::var(RECEIVER) {
         Ok(folder) => local.block_on(&runtime, receive(Path::new(&folder))),
-        Err(_) => local.block_on(&runtime, send(std::env::args().nth(1).unwrap_or_default())),
+        Err(_) => {
+            local.block_on(&runtime, send(std::env::args().skip(1).find(|word| word != "--bench").unwrap_or_default()))
+        }
     }
 }
 

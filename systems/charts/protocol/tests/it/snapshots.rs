@@ -1,5 +1,4 @@
 //! A machine restored from a snapshot taken at any point behaves as if it had never stopped.
-#![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::time::Duration;
 
