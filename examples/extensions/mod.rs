@@ -15,7 +15,7 @@ mod transactions;
 
 use rumormill::Lab;
 
-rumormill::cli::register!(demers::REPRODUCTION);
+pub use demers::REPRODUCTION;
 
 /// Adds the protocols and their experiments to a lab.
 pub fn add_to(lab: Lab) -> Lab {

@@ -14,6 +14,15 @@
 #![doc = ""]
 #![doc = include_str!("../docs/first-protocol.md")]
 
+// The examples name this crate as a user's code does.
+#[cfg(feature = "workbench")]
+extern crate self as rumormill;
+
+// Only the binary uses them. They are here because cargo starts a binary when all its libraries are finished, but a
+// library as soon as its dependencies are type-checked.
+#[cfg(feature = "workbench")]
+#[doc(hidden)]
+pub mod examples;
 pub mod prelude;
 #[doc = include_str!("../docs/properties.md")]
 pub mod properties {}

@@ -1,6 +1,8 @@
 //! The `rumormill` command.
 
-mod examples;
+use rumormill::examples;
+
+rumormill::cli::register!(examples::REPRODUCTION);
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
