@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use serde_json::Value;
+
 use crate::code::{files, root, text};
 use crate::dependencies::packages;
 
@@ -27,6 +29,29 @@ fn published_packages_have_registry_metadata() {
             assert!(package[field].is_string() || package[field][0].is_string(), "{folder} has no {field}");
         }
     }
+}
+
+/// Returns the names of the packages that depend on a missing one, or on each other in a cycle.
+fn unpublishable(mut waiting: Vec<Value>) -> Vec<Value> {
+    // Cargo removes a dev-dependency without a version from the package.
+    let is_needed = |it: &&Value| it["path"].is_string() && !(it["kind"] == "dev" && it["req"] == "*");
+    let is_ready = |package: &Value, registry: &[Value]| {
+        package["dependencies"].as_array().unwrap().iter().filter(is_needed).all(|it| registry.contains(&it["name"]))
+    };
+    let mut registry = Vec::new();
+    while let Some(next) = waiting.iter().position(|package| is_ready(package, &registry)) {
+        registry.push(waiting.remove(next)["name"].take());
+    }
+    waiting.iter().map(|package| package["name"].clone()).collect()
+}
+
+#[test]
+fn every_package_can_be_published_after_its_dependencies() {
+    let mut published: Vec<_> = packages().into_iter().map(|(_, it)| it).filter(|it| it["publish"].is_null()).collect();
+    assert_eq!(unpublishable(published.clone()), [""; 0]);
+
+    published.retain(|package| package["name"] != "rumormill-flood-protocol");
+    assert!(unpublishable(published).contains(&"rumormill-net".into()), "its tests need that package");
 }
 
 #[test]
