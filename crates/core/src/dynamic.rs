@@ -27,6 +27,27 @@ use adapter::{
 pub use adapter::{Erase, Local, Sendable, Threading};
 pub use checks::{coverage, property};
 
+/// Makes the calling crate compile the adapters of its protocols, including the encoding of their messages. Call it
+/// once, in the crate's root. It does nothing in a release build.
+///
+/// A build that is not optimized for speed reuses the generic instances of its dependencies. So the crates and tests
+/// that run these protocols need not compile them again, and do not get the slow instances of an unoptimized crate.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! compile_adapters {
+    ($($protocol:ty),+) => {
+        #[cfg(debug_assertions)]
+        #[doc(hidden)]
+        #[inline(never)]
+        pub fn compile_adapters() {
+            $(
+                ::std::hint::black_box(<$crate::dynamic::Config>::new::<$protocol> as fn(_) -> _);
+                ::std::hint::black_box($crate::dynamic::Config::<$crate::dynamic::Local>::new::<$protocol> as fn(_) -> _);
+            )+
+        }
+    };
+}
+
 /// The runtime's interface to a protocol. Implemented for every [`Launch`] and for [`Dynamic`].
 ///
 /// Mirrors the static items of [`Launch`] and [`Wire`], adding a `config` argument that carries the concrete type.

@@ -18,3 +18,6 @@ pub mod reporter;
 pub mod supervised;
 
 pub use process::Invocation;
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+rumormill_core::compile_adapters!(lock_step::Remote, supervised::Supervised);

@@ -34,3 +34,5 @@ pub struct Member<'a, 'cx> {
     /// The context of the current callback. Prefix the application's disk keys with `app/`.
     pub cx: &'a mut rumormill_core::Context<'cx, Community>,
 }
+
+rumormill_core::compile_adapters!(workload::Communities);

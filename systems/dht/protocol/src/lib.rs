@@ -13,3 +13,5 @@ pub mod sync;
 pub use deprecated::root::*;
 pub use dht::Dht;
 pub use storage_node::StorageNode;
+
+rumormill_core::compile_adapters!(Dht, content::Swarm, ring::Ring, sync::simulation::FolderSync);

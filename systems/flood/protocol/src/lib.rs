@@ -296,5 +296,7 @@ impl Flood {
     }
 }
 
+rumormill_core::compile_adapters!(Flood);
+
 #[cfg(test)]
 mod tests;

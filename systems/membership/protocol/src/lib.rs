@@ -333,5 +333,7 @@ impl Membership {
     }
 }
 
+rumormill_core::compile_adapters!(Swim);
+
 #[cfg(test)]
 mod tests;

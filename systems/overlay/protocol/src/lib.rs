@@ -8,3 +8,5 @@ pub mod tracker;
 
 pub use overlay::Overlay;
 pub use router::Router;
+
+rumormill_core::compile_adapters!(Overlay);

@@ -478,5 +478,7 @@ impl<C: Command> Raft<C> {
     }
 }
 
+rumormill_core::compile_adapters!(ReplicatedLog, election::Election);
+
 #[cfg(test)]
 mod tests;

@@ -190,3 +190,5 @@ fn numbers<P: Protocol>(cx: &Context<'_, P>, seat: Seat, count: u32) -> Vec<Peer
     all.truncate(count as usize);
     all
 }
+
+rumormill_core::compile_adapters!(Store<apps::Bundle>, Store<apps::KeyValue>);

@@ -19,21 +19,11 @@ pub struct Bundle {
     pub ratings: Ratings,
 }
 
-/// Makes this crate compile the handlers of `Store<Bundle>`. Unoptimized builds reuse the generic instances of their
-/// dependencies, so the service and its tests need not compile them again.
 #[cfg(debug_assertions)]
 #[doc(hidden)]
-#[inline(never)]
+#[deprecated(note = "use `rumormill_core::dynamic::Config::new`")]
 pub fn instantiate(config: crate::Config) -> rumormill_core::dynamic::Config {
     rumormill_core::dynamic::Config::new::<crate::Store<Bundle>>(config)
-}
-
-/// The same for `Store<KeyValue>`, which the scenarios, the soak test, the bug benchmark and the fuzz targets all run.
-#[cfg(debug_assertions)]
-#[doc(hidden)]
-#[inline(never)]
-pub fn instantiate_key_value(config: crate::Config) -> rumormill_core::dynamic::Config {
-    rumormill_core::dynamic::Config::new::<crate::Store<KeyValue>>(config)
 }
 
 /// An update of either application.
