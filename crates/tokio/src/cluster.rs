@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::ops::RangeInclusive;
+use std::pin::{Pin, pin};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -94,7 +95,8 @@ pub(crate) struct Calls {
 }
 
 /// Runs `main` on a current-thread runtime, which then goes on with the tasks that are left.
-fn run_async(main: impl Future<Output = Result>) -> Result {
+/// It is not generic, so that a test does not compile tokio's scheduler again for each host.
+fn run_async(main: Pin<&mut dyn Future<Output = Result>>) -> Result {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     tokio::task::LocalSet::new().block_on(&runtime, async {
         main.await.unwrap_or_else(|error| guest::fail(&*error));
@@ -155,7 +157,7 @@ impl Cluster {
     /// When the name is invalid or taken, as in the other methods that add hosts.
     #[track_caller]
     pub fn host(&mut self, name: &str, main: impl AsyncFn() -> Result + Send + Sync + 'static) -> u32 {
-        self.add(name, Role::Server, move || run_async(main()))
+        self.add(name, Role::Server, move || run_async(pin!(main())))
     }
 
     /// Like [`Cluster::host`], for a `main` that builds its own runtime, as `#[tokio::main]` does, or needs none.
@@ -167,7 +169,7 @@ impl Cluster {
     /// Adds a host that never crashes, and whose `main` must return before the run can pass. Returns its number.
     #[track_caller]
     pub fn client(&mut self, name: &str, main: impl AsyncFn() -> Result + Send + Sync + 'static) -> u32 {
-        self.add(name, Role::Script, move || run_async(main()))
+        self.add(name, Role::Script, move || run_async(pin!(main())))
     }
 
     /// Adds the hosts `client1` and so on, which perform random operations of the workload `W`. Each calls `connect`
@@ -196,7 +198,7 @@ impl Cluster {
                 }
                 Ok(())
             };
-            self.add(&format!("client{number}"), Role::Caller, move || run_async(serve()));
+            self.add(&format!("client{number}"), Role::Caller, move || run_async(pin!(serve())));
         }
     }
 

@@ -135,7 +135,8 @@ fn code(error: &quinn::ConnectionError) -> u64 {
 /// Runs a test on a `LocalSet`.
 fn local(test: impl Future<Output = ()>) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    LocalSet::new().block_on(&runtime, test);
+    // Erased, so that the scheduler is compiled once and not for each test.
+    LocalSet::new().block_on(&runtime, futures_util::FutureExt::boxed_local(test));
 }
 
 #[test]
