@@ -28,7 +28,7 @@ pub use adapter::{Erase, Local, Sendable, Threading};
 pub use checks::{coverage, property};
 
 /// Makes the calling crate compile the adapters of its protocols, including the encoding of their messages. Call it
-/// once, in the crate's root. It does nothing in a release build.
+/// once, in the crate's root, under `#[cfg(debug_assertions)]`: a release build would compile them twice.
 ///
 /// A build that is not optimized for speed reuses the generic instances of its dependencies. So the crates and tests
 /// that run these protocols need not compile them again, and do not get the slow instances of an unoptimized crate.
@@ -36,7 +36,6 @@ pub use checks::{coverage, property};
 #[macro_export]
 macro_rules! compile_adapters {
     ($($protocol:ty),+) => {
-        #[cfg(debug_assertions)]
         #[doc(hidden)]
         #[inline(never)]
         pub fn compile_adapters() {

@@ -19,5 +19,5 @@ pub mod supervised;
 
 pub use process::Invocation;
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(debug_assertions, target_os = "linux", target_arch = "x86_64"))]
 rumormill_core::compile_adapters!(lock_step::Remote, supervised::Supervised);

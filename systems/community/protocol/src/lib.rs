@@ -35,4 +35,5 @@ pub struct Member<'a, 'cx> {
     pub cx: &'a mut rumormill_core::Context<'cx, Community>,
 }
 
+#[cfg(debug_assertions)]
 rumormill_core::compile_adapters!(workload::Communities);

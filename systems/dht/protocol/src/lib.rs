@@ -14,4 +14,5 @@ pub use deprecated::root::*;
 pub use dht::Dht;
 pub use storage_node::StorageNode;
 
+#[cfg(debug_assertions)]
 rumormill_core::compile_adapters!(Dht, content::Swarm, ring::Ring, sync::simulation::FolderSync);

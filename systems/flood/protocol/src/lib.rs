@@ -296,6 +296,7 @@ impl Flood {
     }
 }
 
+#[cfg(debug_assertions)]
 rumormill_core::compile_adapters!(Flood);
 
 #[cfg(test)]

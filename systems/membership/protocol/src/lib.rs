@@ -333,6 +333,7 @@ impl Membership {
     }
 }
 
+#[cfg(debug_assertions)]
 rumormill_core::compile_adapters!(Swim);
 
 #[cfg(test)]

@@ -9,4 +9,5 @@ pub mod tracker;
 pub use overlay::Overlay;
 pub use router::Router;
 
+#[cfg(debug_assertions)]
 rumormill_core::compile_adapters!(Overlay);

@@ -478,6 +478,7 @@ impl<C: Command> Raft<C> {
     }
 }
 
+#[cfg(debug_assertions)]
 rumormill_core::compile_adapters!(ReplicatedLog, election::Election);
 
 #[cfg(test)]

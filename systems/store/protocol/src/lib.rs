@@ -191,4 +191,5 @@ fn numbers<P: Protocol>(cx: &Context<'_, P>, seat: Seat, count: u32) -> Vec<Peer
     all
 }
 
+#[cfg(debug_assertions)]
 rumormill_core::compile_adapters!(Store<apps::Bundle>, Store<apps::KeyValue>);
