@@ -1,5 +1,5 @@
 //! Event dispatch in a deep statechart, compared with statig on an equivalent chart:
-//! `cargo bench -p rumormill-benches --bench charts`.
+//! `cargo xtask bench charts`.
 //!
 //! Two leaf states are nested five levels deep. Events alternate between a transition from one leaf to the other and an
 //! event that the outermost state handles.

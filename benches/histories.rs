@@ -1,5 +1,5 @@
 //! Benchmarks the consistency checkers on a history of 10,000 operations:
-//! `cargo bench -p rumormill-benches --bench histories`.
+//! `cargo xtask bench sessions`.
 
 use rumormill_check::history::{Builder, Promise, SessionHistory};
 use rumormill_core::Rng;

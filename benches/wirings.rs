@@ -1,5 +1,5 @@
 //! Benchmarks overlay neighbor selection, and a ten-hour simulation of 1,000 nodes:
-//! `cargo bench -p rumormill-benches --bench wirings`.
+//! `cargo xtask bench wirings`.
 //!
 //! Nodes lie on a plane, delay grows with distance, and the other nodes have both short and long links. With 3 links
 //! among 50 nodes the search is exhaustive; otherwise it swaps one link at a time until it reaches a local optimum.

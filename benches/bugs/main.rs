@@ -1,11 +1,18 @@
 //! Measures how long each search strategy takes to find each known bug, and checks for false positives.
 //!
-//! Usage: `cargo bench -p rumormill-bugs -- [FILTER..] [--listed=S] [--random=S] [--guided=S] [--starts=N] [--explain]
-//! [--save] [--deep] [--sessions]`. A filter is part of a name such as `raft/forgets-votes`. S is the time budget of
-//! one search in seconds, 60 by default; 0 skips the strategy. `--save` writes the first counterexample of each bug to
-//! `counterexamples/`. The tests replay these files for bugs that are slow to find. `--deep` searches for the bugs of
-//! `benches/deep` instead. `--sessions` searches the correct versions over links with sessions. `--exhaustive=S` instead
-//! checks each version exhaustively for S seconds.
+//! Usage: `cargo xtask bench bugs [FILTER..] [OPTION..]`. A filter is part of a name such as `raft/forgets-votes`.
+//!
+//! | Option | Meaning |
+//! |-|-|
+//! | `--guided=S` | the seconds that one default search may take; 60 by default |
+//! | `--random=S`, `--listed=S` | also search for S seconds without guidance, or with a fixed list of faults |
+//! | `--correct=S` | the seconds for which each correct version is searched; 10 by default |
+//! | `--starts=N` | take the median of N searches from different seeds |
+//! | `--explain` | print each counterexample |
+//! | `--save` | write it to `counterexamples/`, from where the tests replay the bugs that are slow to find |
+//! | `--deep` | search for the bugs of `benches/deep` instead |
+//! | `--sessions` | search the correct versions over links with sessions |
+//! | `--exhaustive=S` | instead check each version exhaustively for S seconds |
 
 mod catalogue;
 
@@ -23,8 +30,9 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 /// The offset between the seed ranges of consecutive searches for one bug.
 const SEED_STRIDE: u64 = 1_000_000_000;
 
+/// The value of `--NAME=VALUE`. The last one counts, so that a user can override those of `cargo xtask bench`.
 fn option(name: &str) -> Option<f64> {
-    let value = std::env::args().find_map(|word| Some(word.strip_prefix(&format!("--{name}="))?.to_string()))?;
+    let value = std::env::args().rev().find_map(|word| Some(word.strip_prefix(&format!("--{name}="))?.to_string()))?;
     Some(value.parse().unwrap_or_else(|_| panic!("--{name} takes a number, not {value}")))
 }
 
@@ -32,6 +40,8 @@ fn option(name: &str) -> Option<f64> {
 struct Hit {
     seconds: f64,
     events: u64,
+    /// The number of seeds that the search needed.
+    seeds: u64,
     /// The formatted table cells that describe the shrunk counterexample; `None` if it was not shrunk.
     shrunk: Option<String>,
 }
@@ -68,7 +78,8 @@ fn search(system: &System, bug: &str, strategy: Strategy, start: u64, budget: f6
         let missed = if system.shows_cause(settings, story) { "" } else { ", cause missed" };
         format!(" {}, {faults} | {}{all}{missed} | {shrinking:.1} s |", settings.peers, story.steps.len())
     });
-    Ok(Hit { seconds: found.get().map_or(0.0, Duration::as_secs_f64), events: findings.summary.events, shrunk })
+    let seconds = found.get().map_or(0.0, Duration::as_secs_f64);
+    Ok(Hit { seconds, events: findings.summary.events, seeds: findings.summary.seeds + 1, shrunk })
 }
 
 /// Returns the upper median over `starts` searches. A search without a value counts as infinite.
@@ -98,6 +109,7 @@ fn measure(system: &System, bug: &str, strategy: Strategy, budget: f64, starts: 
     print!(" {seconds:.2} s, {:.0}k{missed} |", events / 1e3);
     if strategy == Strategy::Guided {
         print!(" {:.1} s |", hits.iter().map(|hit| hit.seconds).fold(0.0, f64::max));
+        print!(" {} |", hits[0].seeds);
         hits[0].shrunk.iter().for_each(|cells| print!("{cells}"));
     }
     events
@@ -131,16 +143,16 @@ fn main() {
         let wanted = versions.filter(|(system, bug)| is_wanted(&format!("{}/{bug}", system.name)));
         return wanted.for_each(|(system, bug)| check_exhaustively(system, bug, seconds));
     }
-    let budget = |name| option(name).unwrap_or(60.0);
+    let budget = |name| option(name).unwrap_or(0.0);
     let strategies = [
         (Strategy::Listed, if is_deep { 0.0 } else { budget("listed") }),
         (Strategy::Random, budget("random")),
-        (Strategy::Guided, budget("guided")),
+        (Strategy::Guided, option("guided").unwrap_or(60.0)),
     ];
-    let starts = option("starts").map_or(10, |starts| starts as u64).max(1);
+    let starts = option("starts").map_or(1, |starts| starts as u64).max(1);
     println!("Median time and events to find a bug, over {starts} starting seeds\n");
     println!(
-        "| bug | listed faults | unguided nemesis | default | slowest | shrunk: peers, faults | steps | shrinking |\n|-|-|-|-|-|-|-|-|"
+        "| bug | listed faults | unguided nemesis | default | slowest | seeds | shrunk: peers, faults | steps | shrinking |\n|-|-|-|-|-|-|-|-|-|"
     );
     let (mut events, mut has_alarm) = (Vec::new(), false);
     for system in &systems {
@@ -168,7 +180,8 @@ fn main() {
         );
     }
     for system in systems.iter().filter(|system| is_wanted(&format!("{}/none", system.name))) {
-        let (seconds, threads) = (budget("guided"), std::thread::available_parallelism().map_or(1, usize::from));
+        let (seconds, threads) =
+            (option("correct").unwrap_or(10.0), std::thread::available_parallelism().map_or(1, usize::from));
         let has_sessions = std::env::args().any(|word| word == "--sessions");
         match search(system, "none", if has_sessions { Strategy::Sessions } else { Strategy::Guided }, 0, seconds) {
             Ok(_) => has_alarm = true,

@@ -18,6 +18,10 @@ use rumormill_test_kit::{is_full, scaled, skip};
 
 use catalogue::{Strategy, System, counterexample_file, systems};
 
+/// As in the binary. A search allocates for every message.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn assert_found(system: &System, bug: &str) {
     let cancel = &AtomicBool::new(false);
     let skip_shrinking = |progress: Progress<'_>| {
@@ -38,7 +42,7 @@ fn assert_replays<P: Simulate>(system: &str, bug: &str) {
     assert!(
         result.as_ref().is_err_and(|failure| failure.to_string().contains(&violation)),
         "{result:?}\nIf the protocol's timing has changed, save a new counterexample:\n\
-         cargo bench -p rumormill-bugs -- {system}/{bug} --save --starts=1 --listed=0 --random=0 --guided=600"
+         cargo xtask bench bugs {system}/{bug} --save --guided=600"
     );
     case["parameters"]["bug"]["text"] = "none".into();
     let corrected = tempfile::NamedTempFile::new().unwrap();

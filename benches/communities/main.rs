@@ -1,6 +1,6 @@
-//! Benchmarks the community database: `cargo bench -p rumormill-benches --bench communities`.
+//! Benchmarks the community database: `cargo xtask bench communities`.
 //!
-//! Compares range-based with Bloom filter synchronization, and signed-message throughput with pyipv8's; `-- signed`
+//! Compares range-based with Bloom filter synchronization, and signed-message throughput with pyipv8's; `signed`
 //! runs only the latter. pyipv8 is skipped unless `RUMORMILL_PYTHON` (default `python3`) can import it.
 #![allow(clippy::unwrap_used, reason = "a benchmark may panic")]
 
@@ -79,7 +79,7 @@ fn signed_messages() {
             "pyipv8    {theirs:?}\nratio of the medians: {:.1}",
             median(ours) as f64 / median(theirs.clone()) as f64
         ),
-        None => println!("pyipv8 is skipped: install it, and name its interpreter in RUMORMILL_PYTHON"),
+        None => println!("skipped: there is no pyipv8; install it, and name its interpreter in RUMORMILL_PYTHON"),
     }
 }
 

@@ -1,5 +1,5 @@
 //! Event delivery between the charts of two programs, compared with plain clients of two brokers on the same machine
-//! and in the same run: `cargo bench -p rumormill-benches --bench meshes`.
+//! and in the same run: `cargo xtask bench meshes`.
 //!
 //! Messages are 256 bytes. Throughput is measured by sending as fast as backpressure allows, and all messages must
 //! arrive in order. Latency is measured at one message per millisecond. The systems are measured in turn, several

@@ -32,7 +32,7 @@ impl Server {
             command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().ok()
         };
         let Some(child) = PROGRAMS.into_iter().find_map(start) else {
-            eprintln!("SKIPPED: there is no NATS; `apt-get install nats-server` installs it");
+            eprintln!("skipped: there is no NATS; `apt-get install nats-server` installs it");
             return Ok(None);
         };
         let (server, begun) = (Self { child, port }, Instant::now());

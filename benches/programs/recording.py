@@ -1,43 +1,33 @@
 """Measures what recording costs: the same flood with and without it, in alternation.
 
-Usage: python3 benches/programs/recording.py [BINARY [PEERS]]
+Usage: cargo xtask bench recording [PEERS]
 """
 
-import json
-import subprocess
 import sys
-import tempfile
-import time
 from statistics import median
 
+from measuring import RUMORMILL, measure, row, scratch, table
+
 ROUNDS = 3
+VARIANTS = {
+    "recorded": ["--record", "runs"],
+    "not recorded, one thread": ["--no-record", "--threads", "1"],
+    "not recorded, two threads": ["--no-record", "--threads", "2"],
+}
 
 
-def run(binary: str, peers: str, options: list[str]) -> tuple[float, float]:
-    """Returns the seconds and the megabytes of one run."""
-    flood = [binary, "run", "flood", "--peers", peers, "--messages", "1 if peerid == 1 else 0", "--json"]
-    began = time.monotonic()
-    report = json.loads(subprocess.run([*flood, *options], check=True, stdout=subprocess.PIPE).stdout)
-    return time.monotonic() - began, report["peak_memory_bytes"] / 1e6
-
-
-def main() -> None:
-    """Prints the medians, and the ratios of the recorded run to the others."""
-    binary = sys.argv[1] if len(sys.argv) > 1 else "target/release/rumormill"
-    peers = sys.argv[2] if len(sys.argv) > 2 else "1000000"
-    with tempfile.TemporaryDirectory() as folder:
-        variants = {
-            "recorded": ["--record", folder],
-            "unrecorded": ["--no-record"],
-            "unrecorded, one thread": ["--no-record", "--threads", "1"],
-        }
-        rounds = [[run(binary, peers, options) for options in variants.values()] for _ in range(ROUNDS)]
-    seconds, megabytes = ([median(it[variant][i] for it in rounds) for variant in range(3)] for i in range(2))
-    for name, took, used in zip(variants, seconds, megabytes, strict=True):
-        print(
-            f"{name}: {took:.2f} s, {used:.0f} MB; recording takes {seconds[0] / took:.1f}x, {megabytes[0] / used:.1f}x"
-        )
+def main(peers: str = "1000000") -> None:
+    flood = [RUMORMILL, "run", "flood", "--peers", peers, "--messages", "1 if peerid == 1 else 0"]
+    rounds = [{name: measure(*flood, *options) for name, options in VARIANTS.items()} for _ in range(ROUNDS)]
+    seconds = {name: median(runs[name].wall for runs in rounds) for name in VARIANTS}
+    megabytes = {name: median(runs[name].megabytes for runs in rounds) for name in VARIANTS}
+    table("Variant", "Wall time", "Memory", "Recording takes")
+    for name in VARIANTS:
+        slower, larger = seconds["recorded"] / seconds[name], megabytes["recorded"] / megabytes[name]
+        cost = "" if name == "recorded" else f"{slower:.1f} times the time, {larger:.1f} times the memory"
+        row(name, f"{seconds[name]:.1f} s", f"{megabytes[name]:.0f} MB", cost)
 
 
 if __name__ == "__main__":
-    main()
+    with scratch():
+        main(*sys.argv[1:])

@@ -1,4 +1,4 @@
-"""Compares `ring sync` with Syncthing between two network namespaces. Usage: ring_sync.py RUMORMILL [ROUNDS]
+"""Compares `ring sync` with Syncthing between two network namespaces. Usage: cargo xtask bench ring-sync [ROUNDS]
 
 It needs `syncthing`, `ip`, `unshare` and `nsenter`. Each device of ours runs a ring node and `ring sync`. The time runs
 from a change in one folder until the other has it, and the bytes are those on their link, in both directions.
@@ -17,6 +17,8 @@ import time
 import urllib.request
 from collections.abc import Callable
 from pathlib import Path
+
+from measuring import RUMORMILL, is_installed
 
 ADDRESSES = ["10.9.0.1", "10.9.0.2"]
 TIMEOUT_SECONDS = 600
@@ -64,12 +66,12 @@ def start_ours(devices: Devices) -> Callable[[], object]:
     join: list[str] = []
     for device, folder in enumerate(devices.folders):
         options = ["--json", f"--listen={ADDRESSES[device]}:7300", f"--dir={folder.parent}/node", *join]
-        node = devices.start(device, [sys.argv[1], "ring", "node", *options], subprocess.PIPE)
+        node = devices.start(device, [RUMORMILL, "ring", "node", *options], subprocess.PIPE)
         assert node.stdout is not None
         join = [f"--join={json.loads(node.stdout.readline())['contact']}"]
     time.sleep(2)
     for device, folder in enumerate(devices.folders):
-        devices.start(device, [sys.argv[1], "ring", "sync", str(folder), "--json", "--server=127.0.0.1:7300"])
+        devices.start(device, [RUMORMILL, "ring", "sync", str(folder), "--json", "--server=127.0.0.1:7300"])
     return lambda: None
 
 
@@ -132,10 +134,13 @@ def compare(second: list[str]) -> None:
             "one byte inserted": ("large", {"large": large[:1_000_000] + b"!" + large[1_000_000:]}),
         },
     ]
+    tools = {"ours": start_ours}
+    if is_installed("syncthing"):
+        tools["Syncthing"] = start_syncthing
     for group in groups:
         results: dict[tuple[str, str], list[tuple[float, int]]] = {}
-        for _ in range(int(sys.argv[2]) if len(sys.argv) > 2 else 3):
-            for tool, start in [("ours", start_ours), ("Syncthing", start_syncthing)]:
+        for _ in range(int(sys.argv[1]) if len(sys.argv) > 1 else 3):
+            for tool, start in tools.items():
                 with Devices(second) as devices:
                     scan = start(devices)
                     transfer(devices, scan, "warm-up", {"warm-up": b"connected"})
@@ -148,8 +153,10 @@ def compare(second: list[str]) -> None:
 
 
 def main() -> None:
+    if not is_installed("ip", "unshare", "nsenter"):
+        return
     if os.environ.get("RING_SYNC_NAMESPACE") is None:
-        command = ["unshare", "--map-root-user", "--net", sys.executable, *sys.argv]
+        command = ["unshare", "--map-root-user", "--net", *sys.orig_argv]
         sys.exit(subprocess.call(command, env={**os.environ, "RING_SYNC_NAMESPACE": "1"}))
     with subprocess.Popen(["unshare", "--net", "cat"], stdin=subprocess.PIPE) as holder:
         wait_until(lambda: os.readlink(f"/proc/{holder.pid}/ns/net") != os.readlink("/proc/self/ns/net"))

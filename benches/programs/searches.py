@@ -1,49 +1,56 @@
 """Measures the events per CPU second of a search, with the protocol linked in, in a Rust child and in Python.
 
-Usage: python3 benches/programs/searches.py FOLDER
+Usage: cargo xtask bench search
 
-FOLDER has the binaries `gossip` and `gossip-lab` of tests/template, and `rumormill`. A linked protocol is searched as
-in `cargo test`. The variants alternate, and the CPU time includes that of the children.
+The Rust protocol is that of `rumormill new`. The variants alternate, and the CPU time includes that of the children.
 """
 
 import json
-import os
 import re
-import statistics
-import subprocess
-import sys
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
-ROOT = Path(__file__).resolve().parents[2]
+from measuring import ROOT, RUMORMILL, TARGET, measure, row, scratch, spread, table
+
 ROUNDS = 3
+LINKED = "gossip in Rust, linked in"
+CHILD = "gossip in Rust, in a child"
 
 
-def rate(binary: Path, experiment: Path, seeds: int) -> float:
-    command = [str(binary), "explore", str(experiment), "--seeds", f"1..{seeds}", "--threads", "1", "--json"]
-    before = os.times()
-    summary = json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout)["summary"]
-    after = os.times()
-    seconds = after.children_user + after.children_system - before.children_user - before.children_system
-    return int(summary["events"]) / seconds
+def rate(binary: Path, *experiment: object) -> float:
+    run = measure(binary, "explore", *experiment, "--threads=1", "--json")
+    return int(run.json()["summary"]["events"]) / run.cpu
+
+
+def gossip_with(protocol: str, file: Path) -> Path:
+    text = (ROOT / "tests/template/experiments/gossip.star").read_text()
+    file.write_text(re.sub(r"protocol = .*", lambda _: f"protocol = {protocol},", text))
+    return file
 
 
 def main(folder: Path) -> None:
-    text = (ROOT / "tests/template/experiments/gossip.star").read_text()
-    protocols = {"linked": "'gossip'", "child": f"lock_step([{json.dumps(str(folder / 'gossip'))}], name = 'child')"}
-    with TemporaryDirectory() as scratch:
-        searches = {"python": (folder / "rumormill", ROOT / "examples/python/abd.star", 100)}
-        for name, protocol in protocols.items():
-            file = Path(scratch, f"{name}.star")
-            file.write_text(re.sub(r"protocol = .*", f"protocol = {protocol},".replace("\\", "\\\\"), text))
-            searches[name] = (folder / "gossip-lab", file, 100)
-        rounds = [{name: rate(*search) for name, search in searches.items()} for _ in range(ROUNDS)]
-    for name in searches:
-        print(f"{name}: {statistics.median(rates[name] for rates in rounds):,.0f} events per CPU second")
-    print("child / linked:", ", ".join(f"{rates['child'] / rates['linked']:.2f}" for rates in rounds))
+    measure("cargo", "build", "--release", "--locked", "--package=gossip", cwd=ROOT)
+    lab, binary = TARGET / "release/gossip-lab", Path(RUMORMILL)
+    child = f"lock_step([{json.dumps(str(TARGET / 'release/gossip'))}], name = 'child')"
+    searches: dict[str, tuple[Path, Path | str, int]] = {
+        LINKED: (lab, gossip_with("'gossip'", folder / "linked.star"), 100),
+        CHILD: (lab, gossip_with(child, folder / "child.star"), 100),
+        "ABD in Python": (binary, ROOT / "examples/python/abd.star", 30),
+        "`raft`": (binary, "raft", 20),
+        "`store-faults`": (binary, "store-faults", 6),
+        "`dht`": (binary, "dht", 2),
+        "`community`": (binary, "community", 4),
+    }
+    rates: dict[str, list[float]] = {name: [] for name in searches}
+    for _ in range(ROUNDS):
+        for name, (program, experiment, seeds) in searches.items():
+            rates[name].append(rate(program, experiment, f"--seeds=1..{seeds}"))
+    table("Protocol", "Thousand events per CPU second")
+    for name, measured in rates.items():
+        row(name, spread((it / 1e3 for it in measured), ",.0f"))
+    ratios = (in_child / linked for in_child, linked in zip(rates[CHILD], rates[LINKED], strict=True))
+    print(f"\nThe child has {spread(ratios)} of the linked speed.")
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 2:
-        sys.exit(__doc__)
-    main(Path(sys.argv[1]).resolve())
+    with scratch() as temporary:
+        main(temporary)

@@ -1,17 +1,14 @@
 """Compares the speed of rumormill-tokio, madsim and turmoil on one program, and measures the cost of starting a run.
 
-Usage: python3 benches/programs/tokio_speed.py
+Usage: cargo xtask bench tokio
 
 The figures are datagrams received per CPU second, including the start of each run: medians of three rounds.
 """
 
-import os
-import resource
 import statistics
-import subprocess
 from pathlib import Path
 
-BENCHES = Path(__file__).resolve().parents[1]
+from measuring import ROOT, TARGET, measure, row, table
 
 # The name, the hosts, the milliseconds between heartbeats, and the runs of each simulator.
 LOADS = [
@@ -23,30 +20,28 @@ LOADS = [
 
 def build(simulator: str) -> Path:
     workspace, flags = ("madsim", "--cfg madsim") if simulator == "madsim" else ("tokio", "")
-    target = BENCHES.parent / "target" / f"benches-{workspace}"
+    target = TARGET / f"benches-{workspace}"
     command = ["cargo", "build", "--quiet", "--release", f"--bin=on_{simulator}", f"--target-dir={target}"]
-    subprocess.run(command, cwd=BENCHES / workspace, env=os.environ | {"RUSTFLAGS": flags}, check=True)
+    measure(*command, cwd=ROOT / "benches" / workspace, env={"RUSTFLAGS": flags})
     return target / "release" / f"on_{simulator}"
 
 
-def measure(program: Path, hosts: int, period: int, runs: int) -> tuple[int, float]:
+def simulate(program: Path, hosts: int, period: int, runs: int) -> tuple[int, float]:
     """Returns the datagrams and the CPU seconds of the runs."""
-    load = {"HOSTS": str(hosts), "PERIOD": str(period), "RUNS": str(runs)}
-    before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
-    datagrams = int(subprocess.run([program], env=load, check=True, stdout=subprocess.PIPE).stdout)
-    return datagrams, sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before
+    run = measure(program, env={"HOSTS": str(hosts), "PERIOD": str(period), "RUNS": str(runs)})
+    return int(run.output), run.cpu
 
 
 def main() -> None:
     programs = {simulator: build(simulator) for simulator in ("rumormill", "madsim", "turmoil")}
-    print("| load | rumormill-tokio | madsim | turmoil | ratio to madsim | ratio to turmoil |\n|-|-|-|-|-|-|")
+    table("Load", "Ours", "madsim", "turmoil", "Ratio to madsim", "Ratio to turmoil")
     for name, hosts, period, runs in LOADS:
-        rounds = [[measure(programs[it], hosts, period, runs[it]) for it in programs] for _ in range(3)]
+        rounds = [[simulate(programs[it], hosts, period, runs[it]) for it in programs] for _ in range(3)]
         ours, *theirs = (statistics.median(count / cpu for count, cpu in it) for it in zip(*rounds, strict=True))
         cells = [f"{speed:,.0f}" for speed in (ours, *theirs)] + [f"{ours / speed:.2f}" for speed in theirs]
-        print(f"| {name} | {' | '.join(cells)} |", flush=True)
+        row(name, *cells)
     for hosts in (2, 5, 25):
-        seconds = measure(programs["rumormill"], hosts, 9000, 160)[1]
+        seconds = simulate(programs["rumormill"], hosts, 9000, 160)[1]
         print(f"A run of {hosts} hosts with one heartbeat each costs {seconds / 160 * 1000:.1f} ms.")
 
 

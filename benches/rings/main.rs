@@ -1,5 +1,5 @@
 //! Our DHT compared with others on the same machine and in the same run:
-//! `cargo bench -p rumormill-benches --bench rings`, after `cargo build --release`.
+//! `cargo xtask bench rings`.
 //!
 //! Each DHT has 24 nodes on loopback. One more node, in the measuring process, writes 100-byte values and reads them
 //! back sequentially in a different order. Our nodes and OpenDHT's are processes; those of `mainline`, the BitTorrent

@@ -17,7 +17,7 @@ pub fn measure(values: &[Vec<u8>]) -> Option<Figures> {
     let is_installed = quiet(Command::new("dhtnode").arg("--version")).is_ok()
         && quiet(Command::new(PYTHON).args(["-c", "import opendht"])).is_ok_and(|status| status.success());
     if !is_installed {
-        println!("OpenDHT is left out: Debian's packages dhtnode and python3-opendht have it");
+        println!("skipped: there is no OpenDHT; Debian's packages dhtnode and python3-opendht have it");
         return None;
     }
     let (mut nodes, mut first) = (Nodes(Vec::new()), None);

@@ -1,10 +1,10 @@
 //! The store compared with Redis and etcd on the same machine and in the same run:
-//! `cargo bench -p rumormill-benches --bench servers`, after `cargo build --release`.
+//! `cargo xtask bench store`.
 //!
 //! Each row is one operation at one concurrency: one client, 50 clients, or 50 clients that pipeline 16 commands.
 //! redis-benchmark drives both the store and Redis. etcd receives JSON over HTTP, one put or range per request. The
 //! servers are measured in turn, several times, and the medians are shown; each runs only while it is measured.
-//! `-- get "set 50 1"` selects workloads by a prefix of their command, clients and pipeline depth.
+//! `get "set 50 1"` selects workloads by a prefix of their command, clients and pipeline depth.
 //!
 //! Rows are comparable only if their guarantees match, so each row states its guarantee:
 //! - *rumormill fsync*: three replicas; an update is on one replica's disk when it is acknowledged, and sessions are
@@ -68,7 +68,7 @@ fn number(name: &str, default: u64) -> u64 {
 fn is_installed(kind: Kind) -> bool {
     let missing: Vec<&str> = kind.programs().into_iter().filter(|program| !load::can_run(program)).collect();
     if !missing.is_empty() {
-        println!("{kind} is left out: {} cannot be started; is it installed?", missing.join(" and "));
+        println!("skipped: {kind}, because {} cannot be started", missing.join(" and "));
     }
     missing.is_empty()
 }

@@ -1,6 +1,6 @@
 //! Events per second and memory per peer of our simulator, compared with turmoil and madsim on the same workloads.
 //!
-//! `cargo bench -p rumormill-benches --bench simulators` prints the table; `-- ping` selects the rows whose name
+//! `cargo xtask bench simulators` prints the table; `ping` selects the rows whose name
 //! contains "ping". Each case runs in its own process, to isolate its peak memory. Small runs are repeated with further
 //! seeds for at least a second. Peer setup is not timed.
 //!
@@ -79,7 +79,8 @@ fn main() {
             continue;
         }
         let Some(figures) = in_own_process(case) else {
-            println!("{simulator:<10} {load:<6} {peers:>9} {threads:>7}   could not be measured, see above");
+            assert_ne!(simulator, "rumormill", "{name} has failed");
+            println!("skipped: {name} could not be measured");
             continue;
         };
         let speed = figures.events as f64 / figures.seconds;

@@ -10,7 +10,7 @@ pub fn run(load: &str, peers: u32) -> std::io::Result<Output> {
         .args(["run", "--quiet", "--release", "--manifest-path"])
         .arg(folder.join("Cargo.toml"))
         .arg("--target-dir")
-        .arg(folder.join("../../target/madsim"))
+        .arg(folder.join("../../target/benches-madsim"))
         .args(["--", load, &peers.to_string()])
         .env("RUSTFLAGS", "--cfg madsim")
         .output()

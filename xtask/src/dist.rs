@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -13,19 +13,23 @@ use crate::install::virtual_environment;
 use crate::python::{PIP_INSTALL, PYTEST};
 use crate::smoke;
 
-const MATURIN: &str = "maturin==1.17.1";
+const TOOLS: [&str; 2] = ["maturin==1.17.1", "ziglang==0.15.2"];
+
+/// The oldest Linux that runs the binary: glibc 2.28, as in RHEL 8. Zig links against that version's symbols, and maturin
+/// refuses a binary that needs later ones.
+const PLATFORM: &str = "manylinux_2_28";
 
 /// Pairs of a shell and the file name under which it looks for completions.
 const COMPLETIONS: [(&str, &str); 3] = [("bash", "rumormill.bash"), ("fish", "rumormill.fish"), ("zsh", "_rumormill")];
 
-/// Builds the artifacts into `target/dist` and checks them. An existing release build is reused.
+/// Builds the artifacts into `target/dist` and checks them.
 pub fn build(runner: &mut Runner) -> Result<()> {
     let out = target().join("dist");
     if out.exists() {
         fs::remove_dir_all(&out).with_context(|| format!("cannot remove {}", out.display()))?;
     }
     let wheel = wheel(runner, &out)?;
-    let archive = archive(runner, &target().join("release/rumormill"), &out)?;
+    let archive = archive(runner, &wheel, &out)?;
     smoke::in_scratch("dist", |scratch| check(runner, scratch, &wheel, &archive))?;
     println!("Built {}\n  and {}", wheel.display(), archive.display());
     Ok(())
@@ -35,18 +39,34 @@ pub fn build(runner: &mut Runner) -> Result<()> {
 /// backend so that installing it from source needs no Rust.
 fn wheel(runner: &mut Runner, out: &Path) -> Result<PathBuf> {
     let python = virtual_environment(runner, "tools/maturin")?;
-    runner.run(Command::new(&python).args(PIP_INSTALL).arg(MATURIN))?;
+    runner.run(Command::new(&python).args(PIP_INSTALL).args(TOOLS))?;
     let mut maturin = Command::new(python.with_file_name("maturin"));
-    maturin.args(["build", "--release", "--locked", "--target-dir"]).arg(target()).arg("--out").arg(out);
+    maturin.args(["build", "--release", "--locked", "--out"]).arg(out);
+    // With another linker cargo compiles everything again, which would evict the ordinary release build.
+    maturin.arg("--target-dir").arg(target().join("wheel"));
+    if cfg!(target_os = "linux") {
+        maturin.args(["--zig", "--compatibility", PLATFORM]).env("CARGO_ZIGBUILD_PYTHON_PATH", &python);
+    }
     runner.run(maturin.current_dir(root().join("python")))?;
     Ok(fs::read_dir(out)?.next().context("maturin wrote no wheel")??.path())
 }
 
-fn archive(runner: &mut Runner, binary: &Path, out: &Path) -> Result<PathBuf> {
+/// Takes the binary out of the wheel, so that the archive runs wherever the wheel does.
+fn extract_binary(runner: &mut Runner, wheel: &Path, binary: &Path) -> Result<()> {
+    let unpacked = wheel.with_extension("unpacked");
+    runner.run(Command::new("python3").args(["-m", "zipfile", "--extract"]).arg(wheel).arg(&unpacked))?;
+    let script = concat!("rumormill-", env!("CARGO_PKG_VERSION"), ".data/scripts/rumormill");
+    fs::rename(unpacked.join(script), binary).with_context(|| format!("the wheel has no {script}"))?;
+    fs::set_permissions(binary, fs::Permissions::from_mode(0o755))?;
+    Ok(fs::remove_dir_all(unpacked)?)
+}
+
+fn archive(runner: &mut Runner, wheel: &Path, out: &Path) -> Result<PathBuf> {
     let name = format!("rumormill-{}-{}-{}", env!("CARGO_PKG_VERSION"), std::env::consts::ARCH, std::env::consts::OS);
     let folder = out.join(&name);
     fs::create_dir_all(folder.join("completions"))?;
-    fs::copy(binary, folder.join("rumormill"))?;
+    let binary = &folder.join("rumormill");
+    extract_binary(runner, wheel, binary)?;
     for (shell, file) in COMPLETIONS {
         fs::write(folder.join("completions").join(file), output(Command::new(binary).args(["completions", shell]))?)?;
     }

@@ -1,6 +1,5 @@
 //! Installs the test dependencies that are missing.
 
-use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -96,21 +95,6 @@ pub fn cargo_tool(runner: &mut Runner, name: &str) -> Result<()> {
 /// The interpreter of the virtual environment that holds miros.
 pub fn miros_python() -> PathBuf {
     target().join("miros/bin/python")
-}
-
-/// Returns `PATH` with a direct link to the interpreter behind `python3`. Tests start Python hundreds of times, and a
-/// version manager's shim, such as pyenv's, takes longer to start than Python itself.
-pub fn path_with_python() -> Result<OsString> {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let output = Command::new("python3").args(["-c", "import sys; print(sys.executable)"]).output();
-    let Some(output) = output.ok().filter(|output| output.status.success()) else { return Ok(path) };
-    let folder = tool_prefix("python");
-    let link = folder.join("python3");
-    _ = fs::remove_file(&link); // It may not exist.
-    fs::create_dir_all(&folder)
-        .and_then(|()| std::os::unix::fs::symlink(String::from_utf8_lossy(&output.stdout).trim_end(), &link))
-        .with_context(|| format!("cannot create {}", link.display()))?;
-    Ok(std::env::join_paths([folder].into_iter().chain(std::env::split_paths(&path)))?)
 }
 
 /// Creates a virtual environment in the target directory if it is missing, and returns its interpreter.

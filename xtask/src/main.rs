@@ -1,9 +1,11 @@
 //! Development tasks. `cargo xtask test` installs missing test dependencies and runs every test.
 
+mod bench;
 mod command;
 mod dist;
 mod failures;
 mod install;
+mod interpreter;
 mod package;
 mod page;
 mod python;
@@ -23,6 +25,7 @@ const HELP: &str = "\
 Development tasks
 
 Usage: cargo xtask test [OPTIONS]
+       cargo xtask bench [--list | NAME [ARGUMENT...]]
        cargo xtask deny
        cargo xtask dist
        cargo xtask package [git | registry]
@@ -31,13 +34,15 @@ test   Runs every test, prints the time of each step, and ends with the failing 
        and `N passed, N failed, N skipped`.
        Missing dependencies (cargo-nextest, Node.js, Chromium, Redis and its clients, RabbitMQ, iproute2, miros,
        npm packages, ruff, mypy, pytest) are installed while Rust compiles.
+bench  Builds the release, runs one benchmark or all beside their peers, and prints the tables of docs/figures.md.
+       A peer that is not installed is reported as skipped. All of them take over an hour on two cores.
 deny   Checks the licences and sources of all crates against deny.toml. Installs cargo-deny if it is missing.
 dist   Builds a Python wheel and an archive of the binary into target/dist, and uses both on a PATH without Rust.
-       Installs maturin if it is missing.
+       Installs maturin and zig if they are missing.
 package
        The check before a release. Installs the binary from this clone (git) and from verified packages (registry),
-       and with each opens the lab, runs flood and tests new projects. The first part includes dist, and shares its
-       release build in target/release. Takes about an hour on two cores.
+       and with each opens the lab, runs flood and tests new projects. The first part includes dist.
+       Takes over an hour on two cores.
 
 Options of test:
       --full        add seeds, repeats, soak time, screenshots (sets RUMORMILL_FULL=1), and the
@@ -48,7 +53,8 @@ Options of test:
 
 Examples:
   cargo xtask test
-  cargo xtask test --only page --only browser";
+  cargo xtask test --only page --only browser
+  cargo xtask bench bugs raft/";
 
 fn main() -> ExitCode {
     match run(std::env::args().skip(1)) {
@@ -68,6 +74,7 @@ fn run(mut arguments: impl Iterator<Item = String>) -> Result<bool> {
         Some(task @ ("deny" | "dist")) if let Some(other) = arguments.next() => {
             bail!("{task} takes no arguments, but got {other:?}; see cargo xtask --help")
         }
+        Some("bench") => bench::run(&arguments.collect::<Vec<_>>()),
         Some("deny") => deny(),
         Some("dist") => dist::build(&mut Runner::default()).map(|()| true),
         Some("package") => package(&arguments.collect::<Vec<_>>()),

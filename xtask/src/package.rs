@@ -18,7 +18,7 @@ pub fn check(part: &str) -> Result<()> {
     smoke::in_scratch(part, |scratch| install(&mut Runner::default(), scratch))
 }
 
-/// Installs from this clone as the README describes, and reuses that build for the wheel and the archive. This does not
+/// Installs from this clone as the README describes, and builds the wheel and the archive. This does not
 /// detect a dependency on uncommitted files; `from_registry` does.
 fn from_git(runner: &mut Runner, scratch: &Path) -> Result<()> {
     let mut install = cargo();

@@ -9,7 +9,8 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 
 use crate::command::{PROFILE, Runner, cargo, target};
-use crate::install::{miros_python, path_with_python, redis_clients_folder, tool_path};
+use crate::install::{miros_python, redis_clients_folder, tool_path};
+use crate::interpreter::path_with_python;
 use crate::steps::set_full;
 use crate::tally::{Tally, nextest_status};
 
