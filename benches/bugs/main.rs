@@ -6,7 +6,7 @@
 //! |-|-|
 //! | `--guided=S` | the seconds that one default search may take; 60 by default |
 //! | `--random=S`, `--listed=S` | also search for S seconds without guidance, or with a fixed list of faults |
-//! | `--correct=S` | the seconds for which each correct version is searched; 10 by default |
+//! | `--correct=S` | the seconds for which each correct version is searched; 60 by default |
 //! | `--starts=N` | take the median of N searches from different seeds |
 //! | `--explain` | print each counterexample |
 //! | `--save` | write it to `counterexamples/`, from where the tests replay the bugs that are slow to find |
@@ -181,7 +181,7 @@ fn main() {
     }
     for system in systems.iter().filter(|system| is_wanted(&format!("{}/none", system.name))) {
         let (seconds, threads) =
-            (option("correct").unwrap_or(10.0), std::thread::available_parallelism().map_or(1, usize::from));
+            (option("correct").unwrap_or(60.0), std::thread::available_parallelism().map_or(1, usize::from));
         let has_sessions = std::env::args().any(|word| word == "--sessions");
         match search(system, "none", if has_sessions { Strategy::Sessions } else { Strategy::Guided }, 0, seconds) {
             Ok(_) => has_alarm = true,
