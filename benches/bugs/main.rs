@@ -138,10 +138,11 @@ fn main() {
     let is_wanted = |name: &str| filters.is_empty() || filters.iter().any(|filter| name.contains(filter));
     let is_deep = std::env::args().any(|word| word == "--deep");
     let systems = if is_deep { deep_systems() } else { systems() };
+    let versions = systems.iter().flat_map(|it| it.bugs.iter().chain(&["none"]).map(move |bug| (it, bug)));
+    let wanted: Vec<_> = versions.filter(|(system, bug)| is_wanted(&format!("{}/{bug}", system.name))).collect();
+    assert!(!wanted.is_empty(), "no bug matches {filters:?}; docs/figures.md has their names");
     if let Some(seconds) = option("exhaustive") {
-        let versions = systems.iter().flat_map(|it| it.bugs.iter().chain(&["none"]).map(move |bug| (it, bug)));
-        let wanted = versions.filter(|(system, bug)| is_wanted(&format!("{}/{bug}", system.name)));
-        return wanted.for_each(|(system, bug)| check_exhaustively(system, bug, seconds));
+        return wanted.into_iter().for_each(|(system, bug)| check_exhaustively(system, bug, seconds));
     }
     let budget = |name| option(name).unwrap_or(0.0);
     let strategies = [

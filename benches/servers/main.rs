@@ -36,9 +36,7 @@ fn main() {
     let (scale, repeats) = (number("RUMORMILL_BENCH_SCALE", 1), number("RUMORMILL_BENCH_REPEATS", 3));
     let is_selected = |load: &Load| arguments.is_empty() || arguments.iter().any(|filter| load.is_named(filter));
     let loads: Vec<Load> = Load::all().filter(is_selected).collect();
-    if loads.is_empty() {
-        return println!("unknown workload; choose from {:?}", Load::all().map(Load::name).collect::<Vec<_>>());
-    }
+    assert!(!loads.is_empty(), "unknown workload; choose from {:?}", Load::all().map(Load::name).collect::<Vec<_>>());
     let kinds: Vec<Kind> = Kind::ALL.into_iter().filter(|kind| is_installed(*kind)).collect();
     let mut figures: BTreeMap<(Load, Kind), Vec<Figures>> = BTreeMap::new();
     for repeat in 1..=repeats {

@@ -72,12 +72,14 @@ fn main() {
         "simulator", "load", "peers", "threads", "events", "events/s", "bytes/peer"
     );
     let mut ours = None;
+    let mut has_match = false;
     for case in CASES {
         let (simulator, load, peers, threads) = case;
         let name = format!("{simulator} {load} {peers}");
         if !arguments.iter().all(|filter| name.contains(filter.as_str())) {
             continue;
         }
+        has_match = true;
         let Some(figures) = in_own_process(case) else {
             assert_ne!(simulator, "rumormill", "{name} has failed");
             println!("skipped: {name} could not be measured");
@@ -100,6 +102,7 @@ fn main() {
             "{simulator:<10} {load:<6} {peers:>9} {threads:>7} {events:>12} {speed:>14.0} {bytes_per_peer:>12.0}{ratio}"
         );
     }
+    assert!(has_match, "no row matches {arguments:?}; name a simulator, `flood`, `ping` or a number of peers");
 }
 
 fn in_own_process((simulator, load, peers, threads): Case) -> Option<Figures> {
