@@ -270,3 +270,43 @@ fn recorded_runs_and_lab_requests_cannot_start_arbitrary_programs() {
     }
     assert!(!marker.exists());
 }
+
+#[test]
+fn a_file_without_an_experiment_must_answer_again_after_its_restarts() {
+    const REGISTER: &str = "
+from rumormill import Protocol
+class Register(Protocol):
+    workload = 'register'
+    def on_start(self, cx):
+        self.value = cx.stored('value', None)
+        self.is_stuck = STICKS and self.value is not None
+    def on_request(self, cx, call):
+        if cx.me != 1 or self.is_stuck:
+            return cx.fail(call)
+        if call.f == 'write':
+            self.value = call.value
+            cx.persist('value', self.value)
+        cx.complete(call, self.value)
+";
+    let folder = folder();
+    let explore = |sticks: &str| {
+        fs::write(folder.path().join("p.py"), REGISTER.replace("STICKS", sticks)).unwrap();
+        run(folder.path(), ["explore", "p.py", "--seeds=1..20", "--no-guidance"])
+    };
+    explore("False").expect(0);
+    explore("True").expect(1).expect_stdout(&["recovers"]);
+}
+
+#[test]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+fn a_host_that_takes_calls_needs_a_workload() {
+    const HOST: &str = "
+from rumormill.asyncio import Host
+class Server(Host):
+    async def main(self): pass
+    async def call(self, f, value): raise ValueError
+";
+    let folder = folder();
+    fs::write(folder.path().join("p.py"), HOST).unwrap();
+    run(folder.path(), ["explore", "p.py"]).expect(2).expect_stderr(&["clients need a Host", "workload"]);
+}

@@ -36,12 +36,17 @@ pub(crate) fn python(path: &Path, class: &str) -> Result<Experiment, Problem> {
         count("peers", 3, help = "Number of peers"),
         count("clients", 4, max = 100, help = "Number of clients; 0 for a protocol without a workload"),
         span("nemesis", "3s", max = "10s", help = "How long a nemesis causes random faults; 0s for none"),
+        flag("final_reads", True, help = "Whether a Protocol must answer its clients again after the last fault"),
         number("loss", 0.0, min = 0.0, max = 0.9, help = "Probability that a message is lost"),
     ],
     explore = {{"peers": [3, 5]}},
     topology = full(),
     network = lambda p: latency(uniform = ("5ms", "50ms")) + loss(p.loss),
-    faults = lambda p: [at("0s", nemesis(p.nemesis))] + ([at("0s", clients(p.clients, "3s"))] if p.clients else []),
+    faults = lambda p: (
+        [at("0s", nemesis(p.nemesis))] +
+        ([at("0s", clients(p.clients, "3s"))] if p.clients else []) +
+        ([at("0s", final_reads())] if p.clients and p.final_reads else [])
+    ),
     stop = {stop},
 )
 "#

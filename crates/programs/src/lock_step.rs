@@ -93,6 +93,12 @@ impl Host {
         self.extensions.machines
     }
 
+    /// Whether the program has said that it handles the calls of clients.
+    #[must_use]
+    pub fn accepts_calls(&self) -> bool {
+        self.extensions.accepts_calls
+    }
+
     /// Whether the child can tell states apart, as an exhaustive check needs.
     #[must_use]
     pub fn has_keys(&self) -> bool {

@@ -80,9 +80,15 @@ impl External {
             && self.program.kind == ProgramKind::Python
             && why.contains("Launch::")
         {
-            *why = "clients need a protocol with the handler on_request(self, cx, call), and with a workload such as \
-                    \"register\" or a static method operation(random, unique)"
-                .into();
+            let handler = if self.may_have_machines() {
+                "a Host with the method call(self, f, value)"
+            } else {
+                "a protocol with the handler on_request(self, cx, call)"
+            };
+            *why = format!(
+                "clients need {handler}, and with a workload such as \"register\" or a static method \
+                 operation(random, unique)"
+            );
         }
         error
     }
@@ -116,6 +122,10 @@ impl Runnable for External {
     }
 
     fn lacks_workload(&self, parameters: &Parameters) -> bool {
+        // A host's `call` exists only for clients, so a run without them would pass with it untested.
+        if self.host.as_ref().is_some_and(|host| host.has_machines() && host.accepts_calls()) {
+            return false;
+        }
         let draw = |config| catch_panic(|| Remote::operation(&config, &mut Rng::new(1), 1));
         self.config(parameters, false).map(draw) == Ok(Ok(None))
     }
