@@ -187,7 +187,8 @@ fn exercised(activity: &Activity) -> Vec<(&'static str, String)> {
     let programs = [(unfinished, "had not finished"), (ended, "had no process left")];
     let programs = programs.iter().filter(|(names, _)| !names.is_empty());
     let programs: Vec<String> = programs.map(|(names, what)| format!("{} {what}", names.join(", "))).collect();
-    let rows = [("operations", operations), ("programs", programs)].into_iter();
+    let omitted = activity.omitted.iter().cloned().collect();
+    let rows = [("operations", operations), ("programs", programs), ("kernel", omitted)].into_iter();
     rows.filter(|(_, lines)| !lines.is_empty()).map(|(name, lines)| (name, lines.join("\n"))).collect()
 }
 

@@ -107,6 +107,9 @@ pub const GAVE_UP: &str = "gave up";
 /// host's name.
 pub const PROGRAM: &str = "program";
 
+/// The name of the note whose text is a system call or a facility that the simulated Linux has ignored or declined.
+pub const OMITTED: &str = "omitted";
+
 /// The name of the note with which a host declares that it is a client of the service, and no part of it.
 pub const CLIENT: &str = "client";
 

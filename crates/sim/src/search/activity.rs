@@ -1,6 +1,6 @@
 //! Statistics on the handlers, operations and faults that a search exercised.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
@@ -34,6 +34,9 @@ pub struct Activity {
     /// For each such host, the number of runs at whose end it had no process left.
     #[serde(default)]
     pub ended: BTreeMap<String, u64>,
+    /// What the simulated Linux has ignored, or declined as a kernel without that facility would.
+    #[serde(default)]
+    pub omitted: BTreeSet<String>,
 }
 
 /// Numbers of runs. Evidence counts for each run, because the successes of one say nothing about another.
@@ -139,6 +142,7 @@ impl Activity {
         self.handlers.link += other.handlers.link;
         other.operations.iter().for_each(|(kind, counts)| self.operations_of(kind).add(*counts));
         other.faults.iter().for_each(|(name, count)| *self.faults.entry(name.clone()).or_default() += count);
+        self.omitted.extend(other.omitted.iter().cloned());
         self.ended_at_zero += other.ended_at_zero;
         self.runs.counts().into_iter().zip({ other.runs }.counts()).for_each(|(sum, count)| *sum += *count);
         for (sums, counts) in [(&mut self.unfinished, &other.unfinished), (&mut self.ended, &other.ended)] {
@@ -173,6 +177,9 @@ impl fmt::Display for Activity {
             if !hosts.is_empty() {
                 writeln!(f, "{title}: {}", list(hosts.iter().map(name).collect(), ", "))?;
             }
+        }
+        if !self.omitted.is_empty() {
+            writeln!(f, "the simulated Linux: {}", list(self.omitted.iter().cloned().collect(), ", "))?;
         }
         let faults = self.faults.iter().map(|(name, count)| format!("{count} {name}"));
         write!(f, "faults applied: {}", list(faults.collect(), ", "))

@@ -25,6 +25,7 @@ use super::part::failure_text;
 use super::subject::{Purpose, Subject, advance, advance_within, guarded, with_grace};
 use crate::lock_step::wire::HUNG;
 use crate::machine::{CheckedEngine, Control};
+use crate::shard::activity::activity_of;
 use crate::shard::guards::EVENT_LIMIT;
 use crate::{Report, Settings, catch_panic};
 use details::Describer;
@@ -91,12 +92,14 @@ fn with_explainer<T>(
 ) -> Result<Option<T>, String> {
     guarded(|| {
         let mut run = subject.start(settings, Purpose::Audit)?;
+        run.shards.iter_mut().for_each(|shard| shard.activity = Some(Box::default()));
         advance(&mut run, Instant::MAX, &mut |_| {}, &with_grace(is_cancelled)).ok_or(INTERRUPTED)?;
+        let omitted = activity_of(&run.shards, false).omitted.into_iter().collect();
         let (report, concrete) = (run.report(), &Settings { plan: run.concrete_plan(), ..settings.clone() });
         let settings = &Settings { plan: run.scripted_plan(), ..settings.clone() };
         drop(run);
         let fails = report.outcome != Outcome::Completed;
-        fails.then(|| then(&Explainer { subject, settings, concrete, report, is_cancelled })).transpose()
+        fails.then(|| then(&Explainer { subject, settings, concrete, report, omitted, is_cancelled })).transpose()
     })
 }
 
@@ -111,6 +114,8 @@ struct Explainer<'a> {
     /// The settings for runs with other faults, whose final reads differ.
     concrete: &'a Settings,
     report: Report,
+    /// What the simulated Linux has ignored or declined in the run.
+    omitted: Vec<String>,
     is_cancelled: &'a dyn Fn() -> bool,
 }
 
@@ -217,6 +222,9 @@ impl Explainer<'_> {
                 .push("No turning point: none of the similar runs that were tried passes.".into()),
         }
         explanation.remarks.extend(self.remark_on_file_system());
+        if !self.omitted.is_empty() {
+            explanation.remarks.push(format!("Before the failure, the simulated Linux {}.", self.omitted.join(", ")));
+        }
         if whole.report.digest != report.digest {
             explanation.remarks.push("Two runs with these settings differ, so the steps may not be those of the failure. Is the protocol deterministic?".into());
         }

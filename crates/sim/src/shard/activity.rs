@@ -1,10 +1,10 @@
 //! Counts the handler calls, operations and faults of one run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill_check::workload::success_of;
 use rumormill_core::plan::Fault;
-use rumormill_core::trace::{COMPLETED, PROGRAM};
+use rumormill_core::trace::{COMPLETED, OMITTED, PROGRAM};
 use rumormill_core::view::{FAILED, INVOKED, RETURNED};
 
 use super::Shard;
@@ -25,6 +25,7 @@ pub(crate) struct ActivityRecorder {
     has_restarted: bool,
     /// For each peer that is a program: its name, and whether it is running.
     programs: BTreeMap<u32, (String, bool)>,
+    omitted: BTreeSet<String>,
 }
 
 /// Operation counts by kind, with the operations in flight by (peer, id). Client calls use peer 0.
@@ -101,6 +102,7 @@ impl ActivityRecorder {
             }
             INVOKED => self.begun.invoke((peer, note.value), &note.text, self.has_restarted),
             name @ (RETURNED | FAILED) => self.begun.complete((peer, note.value), name == RETURNED),
+            OMITTED => _ = self.omitted.insert(note.text.clone()),
             PROGRAM => _ = self.programs.insert(peer, (note.text.clone(), note.value == 1)),
             _ => {}
         }
@@ -116,6 +118,7 @@ pub(crate) fn activity_of<P: Simulable, F: Layout<P>>(shards: &[Shard<P, F>], ha
         let Some(recorder) = &shard.activity else { continue };
         let table = if has_calls { &recorder.calls } else { &recorder.begun };
         let mut part = Activity { handlers: recorder.handlers, ..table.activity.clone() };
+        part.omitted.clone_from(&recorder.omitted);
         // Every shard sees every call.
         if has_calls && !shard.is_first() {
             part.operations.values_mut().for_each(|counts| counts.invoked = 0);

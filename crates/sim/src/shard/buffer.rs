@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use rumormill_core::plan::Situation;
 use rumormill_core::trace::{
-    CLIENT, COMPLETED, GAVE_UP, Kind, POSITION, PROGRAM, RANGES, REACHED, ranges_text, related_text,
+    CLIENT, COMPLETED, GAVE_UP, Kind, OMITTED, POSITION, PROGRAM, RANGES, REACHED, ranges_text, related_text,
 };
 use rumormill_core::view::{FAILED, INVOKED, RETURNED};
 use rumormill_core::{Effects, Host, Observation, PeerId, Protocol, Signature};
@@ -151,11 +151,9 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
         let skippable = match observation {
             Observation::Placed { .. } | Observation::Covers { .. } | Observation::Note(_) => Some(Kind::Note),
             // Never skip these notes, because they are the evidence of a run.
-            Observation::Published { name: INVOKED | RETURNED | FAILED | GAVE_UP | CLIENT | PROGRAM, .. }
-                if RECORDING =>
-            {
-                None
-            }
+            Observation::Published {
+                name: INVOKED | RETURNED | FAILED | GAVE_UP | CLIENT | PROGRAM | OMITTED, ..
+            } if RECORDING => None,
             Observation::Published { .. } => Some(Kind::Note),
             Observation::Measured { .. } => Some(Kind::Measured),
             Observation::Related { .. } => Some(Kind::Related),
