@@ -79,6 +79,20 @@ fn a_crash_signal_in_any_process_fails_the_run_unless_the_host_may_die() {
 }
 
 #[test]
+fn without_a_workload_a_parent_may_examine_the_crash_of_its_own_copy() {
+    let folder = folder();
+    for (wait, code) in [("os.waitpid(child, 0)", 0), ("os.wait()", 1), ("pass", 1)] {
+        host(
+            folder.path(),
+            &format!("python3 -Sc 'import os; child = os.fork() or os.abort(); {wait}'"),
+            "",
+            &downs(&[]),
+        );
+        simulate(folder.path(), 1).expect(code);
+    }
+}
+
+#[test]
 fn a_program_is_also_found_in_the_folder_of_its_experiment() {
     let folder = folder();
     mock_program(folder.path(), "my-service", "exit 7");

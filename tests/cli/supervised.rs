@@ -190,8 +190,8 @@ fn what_cannot_be_simulated_is_named_and_is_neither_a_bug_nor_a_pass() {
     let (changing, is_over) = (folder.path().join("changing"), AtomicBool::new(false));
     let reads = format!("cat {}", changing.display());
     let refusals = [
-        ("ln -s a b", "a used the system call symlinkat, which is not simulated"),
-        ("while :; do :; done", "a has run for 300ms without a system call"),
+        ("ipcmk -Q", "a used the system call msgget, which is not simulated"),
+        ("while :; do n=$((n + 1)); done", "a has run for 300ms without a system call"),
         (&reads, "a has diverged"),
     ];
     let outputs = std::thread::scope(|scope| {
@@ -240,6 +240,8 @@ fn invalid_hosts_are_refused_with_advice() {
         (1, r#"[host("a", ["sh"], file = {})]"#, "unknown field `file`"),
         (1, r#"[host("a", ["sh"], files = {"../x": ""})]"#, "needs a path within its folder"),
         (1, r#"[host("a", ["sh"])], workload = "set""#, "need each other"),
+        (1, r#"[host("a", ["sh"], user = "a:b")]"#, "the user \"a:b\" of a is no name"),
+        (1, r#"[host("a", ["sh"], disk_size = "much")]"#, "must be from \"1MiB\""),
         (1, "[]", "expected hosts"),
     ] {
         write(folder.path(), peers, &format!("servers({hosts})"), "");

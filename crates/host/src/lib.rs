@@ -2,10 +2,13 @@
 //!
 //! [`net`] has the rules for addresses, connections and datagrams, and [`fs`] those for files and power cuts. `linux`
 //! puts both behind the system calls of Linux, and schedules threads. Nothing here does I/O, and an adapter such as
-//! `rumormill-tokio` supplies the program. `docs/tokio.md` describes the model.
+//! `rumormill-tokio` supplies the program, and joins it to the simulator with `driver`.
+//! `docs/linux.md` describes the model.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub mod driver;
 pub mod fs;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub mod linux;
@@ -14,5 +17,10 @@ pub mod net;
 /// An error number, such as `libc::EAGAIN`.
 pub type Errno = i32;
 
-const MILLISECOND: u64 = 1_000_000;
-const SECOND: u64 = 1_000 * MILLISECOND;
+/// A millisecond in nanoseconds, which are the unit of all times here.
+pub const MILLISECOND: u64 = 1_000_000;
+/// A second in nanoseconds.
+pub const SECOND: u64 = 1_000 * MILLISECOND;
+
+/// The date at which a run starts, 1 January 2025, as the time since 1970.
+const EPOCH: u64 = 1_735_689_600 * SECOND;

@@ -2,34 +2,45 @@
 //!
 //! Operations never block: they return `EAGAIN`. IPv4 addresses are never in their IPv6-mapped form here.
 
+// Only the kernel uses some of this, and it exists only on one platform.
+#![cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code, unused_imports))]
+
 mod address;
 mod delivery;
+mod options;
 mod packet;
+mod ports;
 mod tcp;
+mod udp;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 
 use libc::{
-    EADDRINUSE, EADDRNOTAVAIL, EAGAIN, EALREADY, EBADF, ECONNABORTED, EDESTADDRREQ, EINPROGRESS, EINVAL, EISCONN,
-    EMSGSIZE, ENETUNREACH, ENOTCONN, EOPNOTSUPP, EPIPE,
+    EAGAIN, EALREADY, EBADF, ECONNABORTED, EINPROGRESS, EINVAL, EISCONN, ENETUNREACH, ENOTCONN, EOPNOTSUPP, EPIPE,
 };
 use rumormill_core::{Bytes, Rng};
 
-use crate::{Errno, SECOND};
+use crate::Errno;
+pub(crate) use address::BROADCAST;
 pub use address::address_of;
-use address::{host_of, loopback, unspecified};
+use address::{host_of, unspecified};
+pub use options::Options;
+pub(crate) use options::{DEFAULT_BUFFER, Tuning};
 use packet::Body;
+pub(crate) use packet::Marks;
 pub use packet::Packet;
+use ports::TimeWait;
 use tcp::{Connection, State};
-
-const DATAGRAM_MAX: usize = 65_507;
-const EPHEMERAL_PORTS: std::ops::Range<u16> = 32_768..61_000;
+pub(crate) use tcp::{Phase, SEGMENT_BYTES};
+pub(crate) use udp::Datagram;
+use udp::Mailbox;
 
 /// The number of a socket. Numbers are not reused.
 pub type SocketId = u64;
 
 /// The sockets of one host.
+#[derive(Clone)]
 pub struct Network {
     has_served: bool,
     host: u32,
@@ -45,13 +56,29 @@ pub struct Network {
     pub outbox: Vec<(u32, Packet)>,
     /// Counts the changes that may end a wait for any socket.
     pub changes: u64,
+    /// The sockets with such changes, in the order in which they came. The kernel takes them.
+    woken: Vec<(SocketId, Wake)>,
+    /// The ports and addresses of the connections that this host has closed first.
+    time_waits: BTreeMap<(u16, IpAddr), TimeWait>,
 }
 
+/// What has happened to a socket.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Wake {
+    Data,
+    Space,
+    State,
+}
+
+#[derive(Clone)]
 struct Socket {
     is_v6: bool,
     local: Option<SocketAddr>,
     remote: Option<SocketAddr>,
+    /// The address that the program has asked for, in which the port or the IP address may be unspecified.
+    requested: Option<SocketAddr>,
     options: Options,
+    tuning: Tuning,
     owner: Owner,
     /// Counts the changes that may end a wait for this socket.
     changes: u64,
@@ -71,26 +98,12 @@ enum Owner {
     Nobody,
 }
 
+#[derive(Clone)]
 enum Kind {
-    Datagram { queue: VecDeque<(SocketAddr, Bytes)>, error: Option<Errno> },
+    Datagram(Mailbox),
     Unconnected,
     Listener { backlog: usize, established: VecDeque<SocketId> },
     Stream(Box<Connection>),
-}
-
-/// The socket options that change a socket's behaviour. Times are in nanoseconds.
-#[derive(Clone, Copy)]
-#[allow(missing_docs, reason = "socket(7) and tcp(7) describe them")]
-pub struct Options {
-    pub reuses_address: bool,
-    pub is_v6_only: bool,
-    /// `SO_LINGER` with a time of zero.
-    pub resets_on_close: bool,
-    pub keeps_alive: bool,
-    pub keepalive_idle: u64,
-    pub keepalive_interval: u64,
-    pub keepalive_probes: u32,
-    pub user_timeout: u64,
 }
 
 /// What `poll` reports of a socket.
@@ -116,7 +129,7 @@ impl Socket {
     }
 
     fn is_datagram(&self) -> bool {
-        matches!(self.kind, Kind::Datagram { .. })
+        matches!(self.kind, Kind::Datagram(_))
     }
 }
 
@@ -125,8 +138,20 @@ impl Network {
     /// Creates the network stack of host number `host`, of `hosts` in all.
     #[must_use]
     pub fn new(host: u32, hosts: u32, rng: Rng) -> Self {
-        let (sockets, looped, outbox) = Default::default();
-        Self { host, hosts, now: 0, rng, sockets, next_id: 0, looped, outbox, changes: 0, has_served: false }
+        Self {
+            has_served: false,
+            host,
+            hosts,
+            now: 0,
+            rng,
+            sockets: BTreeMap::new(),
+            next_id: 0,
+            looped: VecDeque::new(),
+            outbox: Vec::new(),
+            changes: 0,
+            woken: Vec::new(),
+            time_waits: BTreeMap::new(),
+        }
     }
 
     /// Whether the host has ever listened for connections, or for datagrams at a port of its choice.
@@ -146,18 +171,17 @@ impl Network {
     }
 
     pub fn socket(&mut self, is_v6: bool, is_stream: bool) -> SocketId {
-        let options = Options {
-            reuses_address: false,
-            is_v6_only: false,
-            resets_on_close: false,
-            keeps_alive: false,
-            keepalive_idle: 7200 * SECOND,
-            keepalive_interval: 75 * SECOND,
-            keepalive_probes: 9,
-            user_timeout: 0,
-        };
-        let kind = if is_stream { Kind::Unconnected } else { Kind::Datagram { queue: VecDeque::new(), error: None } };
-        self.add(Socket { is_v6, local: None, remote: None, options, owner: Owner::Program, changes: 0, kind })
+        self.add(Socket {
+            is_v6,
+            local: None,
+            remote: None,
+            requested: None,
+            options: Options::DEFAULT,
+            tuning: Tuning::new(is_stream),
+            owner: Owner::Program,
+            changes: 0,
+            kind: if is_stream { Kind::Unconnected } else { Kind::Datagram(Mailbox::default()) },
+        })
     }
 
     /// Returns two connected stream sockets. They use port 0, which no other socket has.
@@ -166,7 +190,8 @@ impl Network {
         let addresses = [1, 2].map(|last| Some(SocketAddr::from(([127, 0, 0, last], 0))));
         for (end, socket) in self.sockets.values_mut().rev().take(2).enumerate() {
             (socket.local, socket.remote) = (addresses[end], addresses[1 - end]);
-            socket.kind = Kind::Stream(Connection::new(connection, State::Established, self.now).into());
+            socket.kind =
+                Kind::Stream(Connection::new(connection, State::Established, self.now, &socket.tuning).into());
         }
         ids
     }
@@ -175,47 +200,14 @@ impl Network {
         address.is_loopback() || host_of(address) == Some(self.host)
     }
 
-    pub fn bind(&mut self, id: SocketId, mut address: SocketAddr) -> Result<(), Errno> {
-        if !address.ip().is_unspecified() && !self.is_own(address.ip()) {
-            return Err(EADDRNOTAVAIL);
-        }
-        if self.get(id)?.local.is_some() {
-            return Err(EINVAL);
-        }
-        self.has_served |= address.port() != 0 && self.get(id)?.is_datagram();
-        if address.port() == 0 {
-            let first = self.rng.below(EPHEMERAL_PORTS.len() as u64) as usize;
-            let is_free = |port: &u16| self.sockets.values().all(|it| it.local.is_none_or(|it| it.port() != *port));
-            address.set_port(EPHEMERAL_PORTS.skip(first).chain(EPHEMERAL_PORTS).find(is_free).ok_or(EADDRINUSE)?);
-        }
-        self.get(id)?.local = Some(address);
-        self.check_conflicts(id).inspect_err(|_| self.get(id).into_iter().for_each(|socket| socket.local = None))
-    }
-
-    fn check_conflicts(&self, id: SocketId) -> Result<(), Errno> {
-        let socket = &self.sockets[&id];
-        let conflicts = |other: &Socket| {
-            let overlaps = |one: &Socket, other: &Socket| other.local.is_some_and(|address| one.listens_at(address));
-            let is_shared = socket.options.reuses_address && other.options.reuses_address;
-            other.is_datagram() == socket.is_datagram()
-                && (overlaps(socket, other) || overlaps(other, socket))
-                && (!is_shared || matches!(other.kind, Kind::Listener { .. }))
-        };
-        if self.sockets.iter().any(|(other, it)| *other != id && conflicts(it)) { Err(EADDRINUSE) } else { Ok(()) }
-    }
-
-    fn bind_if_unbound(&mut self, id: SocketId) -> Result<SocketAddr, Errno> {
-        if let Socket { local: None, is_v6, .. } = *self.get(id)? {
-            self.bind(id, (unspecified(is_v6), 0).into())?;
-        }
-        self.get(id)?.local.ok_or(EINVAL)
-    }
-
     pub fn listen(&mut self, id: SocketId, backlog: usize) -> Result<(), Errno> {
-        match self.get(id)?.kind {
-            Kind::Datagram { .. } => Err(EOPNOTSUPP),
+        match &mut self.get(id)?.kind {
+            Kind::Datagram(_) => Err(EOPNOTSUPP),
             Kind::Stream(_) => Err(EINVAL),
-            Kind::Listener { .. } => Ok(()),
+            Kind::Listener { backlog: old, .. } => {
+                *old = backlog;
+                Ok(())
+            }
             Kind::Unconnected => {
                 self.bind_if_unbound(id)?;
                 self.check_conflicts(id)?;
@@ -235,29 +227,6 @@ impl Network {
         Ok((accepted, socket.remote.ok_or(ECONNABORTED)?))
     }
 
-    /// Returns the source and the destination of a socket's packets to `to`, and binds it if necessary.
-    fn route(&mut self, id: SocketId, mut to: SocketAddr) -> Result<(SocketAddr, SocketAddr), Errno> {
-        if to.ip().is_unspecified() {
-            to.set_ip(loopback(to.is_ipv6()));
-        }
-        if !to.ip().is_loopback() && !host_of(to.ip()).is_some_and(|host| (1..=self.hosts).contains(&host)) {
-            return Err(ENETUNREACH);
-        }
-        let mut from = self.bind_if_unbound(id)?;
-        if from.ip().is_unspecified() {
-            from.set_ip(if to.ip().is_loopback() {
-                loopback(to.is_ipv6())
-            } else {
-                address_of(self.host, to.is_ipv6())
-            });
-        }
-        match from {
-            _ if from.is_ipv6() != to.is_ipv6() => Err(ENETUNREACH),
-            _ if from.ip().is_loopback() && !self.is_own(to.ip()) => Err(EINVAL),
-            _ => Ok((from, to)),
-        }
-    }
-
     /// Starts to connect a stream socket and returns `EINPROGRESS`. Later calls return the progress or the result.
     pub fn connect(&mut self, id: SocketId, to: SocketAddr) -> Result<(), Errno> {
         let socket = self.get(id)?;
@@ -265,36 +234,55 @@ impl Network {
             (Kind::Stream(it), _) if it.state == State::SynSent => return Err(EALREADY),
             (Kind::Stream(it), Owner::Connecting) => {
                 socket.owner = Owner::Program;
-                return if it.state == State::Closed { Err(it.error.take().unwrap_or(ECONNABORTED)) } else { Ok(()) };
+                if it.state != State::Closed {
+                    return Ok(());
+                }
+                // After a failure the socket can connect again.
+                let errno = it.error.take().unwrap_or(ECONNABORTED);
+                self.disconnect(id)?;
+                return Err(errno);
             }
             (Kind::Stream(_) | Kind::Listener { .. }, _) => return Err(EISCONN),
             _ => {}
         }
+        // Programs connect a datagram socket to any public address to learn their own, so only its sends fail.
+        if !socket.is_datagram() && !self.is_reachable(to.ip()) {
+            return Err(ENETUNREACH);
+        }
         let (from, to) = self.route(id, to)?;
-        let connection = Connection::new([self.rng.next_u64() as u32, 0], State::SynSent, self.now);
+        let number = self.rng.next_u64() as u32;
+        let now = self.now;
         let socket = self.get(id)?;
         (socket.local, socket.remote) = (Some(from), Some(to));
         if socket.is_datagram() {
             return Ok(());
         }
+        let connection = Connection::new([number, 0], State::SynSent, now, &socket.tuning);
         (socket.kind, socket.owner) = (Kind::Stream(connection.into()), Owner::Connecting);
         self.loop_back(id);
         Err(EINPROGRESS)
+    }
+
+    /// Dissolves an association, as `connect` does for `AF_UNSPEC`. The socket keeps only an address that it has asked for.
+    pub(crate) fn disconnect(&mut self, id: SocketId) -> Result<(), Errno> {
+        let socket = self.get(id)?;
+        let old = socket.clone();
+        socket.remote = None;
+        socket.local = socket.requested.filter(|address| address.port() != 0);
+        if let Kind::Stream(_) = socket.kind {
+            socket.kind = Kind::Unconnected;
+            let aborted = self.add(Socket { options: Options { resets_on_close: true, ..old.options }, ..old });
+            self.close(aborted);
+        }
+        Ok(())
     }
 
     /// Returns the number of bytes that were taken.
     pub fn send(&mut self, id: SocketId, data: &[u8], to: Option<SocketAddr>) -> Result<usize, Errno> {
         let socket = self.get(id)?;
         let result = match &mut socket.kind {
-            Kind::Stream(connection) => connection.write(data),
-            Kind::Datagram { .. } if data.len() > DATAGRAM_MAX => Err(EMSGSIZE),
-            Kind::Datagram { error, .. } => {
-                let (to, is_connected) = (to.or(socket.remote).ok_or(EDESTADDRREQ)?, socket.remote.is_some());
-                error.take().map_or(Ok(()), Err)?;
-                let (from, to) = self.route(id, to)?;
-                self.emit(from, to, Body::Datagram { data: data.into(), is_connected });
-                Ok(data.len())
-            }
+            Kind::Stream(connection) => connection.write(data, &socket.tuning),
+            Kind::Datagram(_) => return self.send_datagram(id, data, to, Marks::USUAL),
             _ => Err(EPIPE),
         };
         self.loop_back(id);
@@ -303,13 +291,10 @@ impl Network {
 
     /// Returns up to `length` bytes of a stream, or a whole datagram with its sender.
     pub fn recv(&mut self, id: SocketId, length: usize, peeks: bool) -> Result<(Bytes, Option<SocketAddr>), Errno> {
-        let result = match &mut self.get(id)?.kind {
-            Kind::Stream(connection) => connection.read(length, peeks).map(|data| (data.into(), None)),
-            Kind::Datagram { queue, error } => {
-                error.take().map_or(Ok(()), Err)?;
-                let next = if peeks { queue.front().cloned() } else { queue.pop_front() };
-                return next.map(|(from, data)| (data, Some(from))).ok_or(EAGAIN);
-            }
+        let socket = self.get(id)?;
+        let result = match &mut socket.kind {
+            Kind::Stream(connection) => connection.read(length, peeks, &socket.tuning).map(|data| (data.into(), None)),
+            Kind::Datagram(_) => return self.receive_datagram(id, peeks).map(|it| (it.data, Some(it.from))),
             _ => Err(ENOTCONN),
         };
         self.loop_back(id);
@@ -317,11 +302,26 @@ impl Network {
     }
 
     pub fn shutdown(&mut self, id: SocketId, reading: bool, writing: bool) -> Result<(), Errno> {
-        let Kind::Stream(connection) = &mut self.get(id)?.kind else { return Err(ENOTCONN) };
-        connection.shut_down(reading, writing)?;
-        self.wake(id);
+        let socket = self.get(id)?;
+        let result = match &mut socket.kind {
+            Kind::Stream(connection) => connection.shut_down(reading, writing),
+            // Linux shuts an unconnected socket down too, which wakes its readers, although it reports an error.
+            Kind::Datagram(mailbox) => {
+                mailbox.is_read_shut |= reading;
+                mailbox.is_write_shut |= writing;
+                socket.remote.map(drop).ok_or(ENOTCONN)
+            }
+            Kind::Listener { .. } if reading => {
+                socket.kind = Kind::Unconnected;
+                self.close_unaccepted(id);
+                Ok(())
+            }
+            Kind::Listener { .. } => Ok(()),
+            Kind::Unconnected => Err(ENOTCONN),
+        };
+        self.wake(id, Wake::State);
         self.loop_back(id);
-        Ok(())
+        result
     }
 
     pub fn close(&mut self, id: SocketId) {
@@ -331,7 +331,11 @@ impl Network {
             return self.loop_back(id);
         }
         self.sockets.remove(&id);
-        let owners = [Owner::Opening(id), Owner::Listener(id)];
+        self.close_unaccepted(id);
+    }
+
+    fn close_unaccepted(&mut self, listener: SocketId) {
+        let owners = [Owner::Opening(listener), Owner::Listener(listener)];
         while let Some((&waiting, _)) = self.sockets.iter().find(|(_, it)| owners.contains(&it.owner)) {
             self.close(waiting);
         }
@@ -353,11 +357,54 @@ impl Network {
         Ok(&mut self.get(id)?.options)
     }
 
+    pub(crate) fn tuning(&mut self, id: SocketId) -> Result<&mut Tuning, Errno> {
+        Ok(&mut self.get(id)?.tuning)
+    }
+
+    /// `TCP_QUICKACK`, which lasts until the connection's traffic changes the mode again.
+    pub(crate) fn set_quick_acks(&mut self, id: SocketId, are_quick: bool) {
+        if let Ok(Socket { kind: Kind::Stream(connection), .. }) = self.get(id) {
+            connection.set_quick_acks(are_quick);
+        }
+    }
+
+    /// Sends what a change of the options has released.
+    pub(crate) fn push(&mut self, id: SocketId) {
+        self.uncork_datagram(id);
+        self.loop_back(id);
+    }
+
+    /// Returns the bytes of a stream, or of the next datagram, that can be read.
+    pub(crate) fn unread(&self, id: SocketId) -> Result<usize, Errno> {
+        match &self.sockets.get(&id).ok_or(EBADF)?.kind {
+            Kind::Stream(connection) => Ok(connection.unread()),
+            Kind::Datagram(mailbox) => Ok(mailbox.unread()),
+            Kind::Listener { .. } => Err(EINVAL),
+            Kind::Unconnected => Ok(0),
+        }
+    }
+
+    /// Returns the bytes that the peer has yet to acknowledge.
+    pub(crate) fn unacknowledged(&self, id: SocketId) -> usize {
+        match self.sockets.get(&id).map(|socket| &socket.kind) {
+            Some(Kind::Stream(connection)) => connection.unacknowledged(),
+            _ => 0,
+        }
+    }
+
+    pub(crate) fn phase(&self, id: SocketId) -> Phase {
+        match self.sockets.get(&id).map(|socket| &socket.kind) {
+            Some(Kind::Stream(connection)) => connection.phase(),
+            Some(Kind::Listener { .. }) => Phase::Listen,
+            _ => Phase::Closed,
+        }
+    }
+
     /// Returns and clears a socket's pending error.
     pub fn take_error(&mut self, id: SocketId) -> Option<Errno> {
         match &mut self.get(id).ok()?.kind {
             Kind::Stream(connection) => connection.error.take(),
-            Kind::Datagram { error, .. } => error.take(),
+            Kind::Datagram(mailbox) => mailbox.error.take(),
             _ => None,
         }
     }
@@ -367,12 +414,10 @@ impl Network {
     pub fn poll(&self, id: SocketId) -> (Readiness, u64) {
         let (idle, Some(socket)) = (Readiness::default(), self.sockets.get(&id)) else { return Default::default() };
         let readiness = match &socket.kind {
-            Kind::Stream(connection) => connection.readiness(),
+            Kind::Stream(connection) => connection.readiness(&socket.tuning),
             Kind::Listener { established, .. } => Readiness { readable: !established.is_empty(), ..idle },
             Kind::Unconnected => Readiness { writable: true, hung_up: true, ..idle },
-            Kind::Datagram { queue, error } => {
-                Readiness { readable: !queue.is_empty(), writable: true, has_error: error.is_some(), ..idle }
-            }
+            Kind::Datagram(mailbox) => mailbox.readiness(),
         };
         (readiness, socket.changes)
     }

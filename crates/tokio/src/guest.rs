@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::OnceLock;
 
 use rumormill_assert::Event;
-use rumormill_host::net::address_of;
+use rumormill_kernel::net::address_of;
 use serde::Serialize;
 use tracing_core::{Dispatch, Field, Level, LevelFilter, Metadata, span};
 

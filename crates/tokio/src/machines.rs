@@ -3,20 +3,14 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use rumormill_core::Rng;
-use rumormill_core::plan::Situation;
-use rumormill_host::Errno;
-use rumormill_host::fs::{FileSystem, Record};
-use rumormill_host::linux::{self, Kernel, Process, Step, Stop};
-use rumormill_host::net::Packet;
+use rumormill_kernel::Errno;
+use rumormill_kernel::driver::{Boot, Clocks, Effects, Input};
+use rumormill_kernel::linux::{self, Completion, Guest, Kernel, Pid, Remains, Step, Stop, Tenant};
 use rumormill_sim::lock_step::wire::HUNG;
 use serde::{Deserialize, Serialize};
 
 use crate::guest::{CLUSTER, Service};
 use crate::sys::{self, Request, Thread};
-
-/// The distance between the first descriptors of two hosts, or of two starts of a host.
-const DESCRIPTORS: i32 = 1 << 12;
 
 /// The maximum number of notes of one activation, and the maximum length of a line of output.
 const NOTES_MAX: usize = 200;
@@ -28,30 +22,20 @@ const SERVICES_MAX: u32 = 100_000;
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Activation {
     pub host: u32,
-    pub monotonic: u64,
-    pub realtime: u64,
-    pub input: Input,
+    pub clocks: Clocks,
+    pub cause: Cause,
 }
 
 #[derive(Serialize, Deserialize)]
-pub(crate) enum Input {
-    Boot {
-        rng: Rng,
-        journal: Vec<Vec<u8>>,
-        situation: Situation,
-    },
-    Packet(u32, Packet),
-    Timer,
+pub(crate) enum Cause {
+    Boot(Boot),
     Call(String),
-    /// Ends the process, which closes its connections.
-    Kill,
+    Input(Input),
 }
 
 #[derive(Serialize, Deserialize)]
 pub(crate) enum Effect {
-    Send(u32, Packet),
-    Write(Record),
-    WakeAt(u64),
+    Kernel(Effects),
     Note(String),
     Reach(String),
     Publish(String),
@@ -69,7 +53,7 @@ pub(crate) enum Effect {
 #[derive(Default)]
 pub(crate) struct Machines {
     hosts: BTreeMap<u32, (Kernel, Program)>,
-    boots: i32,
+    boots: u32,
     /// Whether a thread was stopped at a point from which the process cannot go on.
     has_failed: bool,
 }
@@ -84,62 +68,68 @@ struct Program {
 
 impl Machines {
     pub fn activate(&mut self, activation: Activation, fault_point: &mut dyn FnMut(&str) -> bool) -> Vec<Effect> {
-        let (Activation { host, monotonic, realtime, input }, mut effects) = (activation, Vec::new());
-        if let (Input::Boot { rng, journal, situation }, false) = (&input, self.has_failed) {
-            self.boot(host, rng.clone(), journal, *situation, &mut effects);
+        let Activation { host, clocks, cause } = activation;
+        let (input, call) = match cause {
+            _ if self.has_failed => return Vec::new(),
+            Cause::Boot(boot) => match self.boot(host, boot) {
+                Some(()) => (Input::Time, None),
+                None => {
+                    self.has_failed = true;
+                    return vec![Effect::Refuse("could not start its thread, for lack of memory".into())];
+                }
+            },
+            Cause::Call(text) => (Input::Unpark, Some(text)),
+            Cause::Input(input) => (input, None),
+        };
+        let Some((kernel, program)) = self.hosts.get_mut(&host) else { return Vec::new() };
+        program.calls.extend(call);
+        kernel.set_clocks(clocks);
+        let mut running = Running { program, effects: Vec::new(), notes: 0, fault_point };
+        let result = kernel.run(&mut running, input);
+        let mut effects = running.effects;
+        let mut of_kernel = kernel.take_effects();
+        // What a power cut has lost comes before what the program makes of it.
+        if !of_kernel.losses.is_empty() {
+            effects.insert(
+                0,
+                Effect::Kernel(Effects { losses: std::mem::take(&mut of_kernel.losses), ..Effects::default() }),
+            );
         }
-        let Some((kernel, program)) = self.hosts.get_mut(&host).filter(|_| !self.has_failed) else { return effects };
-        kernel.set_clocks(monotonic, realtime);
-        let mut running = Running { program, effects, notes: 0, fault_point };
-        match input {
-            Input::Packet(from, packet) => kernel.network.receive(from, packet),
-            Input::Call(text) => {
-                running.program.calls.push_back(text);
-                kernel.unpark();
-            }
-            Input::Kill => kernel.kill_all(&mut running),
-            Input::Boot { .. } | Input::Timer => {}
-        }
-        let (result, mut effects) = (kernel.run(&mut running), running.effects);
-        effects.extend(kernel.files.journal.drain(..).map(Effect::Write));
-        effects.extend(kernel.network.outbox.drain(..).map(|(to, packet)| Effect::Send(to, packet)));
+        effects.push(Effect::Kernel(of_kernel));
         self.has_failed = result.is_err();
-        effects.extend(match result {
-            Ok(deadline) => deadline.map(Effect::WakeAt),
-            Err(Stop::Failed(why)) => Some(Effect::Fail(why)),
-            Err(Stop::Unsupported(what)) => Some(Effect::Refuse(format!(
+        effects.extend(result.err().map(|stop| match stop {
+            Stop::Failed(why) => Effect::Fail(why),
+            Stop::Unsupported(what) => Effect::Refuse(format!(
                 "used {what}, which is not simulated. Replace that part of the program in the test"
-            ))),
-        });
+            )),
+        }));
         effects
     }
 
-    fn boot(
-        &mut self,
-        number: u32,
-        mut rng: Rng,
-        journal: &[Vec<u8>],
-        situation: Situation,
-        effects: &mut Vec<Effect>,
-    ) {
+    fn boot(&mut self, number: u32, boot: Boot) -> Option<()> {
         let index = number as usize - 1;
-        let Some((cluster, main)) = CLUSTER.get().zip(Thread::main(index)) else {
-            self.has_failed = true;
-            return effects.push(Effect::Refuse("could not start its thread, for lack of memory".into()));
-        };
+        let (cluster, main) = CLUSTER.get().zip(Thread::main(index))?;
         self.boots += 1;
         let machine = linux::Machine {
             number,
             hosts: cluster.hosts.len() as u32,
             name: cluster.hosts[index].name.clone(),
-            first_descriptor: self.boots * DESCRIPTORS,
+            disk_bytes: linux::DISK_BYTES,
             has_disk_errors: cluster.disk_errors,
+            tenant: Tenant::Threads {
+                main: main.identity,
+                first_descriptor: (self.boots * linux::DESCRIPTORS_PER_HOST).cast_signed(),
+                is_preemptive: true,
+            },
         };
-        let (files, losses) = FileSystem::mount(&[], journal, situation, rng.next_u64());
-        effects.extend(losses.into_iter().take(NOTES_MAX).map(Effect::Note));
-        let kernel = Kernel::new(machine, files, rng, main.identity);
+        let kernel = Kernel::boot(machine, boot, Remains::default());
         self.hosts.insert(number, (kernel, Program { threads: vec![main], ..Program::default() }));
+        Some(())
     }
+}
+
+fn failed(why: String) -> Step {
+    Step::Stopped(Stop::Failed(why))
 }
 
 /// A host during an activation.
@@ -157,8 +147,9 @@ impl Running<'_> {
     }
 }
 
-impl Process for Running<'_> {
-    fn resume(&mut self, id: u32, mut result: i64) -> Step {
+impl Guest for Running<'_> {
+    fn resume(&mut self, id: u32, completion: Completion) -> Step {
+        let mut result = completion.value();
         let Program { threads, .. } = &self.program;
         let index =
             threads.binary_search_by_key(&id, |it| it.identity.id).expect("the kernel has this thread from here");
@@ -171,12 +162,12 @@ impl Process for Running<'_> {
                     return step;
                 }
                 Request::Signal(libc::SIGSEGV) => {
-                    return Step::Failed("overflowed its stack or used an invalid address".into());
+                    return failed("overflowed its stack or used an invalid address".into());
                 }
-                Request::Signal(signal) => return Step::Failed(format!("was killed by signal {signal}")),
+                Request::Signal(signal) => return failed(format!("was killed by signal {signal}")),
                 Request::Hung => {
                     self.effects.push(Effect::LongestStep(sys::longest_step()));
-                    return Step::Failed(format!(
+                    return failed(format!(
                         "is in a loop that makes no system call ({HUNG}); \
                          if it is only slow, raise Cluster::loop_timeout"
                     ));
@@ -202,21 +193,21 @@ impl Process for Running<'_> {
                 Service::Complete(id, reply) => self.effects.push(Effect::Complete(id, reply.into())),
                 Service::GiveUp(id, why) => self.effects.push(Effect::GiveUp(id, why.into())),
                 Service::Done => self.effects.push(Effect::Done),
-                Service::Fail(why) => return Step::Failed(why.into()),
+                Service::Fail(why) => return failed(why.into()),
                 Service::Violate(why) => {
                     self.effects.push(Effect::Violate(why.into()));
-                    return Step::Failed(why.into());
+                    return failed(why.into());
                 }
             }
         }
-        Step::Failed(format!("is in a loop: it logged, published or asked {SERVICES_MAX} times without a system call"))
+        failed(format!("is in a loop: it logged, published or asked {SERVICES_MAX} times without a system call"))
     }
 
-    fn read(&self, address: u64, buffer: &mut [u8]) -> Result<(), Errno> {
+    fn read(&self, _: Pid, address: u64, buffer: &mut [u8]) -> Result<(), Errno> {
         sys::read(address, buffer)
     }
 
-    fn write(&mut self, address: u64, bytes: &[u8]) -> Result<(), Errno> {
+    fn write(&mut self, _: Pid, address: u64, bytes: &[u8]) -> Result<(), Errno> {
         sys::write(address, bytes)
     }
 

@@ -6,22 +6,22 @@ use rumormill_assert::Site;
 use rumormill_core::coverage::Coverage;
 use rumormill_core::property::Property;
 use rumormill_core::trace::{CLIENT, GAVE_UP};
-use rumormill_core::{Context, Duration, Init, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Rng};
-use rumormill_host::net::Packet;
+use rumormill_core::{Context, Init, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Rng};
+use rumormill_kernel::driver::{Driver, Input};
+use rumormill_kernel::net::Packet;
 use rumormill_sim::lock_step::wire::REFUSED;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 
 use crate::cluster::{Layout, Role};
-use crate::machines::{Activation, Effect, Input};
+use crate::machines::{Activation, Cause, Effect};
 use crate::runs::Run;
 
 /// A simulated host, as the protocol type of a [`Cluster`](crate::Cluster)'s properties.
 pub struct Host {
     number: u32,
     rng: Rng,
-    /// The monotonic times of the timers that are set.
-    timers: Vec<u64>,
+    driver: Driver,
     pub(crate) published: Option<Value>,
     /// Whether the last activation has published.
     pub(crate) has_published: bool,
@@ -40,20 +40,15 @@ fn sites() -> impl Iterator<Item = &'static Site> {
 }
 
 impl Host {
-    fn activate(&mut self, cx: &mut Context<'_, Self>, input: Input, earliest: u64) {
-        let (config, monotonic) = (cx.config, cx.monotonic().as_nanos().max(earliest));
-        let activation = Activation { host: self.number, monotonic, realtime: cx.now.as_nanos(), input };
+    fn activate(&mut self, cx: &mut Context<'_, Self>, cause: Cause, timer: Option<u64>) {
+        let config = cx.config;
+        let activation = Activation { host: self.number, clocks: self.driver.clocks(cx, timer), cause };
         let name = &config.layout.hosts[self.number as usize - 1].0;
         self.has_published = false;
         for effect in config.run.activate(activation, &mut |point| cx.fault_point(point)) {
             match effect {
-                Effect::Send(to, packet) => cx.send_to(to, packet),
-                Effect::Write(record) => record.store(cx),
-                Effect::WakeAt(time) if self.timers.iter().all(|set| *set > time) => {
-                    self.timers.push(time);
-                    cx.set_timer(Duration::from_nanos(time.saturating_sub(monotonic)), Deadline(time));
-                }
-                Effect::WakeAt(_) | Effect::LongestStep(_) => {}
+                Effect::Kernel(effects) => self.driver.apply(cx, effects, |packet| packet, Deadline),
+                Effect::LongestStep(_) => {}
                 Effect::Note(text) => cx.note(text),
                 Effect::Reach(name) => {
                     sites().find(|site| site.name == name).into_iter().for_each(|it| cx.reach(it.name))
@@ -96,36 +91,35 @@ impl Protocol for Host {
     type Indication = Never;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
-        let ((name, role), mut journal) = (&cx.config.layout.hosts[self.number as usize - 1], Vec::new());
+        let (name, role) = &cx.config.layout.hosts[self.number as usize - 1];
         cx.show_name(name);
-        cx.scan(b"", |_, record| journal.push(record.into()));
         if *role != Role::Script {
             cx.done();
         }
-        let situation = cx.situation();
-        if *role == Role::Caller && situation.file_system.is_some() {
+        if *role == Role::Caller && cx.situation().file_system.is_some() {
             cx.publish(CLIENT, 0, format_args!("{name}"));
         }
-        self.activate(cx, Input::Boot { rng: self.rng.clone(), journal, situation }, 0);
+        let mut rng = self.rng.clone();
+        let boot = self.driver.boot(cx, rng.next_u64(), rng);
+        self.activate(cx, Cause::Boot(boot), None);
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, packet: Packet) {
-        self.activate(cx, Input::Packet(from.0 as u32, packet), 0);
+        self.activate(cx, Cause::Input(Input::Packet(from.0 as u32, packet)), None);
     }
 
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, Deadline(time): Deadline) {
-        self.timers.retain(|set| *set > time);
-        self.activate(cx, Input::Timer, time);
+        self.activate(cx, Cause::Input(Input::Time), Some(time));
     }
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, text: String) {
-        self.activate(cx, Input::Call(text), 0);
+        self.activate(cx, Cause::Call(text), None);
     }
 
     /// Ends the process while the machine is still up. In release 0.1.2, a host went down without a word.
     fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
         if cx.situation().file_system.is_some() {
-            self.activate(cx, Input::Kill, 0);
+            self.activate(cx, Cause::Input(Input::Kill), None);
         }
     }
 }
@@ -137,8 +131,8 @@ impl Launch for Host {
     }
 
     fn init(_: &Config, Init { seat, rng, .. }: Init) -> Self {
-        let (timers, published, has_published, error, violation) = Default::default();
-        Self { number: seat.peerid, rng, timers, published, has_published, error, violation }
+        let (driver, published, has_published, error, violation) = Default::default();
+        Self { number: seat.peerid, rng, driver, published, has_published, error, violation }
     }
 
     fn request_with(config: &Config, text: &str) -> Option<String> {

@@ -1,4 +1,4 @@
-//! All of the crate's `unsafe` code. It moves control and bytes; what a system call means is in `rumormill-host`.
+//! All of the crate's `unsafe` code. It moves control and bytes; what a system call means is in `rumormill-kernel`.
 //!
 //! A run has its own process, with one real thread. The program's threads are coroutines with the stacks and the
 //! thread-local storage that glibc made for them. A seccomp filter turns each of their system calls into a switch to
@@ -11,8 +11,8 @@ mod zygote;
 
 use std::arch::{asm, naked_asm};
 
-use rumormill_host::Errno;
-use rumormill_host::linux::Call;
+use rumormill_kernel::Errno;
+use rumormill_kernel::linux::Call;
 
 pub use threads::{Request, Thread, is_guest, request};
 pub use traps::{TICK, confine, limit_steps, longest_step};

@@ -18,7 +18,7 @@ from rumormill.asyncio._machine import outside, syscall
 SYS_READ, SYS_WRITE, SYS_CLOSE, SYS_FSTAT, SYS_LSEEK, SYS_PREAD, SYS_PWRITE, SYS_DUP = 0, 1, 3, 5, 8, 17, 18, 32
 SYS_FLOCK, SYS_FSYNC, SYS_TRUNCATE, SYS_FTRUNCATE, SYS_GETCWD, SYS_CHDIR, SYS_SYNC = 73, 74, 76, 77, 79, 80, 162
 SYS_GETDENTS, SYS_OPENAT, SYS_MKDIRAT, SYS_FSTATAT, SYS_UNLINKAT, SYS_RENAMEAT = 217, 257, 258, 262, 263, 264
-SYS_LINKAT, SYS_READLINKAT = 265, 267
+SYS_LINKAT, SYS_READLINKAT, SYS_FCHMODAT, SYS_FACCESSAT, SYS_FCHMOD = 265, 267, 268, 269, 91
 AT_FDCWD, AT_REMOVEDIR = -100, 0x200
 
 # The lowest descriptor of a simulated kernel.
@@ -60,7 +60,7 @@ def perform(call: int, *arguments: int | bytes, path: object = None) -> None:
 def open_descriptor(path: Any, flags: int, mode: int = 0o777, *, dir_fd: int | None = None) -> Any:
     if not flags & WRITING_FLAGS and is_real(path):
         return outside(os.open, path, flags)
-    return syscall(SYS_OPENAT, *at(path, dir_fd), flags, path=os.fspath(path))[0]
+    return syscall(SYS_OPENAT, *at(path, dir_fd), flags, mode, path=os.fspath(path))[0]
 
 
 def write(descriptor: int, data: Any, offset: int | None = None) -> int:
@@ -83,22 +83,32 @@ def status(path: Any, *, dir_fd: int | None = None, follow_symlinks: bool = True
         record = syscall(SYS_FSTAT, path, b"")[1][1]
     else:
         record = syscall(SYS_FSTATAT, *at(path, dir_fd), b"", 0, path=os.fspath(path))[1][2]
-    device, node, links, mode, size, block_size, blocks, seconds, nanos = struct.unpack_from("3qI20x5q", record)
+    device, node, links, mode, size, block_size, blocks, seconds, nanos = struct.unpack_from("3qI20x3q16x2q", record)
     times = {f"st_{it}time": seconds + nanos / 1e9 for it in "amc"}
     times |= {f"st_{it}time_ns": seconds * 10**9 + nanos for it in "amc"}
     more = {"st_blksize": block_size, "st_blocks": blocks, **times}
     return os.stat_result((mode, node, device, links, 1000, 1000, size, seconds, seconds, seconds), more)
 
 
-def exists(path: Any, *_: object, dir_fd: int | None = None, **__: object) -> bool:
+def may_access(path: Any, mode: int, *, dir_fd: int | None = None, **_: object) -> bool:
     with suppress(OSError):
-        return bool(status(path, dir_fd=dir_fd))
+        perform(SYS_FACCESSAT, *at(path, dir_fd), mode)
+        return True
     return False
 
 
-def must_exist(path: Any, *_: object, dir_fd: int | None = None, **__: object) -> None:
-    """Permissions are not simulated."""
-    status(path, dir_fd=dir_fd)
+def set_mode(path: Any, mode: int, *, dir_fd: int | None = None, **_: object) -> None:
+    if isinstance(path, int):
+        return perform(SYS_FCHMOD, path, mode)
+    perform(SYS_FCHMODAT, *at(path, dir_fd), mode, path=os.fspath(path))
+
+
+def make_directory(path: Any, mode: int = 0o777, *, dir_fd: int | None = None) -> None:
+    perform(SYS_MKDIRAT, *at(path, dir_fd), mode, path=os.fspath(path))
+
+
+def read_link(path: Any, *, dir_fd: int | None = None) -> str:
+    return os.fsdecode(syscall(SYS_READLINKAT, *at(path, dir_fd), b"", 4096, path=os.fspath(path))[1][2])
 
 
 def list_directory(path: Any = ".") -> list[Any]:
@@ -108,6 +118,7 @@ def list_directory(path: Any = ".") -> list[Any]:
     while records:
         names.append(records[19 : records.index(0, 19)])
         records = records[struct.unpack_from("H", records, 16)[0] :]
+    names = [name for name in names if name not in (b".", b"..")]
     return names if isinstance(path, bytes) else [os.fsdecode(name) for name in names]
 
 
@@ -172,7 +183,7 @@ def two_paths(call: int) -> Callable[..., None]:
 
 
 def one_path(call: int, flags: int = 0) -> Callable[..., None]:
-    return lambda path, mode=0, *, dir_fd=None: perform(call, *at(path, dir_fd), flags, path=os.fspath(path))
+    return lambda path, *, dir_fd=None: perform(call, *at(path, dir_fd), flags, path=os.fspath(path))
 
 
 def or_real(real: Callable[..., Any], simulated: Callable[..., Any]) -> Callable[..., Any]:
@@ -194,8 +205,8 @@ READERS: dict[Any, Callable[..., Any]] = {
     os.stat: status,
     os.lstat: status,
     os.fstat: status,
-    os.access: exists,
-    os.readlink: one_path(SYS_READLINKAT),
+    os.access: may_access,
+    os.readlink: read_link,
     os.listdir: list_directory,
     os.scandir: Entries,
 }
@@ -212,15 +223,15 @@ REPLACEMENTS: dict[Any, Callable[..., Any]] = {
     os.sync: lambda: perform(SYS_SYNC),
     os.ftruncate: lambda descriptor, length: perform(SYS_FTRUNCATE, descriptor, length),
     os.truncate: lambda path, length: perform(SYS_TRUNCATE, at(path)[1], length, path=os.fspath(path)),
-    os.mkdir: one_path(SYS_MKDIRAT),
+    os.mkdir: make_directory,
     os.remove: one_path(SYS_UNLINKAT),
     os.unlink: one_path(SYS_UNLINKAT),
     os.rmdir: one_path(SYS_UNLINKAT, AT_REMOVEDIR),
     os.rename: two_paths(SYS_RENAMEAT),
     os.replace: two_paths(SYS_RENAMEAT),
     os.link: two_paths(SYS_LINKAT),
-    os.chmod: must_exist,
-    os.fchmod: must_exist,
+    os.chmod: set_mode,
+    os.fchmod: set_mode,
     os.chdir: lambda path: perform(SYS_CHDIR, at(path)[1], path=os.fspath(path)),
     os.getcwd: lambda: os.fsdecode(syscall(SYS_GETCWD, b"", 4096)[1][0][:-1]),
     os.set_inheritable: lambda descriptor, inheritable: None,

@@ -63,7 +63,9 @@ def pack_address(address: tuple[Any, ...], family: int) -> tuple[bytes, int]:
     return packed, len(packed)
 
 
-def unpack_address(packed: bytes) -> tuple[Any, ...]:
+def unpack_address(packed: bytes) -> Any:
+    if packed[0] == socket.AF_UNIX:
+        return ""  # Only a pair is of this family, and that has no names.
     port = int.from_bytes(packed[2:4], "big")
     if packed[0] == socket.AF_INET:
         return socket.inet_ntop(socket.AF_INET, packed[4:8]), port
@@ -234,6 +236,8 @@ class Socket(Base):  # type: ignore[misc]
         return self.send(b"".join(buffers), flags, address)
 
     def recvfrom(self, length: int, flags: int = 0) -> tuple[bytes, Any]:
+        if flags & socket.MSG_WAITALL:
+            running().refuse("recv with MSG_WAITALL")
         _, written = self.retry(POLLIN, flags, SYS_RECVFROM, b"", length, flags, b"", ADDRESS_LENGTH)
         return written.get(1, b""), unpack_address(written[4]) if written.get(4) else None
 

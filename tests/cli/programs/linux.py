@@ -57,11 +57,5 @@ with socket.create_server(("", 7)) as server, socket.create_connection((socket.g
     assert server.accept()[1][0] == "10.0.0.1"
 assert socket.socket().connect_ex(("192.0.2.1", 80)) == errno.ENETUNREACH
 assert (os.getcwd(), time.gmtime().tm_year) == ("/host", 2025)
-try:
-    open(__file__, "a").close()
-except OSError as error:
-    assert error.errno in (errno.EROFS, errno.ENOENT)
-else:
-    raise AssertionError("a real file was opened for writing")
 print('{"type": "invoke", "id": 1, "f": "write", "value": 3}\n{"type": "ok", "id": 1}')
 print('{"type": "invoke", "id": 1, "f": "read"}\n{"type": "ok", "id": 1, "value": 4}')

@@ -1,18 +1,23 @@
 //! The contents of a file system at one time, and the changes between two.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use rumormill_core::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::{Node, ROOT, TMP};
+use super::{Attributes, FileTime, FileType, Inode, Node, Owner, ROOT, TMP};
+
+/// The space that a node takes besides its contents, as on ext4.
+const INODE_BYTES: u64 = 256;
 
 /// A directory and a name in it.
-pub(super) type Entry = (Node, Vec<u8>);
+pub(crate) type Entry = (Node, Vec<u8>);
 
-#[derive(Serialize, Deserialize)]
+/// Journals hold the index of a variant, so new ones go at the end.
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) enum Change {
-    /// Creates, links, removes or renames a node.
+    /// Links, removes or renames a node.
     Entries {
         node: Node,
         is_directory: bool,
@@ -21,98 +26,134 @@ pub(super) enum Change {
     },
     Write(Node, usize, Bytes),
     Resize(Node, usize),
+    Attributes(Node, Box<Attributes>),
+    Allocate(Node, Range<usize>),
+    Punch(Node, Range<usize>),
 }
 
 impl Change {
-    /// Returns the file or the directories that it changes.
+    /// Returns the node that it is about.
+    pub fn subject(&self) -> Node {
+        match self {
+            Self::Entries { node, .. }
+            | Self::Write(node, ..)
+            | Self::Resize(node, _)
+            | Self::Attributes(node, _)
+            | Self::Allocate(node, _)
+            | Self::Punch(node, _) => *node,
+        }
+    }
+
+    /// Returns the file or the directories whose `fsync` covers it.
     pub fn nodes(&self) -> impl Iterator<Item = Node> {
         let nodes = match self {
             Self::Entries { removed, added, .. } => [removed, added].map(|entry| entry.as_ref().map(|entry| entry.0)),
-            Self::Write(file, ..) | Self::Resize(file, _) => [Some(*file), None],
+            _ => [Some(self.subject()), None],
         };
         nodes.into_iter().flatten()
     }
 }
 
-/// The bytes of a file. The zeros after the last write take no memory, since databases allocate much in advance.
-#[derive(Clone, Default)]
-pub struct Contents {
-    written: Vec<u8>,
-    size: usize,
-}
-
-impl Contents {
-    pub(super) const EMPTY: &Self = &Self { written: Vec::new(), size: 0 };
-
-    /// Returns the number of bytes.
-    #[must_use]
-    pub fn size(&self) -> usize {
-        self.size
-    }
-
-    /// Returns up to `length` bytes from `start` on.
-    #[must_use]
-    pub fn read(&self, start: usize, length: usize) -> Vec<u8> {
-        let length = length.min(self.size.saturating_sub(start));
-        let written = self.written.get(start..).unwrap_or_default();
-        let mut bytes = written[..length.min(written.len())].to_vec();
-        bytes.resize(length, 0);
-        bytes
-    }
-
-    fn resize(&mut self, size: usize) {
-        self.written.truncate(size);
-        self.size = size;
-    }
-}
-
-#[derive(Clone)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Image {
-    /// A file that is missing here is empty.
-    pub files: BTreeMap<Node, Contents>,
-    pub directories: BTreeMap<Node, BTreeMap<Vec<u8>, Node>>,
-    parents: BTreeMap<Node, Node>,
-}
-
-impl Default for Image {
-    fn default() -> Self {
-        let directories = [(ROOT, [(b"tmp".into(), TMP)].into()), (TMP, BTreeMap::new())].into();
-        Self { files: BTreeMap::new(), directories, parents: [(TMP, ROOT)].into() }
-    }
+    inodes: BTreeMap<Node, Inode>,
+    /// The sum of what the contents have allocated.
+    allocated_bytes: u64,
 }
 
 impl Image {
-    pub fn apply(&mut self, change: &Change) {
-        match change {
-            Change::Write(file, offset, data) => self.write(*file, *offset, data),
-            Change::Resize(file, length) => self.files.entry(*file).or_default().resize(*length),
-            Change::Entries { node, is_directory, removed, added } => {
-                if let Some((directory, name)) = removed {
-                    self.directories.entry(*directory).or_default().remove(name);
-                }
-                let Some((directory, name)) = added else { return };
-                self.directories.entry(*directory).or_default().insert(name.clone(), *node);
-                if *is_directory {
-                    self.directories.entry(*node).or_default();
-                    self.parents.insert(*node, *directory);
-                }
-            }
+    pub fn new(owner: Owner) -> Self {
+        let mut image = Self { inodes: BTreeMap::new(), allocated_bytes: 0 };
+        image.insert(ROOT, Inode { links: 1, ..Inode::plain(true, owner, 0) });
+        image.insert(TMP, Inode::new(FileType::Directory, 0o1777, Owner::ROOT, 0));
+        image.link(&(ROOT, b"tmp".into()), TMP);
+        image
+    }
+
+    pub fn get(&self, node: Node) -> Option<&Inode> {
+        self.inodes.get(&node)
+    }
+
+    pub fn nodes(&self) -> Vec<Node> {
+        self.inodes.keys().copied().collect()
+    }
+
+    pub fn len(&self) -> usize {
+        self.inodes.len()
+    }
+
+    pub fn bytes(&self) -> u64 {
+        self.allocated_bytes + self.len() as u64 * INODE_BYTES
+    }
+
+    pub fn insert(&mut self, node: Node, inode: Inode) {
+        self.free(node);
+        self.allocated_bytes += inode.contents.allocated_bytes();
+        self.inodes.insert(node, inode);
+    }
+
+    pub fn free(&mut self, node: Node) {
+        self.allocated_bytes -= self.inodes.remove(&node).map_or(0, |inode| inode.contents.allocated_bytes());
+    }
+
+    /// Frees the nodes without a name, apart from those that are still needed.
+    pub fn free_unlinked(&mut self, is_needed: impl Fn(Node) -> bool) {
+        for (_, inode) in self.inodes.extract_if(.., |node, inode| inode.links == 0 && !is_needed(*node)) {
+            self.allocated_bytes -= inode.contents.allocated_bytes();
         }
     }
 
-    pub fn write(&mut self, file: Node, offset: usize, data: &[u8]) {
-        let Contents { written, size } = self.files.entry(file).or_default();
-        written.resize(written.len().max(offset + data.len()), 0);
-        written[offset..offset + data.len()].copy_from_slice(data);
-        *size = written.len().max(*size);
+    /// Changes a node, unless it has been freed.
+    pub fn update<T>(&mut self, node: Node, change: impl FnOnce(&mut Inode) -> T) -> Option<T> {
+        let inode = self.inodes.get_mut(&node)?;
+        self.allocated_bytes -= inode.contents.allocated_bytes();
+        let result = change(inode);
+        self.allocated_bytes += inode.contents.allocated_bytes();
+        Some(result)
     }
 
-    pub fn parent(&self, directory: Node) -> Node {
-        self.parents.get(&directory).copied().unwrap_or(ROOT)
+    pub fn apply(&mut self, change: &Change, time: FileTime) {
+        if let Change::Entries { node, removed, added, .. } = change {
+            if let Some(entry) = removed {
+                self.unlink(entry);
+            }
+            if let Some(entry) = added {
+                self.link(entry, *node);
+            }
+        }
+        for node in change.nodes() {
+            self.update(node, |inode| inode.touch(time));
+        }
+        self.update(change.subject(), |inode| match change {
+            Change::Entries { .. } => inode.attributes.changed = time,
+            Change::Write(_, offset, data) => inode.contents.write(*offset, data),
+            Change::Resize(_, size) => inode.contents.resize(*size),
+            Change::Attributes(_, attributes) => inode.attributes.clone_from(attributes),
+            Change::Allocate(_, range) => inode.contents.allocate(range),
+            Change::Punch(_, range) => inode.contents.punch(range),
+        });
     }
 
-    /// Returns a directory and those above it. The count is bounded, because lost renames can leave a cycle.
-    pub fn ancestors(&self, directory: Node) -> impl Iterator<Item = Node> {
-        std::iter::successors(Some(directory), |it| self.parents.get(it).copied()).take(self.parents.len() + 1)
+    /// Gives a node a name, which it takes from any other.
+    pub fn link(&mut self, entry: &Entry, node: Node) {
+        self.unlink(entry);
+        let is_directory = self.update(node, |inode| {
+            inode.links += 1;
+            inode.entry.clone_from(entry);
+            inode.is_directory()
+        });
+        self.update(entry.0, |directory| {
+            directory.entries.insert(entry.1.clone(), node);
+            directory.subdirectories += u32::from(is_directory == Some(true));
+        });
+    }
+
+    fn unlink(&mut self, (directory, name): &Entry) {
+        let Some(node) = self.update(*directory, |directory| directory.entries.remove(name)).flatten() else { return };
+        let is_directory = self.update(node, |inode| {
+            inode.links -= 1;
+            inode.is_directory()
+        });
+        self.update(*directory, |directory| directory.subdirectories -= u32::from(is_directory == Some(true)));
     }
 }

@@ -12,18 +12,11 @@ use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
 use rumormill_core::plan::FileSystemModel;
 
-use super::image::{Change, Contents, Image};
+use super::durability::Unsynced;
+use super::image::{Change, Image};
 
 /// The unit that a disk writes atomically.
 const SECTOR: usize = 512;
-
-/// A change that no `fsync` has covered.
-pub(super) struct Unsynced {
-    pub change: Change,
-    pub text: String,
-    /// Whether it creates or renames a node that was synced later, or a directory above such a node.
-    pub is_committed: bool,
-}
 
 /// Returns the indices of the changes of directories that survive. `is_drawn` says so for the strict model.
 ///
@@ -67,20 +60,27 @@ pub(super) fn apply(image: &mut Image, changes: &[Unsynced], model: FileSystemMo
     let is_drawn = |index| if mode == 2 { rng.chance(0.5) } else { has_reached(index, 0, None) };
     let entries = surviving_entries(changes, model, is_drawn);
     let (mut lengths, mut losses) = (BTreeMap::new(), Vec::new());
-    for (index, Unsynced { change, text, .. }) in changes.iter().enumerate() {
+    for (index, Unsynced { change, text, time, is_committed, .. }) in changes.iter().enumerate() {
         let (mut kept, mut lost) = (false, false);
         match change {
-            Change::Entries { .. } => {
-                kept = entries.contains(&index);
-                kept.then(|| image.apply(change));
+            Change::Entries { .. } | Change::Attributes(..) | Change::Allocate(..) | Change::Punch(..) => {
+                kept = match change {
+                    Change::Entries { .. } => entries.contains(&index),
+                    _ => {
+                        *is_committed && model == FileSystemModel::Default || has_reached(index, change.subject(), None)
+                    }
+                };
+                if kept {
+                    image.apply(change, *time);
+                }
             }
             Change::Resize(file, _) | Change::Write(file, ..) => {
                 // The durable length, and whether a resize was lost. Later writes then went to other blocks.
-                let before = image.files.get(file).map_or(0, Contents::size);
+                let before = image.get(*file).map_or(0, |inode| inode.contents.size());
                 let (length, is_detached) = lengths.entry(*file).or_insert((before, false));
                 match (change, has_reached(index, *file, None)) {
                     (Change::Resize(_, new), true) => {
-                        image.apply(change);
+                        image.apply(change, *time);
                         (*length, kept) = (*new, true);
                     }
                     (Change::Write(_, offset, data), is_extended) if !*is_detached => {
@@ -90,7 +90,8 @@ pub(super) fn apply(image: &mut Image, changes: &[Unsynced], model: FileSystemMo
                             let part = (sector * SECTOR).max(*offset)..((sector + 1) * SECTOR).min(end);
                             let is_written = has_reached(index, *file, Some(sector));
                             if is_written {
-                                image.write(*file, part.start, &data[part.start - offset..part.end - offset]);
+                                let bytes = &data[part.start - offset..part.end - offset];
+                                image.apply(&Change::Write(*file, part.start, bytes.into()), *time);
                             }
                             kept |= is_written && part.start < *length;
                             lost |= !is_written || part.end > *length;
@@ -102,7 +103,9 @@ pub(super) fn apply(image: &mut Image, changes: &[Unsynced], model: FileSystemMo
         }
         losses.extend((!kept || lost).then(|| format!("the power cut {}: {text}", if kept { "tore" } else { "lost" })));
     }
-    lengths.into_iter().for_each(|(file, (length, _))| image.apply(&Change::Resize(file, length)));
+    for (file, (length, _)) in lengths {
+        image.update(file, |inode| inode.contents.resize(length));
+    }
     losses
 }
 

@@ -1,114 +1,203 @@
-//! Reads and writes the structures of system calls in the program's memory.
+//! Mappings: see mmap(2). The real kernel makes them, and this one remembers those that processes or files share.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+pub mod futex;
+mod ipc;
+mod mirror;
+pub mod segments;
+pub mod semaphores;
 
-use libc::{AF_INET, AF_INET6, EAFNOSUPPORT, EINVAL, ENAMETOOLONG, PATH_MAX};
+use std::ops::Range;
 
-use super::{Process, Result};
-use crate::SECOND;
+use super::file::SyncJob;
+use super::file::device::Device;
+use super::prelude::*;
+use super::{Call, Guest, MapRequest};
+pub use futex::FutexKey;
+pub use ipc::Ipc;
+pub use mirror::Mirror;
 
-/// The number of words that are written at once.
-const WORDS: usize = 4;
+const PAGE: u64 = PAGE_BYTES as u64;
 
-/// A buffer's address and length.
-pub(super) type Buffer = (u64, usize);
+/// What a guest without a tracer is refused.
+const MAPPING: &str = "mmap of a file";
 
-impl dyn Process + '_ {
-    pub(super) fn array<const N: usize>(&self, address: u64) -> Result<[u8; N]> {
-        let mut bytes = [0; N];
-        self.read(address, &mut bytes)?;
-        Ok(bytes)
+#[derive(Clone)]
+pub struct Mapping {
+    range: Range<u64>,
+    backing: Backing,
+    /// Where it starts in its backing.
+    offset: u64,
+    is_shared: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Backing {
+    File(Node),
+    Anonymous(u64),
+}
+
+impl Mapping {
+    /// Returns its part within a range of addresses.
+    fn within(&self, range: &Range<u64>) -> Option<Self> {
+        let range = self.range.start.max(range.start)..self.range.end.min(range.end);
+        (!range.is_empty()).then(|| Self { offset: self.offset + (range.start - self.range.start), range, ..*self })
     }
+}
 
-    pub(super) fn int(&self, address: u64) -> Result<i32> {
-        self.array(address).map(i32::from_ne_bytes)
-    }
+fn pages(address: u64, length: u64) -> Range<u64> {
+    address..address.saturating_add(length.checked_next_multiple_of(PAGE).unwrap_or(u64::MAX))
+}
 
-    pub(super) fn word(&self, address: u64) -> Result<u64> {
-        self.array(address).map(u64::from_ne_bytes)
-    }
-
-    pub(super) fn put_words(&mut self, address: u64, words: &[u64]) -> Result {
-        for (address, words) in (address..).step_by(8 * WORDS).zip(words.chunks(WORDS)) {
-            let mut bytes = [[0; 8]; WORDS];
-            bytes.iter_mut().zip(words).for_each(|(bytes, word)| *bytes = word.to_ne_bytes());
-            self.write(address, bytes[..words.len()].as_flattened())?;
+impl Kernel {
+    /// Forgets a process's mappings of these addresses.
+    pub(super) fn unmap(&mut self, guest: &mut dyn Guest, pid: Pid, range: Range<u64>) {
+        let cut: Vec<Mapping> = self.processes[pid].mappings.extract_if(.., |it| it.within(&range).is_some()).collect();
+        for mapping in cut {
+            for rest in [0..range.start, range.end..u64::MAX].iter().filter_map(|side| mapping.within(side)) {
+                self.retain_mapping(&rest);
+                self.processes[pid].mappings.push(rest);
+            }
+            self.release_mapping(guest, &mapping);
         }
-        Ok(0)
+    }
+}
+
+impl Context<'_> {
+    /// Lets the real kernel perform a call on the caller's memory, or refuses `what`.
+    pub fn execute(&mut self, what: &str, call: Call) -> Result<u64> {
+        let tid = self.tid;
+        Ok(self.tracer(what)?.execute(tid, call)?)
     }
 
-    pub(super) fn path(&self, address: u64) -> Result<Vec<u8>> {
-        let path = self.string(address, PATH_MAX as usize)?;
-        if path.len() >= PATH_MAX as usize { Err(ENAMETOOLONG.into()) } else { Ok(path) }
+    fn mapping_at(&self, address: u64) -> Option<Mapping> {
+        self.process().mappings.iter().find_map(|it| it.within(&(address..address.saturating_add(1))))
     }
 
-    /// Reads a `timespec` as nanoseconds, or a `timeval` if `unit` is 1000. A null pointer gives `None`.
-    pub(super) fn duration(&self, address: u64, unit: u64) -> Result<Option<u64>> {
-        let read = || {
-            Ok(self.word(address)?.saturating_mul(SECOND).saturating_add(self.word(address + 8)?.saturating_mul(unit)))
-        };
-        (address != 0).then(read).transpose()
+    /// Records a new mapping, which replaces any others at its addresses.
+    fn add_mapping(&mut self, mapping: Mapping) {
+        self.kernel.retain_mapping(&mapping);
+        self.kernel.unmap(self.guest, self.pid, mapping.range.clone());
+        self.process_mut().mappings.push(mapping);
     }
 
-    /// Reads an array of `iovec`.
-    pub(super) fn buffers(&self, address: u64, count: u64) -> Result<Vec<Buffer>> {
-        (0..u64::from(count as u32))
-            .map(|index| address + 16 * index)
-            .map(|at| Ok((self.word(at)?, self.word(at + 8)? as usize)))
-            .collect()
-    }
-
-    /// Returns the first `limit` bytes of the buffers.
-    pub(super) fn gather(&self, buffers: &[Buffer], limit: usize) -> Result<Vec<u8>> {
-        let mut data = Vec::new();
-        for &(address, length) in buffers.iter().filter(|buffer| buffer.1 > 0) {
-            let start = data.len();
-            data.resize(start + length.min(limit - start), 0);
-            self.read(address, &mut data[start..])?;
+    fn map_node(&mut self, node: Node, request: MapRequest) -> Result<u64> {
+        let tid = self.tid;
+        let address = self.with_source(node, |tracer, source| tracer.map(tid, &source, request))?;
+        let range = pages(address, request.length);
+        match self.kernel.mirror(node) {
+            Some(mirror) => {
+                mirror.may_be_dirty |= request.may_write;
+                let is_shared = MapFlags::from_bits_truncate(request.flags).contains(MapFlags::MAP_SHARED);
+                self.add_mapping(Mapping { range, backing: Backing::File(node), offset: request.offset, is_shared });
+            }
+            None => self.kernel.unmap(self.guest, self.pid, range),
         }
-        Ok(data)
+        Ok(address)
     }
+}
 
-    /// Fills the buffers, and returns the number of bytes that fitted.
-    pub(super) fn scatter(&mut self, buffers: &[Buffer], data: &[u8]) -> Result {
-        let mut rest = data;
-        for &(address, length) in buffers.iter().filter(|buffer| buffer.1 > 0) {
-            let part;
-            (part, rest) = rest.split_at(length.min(rest.len()));
-            self.write(address, part)?;
+flags! {
+    /// Without `MAP_LOCKED`, whose success would depend on the real machine's limit.
+    MapFlags, unknown: None;
+    MAP_SHARED, MAP_PRIVATE, MAP_FIXED, MAP_ANONYMOUS, MAP_32BIT, MAP_GROWSDOWN, MAP_NORESERVE, MAP_STACK, MAP_HUGETLB,
+    MAP_SYNC, MAP_FIXED_NOREPLACE,
+}
+
+pub fn sys_mmap(
+    cx: &mut Context<'_>,
+    address: u64,
+    length: u64,
+    protection: u32,
+    flags: MapFlags,
+    fd: Fd,
+    offset: u64,
+) -> Result<u64> {
+    let is_shared = flags.contains(MapFlags::MAP_SHARED);
+    // As on most machines, no huge pages are reserved, and no disk is persistent memory.
+    ensure(!flags.contains(MapFlags::MAP_HUGETLB), ENOMEM)?;
+    ensure(!flags.contains(MapFlags::MAP_SYNC), EOPNOTSUPP)?;
+    let file = (!flags.contains(MapFlags::MAP_ANONYMOUS)).then(|| cx.file(fd)).transpose()?;
+    if let Some(file) = file.filter(|file| !matches!(file.kind, Kind::Device(Device::Zero))) {
+        let may_write = is_shared && file.flags.writes();
+        let wants_to_write = is_shared && protection & libc::PROT_WRITE as u32 != 0;
+        ensure(file.flags.reads() && (may_write || !wants_to_write), EACCES)?;
+        let request = MapRequest { address, length, protection, flags: flags.bits(), offset, may_write };
+        return cx.map_node(file.regular(ENODEV)?, request);
+    }
+    let flags = (flags | MapFlags::MAP_ANONYMOUS).bits();
+    let address =
+        cx.execute(MAPPING, Call::new(libc::SYS_mmap, &[address, length, protection.into(), flags.into()]))?;
+    let range = pages(address, length);
+    if is_shared {
+        let backing = Backing::Anonymous(cx.kernel.ipc.next_anonymous());
+        cx.add_mapping(Mapping { range, backing, offset: 0, is_shared });
+    } else {
+        cx.kernel.unmap(cx.guest, cx.pid, range);
+    }
+    Ok(address)
+}
+
+pub fn sys_munmap(cx: &mut Context<'_>, address: u64, length: u64) -> Result {
+    cx.execute(MAPPING, Call::new(libc::SYS_munmap, &[address, length]))?;
+    cx.kernel.unmap(cx.guest, cx.pid, pages(address, length));
+    Ok(())
+}
+
+flags! { RemapFlags, unknown: Some(EINVAL); MREMAP_MAYMOVE, MREMAP_FIXED, MREMAP_DONTUNMAP }
+
+pub fn sys_mremap(
+    cx: &mut Context<'_>,
+    old: u64,
+    old_length: u64,
+    length: u64,
+    flags: RemapFlags,
+    wanted: u64,
+) -> Result<u64> {
+    let address =
+        cx.execute(MAPPING, Call::new(libc::SYS_mremap, &[old, old_length, length, flags.bits().into(), wanted]))?;
+    let moved = cx.mapping_at(old).map(|mapping| Mapping { range: pages(address, length), ..mapping });
+    if let Some(moved) = &moved {
+        cx.kernel.retain_mapping(moved);
+    }
+    if !flags.contains(RemapFlags::MREMAP_DONTUNMAP) {
+        cx.kernel.unmap(cx.guest, cx.pid, pages(old, old_length));
+    }
+    cx.kernel.unmap(cx.guest, cx.pid, pages(address, length));
+    cx.process_mut().mappings.extend(moved);
+    Ok(address)
+}
+
+flags! { SyncFlags, unknown: Some(EINVAL); MS_ASYNC, MS_INVALIDATE, MS_SYNC }
+
+/// Fails unless a range starts at a page and is all mapped.
+fn check_mapped(cx: &mut Context<'_>, address: u64, length: u64) -> Result {
+    cx.execute(MAPPING, Call::new(libc::SYS_msync, &[address, length, libc::MS_ASYNC as u64])).map(drop)
+}
+
+/// msync(2): `MS_ASYNC` promises nothing, although the pages as they are now may survive a power cut.
+pub fn sys_msync(cx: &mut Context<'_>, address: u64, length: u64, flags: SyncFlags) -> Result {
+    ensure(!flags.contains(SyncFlags::MS_ASYNC | SyncFlags::MS_SYNC), EINVAL)?;
+    check_mapped(cx, address, length)?;
+    let parts: Vec<Mapping> =
+        cx.process().mappings.iter().filter_map(|it| it.within(&pages(address, length))).collect();
+    for part in parts {
+        let Mapping { backing: Backing::File(node), is_shared: true, offset, range } = part else { continue };
+        let range = offset as usize..(offset + (range.end - range.start)) as usize;
+        if flags.contains(SyncFlags::MS_SYNC) {
+            cx.syncs.push(SyncJob::Range(node, range));
+        } else {
+            cx.kernel.write_back(cx.guest, node, range);
         }
-        Ok((data.len() - rest.len()) as i64)
     }
+    Ok(())
+}
 
-    /// Reads a `sockaddr`. An IPv4-mapped address becomes an IPv4 one.
-    pub(super) fn address(&self, address: u64, length: u64, is_v6: bool) -> Result<SocketAddr> {
-        let [family, _, high, low, v4 @ ..] = self.array::<8>(address)?;
-        let ip = match (i32::from(family), is_v6) {
-            (AF_INET, false) if length >= 16 => IpAddr::from(Ipv4Addr::from(v4)),
-            (AF_INET6, true) if length >= 24 => Ipv6Addr::from(self.array::<16>(address + 8)?).to_canonical(),
-            (AF_INET6, false) => return Err(EAFNOSUPPORT.into()),
-            _ => return Err(EINVAL.into()),
-        };
-        Ok((ip, u16::from_be_bytes([high, low])).into())
+/// All pages are said to be in memory, since the truth varies from run to run.
+pub fn sys_mincore(cx: &mut Context<'_>, address: u64, length: u64, result: Address) -> Result {
+    check_mapped(cx, address, length)?;
+    let count = length.div_ceil(PAGE) as usize;
+    for start in (0..count).step_by(PAGE_BYTES) {
+        cx.write_bytes(result.element(start), &[1; PAGE_BYTES][..PAGE_BYTES.min(count - start)])?;
     }
-
-    /// Writes a `sockaddr` and its length, unless the pointer is null.
-    pub(super) fn put_address(&mut self, [address, length]: [u64; 2], value: SocketAddr, is_v6: bool) -> Result {
-        let mut bytes = [0; 28];
-        bytes[0] = if is_v6 { AF_INET6 } else { AF_INET } as u8;
-        bytes[2..4].copy_from_slice(&value.port().to_be_bytes());
-        match value.ip() {
-            IpAddr::V4(ip) if is_v6 => bytes[8..24].copy_from_slice(&ip.to_ipv6_mapped().octets()),
-            IpAddr::V4(ip) => bytes[4..8].copy_from_slice(&ip.octets()),
-            IpAddr::V6(ip) => bytes[8..24].copy_from_slice(&ip.octets()),
-        }
-        if address == 0 { Ok(0) } else { self.put_sized([address, length], &bytes[..if is_v6 { 28 } else { 16 }]) }
-    }
-
-    /// Writes as much of a value as fits the `socklen_t` at `length`, and sets that to the value's size.
-    pub(super) fn put_sized(&mut self, [address, length]: [u64; 2], value: &[u8]) -> Result {
-        self.scatter(&[(address, self.int(length)? as usize)], value)?;
-        self.write(length, &(value.len() as u32).to_ne_bytes())?;
-        Ok(0)
-    }
+    Ok(())
 }

@@ -26,3 +26,16 @@ pub(super) fn loopback(is_v6: bool) -> IpAddr {
 pub(super) fn unspecified(is_v6: bool) -> IpAddr {
     if is_v6 { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() }
 }
+
+/// The broadcast addresses of the hosts' network, `10.0.0.0/8`, and of the loopback network.
+pub(crate) const BROADCAST: Ipv4Addr = Ipv4Addr::new(10, 255, 255, 255);
+const LOOPBACK_BROADCAST: Ipv4Addr = Ipv4Addr::new(127, 255, 255, 255);
+
+pub(super) fn is_broadcast(address: IpAddr) -> bool {
+    [Ipv4Addr::BROADCAST, BROADCAST, LOOPBACK_BROADCAST].map(IpAddr::V4).contains(&address)
+}
+
+/// Whether an address stands for any number of hosts.
+pub(super) fn is_group(address: IpAddr) -> bool {
+    address.is_multicast() || is_broadcast(address)
+}

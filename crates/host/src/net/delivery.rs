@@ -3,24 +3,26 @@
 use std::net::SocketAddr;
 
 use super::address::{address_of, host_of};
-use super::packet::{Body, Flag, Packet, Segment};
+use super::packet::{Body, Flag, Marks, Packet, Segment};
 use super::tcp::{Connection, State};
-use super::{Kind, Network, Owner, Socket, SocketId};
-
-/// The capacity of a datagram socket, and what each datagram costs besides its data. Further datagrams are dropped.
-const RECEIVE_BUFFER: usize = 208 << 10;
-const DATAGRAM_OVERHEAD: usize = 768;
+use super::{Datagram, Kind, Network, Owner, Socket, SocketId, Wake};
 
 impl Network {
     /// Advances the monotonic clock, and handles the deadlines that have passed.
     pub fn advance(&mut self, now: u64) {
         self.now = now;
-        for socket in self.sockets.values_mut() {
+        // Wakes that nobody has taken by now never will be.
+        self.woken.clear();
+        let mut timed_out = Vec::new();
+        for (id, socket) in &mut self.sockets {
             if let Kind::Stream(connection) = &mut socket.kind
                 && connection.expire(now, &socket.options)
             {
-                (socket.changes, self.changes) = (socket.changes + 1, self.changes + 1);
+                timed_out.push(*id);
             }
+        }
+        for id in timed_out {
+            self.wake(id, Wake::State);
         }
     }
 
@@ -45,10 +47,7 @@ impl Network {
             self.loop_back(id);
             self.transmit(id, splits);
         }
-        self.sockets.retain(|_, socket| match &socket.kind {
-            Kind::Stream(it) => it.state != State::Closed || !matches!(socket.owner, Owner::Opening(_) | Owner::Nobody),
-            _ => true,
-        });
+        self.forget_closed();
     }
 
     /// Delivers a socket's packets to this host, and the answers to them, without delay.
@@ -65,87 +64,82 @@ impl Network {
     }
 
     fn transmit(&mut self, id: SocketId, splits: &mut dyn FnMut() -> bool) {
-        let Some(Socket { kind: Kind::Stream(connection), local: Some(from), remote: Some(to), .. }) =
+        let Some(Socket { kind: Kind::Stream(connection), local: Some(from), remote: Some(to), tuning, .. }) =
             self.sockets.get_mut(&id)
         else {
             return;
         };
         let (from, to, mut segments) = (*from, *to, Vec::new());
-        connection.transmit(self.now, splits, &mut |segment| segments.push(segment));
+        connection.transmit(self.now, tuning, splits, &mut |segment| segments.push(segment));
         segments.into_iter().for_each(|segment| self.emit(from, to, Body::Segment(segment)));
     }
 
     pub(super) fn emit(&mut self, from: SocketAddr, to: SocketAddr, body: Body) {
         match host_of(to.ip()).filter(|_| !self.is_own(to.ip())) {
-            Some(host) => {
-                let packet =
-                    Packet { is_v6: to.is_ipv6(), source_port: from.port(), destination_port: to.port(), body };
-                self.outbox.push((host, packet));
-            }
+            Some(host) => self.emit_to(host, from, to, body),
             None => self.looped.push_back((from, to, body)),
         }
     }
 
-    pub(super) fn wake(&mut self, id: SocketId) {
+    pub(super) fn emit_to(&mut self, host: u32, from: SocketAddr, to: SocketAddr, body: Body) {
+        let packet = Packet { is_v6: to.is_ipv6(), source_port: from.port(), destination_port: to.port(), body };
+        self.outbox.push((host, packet));
+    }
+
+    pub(super) fn wake(&mut self, id: SocketId, wake: Wake) {
         self.changes += 1;
-        self.get(id).into_iter().for_each(|socket| socket.changes += 1);
+        self.woken.push((id, wake));
+        if let Ok(socket) = self.get(id) {
+            socket.changes += 1;
+        }
+    }
+
+    /// Returns what has happened to sockets since the last call.
+    pub(crate) fn take_woken(&mut self) -> Vec<(SocketId, Wake)> {
+        std::mem::take(&mut self.woken)
     }
 
     /// Hands a packet to its socket. Returns that socket if it may have an answer.
     fn deliver(&mut self, from: SocketAddr, to: SocketAddr, body: Body) -> Option<SocketId> {
-        if let Body::Segment(segment) = body {
-            return self.deliver_segment(from, to, segment);
-        }
-        let accepts = |it: &Socket| it.is_datagram() && it.listens_at(to) && it.remote.is_none_or(|peer| peer == from);
-        let Some((&id, Socket { kind: Kind::Datagram { queue, error }, remote, .. })) =
-            self.sockets.iter_mut().rfind(|(_, socket)| accepts(socket))
-        else {
-            if matches!(body, Body::Datagram { is_connected: true, .. }) {
-                self.emit(to, from, Body::PortUnreachable);
-            }
-            return None;
-        };
-        let queued: usize = queue.iter().map(|(_, data)| data.len() + DATAGRAM_OVERHEAD).sum();
+        let time = self.now;
         match body {
-            Body::Datagram { data, .. } if queued < RECEIVE_BUFFER => queue.push_back((from, data)),
-            Body::PortUnreachable if remote.is_some() => *error = Some(libc::ECONNREFUSED),
-            _ => return None,
+            Body::Segment(segment) => return self.deliver_segment(from, to, segment),
+            Body::PortUnreachable => self.report_unreachable(from, to),
+            Body::Datagram { data, is_connected } => {
+                self.deliver_datagram(Datagram { data, from, to, marks: Marks::USUAL, time }, is_connected);
+            }
+            Body::MarkedDatagram { data, is_connected, group, marks } => {
+                let to = SocketAddr::new(group.unwrap_or(to.ip()), to.port());
+                self.deliver_datagram(Datagram { data, from, to, marks, time }, is_connected);
+            }
         }
-        self.wake(id);
         None
     }
 
     fn deliver_segment(&mut self, from: SocketAddr, to: SocketAddr, segment: Segment) -> Option<SocketId> {
         let found = self.sockets.iter_mut().find_map(|(id, socket)| match &mut socket.kind {
             Kind::Stream(it) if it.owns(&segment) && (socket.remote, socket.local) == (Some(from), Some(to)) => {
-                Some((*id, it, socket.owner))
+                Some((*id, it, socket.owner, &socket.tuning))
             }
             _ => None,
         });
-        let Some((id, connection, owner)) = found else { return self.open(from, to, &segment) };
-        if !connection.receive(segment, self.now) {
-            return Some(id);
-        }
+        let Some((id, connection, owner, tuning)) = found else { return self.open(from, to, &segment) };
+        let Some(wake) = connection.receive(segment, self.now, tuning) else { return Some(id) };
         if let (Owner::Opening(listener), State::Established) = (owner, connection.state)
             && let Ok(Socket { kind: Kind::Listener { established, .. }, .. }) = self.get(listener)
         {
             established.push_back(id);
             self.get(id).ok()?.owner = Owner::Listener(listener);
-            self.wake(listener);
+            self.wake(listener, Wake::Data);
         }
-        self.wake(id);
+        self.wake(id, wake);
         Some(id)
     }
 
     /// Handles a segment that belongs to no connection: a listener takes a SYN, and anything else is reset.
     fn open(&mut self, from: SocketAddr, to: SocketAddr, segment: &Segment) -> Option<SocketId> {
-        let listener = self.sockets.iter().find_map(|(id, socket)| match &socket.kind {
-            Kind::Listener { backlog, established } if socket.listens_at(to) && segment.flag == Flag::Syn => {
-                Some((*id, socket, established.len() > *backlog))
-            }
-            _ => None,
-        });
-        let Some((listener, &Socket { is_v6, options, .. }, is_full)) = listener else {
+        let listens = |socket: &Socket| matches!(socket.kind, Kind::Listener { .. }) && socket.listens_at(to);
+        let Some(listener) = self.choose_receiver(from, listens).filter(|_| segment.flag == Flag::Syn) else {
             if segment.flag != Flag::Reset {
                 // A stray acknowledgement would find a connection in TIME-WAIT, so its reset is kept out of sight.
                 let is_retransmission = segment.data.is_empty() && segment.flag == Flag::Ack;
@@ -155,9 +149,20 @@ impl Network {
             return None;
         };
         let id = [segment.connection[0], self.rng.next_u64() as u32 | 1];
-        let kind = Kind::Stream(Connection::new(id, State::SynReceived, self.now).into());
-        let (local, remote, owner) = (Some(to), Some(from), Owner::Opening(listener));
-        (!is_full).then(|| self.add(Socket { is_v6, local, remote, options, owner, changes: 0, kind }))
+        let socket = &self.sockets[&listener];
+        if matches!(&socket.kind, Kind::Listener { backlog, established } if established.len() > *backlog) {
+            return None;
+        }
+        // An accepted socket inherits the listener's options.
+        Some(self.add(Socket {
+            local: Some(to),
+            remote: Some(from),
+            tuning: socket.tuning.clone(),
+            owner: Owner::Opening(listener),
+            changes: 0,
+            kind: Kind::Stream(Connection::new(id, State::SynReceived, self.now, &socket.tuning).into()),
+            ..*socket
+        }))
     }
 }
 

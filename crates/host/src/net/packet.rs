@@ -1,6 +1,7 @@
 //! The messages between hosts, and how traces show them.
 
 use std::fmt::{self, Debug, Display};
+use std::net::IpAddr;
 
 use rumormill_core::trace::{TCP_CONTROL, TCP_RETRANSMISSION};
 use rumormill_core::{Bytes, Wire};
@@ -32,6 +33,24 @@ pub(super) enum Body {
     },
     PortUnreachable,
     Segment(Segment),
+    /// A datagram to a multicast group or a broadcast address, or one whose header is not the usual one.
+    MarkedDatagram {
+        data: Bytes,
+        is_connected: bool,
+        group: Option<IpAddr>,
+        marks: Marks,
+    },
+}
+
+/// The fields of an IP header that a sender chooses, and a receiver can ask for.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Marks {
+    pub hop_limit: u8,
+    pub traffic_class: u8,
+}
+
+impl Marks {
+    pub const USUAL: Self = Self { hop_limit: 64, traffic_class: 0 };
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -72,7 +91,7 @@ impl Wire for Packet {
 
     fn kind(&self) -> &'static str {
         let segment = match &self.body {
-            Body::Datagram { .. } => return "UDP datagram",
+            Body::Datagram { .. } | Body::MarkedDatagram { .. } => return "UDP datagram",
             Body::PortUnreachable => return "UDP port unreachable",
             Body::Segment(segment) => segment,
         };
@@ -96,7 +115,12 @@ impl Debug for Packet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (from, to) = (self.source_port, self.destination_port);
         match &self.body {
-            Body::Datagram { data, .. } => write!(f, "{} (UDP {from}→{to})", payload(data)),
+            Body::MarkedDatagram { data, group: Some(group), .. } => {
+                write!(f, "{} (UDP {from}→{to} of {group})", payload(data))
+            }
+            Body::Datagram { data, .. } | Body::MarkedDatagram { data, .. } => {
+                write!(f, "{} (UDP {from}→{to})", payload(data))
+            }
             Body::PortUnreachable => write!(f, "UDP port {from} is unreachable"),
             Body::Segment(Segment { flag, data, .. }) => {
                 match flag {

@@ -5,12 +5,15 @@ use std::collections::{BTreeMap, VecDeque};
 use libc::{EAGAIN, ECONNREFUSED, ECONNRESET, ENOTCONN, EPIPE, ETIMEDOUT};
 
 use super::packet::{Flag, Segment};
-use super::{Options, Readiness};
+use super::{Options, Readiness, Tuning, Wake};
 use crate::{Errno, MILLISECOND, SECOND};
 
-/// The size of the send buffer, and of the receive buffer.
-const BUFFER: usize = 128 << 10;
+/// The maximum segment size on Ethernet. Less than that is a small segment, which Nagle's algorithm or a cork holds back.
+pub(crate) const SEGMENT_BYTES: u64 = 1448;
+/// One packet carries several segments, as with segmentation offload.
 const SEGMENT_MAX: u64 = 16 << 10;
+/// tcp(7) gives this ceiling for `TCP_CORK`.
+const CORK_TIME: u64 = 200 * MILLISECOND;
 const DELAYED_ACK: u64 = 40 * MILLISECOND;
 const TIMEOUT_MAX: u64 = 120 * SECOND;
 
@@ -22,6 +25,21 @@ pub(super) enum State {
     Closed,
 }
 
+/// The states of RFC 9293, with the numbers that `TCP_INFO` gives them.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Phase {
+    Established = 1,
+    SynSent = 2,
+    SynReceived = 3,
+    FinWait1 = 4,
+    FinWait2 = 5,
+    Closed = 7,
+    CloseWait = 8,
+    LastAck = 9,
+    Listen = 10,
+}
+
+#[derive(Clone)]
 pub(super) struct Connection {
     id: [u32; 2],
     pub state: State,
@@ -52,10 +70,18 @@ pub(super) struct Connection {
     retries: u32,
     /// When the peer last answered, or this end began to wait for that.
     heard_at: u64,
+    /// The end of the last small segment. Linux lets only one be unacknowledged (Minshall's variant of Nagle's rule).
+    small_end: u64,
+    /// When corked data goes out anyway.
+    uncork_at: Option<u64>,
+    /// When data last arrived, and whether this end has been answering it at once (Linux's ping-pong mode).
+    received_at: Option<u64>,
+    is_interactive: bool,
+    has_closed_first: bool,
 }
 
 impl Connection {
-    pub fn new(id: [u32; 2], state: State, now: u64) -> Self {
+    pub fn new(id: [u32; 2], state: State, now: u64, tuning: &Tuning) -> Self {
         Self {
             id,
             state,
@@ -64,12 +90,13 @@ impl Connection {
             acknowledged: 0,
             sent: 0,
             highest: 0,
-            limit: BUFFER as u64,
+            // The handshake brings the peer's window, and a pair without one has equal buffers.
+            limit: if state == State::Established { tuning.receive_buffer as u64 } else { 0 },
             fin: None,
             incoming: VecDeque::new(),
             expected: 0,
             early: BTreeMap::new(),
-            advertised: BUFFER as u64,
+            advertised: tuning.receive_buffer as u64,
             has_peer_closed: false,
             is_read_shut: false,
             control: handshake(state),
@@ -77,14 +104,19 @@ impl Connection {
             retry_at: None,
             retries: 0,
             heard_at: now,
+            small_end: 0,
+            uncork_at: None,
+            received_at: None,
+            is_interactive: false,
+            has_closed_first: false,
         }
     }
 
-    pub fn write(&mut self, data: &[u8]) -> Result<usize, Errno> {
+    pub fn write(&mut self, data: &[u8], tuning: &Tuning) -> Result<usize, Errno> {
         if self.state == State::Closed || self.fin.is_some() {
             return Err(self.error.take().unwrap_or(EPIPE));
         }
-        let length = data.len().min(BUFFER - self.outgoing.len());
+        let length = data.len().min(tuning.send_buffer.saturating_sub(self.outgoing.len()));
         if self.state != State::Established || length == 0 && !data.is_empty() {
             return Err(EAGAIN);
         }
@@ -92,7 +124,7 @@ impl Connection {
         Ok(length)
     }
 
-    pub fn read(&mut self, length: usize, peeks: bool) -> Result<Vec<u8>, Errno> {
+    pub fn read(&mut self, length: usize, peeks: bool, tuning: &Tuning) -> Result<Vec<u8>, Errno> {
         if self.incoming.is_empty() && !self.has_peer_closed {
             self.error.take().map_or(Ok(()), Err)?;
             return if self.is_read_shut || self.state == State::Closed { Ok(Vec::new()) } else { Err(EAGAIN) };
@@ -102,7 +134,9 @@ impl Connection {
         if !peeks {
             self.incoming.drain(..length);
         }
-        if self.state == State::Established && self.window_end() - self.advertised >= BUFFER as u64 / 2 {
+        if self.state == State::Established
+            && self.window_end(tuning) - self.advertised >= tuning.receive_buffer as u64 / 2
+        {
             self.control.get_or_insert(Flag::Ack);
         }
         Ok(data)
@@ -113,7 +147,10 @@ impl Connection {
         match self.state {
             State::Closed => return Err(ENOTCONN),
             State::SynSent => self.end(Some(ECONNRESET)),
-            _ if writing => _ = self.fin.get_or_insert(self.acknowledged + self.outgoing.len() as u64),
+            _ if writing && self.fin.is_none() => {
+                self.fin = Some(self.acknowledged + self.outgoing.len() as u64);
+                self.has_closed_first = !self.has_peer_closed;
+            }
             _ => {}
         }
         Ok(())
@@ -125,7 +162,7 @@ impl Connection {
             self.abort();
         } else if self.state == State::Established {
             _ = self.shut_down(true, true);
-        } else {
+        } else if self.state != State::Closed {
             self.end(None);
         }
     }
@@ -137,24 +174,64 @@ impl Connection {
 
     fn end(&mut self, error: Option<Errno>) {
         (self.state, self.error, self.ack_at, self.retry_at) = (State::Closed, error, None, None);
+        self.uncork_at = None;
         self.control.take_if(|flag| *flag != Flag::Ack || error.is_some());
     }
 
-    pub fn readiness(&self) -> Readiness {
+    /// Whether it has yet to send a reset or an acknowledgement.
+    pub fn has_last_word(&self) -> bool {
+        self.control.is_some()
+    }
+
+    pub fn set_quick_acks(&mut self, are_quick: bool) {
+        self.is_interactive = !are_quick;
+        if self.ack_at.take_if(|_| are_quick).is_some() {
+            self.control.get_or_insert(Flag::Ack);
+        }
+    }
+
+    pub fn needs_time_wait(&self) -> bool {
+        self.has_closed_first && self.has_peer_closed
+    }
+
+    pub fn unread(&self) -> usize {
+        self.incoming.len()
+    }
+
+    pub fn unacknowledged(&self) -> usize {
+        self.outgoing.len()
+    }
+
+    pub fn phase(&self) -> Phase {
+        match (self.state, self.fin, self.has_peer_closed) {
+            (State::SynSent, ..) => Phase::SynSent,
+            (State::SynReceived, ..) => Phase::SynReceived,
+            (State::Closed, ..) => Phase::Closed,
+            (State::Established, None, false) => Phase::Established,
+            (State::Established, None, true) => Phase::CloseWait,
+            (State::Established, Some(_), true) => Phase::LastAck,
+            (State::Established, Some(fin), false) if self.acknowledged > fin => Phase::FinWait2,
+            (State::Established, Some(_), false) => Phase::FinWait1,
+        }
+    }
+
+    pub fn readiness(&self, tuning: &Tuning) -> Readiness {
         let is_closed = self.state == State::Closed;
         let read_ended = is_closed || self.has_peer_closed || self.is_read_shut;
         let write_ended = is_closed || self.fin.is_some();
         Readiness {
-            readable: read_ended || !self.incoming.is_empty(),
-            writable: write_ended || self.state == State::Established && self.outgoing.len() <= BUFFER / 3 * 2,
+            readable: read_ended || self.incoming.len() >= tuning.low_water.min(tuning.receive_buffer / 2),
+            writable: write_ended
+                || self.state == State::Established && self.outgoing.len() <= tuning.send_buffer / 3 * 2,
             read_ended,
             hung_up: read_ended && write_ended,
             has_error: self.error.is_some(),
         }
     }
 
-    fn window_end(&self) -> u64 {
-        self.expected + (BUFFER - self.incoming.len()) as u64
+    /// A window that has been offered never shrinks (RFC 9293, section 3.8.6).
+    fn window_end(&self, tuning: &Tuning) -> u64 {
+        self.advertised.max(self.expected + tuning.receive_buffer.saturating_sub(self.incoming.len()) as u64)
     }
 
     /// Returns whether a segment between this connection's ports belongs to it.
@@ -163,9 +240,10 @@ impl Connection {
         self.state != State::Closed && connection[0] == self.id[0] && (connection[1] == self.id[1] || is_handshake)
     }
 
-    /// Handles a segment, and returns whether a program that waits for the socket should look again.
-    pub fn receive(&mut self, segment: Segment, now: u64) -> bool {
-        let before = (self.readiness(), self.expected);
+    /// Handles a segment, and returns why a program that waits for the socket should look again.
+    pub fn receive(&mut self, segment: Segment, now: u64, tuning: &Tuning) -> Option<Wake> {
+        let before = self.readiness(tuning);
+        let unread = self.unread();
         match (self.state, segment.flag) {
             (State::SynSent, Flag::Reset) => self.end(Some(ECONNREFUSED)),
             // After both FINs, a reset only says that the peer has forgotten the connection.
@@ -173,12 +251,18 @@ impl Connection {
             (_, Flag::Reset) => self.end(Some(ECONNRESET)),
             (State::SynReceived, Flag::Syn) => self.control = Some(Flag::SynAck),
             (_, Flag::Syn) => {}
-            _ => self.accept(segment, now),
+            _ => self.accept(segment, now, tuning),
         }
-        before != (self.readiness(), self.expected)
+        let after = self.readiness(tuning);
+        match self.unread() > unread {
+            false if after == before => None,
+            false if after == (Readiness { writable: true, ..before }) => Some(Wake::Space),
+            true if after == (Readiness { readable: after.readable, ..before }) => Some(Wake::Data),
+            _ => Some(Wake::State),
+        }
     }
 
-    fn accept(&mut self, segment: Segment, now: u64) {
+    fn accept(&mut self, segment: Segment, now: u64, tuning: &Tuning) {
         self.id = segment.connection;
         let is_probing = self.sent == self.acknowledged;
         if self.state != State::Established || segment.acknowledged > self.acknowledged || is_probing {
@@ -197,9 +281,11 @@ impl Connection {
             }
             let is_routine = segment.sequence == self.expected && self.early.is_empty() && segment.flag == Flag::Ack;
             self.reassemble(segment);
+            self.received_at = Some(now);
+            let may_delay = self.is_interactive || !tuning.has_quick_acks;
             // As in RFC 1122, every second segment is acknowledged at once.
             match self.ack_at {
-                None if is_routine => self.ack_at = Some(now + DELAYED_ACK),
+                None if is_routine && may_delay => self.ack_at = Some(now + DELAYED_ACK),
                 _ => self.control = Some(Flag::Ack),
             }
         }
@@ -221,7 +307,7 @@ impl Connection {
 
     /// Returns the time of the next retransmission, delayed acknowledgement or keepalive probe.
     pub fn deadline(&self, options: &Options) -> Option<u64> {
-        [self.ack_at, self.retry_at.or(self.keepalive_at(options))].into_iter().flatten().min()
+        [self.ack_at, self.uncork_at, self.retry_at.or(self.keepalive_at(options))].into_iter().flatten().min()
     }
 
     fn keepalive_at(&self, options: &Options) -> Option<u64> {
@@ -232,6 +318,7 @@ impl Connection {
     /// Handles the deadlines that have passed, and returns whether the connection has timed out.
     pub fn expire(&mut self, now: u64, options: &Options) -> bool {
         if self.ack_at.take_if(|at| *at <= now).is_some() {
+            self.is_interactive = false;
             self.control.get_or_insert(Flag::Ack);
         }
         if self.retry_at.or(self.keepalive_at(options)).is_none_or(|at| at > now) {
@@ -255,9 +342,33 @@ impl Connection {
         has_timed_out
     }
 
-    /// Emits the segments that are due. `splits` decides whether new data is cut into two segments.
-    pub fn transmit(&mut self, now: u64, splits: &mut dyn FnMut() -> bool, emit: &mut dyn FnMut(Segment)) {
+    /// Returns the position up to which data may be sent now. A small segment of new data waits for more.
+    fn sendable_end(&mut self, now: u64, tuning: &Tuning) -> u64 {
         let end = self.acknowledged + self.outgoing.len() as u64;
+        let is_small = (1..SEGMENT_BYTES).contains(&end.saturating_sub(self.highest));
+        let may_wait = is_small && self.fin.is_none() && self.state == State::Established;
+        if may_wait && tuning.holds_back() && *self.uncork_at.get_or_insert(now + CORK_TIME) > now {
+            return self.highest;
+        }
+        self.uncork_at = None;
+        if may_wait && tuning.delays_small_segments && self.small_end > self.acknowledged {
+            return self.highest;
+        }
+        if is_small && end <= self.limit {
+            self.small_end = end;
+        }
+        end
+    }
+
+    /// Emits the segments that are due. `splits` decides whether new data is cut into two segments.
+    pub fn transmit(
+        &mut self,
+        now: u64,
+        tuning: &Tuning,
+        splits: &mut dyn FnMut() -> bool,
+        emit: &mut dyn FnMut(Segment),
+    ) {
+        let end = self.sendable_end(now, tuning);
         while self.state == State::Established {
             let (mut length, is_new) = (end.min(self.limit).saturating_sub(self.sent), self.sent >= self.highest);
             length = length.min(if is_new { SEGMENT_MAX } else { SEGMENT_MAX.min(self.highest - self.sent) });
@@ -273,18 +384,19 @@ impl Connection {
             emit(Segment {
                 data,
                 is_retransmission: !is_new,
-                ..self.header(if has_fin { Flag::Fin } else { Flag::Ack })
+                ..self.header(if has_fin { Flag::Fin } else { Flag::Ack }, tuning)
             });
             self.sent += length + u64::from(has_fin);
             self.highest = self.highest.max(self.sent);
+            self.is_interactive |= self.received_at.is_some_and(|time| now < time + DELAYED_ACK);
             self.control.take_if(|flag| *flag == Flag::Ack);
         }
         if let Some(flag) = self.control.take() {
-            emit(Segment { is_retransmission: self.retries > 0 && flag != Flag::Reset, ..self.header(flag) });
+            emit(Segment { is_retransmission: self.retries > 0 && flag != Flag::Reset, ..self.header(flag, tuning) });
         }
         let first_timeout = match self.state {
             State::SynSent | State::SynReceived => SECOND,
-            State::Established if self.sent > self.acknowledged || !self.outgoing.is_empty() => 300 * MILLISECOND,
+            State::Established if self.sent > self.acknowledged || end > self.sent => 300 * MILLISECOND,
             _ => return,
         };
         if self.retry_at.is_none() {
@@ -293,8 +405,8 @@ impl Connection {
         }
     }
 
-    fn header(&mut self, flag: Flag) -> Segment {
-        (self.ack_at, self.advertised) = (None, self.window_end());
+    fn header(&mut self, flag: Flag, tuning: &Tuning) -> Segment {
+        (self.ack_at, self.advertised) = (None, self.window_end(tuning));
         let (sequence, acknowledged, window_end) = (self.sent, self.expected, self.advertised);
         Segment { sequence, acknowledged, window_end, ..Segment::bare(self.id, flag) }
     }

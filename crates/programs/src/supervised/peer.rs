@@ -11,14 +11,14 @@ use rumormill_core::trace::{CLIENT, PROGRAM};
 use rumormill_core::{
     Context, Duration, Init, Instant, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Rng, Wire,
 };
-use rumormill_host::fs::Record;
-use rumormill_host::net::Packet;
+use rumormill_kernel::driver::{Driver, Input};
+use rumormill_kernel::net::Packet;
 use rumormill_sim::lock_step::wire::REFUSED;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::client::Client;
-use super::machines::{Activation, Effects, Input};
+use super::machines::{Activation, Cause, Outcome};
 use super::policy::{Fate, restart_delay};
 use super::programs::{Host, Programs};
 use super::runner::Runner;
@@ -65,8 +65,7 @@ impl Config {
 pub struct Supervised {
     number: u32,
     rng: Rng,
-    /// The monotonic times of the timers that are set.
-    timers: Vec<u64>,
+    driver: Driver,
     /// A hash of its system calls.
     calls: u64,
     tail: VecDeque<String>,
@@ -179,11 +178,11 @@ impl Supervised {
     }
 
     /// Starts the host's command.
-    fn start(&mut self, cx: &mut Context<'_, Self>, input: Input) {
+    fn start(&mut self, cx: &mut Context<'_, Self>, cause: Cause) {
         self.client = self.host(cx.config).is_client.then(Client::default);
         (self.fate, self.started.0) = (Fate::default(), cx.monotonic());
         self.report_status(cx);
-        self.run(cx, Some(input), 0);
+        self.activate(cx, Some(cause), None);
     }
 
     /// Tells the final reads that the host is a client, or the summary whether its program is still running.
@@ -227,30 +226,33 @@ impl Supervised {
         }
     }
 
-    /// Runs the program, and goes on while the harness has more input for it.
-    fn run(&mut self, cx: &mut Context<'_, Self>, mut input: Option<Input>, earliest: u64) {
-        let (config, monotonic) = (cx.config, cx.monotonic().as_nanos().max(earliest));
-        while let Some(input) = input.take().or_else(|| self.node.as_mut()?.take_input().map(Input::Text)) {
-            let activation = Activation { host: self.number, monotonic, realtime: cx.now.as_nanos(), input };
+    fn run(&mut self, cx: &mut Context<'_, Self>, input: Option<Input>) {
+        self.activate(cx, input.map(Cause::Input), None);
+    }
+
+    /// Runs the program, and goes on while the harness has more input for it. `timer` is that of [`Driver::clocks`].
+    fn activate(&mut self, cx: &mut Context<'_, Self>, mut cause: Option<Cause>, timer: Option<u64>) {
+        let config = cx.config;
+        let clocks = self.driver.clocks(cx, timer);
+        while let Some(cause) =
+            cause.take().or_else(|| Some(Cause::Input(Input::Text(self.node.as_mut()?.take_input()?))))
+        {
+            let activation = Activation { host: self.number, clocks, cause };
             let mut runner = config.runner.lock().unwrap_or_else(PoisonError::into_inner);
             let runner = runner.get_or_insert_with(|| Runner::new(&config.programs));
-            let effects = runner.activate(activation, &|name| cx.fault_point(name));
-            let effects = effects.unwrap_or_else(|why| self.refuse(config, &why));
-            let Effects { losses, lines, journal, packets, deadline, calls, fate, accepted, has_served, failure } =
-                effects;
+            let outcome = runner.activate(activation, &|name| cx.fault_point(name));
+            let Outcome { mut effects, lines, calls, fate, accepted, has_served, failure } =
+                outcome.unwrap_or_else(|why| self.refuse(config, &why));
             self.calls = calls;
-            losses.into_iter().take(NOTES_MAX).for_each(|loss| cx.note(loss));
             // The simulator's disk would lose the latest records in a crash.
             let is_lossless = !config.programs.has_power_cuts && !is_of_0_1_2(cx);
-            journal.into_iter().for_each(|it| Record { is_awaited: it.is_awaited || is_lossless, ..it }.store(cx));
-            packets.into_iter().for_each(|(to, it)| cx.send_to(to, Message(Body::Packet(it), self.calls)));
+            for record in &mut effects.journal {
+                record.is_awaited |= is_lossless;
+            }
+            effects.deadline = effects.deadline.and_then(|time| time.checked_next_multiple_of(TIMER_SLACK));
+            self.driver.apply(cx, effects, |packet| Message(Body::Packet(packet), calls), Timer::Kernel);
             self.read_lines(cx, lines);
             accepted.into_iter().take(NOTES_MAX).for_each(|exit| cx.note(format_args!("{} {exit}", self.name(config))));
-            let deadline = deadline.and_then(|time| time.checked_next_multiple_of(TIMER_SLACK));
-            if let Some(time) = deadline.filter(|time| self.timers.iter().all(|set| set > time)) {
-                self.timers.push(time);
-                cx.set_timer(Duration::from_nanos(time.saturating_sub(monotonic)), Timer::Kernel(time));
-            }
             let has_failed = failure.is_some();
             self.judge(cx, failure, fate, has_served);
             if has_failed {
@@ -305,43 +307,42 @@ impl Protocol for Supervised {
     type Indication = Never;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
-        let (hosts, mut journal) = (&cx.config.hosts, Vec::new());
-        let (host, situation) = (self.host(cx.config).clone(), cx.situation());
+        let host = Box::new(self.host(cx.config).clone());
         cx.show_name(&host.name);
-        cx.scan(b"", |_, record| journal.push(record.into()));
+        let mut rng = self.rng.clone();
+        let power_cut_seed = cx.config.programs.has_power_cuts.then(|| rng.next_u64());
+        // Release 0.1.2 drew a number here, and its saved failures need those that follow.
+        rng.next_u64();
+        let mut boot = self.driver.boot(cx, power_cut_seed.unwrap_or(0), rng);
+        if power_cut_seed.is_none() {
+            boot.situation.ending = Ending::Kill;
+        }
         self.node = Node::start(cx, self.number);
         if self.node.is_none() {
             cx.done();
         }
-        self.start(cx, Input::Boot { host, hosts: hosts.len() as u32, rng: self.rng.clone(), journal, situation });
+        self.start(cx, Cause::Boot { host, hosts: cx.config.hosts.len() as u32, boot });
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, Message(body, _): Message) {
         match body {
-            Body::Packet(packet) => self.run(cx, Some(Input::Packet(from.0 as u32, packet)), 0),
+            Body::Packet(packet) => self.run(cx, Some(Input::Packet(from.0 as u32, packet))),
             Body::Json(_, line) => {
                 self.route(cx, line, true);
-                self.run(cx, None, 0);
+                self.run(cx, None);
             }
         }
     }
 
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
         match timer {
-            Timer::Kernel(time) => {
-                self.timers.retain(|set| *set > time);
-                self.run(cx, Some(Input::Timer), time);
-            }
+            Timer::Kernel(time) => self.activate(cx, Some(Cause::Input(Input::Time)), Some(time)),
             Timer::Node(timer) => match self.node.as_mut().map(|node| node.on_timer(cx, timer)) {
                 Some(Err(why)) => self.fail(cx.config, &why),
-                _ => self.run(cx, None, 0),
+                _ => self.run(cx, None),
             },
-            Timer::Restart => {
-                let (host, hosts) = (self.host(cx.config).clone(), cx.config.hosts.len() as u32);
-                let rng = Rng::new(cx.rng.next_u64());
-                self.start(cx, Input::Restart { host, hosts, rng });
-            }
-            Timer::StopTimeout => self.run(cx, Some(Input::Kill), 0),
+            Timer::Restart => self.start(cx, Cause::Restart),
+            Timer::StopTimeout => self.run(cx, Some(Input::Kill)),
             Timer::Stopped => cx.halt("shut down by the plan"),
         }
     }
@@ -355,16 +356,16 @@ impl Protocol for Supervised {
             (Some((id, call)), _, Some(client)) => Some(Input::Text(client.call(id, call))),
             _ => return cx.note("this host is not a client, and ignores calls"),
         };
-        self.run(cx, input, 0);
+        self.run(cx, input);
     }
 
     /// Ends the processes while the machine is still up, so that their connections close and their files survive.
     fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
         self.node = None;
         if cx.situation().ending == Ending::Kill || is_of_0_1_2(cx) || self.fate.has_ended {
-            return self.run(cx, Some(Input::Kill), 0);
+            return self.run(cx, Some(Input::Kill));
         }
-        self.run(cx, Some(Input::Terminate), 0);
+        self.run(cx, Some(Input::Terminate));
         if !self.fate.has_ended {
             cx.delay_stop();
             cx.set_timer(STOP_TIMEOUT, Timer::StopTimeout);
@@ -378,8 +379,8 @@ impl Launch for Supervised {
     }
 
     fn init(_: &Config, Init { seat, rng, .. }: Init) -> Self {
-        let (timers, calls, tail, error, client, node, fate, started) = Default::default();
-        Self { number: seat.peerid, rng, timers, calls, tail, error, client, node, fate, started }
+        let (driver, calls, tail, error, client, node, fate, started) = Default::default();
+        Self { number: seat.peerid, rng, driver, calls, tail, error, client, node, fate, started }
     }
 
     fn request_with(_: &Config, text: &str) -> Option<String> {

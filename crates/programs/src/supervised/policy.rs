@@ -1,7 +1,7 @@
 //! Decides what the end of a process means for its host: nothing, a failure, or a restart.
 
 use rumormill_core::Duration;
-use rumormill_host::linux::Exit;
+use rumormill_kernel::linux::Exit;
 use serde::Deserialize;
 
 /// The delay before a first restart, which is systemd's `RestartSec`. It doubles while the program keeps ending.
@@ -24,6 +24,8 @@ pub(super) struct Policy {
     pub restart: Restart,
     /// Whether crashes, errors and having no process left are accepted.
     pub may_die: bool,
+    /// Whether the run has no workload, so that the program is its own test and may provoke crashes.
+    pub is_own_judge: bool,
 }
 
 /// What has become of a host's processes since its command was started.
@@ -39,7 +41,7 @@ impl Policy {
     /// Returns why the end of a process fails the run, if it does. A program that is being stopped may exit as it likes.
     pub fn failure(self, exit: Exit, is_stopping: bool) -> Option<String> {
         match exit.crash_signal() {
-            _ if self.may_die => None,
+            _ if self.may_die || self.is_own_judge && exit.is_examined() => None,
             Some(signal) => Some(format!("{exit} ({signal})")),
             None if exit.fails_the_command() && !is_stopping && self.restart == Restart::No => Some(exit.to_string()),
             None => None,

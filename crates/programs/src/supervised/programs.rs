@@ -10,18 +10,21 @@ use std::time::Duration;
 use rumormill_check::jepsen::Checker;
 use rumormill_core::coverage::hash;
 use rumormill_core::{ParameterError, Parameters, Value};
-use rumormill_host::linux::HOME;
-use rumormill_host::net::address_of;
+use rumormill_kernel::linux::{DISK_BYTES, HOME};
+use rumormill_kernel::net::address_of;
 use serde::Deserialize;
 
 use super::policy::{Policy, Restart};
-use super::{Config, Environment};
+use super::{Config, Environment, etc};
 use crate::maelstrom::simulated::Settings;
 
 const HOSTS_MAX: usize = 200;
 
-/// The variables of every program. Java's performance counters would need a writable shared mapping. With several
-/// processors, Go's runtime can spin without a system call until another thread acts.
+/// The sizes that a disk can have. The simulator keeps what is on it in memory.
+const DISK_SIZES: std::ops::RangeInclusive<u64> = 1 << 20..=1 << 40;
+
+/// The variables of every program. With several processors, Go's runtime can spin, and count its laps, until another
+/// thread acts. Java's performance counters would wake a thread twenty times a second.
 const FIXED: [(&str, &str); 6] = [
     ("GOMAXPROCS", "1"),
     ("HOME", HOME),
@@ -72,6 +75,29 @@ struct Declared {
     client: bool,
     restart: Restart,
     may_die: bool,
+    user: Option<String>,
+    disk_size: Option<String>,
+}
+
+impl Declared {
+    fn user(&self) -> Result<&str, String> {
+        let user = self.user.as_deref().unwrap_or(etc::USER);
+        let is_plain = user.starts_with(|it: char| it.is_ascii_alphabetic() || it == '_')
+            && user.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
+        let advice = "write \"root\", or a name of up to 32 letters, digits and '-' for the ordinary user";
+        if is_plain && user.len() <= 32 {
+            Ok(user)
+        } else {
+            Err(format!("the user {user:?} of {} is no name; {advice}", self.name))
+        }
+    }
+
+    fn disk_bytes(&self) -> Result<u64, String> {
+        let Some(text) = &self.disk_size else { return Ok(DISK_BYTES) };
+        let bytes =
+            text.parse().ok().map(|size: bytesize::ByteSize| size.as_u64()).filter(|it| DISK_SIZES.contains(it));
+        bytes.ok_or_else(|| format!("the disk_size {text:?} of {} must be from \"1MiB\" to \"1TiB\"", self.name))
+    }
 }
 
 /// A host of a run.
@@ -82,6 +108,10 @@ pub(super) struct Host {
     pub environment: Vec<String>,
     /// The paths and the contents of the files with which it starts.
     pub files: Vec<(String, String)>,
+    /// Further ones, which a run of release 0.1.2 does not get.
+    pub system_files: Vec<(String, String)>,
+    pub disk_bytes: u64,
+    pub is_root: bool,
     pub is_client: bool,
     pub policy: Policy,
 }
@@ -214,15 +244,7 @@ impl Programs {
             }),
             _ => Ok(self.file(declared, &word).unwrap_or(word)),
         });
-        let lines: String =
-            names.iter().enumerate().map(|(index, name)| format!("{} {name}\n", address(index))).collect();
-        let system = [
-            (format!("{HOME}/"), String::new()),
-            ("/etc/hosts".into(), format!("127.0.0.1 localhost\n{lines}")),
-            ("/etc/hostname".into(), format!("{name}\n")),
-            ("/etc/nsswitch.conf".into(), "hosts: files\n".into()),
-            ("/etc/resolv.conf".into(), String::new()),
-        ];
+        let system = [(format!("{HOME}/"), String::new())].into_iter().chain(etc::names(names, name));
         let python = declared.client.then(|| {
             [("__init__", ""), ("client", PYTHON_CLIENT)]
                 .map(|(name, it)| (format!("{PYTHON_FOLDER}/rumormill/{name}.py"), it.into()))
@@ -240,9 +262,16 @@ impl Programs {
             name: name.clone(),
             command: words.collect::<Result<_, _>>()?,
             environment: environment.iter().map(|(name, value)| format!("{name}={value}")).collect(),
-            files: system.into_iter().chain(python.into_iter().flatten()).chain(files).collect(),
+            files: system.chain(python.into_iter().flatten()).chain(files).collect(),
+            system_files: etc::identity(name, declared.user()?),
+            disk_bytes: declared.disk_bytes()?,
+            is_root: declared.user()? == etc::ROOT,
             is_client: declared.client,
-            policy: Policy { restart: declared.restart, may_die: declared.may_die },
+            policy: Policy {
+                restart: declared.restart,
+                may_die: declared.may_die,
+                is_own_judge: self.workload.is_none() && !self.are_nodes(),
+            },
         })
     }
 

@@ -10,14 +10,15 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use nix::sched::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
-use nix::sys::signal::{Signal, kill};
+use nix::sys::signal::kill;
 use nix::unistd::Pid;
 
-use super::machines::{Activation, Effects, Machines};
+use super::machines::{Activation, Machines, Outcome};
 use super::programs::Programs;
+use super::tracees::PROBE;
 
 /// How often a long activation is checked for an endless loop.
-const TICK: Duration = Duration::from_millis(100);
+const TICK: Duration = Duration::from_millis(10);
 
 /// The number of runs on each core.
 static LOADS: Mutex<BTreeMap<usize, u32>> = Mutex::new(BTreeMap::new());
@@ -25,7 +26,7 @@ static LOADS: Mutex<BTreeMap<usize, u32>> = Mutex::new(BTreeMap::new());
 /// What the tracing thread is waiting for.
 #[derive(Default)]
 pub(super) struct Progress {
-    /// The real id of the thread that was last resumed, and the number of resumptions.
+    /// The real id of the thread that is running, or 0, and the number of resumptions.
     pub thread: AtomicI32,
     pub steps: AtomicU64,
     /// Whether that thread was stopped, because it made no system call.
@@ -39,7 +40,7 @@ enum Request {
 
 enum Reply {
     FaultPoint(String),
-    Done(Result<Effects, String>),
+    Done(Result<Outcome, String>),
 }
 
 pub(super) struct Runner {
@@ -59,26 +60,16 @@ impl Runner {
         Self { requests: Some(requests), replies, thread, progress, timeout: programs.timeout }
     }
 
-    pub fn activate(&self, activation: Activation, fault_point: &dyn Fn(&str) -> bool) -> Result<Effects, String> {
+    pub fn activate(&self, activation: Activation, fault_point: &dyn Fn(&str) -> bool) -> Result<Outcome, String> {
         let send = |request| _ = self.requests.as_ref().map(|requests| requests.send(request).is_ok());
         send(Request::Activate(activation));
-        // The last step, the CPU time of its thread when it was first seen, and the time since.
-        let mut watched = (0, Duration::ZERO, Duration::ZERO);
+        let mut watch = Watch::default();
         loop {
             match self.replies.recv_timeout(TICK) {
                 Ok(Reply::FaultPoint(name)) => send(Request::Fires(fault_point(&name))),
                 Ok(Reply::Done(result)) => return result,
                 Err(RecvTimeoutError::Disconnected) => return Err("has lost its supervisor".into()),
-                Err(RecvTimeoutError::Timeout) => {
-                    let (step, thread) = (self.progress.steps.load(Relaxed), self.progress.thread.load(Relaxed));
-                    let time = cpu_time(thread);
-                    watched = if watched.0 == step { (step, watched.1, watched.2 + TICK) } else { (step, time, TICK) };
-                    // A thread that uses no CPU time waits for a real file, such as a named pipe.
-                    if thread > 0 && (time.saturating_sub(watched.1) > self.timeout || watched.2 > 20 * self.timeout) {
-                        self.progress.is_stuck.store(true, Relaxed);
-                        _ = kill(Pid::from_raw(thread), Signal::SIGSTOP);
-                    }
-                }
+                Err(RecvTimeoutError::Timeout) => watch.tick(&self.progress, self.timeout),
             }
         }
     }
@@ -92,6 +83,38 @@ impl Drop for Runner {
     }
 }
 
+/// Watches a step that takes long.
+#[derive(Default)]
+struct Watch {
+    step: u64,
+    /// The CPU time of its thread when the step was first seen to last, and the time since.
+    start: Option<Duration>,
+    waited: Duration,
+    /// The CPU time of the step at the last probe.
+    probed_at: Duration,
+}
+
+impl Watch {
+    /// Makes the tracer look at the thread, less and less often, and declares it stuck after the timeout.
+    fn tick(&mut self, progress: &Progress, timeout: Duration) {
+        let (step, thread) = (progress.steps.load(Relaxed), progress.thread.load(Relaxed));
+        if step != self.step || thread == 0 {
+            *self = Self { step, ..Self::default() };
+            return;
+        }
+        let now = cpu_time(thread);
+        let used = now.saturating_sub(*self.start.get_or_insert(now));
+        self.waited += TICK;
+        // A thread that uses no CPU time waits for a page of a real file.
+        let is_stuck = used > timeout || self.waited > 20 * timeout;
+        progress.is_stuck.fetch_or(is_stuck, Relaxed);
+        if is_stuck || used > 2 * self.probed_at + TICK {
+            self.probed_at = used;
+            _ = kill(Pid::from_raw(thread), PROBE);
+        }
+    }
+}
+
 fn cpu_time(thread: i32) -> Duration {
     let statistics = std::fs::read_to_string(format!("/proc/{thread}/schedstat")).unwrap_or_default();
     Duration::from_nanos(statistics.split(' ').next().and_then(|it| it.parse().ok()).unwrap_or(0))
@@ -102,7 +125,6 @@ fn serve(mut machines: Machines, requests: &Receiver<Request>, replies: &Sender<
         let result = machines.activate(activation, &mut |name| {
             replies.send(Reply::FaultPoint(name.into())).is_ok() && matches!(requests.recv(), Ok(Request::Fires(true)))
         });
-        machines.progress.thread.store(0, Relaxed);
         _ = replies.send(Reply::Done(result));
     }
 }

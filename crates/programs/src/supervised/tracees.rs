@@ -1,8 +1,18 @@
 //! The real processes of one host. All their threads are stopped, except while one of them is being resumed.
+//!
+//! A thread's registers are kept here while it is stopped, so that it can be sent to [the stub](stub) to make real calls.
 
-use std::collections::{BTreeMap, VecDeque};
-use std::fs::File;
-use std::os::unix::fs::FileExt;
+mod exec;
+mod handlers;
+mod instructions;
+mod memory;
+mod mirrors;
+mod real_files;
+mod spin;
+mod start;
+mod stub;
+
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -11,318 +21,292 @@ use nix::libc::{self, user_regs_struct as Registers};
 use nix::sys::ptrace;
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
-use nix::unistd::Pid;
-use rumormill_core::Rng;
-use rumormill_host::linux::{Call, INTERRUPTED, NATIVE, NewThread, Step, Tracer};
+use nix::unistd::Pid as RealId;
+use rumormill_kernel::fs::{Lower, Node};
+use rumormill_kernel::linux::{
+    Call, Completion, Executable, Handler, MapRequest, Pid, SharedMemory, Source, Spawn, Step, Stop, Tid, Tracer,
+};
 
 use super::runner::Progress;
-use super::start::{SYSCALL_BYTES, memory_of, with_call};
 
-/// The signals that have no effect without a handler.
-const IGNORED: [i32; 4] = [libc::SIGCHLD, libc::SIGURG, libc::SIGWINCH, libc::SIGCONT];
+/// The signal with which the watchdog stops a thread that makes no system call. No program ever sees it.
+pub(super) const PROBE: Signal = Signal::SIGURG;
+
+/// The signals that an instruction can cause.
+const FAULTS: [Signal; 5] = [Signal::SIGSEGV, Signal::SIGBUS, Signal::SIGILL, Signal::SIGFPE, Signal::SIGTRAP];
+
+/// The value of `orig_rax` with which the real kernel skips a call, and does not restart it.
+const NO_CALL: u64 = u64::MAX;
+
+const OWN_TRACEES: WaitPidFlag = WaitPidFlag::__WALL.union(WaitPidFlag::__WNOTHREAD);
 
 pub(super) struct Tracees {
-    /// The threads, and the memory of each process, by their simulated ids. A process has its first thread's id.
-    threads: BTreeMap<u32, Thread>,
-    memories: BTreeMap<u32, File>,
-    selected: u32,
-    last_id: u32,
-    entropy: Rng,
-    /// The value of the time stamp counter, in nanoseconds.
-    pub counter: u64,
+    threads: BTreeMap<Tid, Thread>,
+    processes: BTreeMap<Pid, Process>,
+    real_files: real_files::RealFiles,
+    mirrors: mirrors::Mirrors,
+    pub processor: instructions::Processor,
     progress: Arc<Progress>,
+    /// What the real machine has denied. The next step reports it, so that the program is not blamed.
+    shortage: Option<String>,
 }
 
 struct Thread {
-    real: Pid,
-    process: u32,
-    at: At,
-    /// Its registers at the start of its last system call.
+    real: RealId,
+    process: Pid,
+    /// Its registers as the program has left them. `orig_rax` is the number of its call.
     registers: Registers,
-    /// The signals that it has yet to send to itself.
-    signals: VecDeque<i32>,
+    /// The loop in which it was last found spinning.
+    lap: spin::Lap,
 }
 
-/// Where a thread has stopped.
-#[derive(Clone, Copy, PartialEq)]
-enum At {
-    /// Its first instruction, or that of a new program.
-    Start,
-    /// Before a system call.
-    Entry,
-    /// Within a `clone`, after the new thread has been created.
-    Clone,
-    /// After a system call whose result is to be replaced.
-    Exit,
+#[derive(Clone)]
+struct Process {
+    real: RealId,
+    has_had_threads: bool,
+    /// Its only real descriptor, with the file's path. A loader maps each library several times in a row.
+    open_file: Option<(Vec<u8>, u64)>,
+    auxiliary_vector: Vec<u8>,
+}
+
+impl Thread {
+    fn new(real: RealId, process: Pid, registers: Registers) -> Self {
+        Self { real, process, registers, lap: spin::Lap::default() }
+    }
+
+    fn complete(&mut self, completion: Completion) {
+        let registers = &mut self.registers;
+        match completion {
+            Completion::Return(value) => registers.rax = value.cast_unsigned(),
+            Completion::Restart => {
+                registers.rip -= stub::SYSCALL_BYTES;
+                registers.rax = registers.orig_rax;
+            }
+            Completion::Unchanged => {}
+        }
+        registers.orig_rax = NO_CALL;
+    }
+}
+
+fn wait_for(thread: Option<RealId>) -> nix::Result<WaitStatus> {
+    loop {
+        match waitpid(thread, Some(OWN_TRACEES)) {
+            Err(Errno::EINTR) => {}
+            status => return status,
+        }
+    }
+}
+
+fn reap(thread: RealId) {
+    while !matches!(wait_for(Some(thread)), Ok(WaitStatus::Exited(..) | WaitStatus::Signaled(..)) | Err(Errno::ECHILD))
+    {
+        _ = ptrace::cont(thread, None);
+    }
+}
+
+fn raw<T>(result: nix::Result<T>) -> Result<T, i32> {
+    result.map_err(|errno| errno as i32)
 }
 
 impl Tracees {
-    /// Takes a process that [`start`](super::start::start) has returned.
-    pub fn new(real: Pid, id: u32, entropy: Rng, progress: Arc<Progress>) -> nix::Result<Self> {
-        let (threads, memories) = Default::default();
-        let mut tracees = Self { threads, memories, selected: id, last_id: id, entropy, counter: 0, progress };
-        tracees.add(id, real, id)?;
-        tracees.prepare_program(id).map(|()| tracees)
+    pub fn new(progress: Arc<Progress>) -> Self {
+        Self {
+            threads: BTreeMap::new(),
+            processes: BTreeMap::new(),
+            real_files: Default::default(),
+            mirrors: Default::default(),
+            processor: Default::default(),
+            progress,
+            shortage: None,
+        }
     }
 
-    fn add(&mut self, id: u32, real: Pid, process: u32) -> nix::Result<()> {
-        let thread =
-            Thread { real, process, at: At::Start, registers: ptrace::getregs(real)?, signals: VecDeque::new() };
-        self.threads.insert(id, thread);
-        Ok(())
-    }
-
-    fn thread(&mut self, id: u32) -> nix::Result<&mut Thread> {
+    fn thread(&mut self, id: Tid) -> nix::Result<&mut Thread> {
         self.threads.get_mut(&id).ok_or(Errno::ESRCH)
     }
 
-    /// Returns the memory of the selected process.
-    pub fn memory(&self) -> Result<&File, i32> {
-        self.memories.get(&self.selected).ok_or(libc::EFAULT)
+    fn process_of(&mut self, id: Tid) -> nix::Result<&mut Process> {
+        let pid = self.thread(id)?.process;
+        self.processes.get_mut(&pid).ok_or(Errno::ESRCH)
     }
 
-    /// Hides the vDSO from a new program, so that it asks for the time, and replaces its random bytes.
-    fn prepare_program(&mut self, process: u32) -> nix::Result<()> {
-        let real = self.thread(process)?.real;
-        let (memory, stack) = (memory_of(real)?, ptrace::getregs(real)?.rsp);
-        let word = |index: u64| {
-            let mut bytes = [0; 8];
-            memory.read_exact_at(&mut bytes, stack + 8 * index).map_or(0, |()| u64::from_ne_bytes(bytes))
-        };
-        // The stack has the number of arguments, the arguments, the environment and the auxiliary vector.
-        let vector = (word(0) + 2..).find(|index| word(*index) == 0).unwrap_or(0) + 1;
-        for index in (vector..).step_by(2).take_while(|index| word(*index) != libc::AT_NULL) {
-            let random = [self.entropy.next_u64(), self.entropy.next_u64()].map(u64::to_ne_bytes);
-            match word(index) {
-                libc::AT_SYSINFO_EHDR => memory.write_all_at(&libc::AT_IGNORE.to_ne_bytes(), stack + 8 * index),
-                libc::AT_RANDOM => memory.write_all_at(random.as_flattened(), word(index + 1)),
-                _ => Ok(()),
-            }
-            .or(Err(Errno::EIO))?;
+    /// Completes a thread's last step, and runs it until its next one. Also returns where that one is.
+    pub fn resume(&mut self, id: Tid, completion: Completion) -> nix::Result<(Step, u64)> {
+        if let Some(what) = self.shortage.take() {
+            return Ok((Step::Stopped(Stop::Unsupported(what)), 0));
         }
-        self.memories.insert(process, memory);
-        Ok(())
-    }
-
-    /// Gives a thread the result of its last step, and runs it until its next one. Also returns where that one is.
-    pub fn resume(&mut self, id: u32, result: i64) -> nix::Result<(Step, u64)> {
-        let real = self.thread(id)?.real;
+        let thread = self.thread(id)?;
+        let real = thread.real;
+        thread.complete(completion);
+        ptrace::setregs(real, thread.registers)?;
         self.progress.thread.store(real.as_raw(), Relaxed);
         self.progress.steps.fetch_add(1, Relaxed);
-        self.finish_call(id, result)?;
-        let mut signal = None;
-        loop {
-            ptrace::cont(real, signal.take())?;
-            let step = match self.wait(id)? {
-                WaitStatus::PtraceEvent(_, _, libc::PTRACE_EVENT_SECCOMP) => {
-                    let (thread, it) = (self.thread(id)?, ptrace::getregs(real)?);
-                    (thread.at, thread.registers) = (At::Entry, it);
-                    let call = Call(it.orig_rax as i64, [it.rdi, it.rsi, it.rdx, it.r10, it.r8, it.r9]);
-                    if !thread.signals.is_empty() {
-                        self.finish_call(id, NATIVE)?;
-                        continue;
-                    }
-                    let is_clone = [libc::SYS_clone, libc::SYS_fork, libc::SYS_vfork].contains(&call.0);
-                    return Ok((if is_clone { self.clone_thread(id, call)? } else { Step::Call(call) }, it.rip));
-                }
-                WaitStatus::PtraceEvent(_, _, libc::PTRACE_EVENT_EXEC) => {
-                    self.thread(id)?.at = At::Start;
-                    self.prepare_program(id).map(|()| Step::Executed)?
-                }
-                WaitStatus::Stopped(..) if self.progress.is_stuck.load(Relaxed) => {
-                    Step::Unsupported(format!("{:#x}", ptrace::getregs(real)?.rip))
-                }
-                WaitStatus::Stopped(_, stop) => {
-                    signal = (stop != Signal::SIGSEGV || !self.emulate_rdtsc(real)?).then_some(stop);
-                    continue;
-                }
-                WaitStatus::Signaled(_, signal, _) => Step::Killed(signal as i32),
-                _ => continue,
+
+        let mut found = self.repeat_lap(id)?;
+        let mut probes = 0;
+        let step = loop {
+            let status = match std::mem::replace(&mut found, spin::Found::Nothing) {
+                spin::Found::Spinning => break Step::Spinning,
+                spin::Found::Stop(status) => status,
+                spin::Found::Nothing => ptrace::cont(real, None).and_then(|()| self.wait(id))?,
             };
-            return Ok((step, 0));
-        }
-    }
-
-    /// Waits for a thread to stop, or for any thread of its process to be killed.
-    fn wait(&mut self, id: u32) -> nix::Result<WaitStatus> {
-        let Thread { real, process, .. } = *self.thread(id)?;
-        // The end of a process's first thread is not reported before those of the others.
-        let has_others = id == process && self.threads.values().filter(|it| it.process == process).count() > 1;
-        loop {
-            let status = waitpid((!has_others).then_some(real), Some(WaitPidFlag::__WALL | WaitPidFlag::__WNOTHREAD));
-            let is_killed = |pid| self.threads.values().any(|it| it.real == pid && it.process == process);
+            let it = self.fetch_registers(id)?;
             match status {
-                Ok(WaitStatus::Signaled(pid, ..)) if is_killed(pid) => return status,
-                Ok(other) if other.pid() != Some(real) => {}
-                Err(Errno::EINTR) => {}
-                _ => return status,
+                WaitStatus::PtraceEvent(_, _, libc::PTRACE_EVENT_SECCOMP) => {
+                    break Step::Call(Call(it.orig_rax.cast_signed(), [it.rdi, it.rsi, it.rdx, it.r10, it.r8, it.r9]));
+                }
+                _ if self.progress.is_stuck.load(Relaxed) => {
+                    break Step::Stopped(Stop::Unsupported(format!("{:#x}", it.rip)));
+                }
+                WaitStatus::Stopped(_, PROBE) => {
+                    found = self.look_for_spin(id, probes)?;
+                    probes += 1;
+                }
+                WaitStatus::Stopped(_, Signal::SIGSEGV) if self.processor.emulate(real, it)? => {}
+                WaitStatus::Stopped(_, signal) if FAULTS.contains(&signal) => {
+                    break Step::Fault { signal: signal as i32, code: ptrace::getsiginfo(real)?.si_code };
+                }
+                // Any other real signal comes from outside the simulation.
+                _ => {}
             }
+        };
+        self.progress.thread.store(0, Relaxed);
+        Ok((step, self.thread(id)?.registers.rip))
+    }
+
+    /// Describes a step for the diagnostic log, with those of a call's first arguments that look like text.
+    pub fn describe(&self, id: Tid, step: &Step) -> String {
+        let text = |address: &u64| {
+            let text = self.string(self.threads.get(&id)?.process, *address, 1).ok()?;
+            (text.len() > 1 && text.is_ascii()).then(|| format!(" \"{}\"", text.escape_ascii()))
+        };
+        match step {
+            Step::Call(call) => {
+                format!("{} {:x?}{}", call.name(), call.1, call.1[..2].iter().filter_map(text).collect::<String>())
+            }
+            Step::Fault { signal, .. } => format!("a fault with the signal {signal}"),
+            _ => "no call".into(),
         }
     }
 
-    /// Prepares a thread to go on with a result, after it has sent itself a signal if one is due.
-    fn finish_call(&mut self, id: u32, result: i64) -> nix::Result<()> {
+    fn fetch_registers(&mut self, id: Tid) -> nix::Result<Registers> {
         let thread = self.thread(id)?;
-        let Thread { real, process, at, registers, .. } = *thread;
-        match (at, thread.signals.pop_front_if(|_| at == At::Entry)) {
-            (At::Start, _) => return Ok(()),
-            (At::Entry, None) if result == NATIVE => return Ok(()),
-            (At::Clone, _) => ptrace::syscall(real, None).and_then(|()| waitpid(real, None)).map(drop)?,
-            (_, Some(signal)) => {
-                let [process, thread] = [self.thread(process)?.real, real].map(|pid| pid.as_raw() as u64);
-                self.execute(id, Call(libc::SYS_tgkill, [process, thread, signal as u64, 0, 0, 0]));
+        thread.registers = ptrace::getregs(thread.real)?;
+        Ok(thread.registers)
+    }
+
+    /// Waits for a thread to stop. Only something outside the simulation, such as a lack of memory, can end it.
+    fn wait(&mut self, id: Tid) -> nix::Result<WaitStatus> {
+        let real = self.thread(id)?.real;
+        let process = self.process_of(id)?;
+        // The end of a process's first thread is not reported before those of the others.
+        match wait_for((real != process.real || !process.has_had_threads).then_some(real))? {
+            WaitStatus::Exited(..) | WaitStatus::Signaled(..) => Err(Errno::ESRCH),
+            status => Ok(status),
+        }
+    }
+
+    /// A new process becomes the tracer's child, which can then reap it.
+    fn clone_thread(&mut self, id: Tid, spawn: Spawn) -> nix::Result<()> {
+        let flags = match spawn {
+            Spawn { is_thread: true, .. } => {
+                libc::CLONE_VM | libc::CLONE_FS | libc::CLONE_FILES | libc::CLONE_SIGHAND | libc::CLONE_THREAD
             }
-            _ => {}
-        }
-        let Registers { rip, orig_rax, .. } = registers;
-        let (rip, rax, orig_rax) = match result {
-            NATIVE => (rip - SYSCALL_BYTES, orig_rax, u64::MAX),
-            INTERRUPTED if self.thread(id)?.at == At::Exit => (rip, result as u64, orig_rax),
-            _ => (rip, result as u64, u64::MAX),
+            Spawn { shares_memory: true, .. } => libc::CLONE_PARENT | libc::CLONE_VM | libc::SIGCHLD,
+            Spawn { .. } => libc::CLONE_PARENT | libc::SIGCHLD,
         };
-        ptrace::setregs(real, Registers { rip, rax, orig_rax, ..registers })
-    }
-
-    /// Performs a `clone`, `fork` or `vfork`. A new process becomes the tracer's child, which can then reap it.
-    fn clone_thread(&mut self, id: u32, Call(number, arguments): Call) -> nix::Result<Step> {
-        let [flags, stack, parent_word, child_word, storage, _] = match number {
-            libc::SYS_clone => arguments,
-            libc::SYS_fork => [libc::SIGCHLD as u64, 0, 0, 0, 0, 0],
-            _ => [(libc::CLONE_VM | libc::CLONE_VFORK | libc::SIGCHLD) as u64, 0, 0, 0, 0, 0],
+        let parent = self.thread(id)?;
+        let real = RealId::from_raw(parent.call(libc::SYS_clone, &[flags as u64])? as i32);
+        wait_for(Some(real))?;
+        let registers = Registers {
+            rax: 0,
+            rsp: spawn.stack.unwrap_or(parent.registers.rsp),
+            fs_base: spawn.storage.unwrap_or(parent.registers.fs_base),
+            ..parent.registers
         };
-        let has = |flag: i32| flags as i32 & flag != 0;
-        if has(libc::CLONE_PIDFD | libc::CLONE_UNTRACED | libc::CLONE_NEWUSER)
-            || has(libc::CLONE_FILES) != has(libc::CLONE_THREAD)
-        {
-            return Ok(Step::Unsupported(format!("clone with the flags {flags:#x}")));
-        }
-        let Thread { real, process, registers, .. } = *self.thread(id)?;
-        let all_flags = flags | if has(libc::CLONE_THREAD) { 0 } else { libc::CLONE_PARENT as u64 };
-        let call = Call(libc::SYS_clone, [all_flags, stack, parent_word, child_word, storage, registers.r9]);
-        ptrace::setregs(real, with_call(registers, call)).and_then(|()| ptrace::syscall(real, None))?;
-        if !matches!(waitpid(real, None)?, WaitStatus::PtraceEvent(..)) {
-            return Err(Errno::from_raw(-(ptrace::getregs(real)?.rax as i32)));
-        }
-        let (new, child) = (Pid::from_raw(ptrace::getevent(real)? as i32), self.last_id + 1);
-        (self.thread(id)?.at, self.last_id) = (At::Clone, child);
-        waitpid(new, Some(WaitPidFlag::__WALL))?;
-        ptrace::setregs(new, with_call(ptrace::getregs(new)?, Call(-1, arguments)))?;
-        let owner = if has(libc::CLONE_THREAD) { process } else { child };
-        self.add(child, new, owner)?;
-        if owner == child {
-            self.memories.insert(child, memory_of(new)?);
-        }
-        for (flag, process, word) in
-            [(libc::CLONE_PARENT_SETTID, process, parent_word), (libc::CLONE_CHILD_SETTID, owner, child_word)]
-        {
-            _ = has(flag).then(|| self.memories[&process].write_all_at(&child.to_ne_bytes(), word));
-        }
-        let exit_word = if has(libc::CLONE_CHILD_CLEARTID) { child_word } else { 0 };
-        Ok(if owner == child {
-            Step::Forked(child, has(libc::CLONE_VFORK))
+        let pid = if spawn.is_thread { parent.process } else { spawn.id };
+        self.threads.insert(spawn.id, Thread::new(real, pid, registers));
+        let process = self.process_of(id)?;
+        if spawn.is_thread {
+            process.has_had_threads = true;
         } else {
-            Step::Spawned(NewThread { id: child, exit_word })
-        })
+            let child = Process { real, has_had_threads: false, ..process.clone() };
+            self.processes.insert(pid, child);
+        }
+        Ok(())
     }
-
-    /// Performs the instruction that has caused a `SIGSEGV`, if it is `rdtsc` or `rdtscp`.
-    fn emulate_rdtsc(&mut self, real: Pid) -> nix::Result<bool> {
-        let (registers, mut code) = (ptrace::getregs(real)?, [0; 3]);
-        _ = self.memory().map(|memory| memory.read_at(&mut code, registers.rip));
-        let (length, rcx) = match code {
-            [0x0f, 0x31, _] => (2, registers.rcx),
-            [0x0f, 0x01, 0xf9] => (3, 0),
-            _ => return Ok(false),
-        };
-        self.counter += 100;
-        let (rax, rdx) = (self.counter & u64::from(u32::MAX), self.counter >> 32);
-        ptrace::setregs(real, Registers { rip: registers.rip + length, rax, rcx, rdx, ..registers }).map(|()| true)
-    }
-
-    /// Returns sets of signals from a thread's status, such as `SigBlk`.
-    fn signal_sets<const N: usize>(&self, id: u32, names: [&str; N]) -> [u64; N] {
-        let status =
-            self.threads.get(&id).and_then(|it| std::fs::read_to_string(format!("/proc/{}/status", it.real)).ok());
-        names.map(|name| {
-            let text =
-                status.iter().flat_map(|it| it.lines()).find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
-            text.and_then(|text| u64::from_str_radix(text.trim(), 16).ok()).unwrap_or(0)
-        })
-    }
-}
-
-const fn bit(signal: i32) -> u64 {
-    1 << (signal - 1)
 }
 
 impl Tracer for Tracees {
-    fn select(&mut self, process: u32) {
-        self.selected = process;
+    fn lower(&mut self) -> &mut dyn Lower {
+        &mut self.real_files
     }
 
-    fn execute(&mut self, id: u32, call: Call) -> i64 {
-        let result = self.thread(id).and_then(|Thread { real, registers, at, .. }| {
-            *at = At::Exit;
-            ptrace::setregs(*real, with_call(*registers, call)).and_then(|()| ptrace::syscall(*real, None))?;
-            waitpid(*real, None).and_then(|_| ptrace::getregs(*real))
-        });
-        result.map_or_else(|errno| -(errno as i64), |registers| registers.rax as i64)
+    fn shared_memory(&mut self) -> &mut dyn SharedMemory {
+        &mut self.mirrors
     }
 
-    fn signal(&mut self, id: u32, signal: i32) -> bool {
-        let [blocked, ignored, caught] =
-            self.signal_sets(id, ["SigBlk", "SigIgn", "SigCgt"]).map(|it| it & bit(signal) != 0);
-        let is_kept = blocked || caught || !ignored && !IGNORED.contains(&signal);
-        if let Ok(thread) = self.thread(id)
-            && is_kept
-            && !thread.signals.contains(&signal)
-        {
-            // A signal that ends a wait must be the next one.
-            thread.signals.insert(if blocked { thread.signals.len() } else { 0 }, signal);
-        }
-        is_kept && !blocked
+    fn execute(&mut self, id: Tid, Call(number, arguments): Call) -> Result<u64, i32> {
+        raw(self.thread(id).and_then(|thread| thread.call(number, &arguments)))
     }
 
-    fn blocks(&self, id: u32, signal: i32) -> bool {
-        self.signal_sets(id, ["SigBlk"])[0] & bit(signal) != 0
+    fn map(&mut self, id: Tid, source: &Source, request: MapRequest) -> Result<u64, i32> {
+        raw(self.map_file(id, source, request))
     }
 
-    fn pending(&self, id: u32) -> u64 {
-        let queued = self.threads.get(&id).into_iter().flat_map(|thread| &thread.signals);
-        queued.fold(self.signal_sets(id, ["SigPnd"])[0], |set, signal| set | bit(*signal))
+    fn spawn(&mut self, id: Tid, spawn: Spawn) -> Result<(), i32> {
+        raw(self.clone_thread(id, spawn).inspect_err(|errno| {
+            self.shortage = Some(format!("more threads or processes than this machine allows ({})", errno.desc()));
+        }))
     }
 
-    fn end_thread(&mut self, id: u32) {
+    fn exec(&mut self, id: Tid, executable: &Executable<'_>) -> Result<(), i32> {
+        raw(self.replace_program(id, executable))
+    }
+
+    fn enter_handler(&mut self, id: Tid, completion: Completion, handler: &Handler<'_>) -> Result<(), i32> {
+        raw(self.thread(id).and_then(|thread| thread.enter_handler(completion, handler)))
+    }
+
+    fn leave_handler(&mut self, id: Tid) -> Result<u64, i32> {
+        raw(self.thread(id).and_then(Thread::leave_handler))
+    }
+
+    fn limit_memory(&mut self, process: Pid, resource: u32, bytes: u64) -> Result<(), i32> {
+        memory::limit(self.processes.get(&process).ok_or(libc::ESRCH)?.real, resource, bytes)
+    }
+
+    fn memory_map(&self, process: Pid, name: &dyn Fn(Node) -> String) -> String {
+        self.processes.get(&process).map(|process| memory::map(process.real, name)).unwrap_or_default()
+    }
+
+    fn auxiliary_vector(&self, process: Pid) -> Vec<u8> {
+        self.processes.get(&process).map(|process| process.auxiliary_vector.clone()).unwrap_or_default()
+    }
+
+    fn end_thread(&mut self, id: Tid) {
         // The first thread stands for its process, and so stays.
-        if self.thread(id).is_ok_and(|thread| thread.process != id)
-            && let Some(Thread { real, .. }) = self.threads.remove(&id)
+        if !self.processes.contains_key(&id)
+            && let Some(thread) = self.threads.remove(&id)
         {
-            _ = ptrace::cont(real, None).map(|()| reap(real));
+            _ = thread.call(libc::SYS_exit, &[]);
         }
     }
 
-    fn end_process(&mut self, process: u32) {
-        self.memories.remove(&process);
+    fn end_process(&mut self, process: Pid) {
+        let Some(Process { real, .. }) = self.processes.remove(&process) else { return };
         let threads: Vec<_> = self.threads.extract_if(.., |_, it| it.process == process).map(|it| it.1.real).collect();
         // If the first thread has been reaped, its id may be another process's by now.
-        let flags = WaitPidFlag::WNOHANG | WaitPidFlag::__WALL;
-        if let Some(&first) = threads.first().filter(|it| waitpid(**it, Some(flags)) == Ok(WaitStatus::StillAlive)) {
-            _ = kill(first, Signal::SIGKILL);
+        if waitpid(real, Some(OWN_TRACEES | WaitPidFlag::WNOHANG)) == Ok(WaitStatus::StillAlive) {
+            _ = kill(real, Signal::SIGKILL);
             threads.into_iter().rev().for_each(reap);
         }
     }
 }
 
-fn reap(thread: Pid) {
-    let flags = Some(WaitPidFlag::__WALL | WaitPidFlag::__WNOTHREAD);
-    while !matches!(waitpid(thread, flags), Ok(WaitStatus::Exited(..) | WaitStatus::Signaled(..)) | Err(Errno::ECHILD))
-    {
-    }
-}
-
 impl Drop for Tracees {
     fn drop(&mut self) {
-        while let Some(process) = self.threads.values().next().map(|thread| thread.process) {
+        while let Some(&process) = self.processes.keys().next() {
             self.end_process(process);
         }
     }

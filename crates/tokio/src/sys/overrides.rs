@@ -2,7 +2,7 @@
 
 use std::ffi::{CStr, CString, c_char, c_void};
 
-use rumormill_host::linux::Call;
+use rumormill_kernel::linux::Call;
 
 use super::{Request, real, request};
 use crate::guest::{self, Service};

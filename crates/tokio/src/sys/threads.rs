@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU32, AtomicU64};
 
 use libc::{CLONE_CHILD_CLEARTID, CLONE_PARENT_SETTID, CLONE_THREAD};
-use rumormill_host::linux::{Call, NewThread};
+use rumormill_kernel::linux::{Call, NewThread};
 
 use crate::guest::Service;
 

@@ -10,7 +10,7 @@ use libc::{
     BPF_ABS, BPF_JEQ, BPF_JMP, BPF_JSET, BPF_LD, BPF_RET, REG_R8, REG_R9, REG_R10, REG_RAX, REG_RDI, REG_RDX, REG_RSI,
     sock_filter,
 };
-use rumormill_host::linux::Call;
+use rumormill_kernel::linux::Call;
 
 use super::threads::{CREATED, TICKS};
 use super::{Request, Thread, exit, is_guest, real, request, trusted_instruction};

@@ -9,7 +9,7 @@ use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::Ordering::Relaxed;
 
-use rumormill_host::linux::Call;
+use rumormill_kernel::linux::Call;
 
 use super::overrides::original;
 use super::{exit, real, traps};

@@ -59,12 +59,12 @@ fn endless_loops_and_recursion_fail_the_run() {
 
 #[test]
 fn what_is_not_simulated_is_refused_by_name() {
-    let text = fails(&["seed 7", "it used the system call symlink, which is not simulated"], |cluster| {
-        later(cluster, || Ok(_ = std::os::unix::fs::symlink("a", "b")));
+    let text = fails(&["seed 7", "it used the system call chroot, which is not simulated"], |cluster| {
+        later(cluster, || Ok(_ = std::os::unix::fs::chroot("/tmp")));
     });
     assert!(!text.contains("violated"), "{text}");
     fails(&["it used a child process"], |it| later(it, || Ok(_ = std::process::Command::new("/bin/true").status())));
-    fails(&["it used a Unix socket"], |it| later(it, || Ok(_ = std::os::unix::net::UnixListener::bind("socket"))));
+    fails(&["it used a pseudo-terminal"], |it| later(it, || Ok(_ = std::fs::File::open("/dev/ptmx"))));
 }
 
 #[test]

@@ -2,12 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use rumormill_core::plan::{Ending, FileSystemModel, Situation};
+use rumormill_core::plan::{Ending, FileSystemModel};
 
-use crate::fs::{FileSystem, Node, ROOT};
+use crate::fs::{FileSystem, Node, Owner, ROOT};
 
 fn mount(records: &[Vec<u8>], model: FileSystemModel, ending: Ending, seed: u64) -> FileSystem {
-    FileSystem::mount(&[], records, Situation { file_system: Some(model), ending, incarnation: 0 }, seed).0
+    let mut files = FileSystem::new(&[], Owner::USER, Some(model));
+    files.load(records);
+    files.mount(ending, seed);
+    files
 }
 
 /// Returns a file's contents, with each run of equal bytes as one.
@@ -155,4 +158,37 @@ fn a_second_fsync_does_not_write_what_a_failed_one_dropped() {
         assert_eq!(files.contents(file).unwrap().read(0, 9), b"n");
     };
     assert_eq!(outcomes("old", retry), some(["o"]));
+}
+
+#[test]
+fn a_checkpoint_alone_gives_the_same_files_and_losses_as_the_journal_before_it() {
+    let records = journal(FileSystemModel::Default, |files| {
+        let file = put(files, "new", &[b'a'; 9000]);
+        files.sync(Some(file));
+        files.write(file, 4000, &[b'b'; 1000]);
+        files.remove(ROOT, b"old", false).unwrap();
+        files.write_checkpoint();
+    });
+    let (earlier, checkpoint) = records.split_at(records.len() - 1);
+    for (seed, ending) in (0..100).zip([Ending::PowerCut, Ending::Kill].into_iter().cycle()) {
+        let look = |records| ["old", "new"].map(|it| read(&mount(records, FileSystemModel::Default, ending, seed), it));
+        assert_eq!(look(earlier), look(checkpoint));
+    }
+}
+
+#[test]
+fn the_journal_since_the_last_checkpoint_follows_the_live_data() {
+    let mut files = mount(&[], FileSystemModel::Default, Ending::PowerCut, 0);
+    let (mut kept, mut peak) = (0, 0);
+    for _ in 0..400 {
+        let file = put(&mut files, "log", &vec![1; 1 << 20]);
+        files.sync(Some(file));
+        files.remove(ROOT, b"log", false).unwrap();
+        files.release(file);
+        for record in files.journal.drain(..) {
+            kept = record.value.len() + if record.is_checkpoint() { 0 } else { kept };
+            peak = peak.max(kept);
+        }
+    }
+    assert!(peak < 200 << 20 && files.used_bytes() < 1 << 20, "{peak}");
 }

@@ -1,59 +1,12 @@
 //! The processes of a host: `fork`, `execve`, `exit` and `wait`.
 
-use std::collections::BTreeSet;
-use std::fmt;
-
-use libc::{ECHILD, SIGCHLD, SIGTERM, WNOHANG};
+use libc::{ECHILD, SIGCHLD, WNOHANG};
 
 use super::descriptors::Descriptors;
 use super::signals::Timer;
 use super::threads::{Blocked, Thread, Wait};
 use super::{Call, Kernel, NewThread, Process, Result, Stop};
 use crate::fs::Node;
-
-/// The signals with which a process ends after a fault of its own, or when it aborts.
-const CRASH_SIGNALS: [(i32, &str); 7] = [
-    (libc::SIGSEGV, "SIGSEGV"),
-    (libc::SIGABRT, "SIGABRT"),
-    (libc::SIGBUS, "SIGBUS"),
-    (libc::SIGILL, "SIGILL"),
-    (libc::SIGFPE, "SIGFPE"),
-    (libc::SIGTRAP, "SIGTRAP"),
-    (libc::SIGSYS, "SIGSYS"),
-];
-
-/// The end of a process.
-#[derive(Clone, Copy)]
-pub struct Exit {
-    is_first: bool,
-    /// Its wait status.
-    status: i32,
-}
-
-impl Exit {
-    /// Whether it is the process that the host started with, and has not exited with the code 0.
-    #[must_use]
-    pub fn fails_the_command(self) -> bool {
-        self.is_first && self.status != 0
-    }
-
-    /// Returns the name of the signal, if the process has crashed or aborted.
-    #[must_use]
-    pub fn crash_signal(self) -> Option<&'static str> {
-        CRASH_SIGNALS.iter().find(|(signal, _)| *signal == self.status & 0x7f).map(|(_, name)| *name)
-    }
-}
-
-/// What has happened to the host, as in `exited with the code 1`.
-impl fmt::Display for Exit {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if self.is_first { "" } else { "has a process that " })?;
-        match self.status & 0x7f {
-            0 => write!(f, "exited with the code {}", self.status >> 8),
-            signal => write!(f, "was killed by signal {signal}"),
-        }
-    }
-}
 
 #[derive(Default)]
 pub(super) struct Task {
@@ -106,27 +59,14 @@ impl Kernel {
         self.threads.iter_mut().filter(waits).for_each(|thread| thread.state = Ok(id.into()));
     }
 
-    /// Leaves it to the caller, who [takes the exits](Kernel::take_exits), to decide which of them are failures.
-    /// Otherwise the host fails if its first process does. The kernel must be one [for programs](Kernel::for_programs).
-    #[must_use]
-    pub fn reporting_exits(mut self) -> Self {
-        self.traced.iter_mut().for_each(|traced| traced.exits = Some(Vec::new()));
-        self
-    }
-
-    /// Returns the ends of processes since the last call.
-    pub fn take_exits(&mut self) -> Vec<Exit> {
-        self.traced.as_mut().and_then(|traced| traced.exits.as_mut()).map(std::mem::take).unwrap_or_default()
-    }
-
-    /// Ends the current process with a wait status.
+    /// Ends the current process with a wait status. The host fails if its first process does.
     pub(super) fn exit(&mut self, process: &mut dyn Process, status: i32) -> Result<(), Stop> {
         let id = self.process;
-        let exit = Exit { is_first: self.traced.as_ref().is_none_or(|traced| traced.first == id), status };
-        match self.traced.as_mut().and_then(|traced| traced.exits.as_mut()) {
-            Some(exits) => exits.push(exit),
-            None if exit.fails_the_command() => return Err(Stop::Failed(exit.to_string())),
-            None => {}
+        if status != 0 && self.traced.as_ref().is_none_or(|traced| traced.first == id) {
+            return Err(Stop::Failed(match status & 0x7f {
+                0 => format!("exited with the code {}", status >> 8),
+                signal => format!("was killed by signal {signal}"),
+            }));
         }
         self.threads.retain(|thread| thread.process != id);
         process.tracer().into_iter().for_each(|tracer| tracer.end_process(id));
@@ -146,12 +86,6 @@ impl Kernel {
             self.switch_to(process, id);
             _ = self.exit(process, 0);
         }
-    }
-
-    /// Sends `SIGTERM` to all processes, as systemd does to stop a service.
-    pub fn terminate_all(&mut self, process: &mut dyn Process) {
-        let ids: BTreeSet<u32> = self.threads.iter().map(|thread| thread.process).collect();
-        ids.into_iter().for_each(|id| self.signal_process(process, id, SIGTERM));
     }
 
     /// Whether all threads have ended.

@@ -120,10 +120,7 @@ impl Kernel {
         self.files.write(file.node, start, &data);
         self.update_mappings(process, file.node, start, &data);
         file.position.update(|position| if offset.is_none() { end } else { position });
-        if flags & libc::O_DSYNC == 0 {
-            return Ok(data.len() as i64);
-        }
-        self.sync(Wait::SyncRange(file.node, start as usize, end as usize), data.len() as i64)
+        if flags & libc::O_DSYNC == 0 { Ok(data.len() as i64) } else { self.sync(Some(file.node), data.len() as i64) }
     }
 
     pub(super) fn resize(&mut self, file: Node, length: u64) -> Result {
@@ -139,7 +136,7 @@ impl Kernel {
         let file = open.node(if number == libc::SYS_lseek { ESPIPE } else { EINVAL })?;
         let size = self.files.contents(file.node).map_or(0, |contents| contents.size() as u64);
         match number {
-            libc::SYS_fsync | libc::SYS_fdatasync => self.sync(Wait::Sync(Some(file.node)), 0),
+            libc::SYS_fsync | libc::SYS_fdatasync => self.sync(Some(file.node), 0),
             libc::SYS_getdents64 => self.read_directory(process, file, (first, second as u32 as usize)),
             libc::SYS_fchdir => self.chdir(file.node),
             libc::SYS_flock => self.flock(file, call),

@@ -25,14 +25,6 @@ const POLLS: [i64; 6] = [
 const EMPTY_POLLS: u32 = 8;
 const POLL_DELAY_MAX: u64 = 10 * MILLISECOND;
 
-/// Why the threads of a host have stopped running.
-pub(super) enum Progress {
-    Idle,
-    /// Some thread is still ready.
-    Busy,
-    ChangedFile,
-}
-
 #[derive(Clone, Copy)]
 pub(super) struct Thread {
     pub identity: NewThread,
@@ -58,8 +50,6 @@ pub(super) enum Wait {
     Futex(u64),
     Sleep,
     Sync(Option<Node>),
-    /// For the start and the end of a write with `O_DSYNC`.
-    SyncRange(Node, usize, usize),
     Parked,
     /// For this child of `vfork`.
     Child(u32),
@@ -83,18 +73,15 @@ impl Kernel {
         }
     }
 
-    /// Runs the threads that are ready, for at most the number of steps that makes a host busy.
-    pub(super) fn run_threads(&mut self, process: &mut dyn Process) -> Result<Progress, Stop> {
-        let (mut reviewed, mut last) = (None, std::mem::take(&mut self.halted_thread));
+    /// Returns whether some thread is still ready after the number of steps that makes a host busy.
+    pub(super) fn run_threads(&mut self, process: &mut dyn Process) -> Result<bool, Stop> {
+        let (mut reviewed, mut last) = (None, 0);
         for _ in 0..if self.traced.is_some() { BUSY_CALLS / 10 } else { BUSY_CALLS } {
             while reviewed.replace(self.changes + self.network.changes) != reviewed {
                 self.review_waits(process)?;
             }
-            let Some(Thread { identity, process: owner, state, .. }) = self.choose(last) else {
-                return Ok(Progress::Idle);
-            };
+            let Some(Thread { identity, process: owner, state, .. }) = self.choose(last) else { return Ok(false) };
             last = identity.id;
-            let position = self.files.position();
             self.switch_to(process, owner);
             let state = match process.resume(identity.id, state.unwrap_or(0)) {
                 Step::Call(Call(libc::SYS_exit, _)) if self.threads_of(owner).count() > 1 || self.traced.is_none() => {
@@ -128,19 +115,8 @@ impl Kernel {
                 Step::Unsupported(what) => return Err(Stop::Unsupported(what)),
             };
             self.thread(identity.id).into_iter().for_each(|thread| thread.state = state);
-            if state.is_ok() && self.files.position() != position && self.stands_still() {
-                self.halted_thread = identity.id;
-                return Ok(Progress::ChangedFile);
-            }
         }
-        Ok(Progress::Busy)
-    }
-
-    /// Counts a change of a file, and returns whether it takes time. The nth does with probability 2/n, so that a
-    /// program that writes much is hardly slowed down.
-    fn stands_still(&mut self) -> bool {
-        self.file_changes += 1;
-        self.schedule.0.chance(2.0 / f64::from(self.file_changes))
+        Ok(true)
     }
 
     pub(super) fn thread(&mut self, id: u32) -> Option<&mut Thread> {
@@ -171,14 +147,11 @@ impl Kernel {
     fn expire(&mut self, process: &mut dyn Process, blocked: Blocked) -> Result<i64, Blocked> {
         match blocked.wait {
             _ if blocked.deadline.is_none_or(|deadline| deadline > self.monotonic) => return Err(blocked),
-            Wait::Sync(Some(node)) | Wait::SyncRange(node, ..)
-                if self.machine.has_disk_errors && process.fault_point(DISK_ERROR) =>
-            {
+            Wait::Sync(Some(node)) if self.machine.has_disk_errors && process.fault_point(DISK_ERROR) => {
                 self.files.fail_sync(node);
                 return Ok((-EIO).into());
             }
             Wait::Sync(node) => self.files.sync(node),
-            Wait::SyncRange(file, start, end) => self.files.sync_range(file, start..end),
             Wait::Retry(call) => super::poll::time_out(process, call),
             _ => {}
         }
@@ -228,9 +201,9 @@ impl Kernel {
     }
 
     /// Blocks for the 0.5 to 4 ms that a disk takes to sync. A crash in that time finds nothing synced yet.
-    pub(super) fn sync(&mut self, wait: Wait, result: i64) -> Result {
+    pub(super) fn sync(&mut self, node: Option<Node>, result: i64) -> Result {
         let latency = 500_000 + self.schedule.0.below(3_500_000);
-        self.block(wait, Some(latency), result)
+        self.block(Wait::Sync(node), Some(latency), result)
     }
 
     /// Returns the nanoseconds that `clock_gettime` gives for a clock.

@@ -8,7 +8,6 @@ use super::cell::Cell;
 use super::descriptors::Object;
 use super::files::HERE;
 use super::poll::milliseconds;
-use super::threads::Wait;
 use super::{Call, Error, Kernel, Process, Result, Stop, USER, unsupported};
 use crate::SECOND;
 
@@ -85,7 +84,7 @@ impl Kernel {
             | SYS_fadvise64 | SYS_sync_file_range | SYS_fchmod | SYS_fchown | SYS_fchdir => {
                 self.file_call(process, call)
             }
-            SYS_sync | SYS_syncfs => self.sync(Wait::Sync(None), 0),
+            SYS_sync | SYS_syncfs => self.sync(None, 0),
             SYS_truncate => self.resize(self.lookup(process, [HERE, a])?, b),
             SYS_stat | SYS_lstat => self.stat(process, [HERE, a], 0, b),
             SYS_newfstatat => self.stat(process, [a, b], d as i32, c),

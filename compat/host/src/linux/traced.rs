@@ -9,7 +9,7 @@ use libc::*;
 
 use super::descriptors::{Object, Open, open};
 use super::pipes::PipeEnd;
-use super::processes::{Exit, Task};
+use super::processes::Task;
 use super::real_files::Mapping;
 use super::threads::Wait;
 use super::{Call, Kernel, Process, Result, USER, unsupported};
@@ -60,8 +60,6 @@ pub(super) struct Traced {
     /// The `timerfd`s, and the monotonic time up to which threads have seen their expirations.
     pub timers: Vec<Weak<Open>>,
     pub reviewed_at: u64,
-    /// The processes that have ended, if the caller [judges them](Kernel::reporting_exits).
-    pub exits: Option<Vec<Exit>>,
     input: PipeEnd,
 }
 
@@ -76,16 +74,7 @@ impl Kernel {
         self.directory = self.files.lookup(ROOT, HOME.as_bytes()).ok();
         let (tasks, (mappings, timers)) = ([(first, Task::default())].into(), Default::default());
         Self {
-            traced: Some(Traced {
-                tasks,
-                first,
-                mappings,
-                next_mapping: 1 << 45,
-                timers,
-                reviewed_at: 0,
-                exits: None,
-                input,
-            }),
+            traced: Some(Traced { tasks, first, mappings, next_mapping: 1 << 45, timers, reviewed_at: 0, input }),
             ..self
         }
     }
@@ -93,14 +82,6 @@ impl Kernel {
     /// Adds to the program's standard input, and returns the number of bytes that it has yet to read.
     pub fn input(&mut self, bytes: &[u8]) -> usize {
         self.traced.as_ref().inspect(|traced| traced.input.push(bytes)).map_or(0, |traced| traced.input.unread())
-    }
-
-    /// Returns the path at this address if it names a simulated file, which the real kernel cannot execute.
-    fn own_executable(&self, process: &dyn Process, address: u64) -> Option<String> {
-        let path = process.string(address, PATH_MAX as usize).ok()?;
-        let start = if path.starts_with(b"/") { ROOT } else { self.directory? };
-        self.files.contents(self.files.lookup(start, &path).ok()?).ok()?;
-        Some(String::from_utf8_lossy(&path).into())
     }
 
     pub(super) fn dispatch_traced(&mut self, process: &mut dyn Process, thread: u32, call: Call) -> Option<Result> {
@@ -114,12 +95,7 @@ impl Kernel {
             }
             SYS_clock_getres if b == 0 => Ok(0),
             SYS_execve if self.threads_of(self.process).count() > 1 => unsupported("execve with several threads"),
-            SYS_execve => match self.own_executable(process, a) {
-                Some(path) => {
-                    unsupported(format!("the execution of {path}, a file of the host's own (run it as `sh {path}`)"))
-                }
-                None => Ok(NATIVE),
-            },
+            SYS_execve => Ok(NATIVE),
             SYS_wait4 | SYS_waitid => self.wait(process, call),
             SYS_kill => self.kill(process, a as i32, b as i32, false),
             SYS_tkill => self.kill(process, a as i32, b as i32, true),

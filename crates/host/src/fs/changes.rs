@@ -1,0 +1,117 @@
+//! The changes of nodes. The caller has resolved the paths, and checked that the change is allowed.
+
+use std::ops::Range;
+
+use super::image::Change;
+use super::journal::Event;
+use super::{Attributes, Entry, FileSystem, Inode, Node};
+
+impl FileSystem {
+    fn change(&mut self, change: Change, text: String) {
+        for node in change.nodes().chain([change.subject()]) {
+            self.copy_up(node);
+        }
+        self.record(Event::Change(change, text.clone(), self.now), &text);
+    }
+
+    /// Creates a node under a name that is free.
+    pub(crate) fn add(&mut self, entry: Entry, mut inode: Inode) -> Node {
+        self.copy_up(entry.0);
+        inode.is_volatile = self.inode(entry.0).is_volatile;
+        let node = self.last_node + 1;
+        let text = format!("create {}", self.describe(&entry));
+        let change = Change::Entries { node, is_directory: inode.is_directory(), removed: None, added: Some(entry) };
+        let naming = Event::Change(change, text.clone(), self.now);
+        self.record(Event::Create(node, inode.into(), Some(naming.into())), &text);
+        node
+    }
+
+    /// Creates a node that is in no directory. Its entry only describes it.
+    pub(crate) fn add_unnamed(&mut self, inode: Inode) -> Node {
+        let node = self.last_node + 1;
+        let text = format!("create {}", self.describe(&inode.entry));
+        self.record(Event::Create(node, inode.into(), None), &text);
+        node
+    }
+
+    pub(crate) fn add_link(&mut self, node: Node, entry: Entry) {
+        let text = format!("link {} as {}", self.name(node), self.describe(&entry));
+        self.change(Change::Entries { node, is_directory: false, removed: None, added: Some(entry) }, text);
+    }
+
+    pub(crate) fn remove_entry(&mut self, node: Node, entry: Entry) {
+        let text = format!("remove {}", self.describe(&entry));
+        let is_directory = self.inode(node).is_directory();
+        self.change(Change::Entries { node, is_directory, removed: Some(entry), added: None }, text);
+    }
+
+    /// Renames a node. `replaced` is the one that has the new name so far.
+    pub(crate) fn move_entry(&mut self, node: Node, from: Entry, to: Entry, replaced: Option<Node>) {
+        if let Some(replaced) = replaced {
+            self.copy_up(replaced);
+        }
+        let text = format!("rename {} to {}", self.describe(&from), self.describe(&to));
+        let is_directory = self.inode(node).is_directory();
+        self.change(Change::Entries { node, is_directory, removed: Some(from), added: Some(to) }, text);
+    }
+
+    /// Frees a node that nothing has open, if it has no name either.
+    pub(crate) fn release(&mut self, node: Node) {
+        if self.inode(node).links == 0 {
+            self.current.free(node);
+        }
+    }
+
+    /// Changes the attributes that `what` names, such as "mode".
+    pub(crate) fn set_attributes(&mut self, node: Node, what: &str, change: impl FnOnce(&mut Attributes)) {
+        let mut attributes = self.inode(node).attributes.clone();
+        attributes.changed = self.now.into();
+        change(&mut attributes);
+        self.change(Change::Attributes(node, attributes.into()), format!("set the {what} of {}", self.name(node)));
+    }
+
+    /// Writes to a file.
+    pub fn write(&mut self, file: Node, offset: u64, data: &[u8]) {
+        let text = format!("write {} bytes at {offset} of {}", data.len(), self.name(file));
+        self.change(Change::Write(file, offset as usize, data.into()), text);
+    }
+
+    /// Sets the size of a file.
+    pub fn truncate(&mut self, file: Node, length: u64) {
+        if self.contents(file).is_ok_and(|contents| contents.size() as u64 != length) {
+            self.change(Change::Resize(file, length as usize), format!("resize {} to {length} bytes", self.name(file)));
+        }
+    }
+
+    pub(crate) fn allocate(&mut self, file: Node, range: Range<usize>) {
+        let text = format!("allocate {} bytes at {} of {}", range.len(), range.start, self.name(file));
+        self.change(Change::Allocate(file, range), text);
+    }
+
+    pub(crate) fn punch(&mut self, file: Node, range: Range<usize>) {
+        let text = format!("punch a hole of {} bytes at {} of {}", range.len(), range.start, self.name(file));
+        self.change(Change::Punch(file, range), text);
+    }
+
+    /// `fsync`, or `sync` without a node.
+    pub fn sync(&mut self, node: Option<Node>) {
+        if let Some(node) = node {
+            // A replay must know the directories above it.
+            self.copy_up(node);
+        }
+        self.record(Event::Sync(node), &node.map_or("sync".into(), |node| format!("fsync {}", self.name(node))));
+    }
+
+    /// Syncs a range, and leaves the rest of the file as it is.
+    pub(crate) fn sync_range(&mut self, file: Node, range: Range<usize>) {
+        if self.is_of_0_1_2() {
+            return self.sync(Some(file));
+        }
+        self.record(Event::SyncRange(file, range), &format!("sync a write of {}", self.name(file)));
+    }
+
+    /// Records that an `fsync` has failed. What it should have written stays readable, but never becomes durable.
+    pub fn fail_sync(&mut self, node: Node) {
+        self.record(Event::FailedSync(node), &format!("failed fsync {}", self.name(node)));
+    }
+}

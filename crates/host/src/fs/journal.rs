@@ -1,0 +1,232 @@
+//! The journal, from which a host that starts again gets its files. Checkpoints keep it in proportion to the live data.
+
+use std::ops::Range;
+
+use rumormill_core::plan::FileSystemModel;
+use rumormill_core::{Context, Protocol};
+use serde::{Deserialize, Serialize};
+
+use super::durability::{Disk, Unsynced};
+use super::image::{Change, Image};
+use super::{Contents, FileSystem, Inode, Node, Owner};
+
+/// A checkpoint replaces the journal once that exceeds twice the live data by this much.
+const JOURNAL_SLACK_BYTES: u64 = 128 << 20;
+
+/// About what the simulator's disk needs for a record besides its value.
+const RECORD_BYTES: u64 = 256;
+
+const CHECKPOINT: &str = "checkpoint of all files";
+
+/// An entry of the journal, in the form of a key and a value for the simulator's disk.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Record {
+    /// The record's position and a description. Keys sort in the order of the journal.
+    pub key: String,
+    /// The encoded event.
+    pub value: Vec<u8>,
+    /// Whether it must be durable before the program goes on.
+    pub is_awaited: bool,
+}
+
+impl Record {
+    /// Writes the record to a peer's disk.
+    pub fn store<P: Protocol>(self, cx: &mut Context<'_, P>) {
+        let write = if self.is_awaited { Context::write } else { Context::write_behind };
+        write(cx, self.key.into(), Some(self.value));
+    }
+
+    /// Whether it makes all earlier records needless.
+    pub(crate) fn is_checkpoint(&self) -> bool {
+        self.key.split_once(' ').is_some_and(|(_, text)| text == CHECKPOINT)
+    }
+}
+
+/// Journals hold the index of a variant, so new ones go at the end.
+#[derive(Serialize, Deserialize)]
+pub(super) enum Event {
+    /// A change, with its description and its time.
+    Change(Change, String, u64),
+    /// An `fsync` of one node, or of all.
+    Sync(Option<Node>),
+    FailedSync(Node),
+    /// A power cut under the strict model, with its seed.
+    StrictPowerCut(u64),
+    /// A power cut under the default model.
+    PowerCut(u64),
+    /// The sync of a write with `O_DSYNC`, or an `msync`.
+    SyncRange(Node, Range<usize>),
+    /// A new node, and the change that names it, if any.
+    Create(Node, Box<Inode>, Option<Box<Event>>),
+    /// A node of the lower layer moves to the host's own. It was there all along, so no power cut undoes that.
+    CopyUp(Node, Box<Inode>),
+    /// The same for the contents of such a file.
+    CopyContents(Node, Contents),
+    Checkpoint(Box<Checkpoint>),
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Checkpoint {
+    disk: Disk,
+    /// What programs see, without the pages that are the same on the disk. `shared_pages` lists those.
+    current: Image,
+    shared_pages: Vec<(Node, Vec<usize>)>,
+    position: u64,
+    last_node: Node,
+}
+
+impl FileSystem {
+    /// Applies the records of a host's earlier lives.
+    pub(crate) fn load(&mut self, records: &[Vec<u8>]) {
+        for record in records {
+            self.position += 1;
+            self.journal_bytes += RECORD_BYTES + record.len() as u64;
+            // A fault of the simulator's disk can leave a record that cannot be decoded.
+            if let Ok(event) = postcard::from_bytes(record) {
+                self.apply(event);
+            }
+        }
+    }
+
+    /// Adds an event to the journal, and applies it. Returns what a power cut has lost.
+    pub(super) fn record(&mut self, event: Event, text: &str) -> Vec<String> {
+        let is_awaited =
+            !matches!(event, Event::Change(..) | Event::Create(..) | Event::CopyUp(..) | Event::CopyContents(..));
+        self.append(&event, text, is_awaited);
+        let losses = self.apply(event);
+        if self.journal_bytes > JOURNAL_SLACK_BYTES + 2 * self.current.bytes() {
+            self.write_checkpoint();
+        }
+        losses
+    }
+
+    fn append(&mut self, event: &Event, text: &str, is_awaited: bool) {
+        self.position += 1;
+        let key = match self.position {
+            position @ ..10_000_000 => format!("{position:07} {text}"),
+            // A colon sorts after the digits.
+            position => format!(":{position:020} {text}"),
+        };
+        let mut value = postcard::to_stdvec(event).unwrap_or_default();
+        value.shrink_to_fit();
+        self.journal_bytes += RECORD_BYTES + value.len() as u64;
+        self.journal.push(Record { key, value, is_awaited });
+    }
+
+    pub(super) fn write_checkpoint(&mut self) {
+        self.disk.collect_garbage(&self.current);
+        let mut current = self.current.clone();
+        let shared_pages = self.current.nodes().into_iter().filter_map(|node| {
+            let durable = &self.disk.durable.get(node)?.contents;
+            current.update(node, |inode| (node, inode.contents.take_equal(durable)))
+        });
+        let checkpoint = Checkpoint {
+            disk: self.disk.clone(),
+            shared_pages: shared_pages.collect(),
+            current,
+            position: self.position + 1,
+            last_node: self.last_node,
+        };
+        self.append(&Event::Checkpoint(checkpoint.into()), CHECKPOINT, false);
+        self.journal_bytes = 0;
+    }
+
+    fn restore(&mut self, Checkpoint { disk, mut current, shared_pages, position, last_node }: Checkpoint) {
+        for (node, numbers) in shared_pages {
+            let durable = &disk.durable.get(node).unwrap_or(Inode::FREED).contents;
+            current.update(node, |inode| inode.contents.restore_equal(durable, &numbers));
+        }
+        self.current = current;
+        self.disk = disk;
+        self.position = position;
+        self.last_node = last_node;
+        self.journal_bytes = 0;
+    }
+
+    /// Returns what programs see and what is durable, for a change that no power cut undoes.
+    pub(super) fn both_images(&mut self) -> [&mut Image; 2] {
+        [&mut self.current, &mut self.disk.durable]
+    }
+
+    pub(super) fn apply(&mut self, event: Event) -> Vec<String> {
+        match event {
+            Event::Change(change, text, time) => self.apply_change(change, text, time),
+            Event::Sync(None) => self.disk.sync_node(None, &self.current),
+            Event::Sync(Some(node)) => {
+                self.disk.sync_node(Some(node), &self.current);
+                self.disk.commit(&self.ancestors(node).collect::<Vec<_>>());
+            }
+            Event::SyncRange(file, range) => {
+                self.disk.sync_pages(file, &range, &self.current);
+                self.disk.commit(&self.ancestors(file).collect::<Vec<_>>());
+            }
+            Event::FailedSync(node) => self.disk.fail_sync(node),
+            Event::StrictPowerCut(seed) => return self.lose_unsynced(FileSystemModel::Strict, seed),
+            Event::PowerCut(seed) => return self.lose_unsynced(FileSystemModel::Default, seed),
+            Event::Create(node, inode, naming) => {
+                self.add_inode(node, &inode);
+                if let Some(naming) = naming {
+                    self.apply(*naming);
+                }
+            }
+            Event::CopyUp(node, inode) => {
+                self.lower.remove(&node);
+                for image in self.both_images() {
+                    image.insert(node, Inode { links: 0, ..(*inode).clone() });
+                    image.link(&inode.entry, node);
+                    image.update(inode.parent(), |parent| parent.hidden.insert(inode.name().into()));
+                }
+            }
+            Event::CopyContents(file, contents) => {
+                for image in self.both_images() {
+                    image.update(file, |inode| {
+                        inode.contents = contents.clone();
+                        inode.origin = None;
+                    });
+                }
+            }
+            Event::Checkpoint(checkpoint) => self.restore(*checkpoint),
+        }
+        Vec::new()
+    }
+
+    fn add_inode(&mut self, node: Node, inode: &Inode) {
+        self.last_node = self.last_node.max(node);
+        for image in self.both_images() {
+            image.insert(node, inode.clone());
+        }
+    }
+
+    fn apply_change(&mut self, change: Change, text: String, time: u64) {
+        // A journal of release 0.1.2 creates a node by naming it.
+        if let Change::Entries { node, is_directory, .. } = change
+            && self.current.get(node).is_none()
+        {
+            self.add_inode(node, &Inode::plain(is_directory, Owner::USER, time.into()));
+        }
+        let bytes = self.bytes_held_by(&change);
+        self.current.apply(&change, time.into());
+        if change.nodes().all(|node| self.inode(node).is_volatile) {
+            self.disk.has_doomed_data = true;
+        } else {
+            self.disk.add(Unsynced { change, text, time: time.into(), is_committed: false, bytes }, &self.current);
+        }
+    }
+
+    /// Returns the size of a write, or of the file that would come back if a change were lost.
+    fn bytes_held_by(&self, change: &Change) -> u64 {
+        let unlinked = match change {
+            Change::Write(_, _, data) => return data.len() as u64,
+            Change::Entries { added: Some((directory, name)), .. } => self.inode(*directory).entries.get(name),
+            Change::Entries { node, .. } | Change::Resize(node, 0) => Some(node),
+            _ => None,
+        };
+        unlinked.map_or(0, |node| self.inode(*node).contents.chunks().map(|(_, bytes)| bytes.len() as u64).sum())
+    }
+
+    fn lose_unsynced(&mut self, model: FileSystemModel, seed: u64) -> Vec<String> {
+        let losses = self.disk.cut_power(model, seed);
+        self.current.clone_from(&self.disk.durable);
+        losses
+    }
+}

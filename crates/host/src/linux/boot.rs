@@ -1,0 +1,178 @@
+//! Starts a kernel and its first process.
+
+use std::collections::BTreeSet;
+
+use rumormill_core::Rng;
+
+use super::prelude::*;
+use super::process::{Process, Thread};
+use super::scheduler::Scheduler;
+use super::vfs::Place;
+use super::{Guest, NewThread};
+use crate::driver::{Boot, Clocks};
+use crate::fs::{FileSystem, Owner, ROOT, Record};
+use crate::net::Network;
+
+/// The folder in which a whole program starts.
+pub const HOME: &str = "/host";
+
+/// The default size of a host's disk.
+pub const DISK_BYTES: u64 = 2 << 30;
+
+/// The identity of a host, and its differences from others.
+#[derive(Clone)]
+pub struct Machine {
+    /// The host's number, from 1.
+    pub number: u32,
+    /// The number of hosts.
+    pub hosts: u32,
+    /// The host's name.
+    pub name: String,
+    /// The size of its disk.
+    pub disk_bytes: u64,
+    /// Whether the disk has the fault points [`DISK_FULL`](super::DISK_FULL) and [`DISK_ERROR`](super::DISK_ERROR).
+    pub has_disk_errors: bool,
+    /// What it runs.
+    pub tenant: Tenant,
+}
+
+/// What a host runs.
+#[derive(Clone)]
+pub enum Tenant {
+    /// Real processes under a [`Tracer`](super::Tracer), which [`Kernel::start_command`] starts.
+    Programs {
+        /// The absolute paths and the contents of the files with which the host starts.
+        files: Vec<(String, String)>,
+        /// Whether the command runs as root, and not as the ordinary user 1000.
+        is_root: bool,
+    },
+    /// Threads in a real process that all hosts share. They have no children, signal handlers or mapped files.
+    Threads {
+        /// The first thread.
+        main: NewThread,
+        /// The lowest descriptor after the standard streams. Each host has a range of its own, so that a descriptor
+        /// that has leaked from another is noticed.
+        first_descriptor: i32,
+        /// Whether a thread can lose its turn at a call that does not wait. If not, it may hold real locks.
+        is_preemptive: bool,
+    },
+}
+
+/// What a kernel's processes had stored in mapped files when the host went down.
+#[derive(Default)]
+pub struct Remains {
+    /// The position in the journal that the records follow.
+    position: u64,
+    /// Those stores, as writes that were not synced.
+    pub records: Vec<Record>,
+}
+
+impl Machine {
+    pub(super) fn runs_programs(&self) -> bool {
+        matches!(self.tenant, Tenant::Programs { .. })
+    }
+
+    fn owner(&self) -> Owner {
+        if matches!(self.tenant, Tenant::Programs { is_root: true, .. }) { Owner::ROOT } else { Owner::USER }
+    }
+
+    fn initial_files(&self, boot: &Boot) -> FileSystem {
+        let model = boot.situation.file_system;
+        let Tenant::Programs { files, .. } = &self.tenant else { return FileSystem::new(&[], self.owner(), model) };
+        // What a power cut tears depends on the numbers of nodes, so a run of release 0.1.2 gets no further ones.
+        let tmpfs = model.map(|_| ("/run/shm/".into(), String::new()));
+        let mut files = FileSystem::new(&[files, tmpfs.as_slice()].concat(), self.owner(), model);
+        for path in ["/", "/etc", "/run", "/tmp"] {
+            files.merge(path);
+        }
+        for path in ["/run", "/run/shm"] {
+            files.prepare(path, |inode| inode.is_volatile = true);
+        }
+        files.prepare("/run/shm", |inode| inode.attributes.mode = 0o1777);
+        files
+    }
+}
+
+impl Kernel {
+    /// Boots a kernel. `remains` are those of the host's previous one.
+    #[must_use]
+    pub fn boot(machine: Machine, boot: Boot, remains: Remains) -> Self {
+        let mut files = machine.initial_files(&boot);
+        files.load(&boot.journal);
+        // If the simulator's disk has lost earlier records, or has been wiped, these are lost too.
+        if files.position() == remains.position {
+            files.load(&remains.records.iter().map(|record| record.value.clone()).collect::<Vec<_>>());
+            files.journal = remains.records;
+        }
+        let losses = files.mount(boot.situation.ending, boot.power_cut_seed);
+        let is_preemptive = !matches!(machine.tenant, Tenant::Threads { is_preemptive: false, .. });
+        let mut rng = boot.rng;
+        let mut kernel = Self {
+            network: Network::new(machine.number, machine.hosts, Rng::new(rng.next_u64())),
+            entropy: Rng::new(rng.next_u64()),
+            scheduler: Scheduler::new(&mut rng, is_preemptive),
+            boot_id: rng.next_u64(),
+            machine,
+            files,
+            clocks: Clocks::default(),
+            threads: Table::default(),
+            processes: Table::default(),
+            first_pid: 0,
+            last_id: 0,
+            open: Default::default(),
+            inodes: Table::default(),
+            timers: Table::default(),
+            ipc: Default::default(),
+            omissions: BTreeSet::new(),
+            new_omissions: Vec::new(),
+            losses,
+            exits: Vec::new(),
+        };
+        if let Tenant::Threads { main, first_descriptor, .. } = kernel.machine.tenant {
+            // The range of descriptors tells the hosts and their lives apart, so it serves for the process id too.
+            let pid = first_descriptor.cast_unsigned() / super::file::DESCRIPTORS_PER_HOST;
+            kernel.add_first_process(pid, main, ROOT);
+            kernel.processes[pid].descriptors.number_from(first_descriptor);
+            // The runtimes of Rust and Python have done this in the real process.
+            kernel.processes[pid].signals.ignore(libc::SIGPIPE);
+        }
+        kernel
+    }
+
+    /// Executes a command in the tracer's new process `pid`. The host must have no other process.
+    ///
+    /// # Errors
+    /// Those of execve(2).
+    pub fn start_command(
+        &mut self,
+        guest: &mut dyn Guest,
+        pid: Pid,
+        command: &[String],
+        environment: &[String],
+    ) -> Result<(), Errno> {
+        let home = self.files.lookup(ROOT, HOME.as_bytes()).unwrap_or(ROOT);
+        self.add_first_process(pid, NewThread { id: pid, exit_word: 0 }, home);
+        let bytes = |words: &[String]| words.iter().map(|word| word.as_bytes().to_vec()).collect::<Vec<_>>();
+        let mut cx = Context::new(self, guest, pid, pid);
+        let path = command.first().ok_or(ENOENT)?.as_bytes();
+        let place = cx.find(Fd::HERE, path, AtFlags::empty());
+        place.and_then(|place| cx.exec(place, path, bytes(command), bytes(environment))).map_err(Error::errno)
+    }
+
+    fn add_first_process(&mut self, pid: Pid, main: NewThread, directory: Node) {
+        self.first_pid = pid;
+        self.last_id = pid;
+        self.hold(&Place::Node(directory));
+        self.processes.insert(pid, Process::first(pid, self.machine.owner(), directory, self.clocks.monotonic));
+        self.threads.insert(main.id, Thread::new(pid, main.exit_word));
+        self.open_standard_streams(pid);
+    }
+
+    /// Ends a kernel whose host has gone down. Stores to a mapped file make no system call, so they are found only now.
+    #[must_use]
+    pub fn into_remains(mut self, guest: &mut dyn Guest) -> Remains {
+        let position = self.files.position();
+        self.write_back_all(guest);
+        Remains { position, records: self.files.journal }
+    }
+}

@@ -1,0 +1,179 @@
+//! Advisory locks, which belong to an inode: those of flock(2), and the record locks of fcntl(2).
+
+use std::ops::Range;
+
+use crate::linux::abi::RecordLock;
+use crate::linux::prelude::*;
+use crate::linux::wait::State;
+
+/// The end of a lock that follows its file as that grows.
+const NO_END: usize = i64::MAX as usize + 1;
+
+/// Linux follows a chain of waiting processes this far: see the bugs of fcntl(2).
+const DEADLOCK_STEPS_MAX: usize = 10;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Holder {
+    Process(Pid),
+    /// An open file description, with `F_OFD_SETLK`.
+    Description(FileId),
+    /// The same with `flock`, whose locks conflict only with each other.
+    Flock(FileId),
+}
+
+#[derive(Clone)]
+struct Lock {
+    holder: Holder,
+    range: Range<usize>,
+    is_exclusive: bool,
+}
+
+#[derive(Clone, Default)]
+pub struct Locks(Vec<Lock>);
+
+impl Locks {
+    fn conflict(&self, wanted: &Lock) -> Option<Lock> {
+        let conflicts = |held: &&Lock| {
+            held.holder != wanted.holder
+                && matches!(held.holder, Holder::Flock(_)) == matches!(wanted.holder, Holder::Flock(_))
+                && (held.is_exclusive || wanted.is_exclusive)
+                && held.range.start < wanted.range.end
+                && wanted.range.start < held.range.end
+        };
+        self.0.iter().filter(conflicts).min_by_key(|held| held.range.start).cloned()
+    }
+
+    /// Cuts a range out of a holder's locks, and returns whether it had any.
+    fn release(&mut self, holder: Holder, range: &Range<usize>) -> bool {
+        let own: Vec<Lock> = self.0.extract_if(.., |lock| lock.holder == holder).collect();
+        for lock in &own {
+            let before = lock.range.start..lock.range.end.min(range.start);
+            let after = lock.range.start.max(range.end)..lock.range.end;
+            self.0.extend([before, after].into_iter().filter(|it| !it.is_empty()).map(|range| Lock { range, ..*lock }));
+        }
+        !own.is_empty()
+    }
+
+    /// Adds a lock where its holder has none, and merges it with neighbours of the same kind.
+    fn add(&mut self, mut new: Lock) {
+        let Lock { holder, range, is_exclusive } = new.clone();
+        let is_alike = |lock: &Lock| lock.holder == holder && lock.is_exclusive == is_exclusive;
+        let touches = |lock: &Lock| lock.range.end == range.start || lock.range.start == range.end;
+        for neighbour in self.0.extract_if(.., |lock| is_alike(lock) && touches(lock)) {
+            new.range = new.range.start.min(neighbour.range.start)..new.range.end.max(neighbour.range.end);
+        }
+        self.0.push(new);
+    }
+}
+
+impl Kernel {
+    fn unlock(&mut self, node: Node, holder: Holder, range: &Range<usize>) {
+        if self.inodes[node].locks.release(holder, range) {
+            self.wake(Channel::Locks(node));
+        }
+    }
+
+    pub(super) fn release_locks_of_process(&mut self, node: Node, pid: Pid) {
+        self.unlock(node, Holder::Process(pid), &(0..NO_END));
+    }
+
+    pub(super) fn release_locks_of_file(&mut self, node: Node, file: FileId) {
+        self.unlock(node, Holder::Description(file), &(0..NO_END));
+        self.unlock(node, Holder::Flock(file), &(0..NO_END));
+    }
+
+    /// Returns the process for whose record lock this one waits.
+    fn blocker_of(&self, pid: Pid) -> Option<Pid> {
+        self.threads.values().filter(|thread| thread.process == pid).find_map(|thread| match &thread.state {
+            State::Waiting(wait) if let [_, Channel::LockHolder(holder)] = wait.channels[..] => Some(holder),
+            _ => None,
+        })
+    }
+}
+
+fn lockable(cx: &Context<'_>, file: File) -> Result<Node> {
+    cx.kernel.node_of(file.id).map_or_else(|| refuse("a lock on a pipe, a socket or a device"), Ok)
+}
+
+fn acquire(cx: &mut Context<'_>, node: Node, lock: Lock, waits: bool) -> Result {
+    let Some(held) = cx.kernel.inodes[node].locks.conflict(&lock) else {
+        cx.kernel.unlock(node, lock.holder, &lock.range);
+        cx.kernel.inodes[node].locks.add(lock);
+        return Ok(());
+    };
+    ensure(waits, EAGAIN)?;
+    let mut channels = vec![Channel::Locks(node)];
+    if let (Holder::Process(waiter), Holder::Process(holder)) = (lock.holder, held.holder) {
+        let mut chain = std::iter::successors(Some(holder), |pid| cx.kernel.blocker_of(*pid)).take(DEADLOCK_STEPS_MAX);
+        ensure(chain.all(|pid| pid != waiter), libc::EDEADLK)?;
+        channels.push(Channel::LockHolder(holder));
+    }
+    cx.block(&channels, Timeout::Never, EAGAIN)
+}
+
+/// The lock belongs to the open file description, so it survives `fork` and `dup`.
+pub fn sys_flock(cx: &mut Context<'_>, fd: Fd, operation: i32) -> Result {
+    let kind = operation & !libc::LOCK_NB;
+    ensure([libc::LOCK_SH, libc::LOCK_EX, libc::LOCK_UN].contains(&kind), EINVAL)?;
+    let file = cx.file(fd)?;
+    let node = lockable(cx, file)?;
+    let lock = Lock { holder: Holder::Flock(file.id), range: 0..NO_END, is_exclusive: kind == libc::LOCK_EX };
+    // Linux gives up the old lock first, so a conversion is not atomic.
+    cx.kernel.unlock(node, lock.holder, &lock.range);
+    if kind == libc::LOCK_UN { Ok(()) } else { acquire(cx, node, lock, operation & libc::LOCK_NB == 0) }
+}
+
+fn decode(cx: &Context<'_>, file: File, holder: Holder, request: &RecordLock) -> Result<(Node, Lock)> {
+    let node = lockable(cx, file)?;
+    let start = cx.kernel.offset_in(file, cx.kernel.size_of(node), request.start, request.whence.into())?;
+    let length = request.length.unsigned_abs() as usize;
+    let range = match request.length {
+        0 => start..NO_END,
+        1.. => start..start + length,
+        _ => start.checked_sub(length).ok_or(EINVAL)?..start,
+    };
+    ensure(range.end <= NO_END, libc::EOVERFLOW)?;
+    ensure(matches!(holder, Holder::Process(_)) || request.pid == 0, EINVAL)?;
+    Ok((node, Lock { holder, range, is_exclusive: i32::from(request.kind) == libc::F_WRLCK }))
+}
+
+/// `F_SETLK`, `F_SETLKW` and their variants for descriptions.
+pub fn set_record_lock(
+    cx: &mut Context<'_>,
+    file: File,
+    holder: Holder,
+    request: Pointer<RecordLock>,
+    waits: bool,
+) -> Result {
+    let request = cx.read(request)?;
+    let (node, lock) = decode(cx, file, holder, &request)?;
+    match request.kind.into() {
+        libc::F_RDLCK => ensure(file.flags.reads(), EBADF)?,
+        libc::F_WRLCK => ensure(file.flags.writes(), EBADF)?,
+        libc::F_UNLCK => {
+            cx.kernel.unlock(node, holder, &lock.range);
+            return Ok(());
+        }
+        _ => return Err(EINVAL.into()),
+    }
+    acquire(cx, node, lock, waits)
+}
+
+/// `F_GETLK` and `F_OFD_GETLK`.
+pub fn get_record_lock(cx: &mut Context<'_>, file: File, holder: Holder, pointer: Pointer<RecordLock>) -> Result {
+    let request = cx.read(pointer)?;
+    ensure([libc::F_RDLCK, libc::F_WRLCK].contains(&request.kind.into()), EINVAL)?;
+    let (node, lock) = decode(cx, file, holder, &request)?;
+    let answer = match cx.kernel.inodes[node].locks.conflict(&lock) {
+        None => RecordLock { kind: libc::F_UNLCK as i16, ..request },
+        Some(Lock { holder, range, is_exclusive }) => RecordLock {
+            kind: if is_exclusive { libc::F_WRLCK } else { libc::F_RDLCK } as i16,
+            whence: libc::SEEK_SET as i16,
+            start: range.start as i64,
+            length: if range.end == NO_END { 0 } else { range.len() as i64 },
+            pid: if let Holder::Process(pid) = holder { pid.cast_signed() } else { -1 },
+            ..request
+        },
+    };
+    cx.write(pointer, answer)
+}

@@ -1,0 +1,333 @@
+//! Draws the next thread after each system call, and decides when a host's work takes virtual time.
+
+use rumormill_core::Rng;
+
+use super::prelude::*;
+use super::wait::{State, Then, Unfinished, Wait};
+use super::{Call, Completion, Guest, Step, Stop, calls};
+
+/// The probabilities that a thread keeps running after a call. Each start draws one, since some races need many
+/// switches and others a long undisturbed run.
+const STICKINESS: [f64; 3] = [0.0, 0.8, 0.99];
+
+/// A host that takes this many steps without becoming idle is charged some virtual time. That time doubles while it stays
+/// busy, so that a loop that waits for the clock ends, and one that never ends is cheap to simulate. A traced program's
+/// steps cost more, so it gets fewer.
+const BUSY_STEPS: u32 = 20_000;
+const BUSY_STEPS_OF_PROGRAMS: u32 = 2_000;
+const BUSY_TIME_MAX: u64 = 128 * MILLISECOND;
+
+/// The time for which a host may stand still after it has changed a file. Otherwise all calls of a step would happen at
+/// one instant, and no kill could come between a truncation and the write that follows it.
+const FILE_CHANGE_TIME: u64 = MILLISECOND / 4;
+
+/// After writing this much to files or its output, a host stands still for a nanosecond per byte. That bounds what one
+/// activation hands to the simulator.
+const BURST_BYTES: u64 = 4 << 20;
+
+/// A disk takes this long to sync. A crash in that time finds nothing synced yet.
+const SYNC_TIME: std::ops::Range<u64> = MILLISECOND / 2..4 * MILLISECOND;
+
+/// What each call adds to the CPU clocks.
+const CALL_CPU_TIME: u64 = 500;
+
+/// How often a thread may poll in vain, or yield, before each further round takes time.
+const FREE_POLLS: u32 = 8;
+const FREE_YIELDS: u32 = 200;
+const POLL_DELAY_MAX: u64 = 10 * MILLISECOND;
+
+#[derive(Clone)]
+pub struct Scheduler {
+    pub rng: Rng,
+    stickiness: f64,
+    /// The thread that has just run, unless it has given up its turn.
+    last: Option<Tid>,
+    /// The monotonic time until which the host stands still, and the last such time for being busy.
+    busy_until: u64,
+    busy_time: u64,
+    /// The changes of files since the host was last idle, and the bytes written since it last stood still.
+    file_changes: u32,
+    pub written_bytes: u64,
+    /// Counts the steps after which a thread that polls memory may find something new.
+    work: u64,
+    /// No wait or timer ends before this monotonic time.
+    next_review: u64,
+    /// The processes that a signal has killed, with that signal.
+    pub doomed: Vec<(Pid, i32)>,
+}
+
+impl Scheduler {
+    pub fn new(rng: &mut Rng, is_preemptive: bool) -> Self {
+        let own_rng = Rng::new(rng.next_u64());
+        let stickiness = STICKINESS[rng.below(STICKINESS.len() as u64) as usize];
+        Self {
+            rng: own_rng,
+            stickiness: if is_preemptive { stickiness } else { 1.0 },
+            last: None,
+            busy_until: 0,
+            busy_time: 0,
+            file_changes: 0,
+            written_bytes: 0,
+            work: 0,
+            next_review: 0,
+            doomed: Vec::new(),
+        }
+    }
+
+    pub fn draw_sync_time(&mut self) -> u64 {
+        SYNC_TIME.start + self.rng.below(SYNC_TIME.end - SYNC_TIME.start)
+    }
+
+    /// Says that something is due at this monotonic time.
+    pub fn review_at(&mut self, time: u64) {
+        self.next_review = self.next_review.min(time);
+    }
+
+    /// Counts a change of a file, and returns whether it takes time. The nth does with probability 2/n, so that a
+    /// program that writes much is hardly slowed down.
+    fn stands_still(&mut self) -> bool {
+        self.file_changes += 1;
+        self.rng.chance(2.0 / f64::from(self.file_changes))
+    }
+}
+
+/// Returns a delay that doubles with each round.
+fn back_off(round: u32, max: u64) -> u64 {
+    (FILE_CHANGE_TIME << round.min(16)).min(max)
+}
+
+impl Kernel {
+    /// Runs the threads until all of them wait, or the host stands still.
+    pub(super) fn run_threads(&mut self, guest: &mut dyn Guest) -> Result<(), Stop> {
+        if self.clocks.monotonic >= self.scheduler.busy_until {
+            self.scheduler.next_review = 0;
+            self.scheduler.written_bytes = 0;
+            let pause = self.run_until_pause(guest)?;
+            self.scheduler.busy_until = self.clocks.monotonic + pause;
+        }
+        Ok(())
+    }
+
+    /// Returns the time for which the host then stands still.
+    fn run_until_pause(&mut self, guest: &mut dyn Guest) -> Result<u64, Stop> {
+        for _ in 0..if self.machine.runs_programs() { BUSY_STEPS_OF_PROGRAMS } else { BUSY_STEPS } {
+            self.settle(guest)?;
+            let Some(tid) = self.choose().or_else(|| self.choose_yielding()) else {
+                self.scheduler.last = None;
+                self.scheduler.busy_time = 0;
+                self.scheduler.file_changes = 0;
+                return Ok(0);
+            };
+            let position = self.files.position();
+            self.scheduler.last = Some(tid);
+            self.step(guest, tid)?;
+            if self.scheduler.written_bytes >= BURST_BYTES {
+                return Ok(self.scheduler.written_bytes);
+            }
+            let has_changed_file = self.files.position() != position && !self.files.is_of_0_1_2();
+            if has_changed_file
+                && self.threads.get(&tid).is_some_and(|it| it.can_run())
+                && self.scheduler.stands_still()
+            {
+                return Ok(FILE_CHANGE_TIME);
+            }
+        }
+        self.scheduler.busy_time = (2 * self.scheduler.busy_time).clamp(MILLISECOND, BUSY_TIME_MAX);
+        if let Some(tid) = self.scheduler.last.take() {
+            self.charge(tid, self.scheduler.busy_time);
+        }
+        Ok(self.scheduler.busy_time)
+    }
+
+    /// Does what has become due without any thread.
+    fn settle(&mut self, guest: &mut dyn Guest) -> Result<(), Stop> {
+        if self.clocks.monotonic >= self.scheduler.next_review {
+            self.fire_timers();
+            self.complete_aio(guest);
+            self.expire_waits(guest);
+            self.scheduler.next_review = self.next_deadline().unwrap_or(u64::MAX);
+        }
+        loop {
+            self.forward_network_events();
+            let Some((pid, signal)) = self.scheduler.doomed.pop() else { return Ok(()) };
+            self.end_process(guest, pid, signal)?;
+        }
+    }
+
+    fn expire_waits(&mut self, guest: &mut dyn Guest) {
+        let now = self.clocks.monotonic;
+        for tid in self.threads.keys_where(|thread| thread.state.deadline().is_some_and(|deadline| deadline <= now)) {
+            if let State::Waiting(Wait { then: Then::Sync(jobs, completion), .. }) = &self.threads[tid].state {
+                let (jobs, completion) = (jobs.clone(), *completion);
+                let result = self.perform_syncs(guest, &jobs);
+                self.threads[tid].state = State::Ready(result.map_or_else(failure, |()| completion));
+            } else {
+                self.threads[tid].state.wake();
+            }
+        }
+    }
+
+    /// Returns the next monotonic time at which a thread can go on without further input.
+    pub(super) fn next_deadline(&self) -> Option<u64> {
+        if self.scheduler.busy_until > self.clocks.monotonic {
+            return Some(self.scheduler.busy_until);
+        }
+        let waits = self.threads.values().filter_map(|thread| thread.state.deadline());
+        waits.chain(self.timer_deadline()).chain(self.aio_deadline()).min()
+    }
+
+    fn choose(&mut self) -> Option<Tid> {
+        let Scheduler { rng, stickiness, last, .. } = &mut self.scheduler;
+        let mut ready = self.threads.iter().filter(|(_, thread)| thread.can_run()).map(|(tid, _)| *tid);
+        let last = last.filter(|last| self.threads.get(last).is_some_and(|thread| thread.can_run()));
+        match ready.clone().count() {
+            0 | 1 => ready.next(),
+            _ if last.is_some() && rng.chance(*stickiness) => last,
+            count => ready.nth(rng.below(count as u64) as usize),
+        }
+    }
+
+    fn choose_yielding(&mut self) -> Option<Tid> {
+        for thread in self.threads.values_mut() {
+            if matches!(thread.state, State::Yielding { work, .. } if work != self.scheduler.work) {
+                thread.state.wake();
+            }
+        }
+        self.choose()
+    }
+
+    fn step(&mut self, guest: &mut dyn Guest, tid: Tid) -> Result<(), Stop> {
+        let thread = &mut self.threads[tid];
+        let (pid, unfinished) = (thread.process, thread.unfinished.take());
+        let completion = if let State::Ready(completion) = thread.state { Some(completion) } else { None };
+        let mut cx = Context::new(self, guest, pid, tid);
+        match (completion, unfinished) {
+            (Some(completion), _) => cx.resume(completion)?,
+            (None, Some(Unfinished { call, progress })) => {
+                cx.progress = progress;
+                cx.perform(call)?;
+            }
+            (None, None) => unreachable!("only a thread with an unfinished call retries"),
+        }
+        for file in unfinished.into_iter().flat_map(|it| it.progress.held_files()) {
+            self.release_file(file);
+        }
+        Ok(())
+    }
+
+    /// Adds to the CPU clocks of a thread and its process.
+    fn charge(&mut self, tid: Tid, time: u64) {
+        if let Some(thread) = self.threads.get_mut(&tid) {
+            thread.cpu_time += time;
+            self.processes[thread.process].cpu_time += time;
+        }
+    }
+}
+
+pub fn failure(errno: Errno) -> Completion {
+    Completion::Return(-i64::from(errno))
+}
+
+impl Context<'_> {
+    fn resume(&mut self, completion: Completion) -> Result<(), Stop> {
+        let Some(completion) = self.handle_signals(completion)? else { return Ok(()) };
+        self.thread_mut().state = State::Ready(Completion::Unchanged);
+        match self.guest.resume(self.tid, completion) {
+            Step::Call(call) => {
+                self.kernel.charge(self.tid, CALL_CPU_TIME);
+                // A loop that yields may look at the clock too.
+                if ![libc::SYS_sched_yield, libc::SYS_clock_gettime, libc::SYS_gettimeofday].contains(&call.0) {
+                    self.kernel.scheduler.work += 1;
+                    self.thread_mut().yields = 0;
+                }
+                self.perform(call)?;
+            }
+            Step::Spawned(new) => {
+                let thread = self.thread().child(self.pid, new.exit_word);
+                self.kernel.threads.insert(new.id, thread);
+                self.set_state(State::Ready(Completion::Return(new.id.into())));
+            }
+            Step::Fault { signal, code } => self.handle_fault(signal, code)?,
+            Step::Spinning => self.spin(),
+            Step::Parked => {
+                let then = Then::Complete(Completion::Return(0));
+                self.set_state(State::Waiting(Wait { channels: vec![Channel::Parked], deadline: None, then }));
+            }
+            Step::Stopped(stop) => return Err(stop),
+        }
+        Ok(())
+    }
+
+    fn perform(&mut self, call: Call) -> Result<(), Stop> {
+        let state = match calls::dispatch(self, call) {
+            Ok(State::Ready(completion)) if !self.syncs.is_empty() => {
+                let deadline = Some(self.kernel.clocks.monotonic + self.kernel.scheduler.draw_sync_time());
+                let then = Then::Sync(std::mem::take(&mut self.syncs), completion);
+                State::Waiting(Wait { channels: Vec::new(), deadline, then })
+            }
+            Ok(state) => state,
+            Err(Error::Errno(errno)) => State::Ready(failure(errno)),
+            Err(Error::Interrupted) => State::Ready(Completion::Restart),
+            Err(Error::Blocked(wait)) => {
+                for file in self.progress.held_files() {
+                    self.kernel.retain_file(file);
+                }
+                self.progress.is_retry = true;
+                self.thread_mut().unfinished = Some(Unfinished { call, progress: self.progress });
+                // A thread that is willing to wait is in no busy loop.
+                if wait.deadline.is_none() || !calls::is_poll(call) {
+                    self.thread_mut().empty_polls = 0;
+                }
+                State::Waiting(wait)
+            }
+            Err(Error::Stop(stop)) => return Err(stop),
+        };
+        self.set_state(state);
+        Ok(())
+    }
+
+    /// Sets the calling thread's state, unless it has ended.
+    fn set_state(&mut self, state: State) {
+        if let Some(deadline) = state.deadline() {
+            self.kernel.scheduler.review_at(deadline);
+        }
+        if let Some(thread) = self.kernel.threads.get_mut(&self.tid) {
+            thread.state = state;
+        }
+    }
+
+    fn spin(&mut self) {
+        let round = self.thread().yields;
+        let delay = back_off(round, BUSY_TIME_MAX);
+        self.thread_mut().yields += 1;
+        self.kernel.scheduler.work += u64::from(round == 0);
+        self.kernel.charge(self.tid, delay.min(POLL_DELAY_MAX));
+        self.set_state(self.yielding(Completion::Unchanged, delay));
+    }
+
+    fn yielding(&self, completion: Completion, delay: u64) -> State {
+        State::Yielding { completion, work: self.kernel.scheduler.work, deadline: self.kernel.clocks.monotonic + delay }
+    }
+
+    /// Returns the timeout of a poll that has found nothing. Those of a program that never waits take more and more
+    /// time, which makes it cheap to simulate.
+    pub fn slow_down_polling(&mut self, timeout: Timeout) -> Timeout {
+        if timeout != Timeout::After(0) || !self.kernel.machine.runs_programs() {
+            self.thread_mut().empty_polls = 0;
+            return timeout;
+        }
+        self.thread_mut().empty_polls += u32::from(!self.progress.is_retry);
+        let round = self.thread().empty_polls.checked_sub(FREE_POLLS);
+        Timeout::After(round.map_or(0, |round| back_off(round, POLL_DELAY_MAX)))
+    }
+}
+
+/// sched_yield(2). A thread that does nothing else waits for another, and so is treated like one that spins.
+pub fn sys_sched_yield(cx: &mut Context<'_>) -> Result<State> {
+    cx.kernel.scheduler.last = None;
+    cx.thread_mut().yields += 1;
+    Ok(match cx.thread().yields.checked_sub(FREE_YIELDS).filter(|_| cx.kernel.machine.runs_programs()) {
+        Some(round) => cx.yielding(Completion::Return(0), back_off(round, POLL_DELAY_MAX)),
+        None => State::Ready(Completion::Return(0)),
+    })
+}

@@ -1,0 +1,170 @@
+//! Follows a path: see path_resolution(7).
+
+use super::{Access, Place};
+use crate::fs::{FileType, NAME_MAX, ROOT};
+use crate::linux::context::lower_of;
+use crate::linux::file::Identity;
+use crate::linux::prelude::*;
+use crate::linux::synthetic::Item;
+
+const LINKS_MAX: u32 = 40;
+
+/// When a symbolic link at the end of a path is followed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Follow {
+    Always,
+    /// Only before a trailing slash, as by `lstat`.
+    BeforeSlash,
+    /// Not before a trailing slash, with which `O_CREAT` fails anyway.
+    UnlessSlash,
+    /// As by the calls that change a directory's entries.
+    Never,
+}
+
+/// A path whose last name may be missing.
+pub struct Resolved {
+    pub directory: Place,
+    pub name: Vec<u8>,
+    pub place: Option<Place>,
+    pub has_trailing_slash: bool,
+}
+
+pub enum Link {
+    Text(Vec<u8>),
+    /// A link of `/proc` that leads to a file whatever its name is by now: see symlink(7).
+    Magic(Place),
+}
+
+impl Context<'_> {
+    /// Returns what a path in the caller's memory leads to.
+    pub fn lookup(&mut self, directory: Fd, path: Text, flags: AtFlags) -> Result<Place> {
+        self.find(directory, &self.read_path(path)?, flags)
+    }
+
+    pub fn find(&mut self, directory: Fd, path: &[u8], flags: AtFlags) -> Result<Place> {
+        if path.is_empty() && flags.contains(AtFlags::AT_EMPTY_PATH) {
+            return self.place_at(directory);
+        }
+        let follow = if flags.contains(AtFlags::AT_SYMLINK_NOFOLLOW) { Follow::BeforeSlash } else { Follow::Always };
+        let Resolved { place, has_trailing_slash, .. } = self.resolve(directory, path, follow)?;
+        let place = place.ok_or(ENOENT)?;
+        ensure(!has_trailing_slash || self.is_directory(&place), ENOTDIR)?;
+        Ok(place)
+    }
+
+    fn place_at(&self, fd: Fd) -> Result<Place> {
+        if fd == Fd::HERE {
+            Ok(self.process().directory.clone())
+        } else {
+            Ok(self.kernel.place_of(self.any_file(fd)?.id))
+        }
+    }
+
+    pub fn resolve(&mut self, directory: Fd, path: &[u8], follow: Follow) -> Result<Resolved> {
+        ensure(!path.is_empty(), ENOENT)?;
+        let start = if path.starts_with(b"/") { Place::Node(ROOT) } else { self.place_at(directory)? };
+        self.walk(start, path, follow, &mut 0)
+    }
+
+    fn walk(&mut self, start: Place, path: &[u8], follow: Follow, links: &mut u32) -> Result<Resolved> {
+        let mut directory = if path.starts_with(b"/") { Place::Node(ROOT) } else { start };
+        let mut names = path.split(|byte| *byte == b'/').filter(|name| !name.is_empty());
+        let last = names.next_back().unwrap_or(b".");
+        for name in names {
+            directory = self.step_to(directory, name, Some(Follow::Always), links)?.place.ok_or(ENOENT)?;
+        }
+        let has_trailing_slash = path.ends_with(b"/");
+        let follows = match (follow, has_trailing_slash) {
+            (Follow::Always, _) | (Follow::BeforeSlash, true) => Some(Follow::Always),
+            (Follow::UnlessSlash, false) => Some(follow),
+            _ => None,
+        };
+        let mut resolved = self.step_to(directory, last, follows, links)?;
+        resolved.has_trailing_slash |= has_trailing_slash;
+        Ok(resolved)
+    }
+
+    /// `follows` is the rule for the target of a link, if one is to be followed.
+    fn step_to(&mut self, directory: Place, name: &[u8], follows: Option<Follow>, links: &mut u32) -> Result<Resolved> {
+        let mut place = self.child(&directory, name)?;
+        if let Some(follow) = follows
+            && let Some(link) = place.as_ref().and_then(|place| self.link_at(place))
+        {
+            *links += 1;
+            ensure(*links <= LINKS_MAX, ELOOP)?;
+            match link {
+                Link::Text(target) => return self.walk(directory, &target, follow, links),
+                Link::Magic(target) => place = Some(target),
+            }
+        }
+        Ok(Resolved { directory, name: name.into(), place, has_trailing_slash: false })
+    }
+
+    fn child(&mut self, directory: &Place, name: &[u8]) -> Result<Option<Place>> {
+        ensure(self.is_directory(directory), ENOTDIR)?;
+        if let Place::Node(node) = *directory {
+            self.check_access(node, Access::X_OK)?;
+        }
+        ensure(name.len() <= NAME_MAX, ENAMETOOLONG)?;
+        Ok(match (directory, name) {
+            (_, b".") => Some(directory.clone()),
+            (_, b"..") => Some(self.parent_of(directory)),
+            (Place::Node(ROOT), b"dev") => self.synthetic_child("", name),
+            (Place::Node(ROOT), b"proc" | b"sys") if self.kernel.machine.runs_programs() => {
+                self.synthetic_child("", name)
+            }
+            (Place::Node(node), _) => self.kernel.files.child(lower_of(self.guest), *node, name)?.map(Place::Node),
+            (Place::Synthetic(path), _) => self.synthetic_child(path, name),
+            (Place::Open(_), _) => None,
+        })
+    }
+
+    pub fn parent_of(&self, directory: &Place) -> Place {
+        match directory {
+            Place::Node(node) => Place::Node(self.kernel.files.inode(*node).parent()),
+            Place::Synthetic(path) if let Some(end @ 1..) = path.rfind('/') => Place::Synthetic(path[..end].into()),
+            _ => Place::Node(ROOT),
+        }
+    }
+
+    pub fn is_directory(&self, place: &Place) -> bool {
+        match place {
+            Place::Node(node) => self.kernel.files.inode(*node).is_directory(),
+            Place::Synthetic(path) => matches!(self.item(path), Some(Item::Directory)),
+            Place::Open(_) => false,
+        }
+    }
+
+    pub fn link_at(&self, place: &Place) -> Option<Link> {
+        match place {
+            Place::Node(node) => {
+                let inode = self.kernel.files.inode(*node);
+                (inode.kind == FileType::SymbolicLink).then(|| Link::Text(inode.target()))
+            }
+            Place::Synthetic(path) => match self.item(path)? {
+                Item::Link(target) => Some(Link::Text(target.into())),
+                Item::Magic(target) => Some(Link::Magic(target)),
+                _ => None,
+            },
+            Place::Open(_) => None,
+        }
+    }
+}
+
+impl Kernel {
+    /// Returns a place's absolute path, in the form of proc_pid_fd(5).
+    pub(in crate::linux) fn path_of(&self, place: &Place) -> Vec<u8> {
+        match place {
+            Place::Node(node) if self.files.inode(*node).links == 0 => {
+                [&self.files.path_of(*node)[..], b" (deleted)"].concat()
+            }
+            Place::Node(node) => self.files.path_of(*node),
+            Place::Synthetic(path) => path.clone().into(),
+            Place::Open(id) => match self.file(*id).operations().identity(self.file(*id)) {
+                Identity::Pipe(inode) => format!("pipe:[{inode}]").into(),
+                Identity::Socket(inode) => format!("socket:[{inode}]").into(),
+                Identity::Anonymous(name) => format!("anon_inode:{name}").into(),
+            },
+        }
+    }
+}

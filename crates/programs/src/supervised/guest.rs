@@ -1,0 +1,124 @@
+//! A host's processes as its kernel sees them, with their output and the hashes that reveal nondeterminism.
+
+use std::sync::Arc;
+
+use nix::libc;
+use rumormill_core::coverage::hash;
+use rumormill_kernel::Errno;
+use rumormill_kernel::linux::{Completion, Guest, Pid, Step, Stop, Tid, Tracer};
+
+use super::runner::Progress;
+use super::tracees::Tracees;
+
+/// The maximum length of a line of output, and of all output in one life of a host.
+const LINE_BYTES_MAX: usize = 16 << 20;
+const OUTPUT_BYTES_MAX: usize = 1 << 30;
+
+pub(super) struct Program {
+    pub tracees: Tracees,
+    /// Hashes of all that has gone in, and of all that it has done.
+    pub inputs: u64,
+    pub calls: u64,
+    /// The threads that have stopped at a call which lists a directory.
+    listing: Vec<Tid>,
+    /// The incomplete last line of each stream.
+    partial: [Vec<u8>; 2],
+    pub lines: Vec<(u8, String)>,
+    output_bytes: usize,
+    /// Which limit its output has exceeded.
+    pub excess: Option<String>,
+}
+
+impl Program {
+    pub fn new(progress: Arc<Progress>) -> Self {
+        Self {
+            tracees: Tracees::new(progress),
+            inputs: 0,
+            calls: 0,
+            listing: Vec::new(),
+            partial: Default::default(),
+            lines: Vec::new(),
+            output_bytes: 0,
+            excess: None,
+        }
+    }
+
+    fn end_line(&mut self, stream: u8) {
+        let line = std::mem::take(&mut self.partial[usize::from(stream == 2)]);
+        self.lines.push((stream, String::from_utf8_lossy(line.trim_ascii_end()).into()));
+    }
+
+    /// Takes what the processes have printed without a line break before they ended.
+    pub fn end_lines(&mut self) {
+        self.end_line(1);
+        self.end_line(2);
+    }
+}
+
+/// A program during an activation.
+pub(super) struct Running<'a> {
+    pub program: &'a mut Program,
+    pub fault_point: &'a mut dyn FnMut(&str) -> bool,
+}
+
+impl Guest for Running<'_> {
+    fn resume(&mut self, thread: Tid, completion: Completion) -> Step {
+        let Program { tracees, calls, listing, .. } = &mut *self.program;
+        let (step, place) = tracees.resume(thread, completion).unwrap_or_else(|errno| {
+            let what =
+                format!("a process that could not be traced, or that this machine has killed ({})", errno.desc());
+            (Step::Stopped(Stop::Unsupported(what)), 0)
+        });
+        // Python lists the experiment's folder, to which a search adds its failures. That alone is no divergence.
+        let has_listed = listing.extract_if(.., |it| *it == thread).count() > 0;
+        let call = if let Step::Call(call) = step { Some(call) } else { None };
+        *calls = hash(&(*calls, thread, (!has_listed).then_some(completion), call.map(|call| call.0), place));
+        listing.extend(call.is_some_and(|call| call.0 == libc::SYS_getdents64).then_some(thread));
+        tracing::trace!("{thread} {completion:?}, then {}", tracees.describe(thread, &step));
+        step
+    }
+
+    fn read(&self, process: Pid, address: u64, buffer: &mut [u8]) -> Result<(), Errno> {
+        self.program.tracees.read(process, address, buffer)
+    }
+
+    fn string(&self, process: Pid, address: u64, limit: usize) -> Result<Vec<u8>, Errno> {
+        self.program.tracees.string(process, address, limit)
+    }
+
+    fn write(&mut self, process: Pid, address: u64, bytes: &[u8]) -> Result<(), Errno> {
+        self.program.tracees.write(process, address, bytes)
+    }
+
+    fn fault_point(&mut self, name: &str) -> bool {
+        let fires = (self.fault_point)(name);
+        self.program.inputs = hash(&(self.program.inputs, fires));
+        fires
+    }
+
+    fn output(&mut self, stream: u8, text: &[u8]) {
+        let program = &mut *self.program;
+        program.output_bytes += text.len();
+        if program.output_bytes > OUTPUT_BYTES_MAX {
+            program.excess =
+                Some(format!("printed more than {} MiB; lower its level of logging", OUTPUT_BYTES_MAX >> 20));
+        }
+        for part in text.split_inclusive(|byte| *byte == b'\n') {
+            let partial = &mut program.partial[usize::from(stream == 2)];
+            if partial.len() + part.len() > LINE_BYTES_MAX {
+                program.excess = Some(format!("printed a line of more than {} MiB", LINE_BYTES_MAX >> 20));
+            }
+            if program.excess.is_some() {
+                return;
+            }
+            partial.extend(part);
+            if part.ends_with(b"\n") {
+                program.end_line(stream);
+            }
+        }
+    }
+
+    fn tracer(&mut self) -> Option<&mut dyn Tracer> {
+        Some(&mut self.program.tracees)
+    }
+}

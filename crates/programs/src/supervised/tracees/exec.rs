@@ -1,0 +1,89 @@
+//! Executes a program, and prepares it before its first instruction.
+
+use nix::errno::Errno;
+use nix::libc;
+use nix::sys::ptrace;
+use nix::sys::signal::Signal;
+use nix::sys::wait::WaitStatus;
+use rumormill_kernel::linux::{Executable, Source, Tid};
+
+use super::stub::{self, Arguments};
+use super::{FAULTS, Process, Thread, Tracees, memory, wait_for};
+
+const WORD: u64 = size_of::<u64>() as u64;
+
+impl Tracees {
+    pub(super) fn replace_program(&mut self, id: Tid, executable: &Executable<'_>) -> nix::Result<()> {
+        // The path of a mirror has a real process id, whose length would move the new stack. That of a descriptor does not.
+        let (directory, path) = match &executable.source {
+            Source::Real(path) => (libc::AT_FDCWD as u64, &**path),
+            Source::Shared(node) => (self.open_mirror(id, *node, libc::O_RDONLY)?, &b""[..]),
+        };
+        let real = self.process_of(id)?.real;
+        let caller = self.thread(id)?;
+        let mut data = Arguments::default();
+        let (path, arguments, environment) =
+            (data.text(path), data.texts(executable.arguments), data.texts(executable.environment));
+        data.send(caller.real)?;
+        caller
+            .prepare_call(libc::SYS_execveat, &[directory, path, arguments, environment, libc::AT_EMPTY_PATH as u64])?;
+        await_exec(caller).inspect_err(|_| _ = caller.call(libc::SYS_close, &[directory]))?;
+
+        let pid = caller.process;
+        let thread = Thread::new(real, pid, caller.registers);
+        self.threads.retain(|_, other| other.process != pid);
+        let thread = self.threads.entry(pid).or_insert(thread);
+        let prepared = prepare(thread, executable);
+        self.processor.take_over(thread);
+        let auxiliary_vector = prepared.unwrap_or_else(|errno| {
+            self.shortage = Some(format!("a program that could not be prepared for tracing ({})", errno.desc()));
+            Vec::new()
+        });
+        self.processes.insert(pid, Process { real, has_had_threads: false, open_file: None, auxiliary_vector });
+        Ok(())
+    }
+}
+
+/// Linux ends the process's other threads, which must be reaped meanwhile, and gives the caller the id of the first.
+fn await_exec(caller: &Thread) -> nix::Result<()> {
+    ptrace::cont(caller.real, None)?;
+    loop {
+        match wait_for(None)? {
+            WaitStatus::PtraceEvent(_, _, libc::PTRACE_EVENT_EXEC) => return Ok(()),
+            WaitStatus::Stopped(real, Signal::SIGTRAP) => return stub::result_of(ptrace::getregs(real)?).map(drop),
+            WaitStatus::Stopped(_, signal) if FAULTS.contains(&signal) => return Err(Errno::ENOEXEC),
+            WaitStatus::Stopped(real, _) | WaitStatus::PtraceEvent(real, ..) => ptrace::cont(real, None)?,
+            ended if ended.pid() == Some(caller.real) => return Err(Errno::ESRCH),
+            _ => {}
+        }
+    }
+}
+
+/// Returns the program's auxiliary vector: see getauxval(3).
+fn prepare(thread: &mut Thread, executable: &Executable<'_>) -> nix::Result<Vec<u8>> {
+    thread.run_to_call_boundary()?;
+    thread.install_stub()?;
+    thread.install_carriers()?;
+    memory::write(thread.real, stub::PROGRAM_PATH, executable.path)?;
+
+    // The stack has the number of arguments, two arrays of pointers that each end with a null one, and the vector.
+    let count = memory::word(thread.real, thread.registers.rsp)?;
+    let start = thread.registers.rsp + WORD * (1 + count + 1 + executable.environment.len() as u64 + 1);
+    let mut vector = Vec::new();
+    for address in (start..).step_by(2 * WORD as usize) {
+        let (kind, value) = (memory::word(thread.real, address)?, memory::word(thread.real, address + WORD)?);
+        vector.extend(match kind {
+            // Without the vDSO, a program asks for the time.
+            libc::AT_SYSINFO_EHDR => [libc::AT_IGNORE, 0],
+            libc::AT_EXECFN => [kind, stub::PROGRAM_PATH],
+            libc::AT_RANDOM => memory::write(thread.real, value, executable.random).map(|()| [kind, value])?,
+            _ => [kind, executable.auxiliary.iter().find(|entry| entry.0 == kind).map_or(value, |entry| entry.1)],
+        });
+        if kind == libc::AT_NULL {
+            break;
+        }
+    }
+    let vector = memory::bytes_of(&vector);
+    memory::write(thread.real, start, &vector)?;
+    Ok(vector)
+}

@@ -1,0 +1,73 @@
+//! Holds each mapped file of a host in a memfd, which its processes open through `/proc`.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::ops::Range;
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::FileExt;
+
+use nix::libc::ENOENT;
+use rumormill_kernel::Errno;
+use rumormill_kernel::fs::Node;
+use rumormill_kernel::linux::SharedMemory;
+use rustix::fs::{FallocateFlags, MemfdFlags, SeekFrom, fallocate, memfd_create, seek};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+use super::real_files::errno_of;
+
+#[derive(Default)]
+pub struct Mirrors(BTreeMap<Node, File>);
+
+/// Returns the node whose mirror has this path in `/proc/PID/maps`.
+pub fn node_named(path: &str) -> Option<Node> {
+    path.strip_prefix("/memfd:")?.split(' ').next()?.parse().ok()
+}
+
+impl Mirrors {
+    pub fn path(&self, node: Node) -> Option<String> {
+        Some(format!("/proc/{}/fd/{}", std::process::id(), self.0.get(&node)?.as_raw_fd()))
+    }
+
+    fn file(&self, node: Node) -> Result<&File, Errno> {
+        self.0.get(&node).ok_or(ENOENT)
+    }
+}
+
+impl SharedMemory for Mirrors {
+    fn resize(&mut self, node: Node, size: usize) -> Result<(), Errno> {
+        if self.0.is_empty() {
+            // The usual soft limit of 1,024 is too low for a cluster of servers that map all their files.
+            let maximum = getrlimit(Resource::Nofile).maximum;
+            _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
+        }
+        if self.file(node).is_err() {
+            self.0.insert(node, memfd_create(node.to_string(), MemfdFlags::CLOEXEC).map_err(errno_of)?.into());
+        }
+        self.file(node)?.set_len(size as u64).map_err(errno_of)
+    }
+
+    fn read(&self, node: Node, range: Range<usize>) -> Result<Vec<u8>, Errno> {
+        let mut bytes = vec![0; range.len()];
+        self.file(node)?.read_exact_at(&mut bytes, range.start as u64).map_err(errno_of)?;
+        Ok(bytes)
+    }
+
+    fn write(&mut self, node: Node, offset: usize, data: &[u8]) -> Result<(), Errno> {
+        self.file(node)?.write_all_at(data, offset as u64).map_err(errno_of)
+    }
+
+    fn punch(&mut self, node: Node, range: Range<usize>) -> Result<(), Errno> {
+        let flags = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
+        fallocate(self.file(node)?, flags, range.start as u64, range.len() as u64).map_err(errno_of)
+    }
+
+    fn next_data(&self, node: Node, offset: usize) -> Option<Range<usize>> {
+        let file = self.0.get(&node)?;
+        let start = seek(file, SeekFrom::Data(offset as u64)).ok()?;
+        Some(start as usize..seek(file, SeekFrom::Hole(start)).ok()? as usize)
+    }
+
+    fn remove(&mut self, node: Node) {
+        self.0.remove(&node);
+    }
+}

@@ -1,0 +1,86 @@
+//! The real machine's files, as the read-only layer beneath a host's own.
+
+use std::ffi::OsStr;
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::ffi::{OsStrExt, OsStringExt};
+use std::os::unix::fs::{FileExt, MetadataExt};
+use std::path::Path;
+
+use nix::libc::{EIO, ENOENT};
+use rumormill_kernel::fs::{FileType, Lower, LowerFile};
+use rumormill_kernel::{Errno, SECOND};
+
+#[derive(Default)]
+pub struct RealFiles {
+    /// The file that was last read, with its path.
+    last: Option<(Vec<u8>, File)>,
+}
+
+pub fn errno_of(error: impl Into<io::Error>) -> Errno {
+    error.into().raw_os_error().unwrap_or(EIO)
+}
+
+fn as_path(path: &[u8]) -> &Path {
+    Path::new(OsStr::from_bytes(path))
+}
+
+/// Sockets, FIFOs and devices would lead to the real machine, and the files in `/run` are the state of its daemons.
+fn visible_type(path: &Path, kind: fs::FileType) -> Option<FileType> {
+    if kind.is_dir() {
+        Some(FileType::Directory)
+    } else if kind.is_symlink() {
+        Some(FileType::SymbolicLink)
+    } else {
+        let is_daemon_state =
+            path.starts_with("/run") && !path.starts_with("/run/media") && !path.starts_with("/run/user");
+        (kind.is_file() && !is_daemon_state).then_some(FileType::Regular)
+    }
+}
+
+impl Lower for RealFiles {
+    fn describe(&mut self, path: &[u8]) -> Result<LowerFile, Errno> {
+        let path = as_path(path);
+        // A folder that the user cannot enter looks empty, so that a host can keep its own files there.
+        let metadata = fs::symlink_metadata(path).or(Err(ENOENT))?;
+        let mode = metadata.mode() & 0o1777;
+        Ok(match visible_type(path, metadata.file_type()).ok_or(ENOENT)? {
+            FileType::Directory => LowerFile::Directory(mode | 0o700),
+            FileType::SymbolicLink => {
+                LowerFile::SymbolicLink(fs::read_link(path).map_err(errno_of)?.into_os_string().into_vec())
+            }
+            _ => LowerFile::Regular {
+                mode,
+                size: metadata.len() as usize,
+                modified: i128::from(metadata.mtime()) * i128::from(SECOND) + i128::from(metadata.mtime_nsec()),
+            },
+        })
+    }
+
+    fn list(&mut self, path: &[u8]) -> Result<Vec<(Vec<u8>, FileType)>, Errno> {
+        // What other programs keep in `/tmp` comes and goes. It can still be opened by its name.
+        if path == b"/tmp" {
+            return Ok(Vec::new());
+        }
+        let entries = fs::read_dir(as_path(path)).map_err(errno_of)?.flatten();
+        let visible =
+            |it: fs::DirEntry| Some((it.file_name().into_vec(), visible_type(&it.path(), it.file_type().ok()?)?));
+        Ok(entries.filter_map(visible).collect())
+    }
+
+    fn read(&mut self, path: &[u8], offset: usize, length: usize) -> Result<Vec<u8>, Errno> {
+        let file = match &mut self.last {
+            Some((open, file)) if open == path => file,
+            other => &mut other.insert((path.into(), File::open(as_path(path)).map_err(errno_of)?)).1,
+        };
+        let mut bytes = vec![0; length];
+        let mut filled = 0;
+        while filled < length
+            && let count @ 1.. = file.read_at(&mut bytes[filled..], (offset + filled) as u64).map_err(errno_of)?
+        {
+            filled += count;
+        }
+        bytes.truncate(filled);
+        Ok(bytes)
+    }
+}
