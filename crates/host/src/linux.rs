@@ -79,6 +79,8 @@ pub struct Kernel {
     new_omissions: Vec<String>,
     losses: Vec<String>,
     exits: Vec<Exit>,
+    /// What the program has done that is not simulated, if no call of it was there to refuse.
+    refusal: Option<&'static str>,
 }
 
 impl Kernel {
@@ -110,6 +112,9 @@ impl Kernel {
         }
         loop {
             self.run_threads(guest)?;
+            if let Some(what) = self.refusal {
+                return Err(Stop::Unsupported(what.into()));
+            }
             self.network.flush(&mut || guest.fault_point(SPLIT_WRITE));
             // A delayed packet on the loopback interface arrives only now.
             if !self.forward_network_events() {

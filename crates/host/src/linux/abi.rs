@@ -65,7 +65,7 @@ impl<T> Pointer<T> {
         Self(address, PhantomData)
     }
 
-    pub fn is_null(self) -> bool {
+    pub fn is_null(&self) -> bool {
         self.0 == 0
     }
 

@@ -65,6 +65,7 @@ pub struct Remains {
     position: u64,
     /// Those stores, as writes that were not synced.
     pub records: Vec<Record>,
+    refusal: Option<&'static str>,
 }
 
 impl Machine {
@@ -127,6 +128,7 @@ impl Kernel {
             new_omissions: Vec::new(),
             losses,
             exits: Vec::new(),
+            refusal: remains.refusal,
         };
         if let Tenant::Threads { main, first_descriptor, .. } = kernel.machine.tenant {
             // The range of descriptors tells the hosts and their lives apart, so it serves for the process id too.
@@ -173,6 +175,6 @@ impl Kernel {
     pub fn into_remains(mut self, guest: &mut dyn Guest) -> Remains {
         let position = self.files.position();
         self.write_back_all(guest);
-        Remains { position, records: self.files.journal }
+        Remains { position, records: self.files.journal, refusal: self.refusal }
     }
 }

@@ -1,8 +1,8 @@
 //! Finds the handler of a system call, and decodes its arguments. `calls/rows.rs` is the table.
 
-#[cfg(test)]
-mod manual;
 mod rows;
+#[cfg(test)]
+mod tests;
 
 use super::abi::Argument;
 use super::prelude::*;

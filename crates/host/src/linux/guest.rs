@@ -78,6 +78,9 @@ pub trait Tracer {
     /// Returns `/proc/PID/maps`. `name` gives the path of a file in [`SharedMemory`].
     fn memory_map(&self, process: Pid, name: &dyn Fn(Node) -> String) -> String;
 
+    /// Returns `/proc/PID/cmdline`, which a program can overwrite.
+    fn command_line(&self, process: Pid) -> Vec<u8>;
+
     /// Returns `/proc/PID/auxv`.
     fn auxiliary_vector(&self, process: Pid) -> Vec<u8>;
 

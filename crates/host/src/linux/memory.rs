@@ -25,6 +25,8 @@ const MAPPING: &str = "mmap of a file";
 pub struct Mapping {
     range: Range<u64>,
     backing: Backing,
+    /// mmap(2): a mapping keeps its file open, and with it the locks of that description.
+    file: Option<FileId>,
     /// Where it starts in its backing.
     offset: u64,
     is_shared: bool,
@@ -80,7 +82,7 @@ impl Context<'_> {
         self.process_mut().mappings.push(mapping);
     }
 
-    fn map_node(&mut self, node: Node, request: MapRequest) -> Result<u64> {
+    fn map_node(&mut self, node: Node, file: Option<FileId>, request: MapRequest) -> Result<u64> {
         let tid = self.tid;
         let address = self.with_source(node, |tracer, source| tracer.map(tid, &source, request))?;
         let range = pages(address, request.length);
@@ -88,7 +90,13 @@ impl Context<'_> {
             Some(mirror) => {
                 mirror.may_be_dirty |= request.may_write;
                 let is_shared = MapFlags::from_bits_truncate(request.flags).contains(MapFlags::MAP_SHARED);
-                self.add_mapping(Mapping { range, backing: Backing::File(node), offset: request.offset, is_shared });
+                self.add_mapping(Mapping {
+                    range,
+                    backing: Backing::File(node),
+                    file,
+                    offset: request.offset,
+                    is_shared,
+                });
             }
             None => self.kernel.unmap(self.guest, self.pid, range),
         }
@@ -122,7 +130,7 @@ pub fn sys_mmap(
         let wants_to_write = is_shared && protection & libc::PROT_WRITE as u32 != 0;
         ensure(file.flags.reads() && (may_write || !wants_to_write), EACCES)?;
         let request = MapRequest { address, length, protection, flags: flags.bits(), offset, may_write };
-        return cx.map_node(file.regular(ENODEV)?, request);
+        return cx.map_node(file.regular(ENODEV)?, Some(file.id), request);
     }
     let flags = (flags | MapFlags::MAP_ANONYMOUS).bits();
     let address =
@@ -130,7 +138,7 @@ pub fn sys_mmap(
     let range = pages(address, length);
     if is_shared {
         let backing = Backing::Anonymous(cx.kernel.ipc.next_anonymous());
-        cx.add_mapping(Mapping { range, backing, offset: 0, is_shared });
+        cx.add_mapping(Mapping { range, backing, file: None, offset: 0, is_shared });
     } else {
         cx.kernel.unmap(cx.guest, cx.pid, range);
     }
@@ -181,7 +189,7 @@ pub fn sys_msync(cx: &mut Context<'_>, address: u64, length: u64, flags: SyncFla
     let parts: Vec<Mapping> =
         cx.process().mappings.iter().filter_map(|it| it.within(&pages(address, length))).collect();
     for part in parts {
-        let Mapping { backing: Backing::File(node), is_shared: true, offset, range } = part else { continue };
+        let Mapping { backing: Backing::File(node), is_shared: true, offset, range, .. } = part else { continue };
         let range = offset as usize..(offset + (range.end - range.start)) as usize;
         if flags.contains(SyncFlags::MS_SYNC) {
             cx.syncs.push(SyncJob::Range(node, range));

@@ -33,6 +33,8 @@ pub const INIT: Pid = 1;
 #[derive(Clone)]
 pub struct Process {
     pub parent: Pid,
+    /// The thread that has created it.
+    pub parent_thread: Tid,
     pub group: Pid,
     pub session: Pid,
     pub life: Life,
@@ -69,7 +71,6 @@ pub enum Life {
 #[derive(Clone, Default)]
 pub struct Program {
     pub file: Option<Place>,
-    pub arguments: Vec<Vec<u8>>,
     pub environment: Vec<Vec<u8>>,
 }
 
@@ -79,6 +80,7 @@ impl Process {
     pub fn first(pid: Pid, owner: Owner, directory: Node, started: u64) -> Self {
         Self {
             parent: INIT,
+            parent_thread: 0,
             group: pid.saturating_sub(1),
             session: pid.saturating_sub(1),
             life: Life::Running,

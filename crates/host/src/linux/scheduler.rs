@@ -273,6 +273,7 @@ impl Context<'_> {
                     self.kernel.retain_file(file);
                 }
                 self.progress.is_retry = true;
+                self.progress.was_stopped = false;
                 self.thread_mut().unfinished = Some(Unfinished { call, progress: self.progress });
                 // A thread that is willing to wait is in no busy loop.
                 if wait.deadline.is_none() || !calls::is_poll(call) {

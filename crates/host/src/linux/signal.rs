@@ -197,7 +197,12 @@ impl Kernel {
     fn change_life(&mut self, pid: Pid, life: Life, status: i32) {
         if std::mem::replace(&mut self.processes[pid].life, life) != life {
             for tid in self.threads_of(pid) {
-                self.threads[tid].is_stopped = life == Life::Stopped;
+                let thread = &mut self.threads[tid];
+                thread.is_stopped = life == Life::Stopped;
+                if let Some(unfinished) = &mut thread.unfinished {
+                    unfinished.progress.was_stopped = true;
+                    thread.state.interrupt();
+                }
             }
             self.report_to_parent(pid, status);
         }

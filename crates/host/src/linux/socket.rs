@@ -218,6 +218,9 @@ impl Context<'_> {
             None | Some(Ok(0)) => Timeout::Never,
             Some(nanos) => Timeout::After(nanos.unwrap_or(0)),
         };
+        if timeout != Timeout::Never {
+            self.fail_after_stop()?;
+        }
         self.block(&[Channel::File(file.id), Channel::File(other)], timeout, errno)
     }
 

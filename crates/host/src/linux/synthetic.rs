@@ -113,16 +113,22 @@ impl Context<'_> {
         names.into_iter().chain(pids.map(Pid::to_string)).collect()
     }
 
+    /// Returns a path without the id of its process, so that all processes are reported as one.
+    pub fn general_name(&self, path: &str) -> String {
+        processes::split(self.kernel, path).map_or(path.into(), |(_, rest)| format!("/proc/PID/{rest}"))
+    }
+
     /// Looks a name up. One that `/proc` lacks is reported, since a real kernel may have it.
     pub fn synthetic_child(&mut self, directory: &str, name: &[u8]) -> Option<Place> {
         let path = format!("{directory}/{}", name.escape_ascii());
         if self.item(&path).is_some() {
             return Some(Place::Synthetic(path));
         }
-        if directory.starts_with("/proc") && !name.iter().all(u8::is_ascii_digit) {
-            let shown =
-                processes::split(self.kernel, &path).map_or(path.clone(), |(_, rest)| format!("/proc/PID/{rest}"));
-            self.kernel.omit(format!("lacked {shown}"));
+        // A process or a descriptor that is gone, and a zombie's links, are missing on Linux too.
+        let is_gone =
+            name.iter().all(u8::is_ascii_digit) || self.items_in(directory).iter().any(|it| it.as_bytes() == name);
+        if directory.starts_with("/proc") && !is_gone {
+            self.kernel.omit(format!("lacked {}", self.general_name(&path)));
         }
         None
     }

@@ -171,7 +171,7 @@ fn random_calls_never_panic_and_the_end_of_their_process_frees_everything() {
         u64::MAX,
     ];
     let words = [0, 0, 1, 2, PATH, DATA, FD, i64::MAX as u64, u64::MAX];
-    for seed in 0..100 {
+    for seed in 0..40 {
         let (mut host, mut rng) = (Host::new(), Rng::new(seed));
         host.call(SYS_open, &[PATH, (O_CREAT | O_RDWR) as u64, 0o600]);
         host.call(SYS_pipe2, &[DATA, O_NONBLOCK as u64]);

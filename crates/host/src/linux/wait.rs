@@ -100,6 +100,8 @@ pub struct Progress {
     /// The monotonic time of the first try, from which a timeout counts.
     pub started: u64,
     pub is_retry: bool,
+    /// Whether its process was stopped and continued since the last try.
+    pub was_stopped: bool,
     /// The bytes that have been moved and, for `sendmmsg` and `recvmmsg`, the messages before them.
     pub transferred: usize,
     pub messages: usize,
@@ -109,7 +111,7 @@ pub struct Progress {
 
 impl Progress {
     pub fn new(started: u64) -> Self {
-        Self { started, is_retry: false, transferred: 0, messages: 0, files: [None; 2] }
+        Self { started, is_retry: false, was_stopped: false, transferred: 0, messages: 0, files: [None; 2] }
     }
 
     pub fn held_files(self) -> impl Iterator<Item = FileId> {
@@ -159,7 +161,8 @@ impl Context<'_> {
         if self.time_left(timeout) == Some(0) {
             return Ok(WaitEnd::TimedOut);
         }
-        if self.kernel.has_signal_to_handle(self.tid) {
+        // A transfer that is stopped halfway returns its count.
+        if self.kernel.has_signal_to_handle(self.tid) || self.progress.was_stopped && self.progress.transferred > 0 {
             return Ok(WaitEnd::Signal);
         }
         self.block_despite_signals(channels, timeout, EAGAIN)
@@ -184,6 +187,11 @@ impl Context<'_> {
             WaitEnd::Signal if timeout == Timeout::Never => Error::Interrupted,
             WaitEnd::Signal => EINTR.into(),
         })
+    }
+
+    /// signal(7) lists the calls that fail after a stop, even without a handler.
+    pub fn fail_after_stop(&self) -> Result {
+        ensure(!self.progress.was_stopped, EINTR)
     }
 
     /// Blocks until a file's readiness changes, unless it is non-blocking.

@@ -25,7 +25,9 @@ const DISK_SIZES: std::ops::RangeInclusive<u64> = 1 << 20..=1 << 40;
 
 /// The variables of every program. With several processors, Go's runtime can spin, and count its laps, until another
 /// thread acts. Java's performance counters would wake a thread twenty times a second.
-const FIXED: [(&str, &str); 6] = [
+/// The leak checker of AddressSanitizer needs ptrace for itself.
+const FIXED: [(&str, &str); 7] = [
+    ("ASAN_OPTIONS", "detect_leaks=0"),
     ("GOMAXPROCS", "1"),
     ("HOME", HOME),
     ("LANG", "C.UTF-8"),

@@ -280,6 +280,13 @@ impl Tracer for Tracees {
         self.processes.get(&process).map(|process| memory::map(process.real, name)).unwrap_or_default()
     }
 
+    fn command_line(&self, process: Pid) -> Vec<u8> {
+        self.processes
+            .get(&process)
+            .and_then(|it| std::fs::read(format!("/proc/{}/cmdline", it.real)).ok())
+            .unwrap_or_default()
+    }
+
     fn auxiliary_vector(&self, process: Pid) -> Vec<u8> {
         self.processes.get(&process).map(|process| process.auxiliary_vector.clone()).unwrap_or_default()
     }

@@ -131,6 +131,7 @@ fn wait(
     timeout: Timeout,
 ) -> Result<usize> {
     ensure(capacity > 0, EINVAL)?;
+    cx.fail_after_stop()?;
     let epoll = cx.file(epoll)?.id;
     let mut found = Vec::new();
     for _ in 0..cx.kernel.open.epolls.get(&epoll).ok_or(EINVAL)?.queue.len() {

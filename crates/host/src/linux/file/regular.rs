@@ -10,6 +10,7 @@ use crate::fs::FileType;
 use crate::linux::context::lower_of;
 use crate::linux::prelude::*;
 use crate::linux::vfs::Access;
+use crate::linux::vfs::attributes::set_id_bits;
 use crate::linux::{DISK_ERROR, DISK_FULL};
 
 /// The largest file of ext4.
@@ -44,6 +45,8 @@ impl Operations for Regular {
         ensure(end <= size || !cx.disk_fails(node, DISK_FULL), ENOSPC)?;
 
         let data = &data[..end - start];
+        cx.clear_set_id_bits(node);
+        cx.clear_tail(node, start)?;
         cx.update_memory(node, |memory| memory.write(node, start, data))?;
         cx.kernel.files.write(node, start as u64, data);
         cx.kernel.scheduler.written_bytes += data.len() as u64;
@@ -139,6 +142,20 @@ impl Context<'_> {
         Ok(())
     }
 
+    /// mmap(2): what was stored beyond the end of a file does not become part of it when it grows.
+    fn clear_tail(&mut self, node: Node, end: usize) -> Result {
+        let tail = self.kernel.size_of(node)..end;
+        if tail.is_empty() { Ok(()) } else { self.update_memory(node, |memory| memory.punch(node, tail)) }
+    }
+
+    /// chmod(2): an ordinary user's write clears them.
+    fn clear_set_id_bits(&mut self, node: Node) {
+        let bits = set_id_bits(self.kernel.files.inode(node).attributes.mode);
+        if bits != 0 && !self.is_root() {
+            self.kernel.files.set_attributes(node, "mode", |it| it.mode &= !bits);
+        }
+    }
+
     /// Like `resize`, but also updates the times of a file that has that size already, as Linux does.
     pub fn truncate(&mut self, node: Node, size: usize) -> Result {
         if size == self.kernel.size_of(node) && !self.kernel.files.is_of_0_1_2() {
@@ -151,6 +168,7 @@ impl Context<'_> {
         if size > self.kernel.size_of(node) {
             self.check_size(size)?;
         }
+        self.clear_tail(node, size)?;
         self.update_memory(node, |memory| memory.resize(node, size))?;
         self.kernel.files.truncate(node, size as u64);
         self.kernel.announce(node, Changes::IN_MODIFY);

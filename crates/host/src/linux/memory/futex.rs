@@ -19,7 +19,8 @@ const ROBUST_ENTRIES_MAX: usize = 2048;
 /// What makes two addresses the same futex.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum FutexKey {
-    Private(Pid, u64),
+    /// With whether the call had `FUTEX_PRIVATE_FLAG`, without which it meets no call that had it.
+    Private(Pid, u64, bool),
     /// With the offset in the backing, since processes may map it at different addresses.
     Shared(Backing, u64),
 }
@@ -35,7 +36,8 @@ impl Context<'_> {
         let shared = if is_private { None } else { self.mapping_at(word.0).filter(|mapping| mapping.is_shared) };
         Futex {
             word,
-            key: shared.map_or(FutexKey::Private(self.pid, word.0), |it| FutexKey::Shared(it.backing, it.offset)),
+            key: shared
+                .map_or(FutexKey::Private(self.pid, word.0, is_private), |it| FutexKey::Shared(it.backing, it.offset)),
         }
     }
 

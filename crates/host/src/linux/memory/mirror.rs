@@ -33,6 +33,9 @@ impl Kernel {
     }
 
     pub(in crate::linux) fn retain_mapping(&mut self, mapping: &Mapping) {
+        if let Some(file) = mapping.file {
+            self.retain_file(file);
+        }
         if let Backing::File(node) = mapping.backing
             && let Some(mirror) = self.mirror(node)
         {
@@ -41,6 +44,9 @@ impl Kernel {
     }
 
     pub(super) fn release_mapping(&mut self, guest: &mut dyn Guest, mapping: &Mapping) {
+        if let Some(file) = mapping.file {
+            self.release_file(file);
+        }
         if let Backing::File(node) = mapping.backing
             && let Some(mirror) = self.mirror(node)
         {
@@ -88,6 +94,11 @@ impl Kernel {
                 let old = self.files.inode(node).contents.read(offset, new.len());
                 let pages = (offset..).step_by(PAGE_BYTES).zip(new.chunks(PAGE_BYTES).zip(old.chunks(PAGE_BYTES)));
                 for (offset, (new, _)) in pages.filter(|(_, (new, old))| new != old) {
+                    // Linux sends `SIGBUS` at the store. By now it is unknown whether the disk was full then.
+                    if self.files.inode(node).contents.missing_bytes(&(offset..offset + 1)) > self.free_bytes() {
+                        self.refusal = Some("a store to a hole of a mapped file on a full disk (SIGBUS on Linux)");
+                        return;
+                    }
                     self.files.write(node, offset as u64, new);
                     self.scheduler.written_bytes += new.len() as u64;
                 }

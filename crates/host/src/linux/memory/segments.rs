@@ -70,7 +70,7 @@ pub fn sys_shmat(cx: &mut Context<'_>, id: i32, address: u64, flags: AttachFlags
         offset: 0,
         may_write,
     };
-    let address = match cx.map_node(node, request) {
+    let address = match cx.map_node(node, None, request) {
         Err(Error::Errno(EEXIST)) => return Err(EINVAL.into()),
         result => result?,
     };

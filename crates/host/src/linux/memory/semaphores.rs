@@ -73,6 +73,7 @@ pub fn sys_semtimedop(
 ) -> Result {
     ensure(count > 0, EINVAL)?;
     ensure(count <= OPERATIONS_MAX, E2BIG)?;
+    cx.fail_after_stop()?;
     let mut set =
         cx.kernel.ipc.semaphores.get(&id).ok_or(if cx.progress.is_retry { libc::EIDRM } else { EINVAL })?.clone();
     for SemaphoreOperation { index, change, flags } in cx.read_array(operations, count)? {

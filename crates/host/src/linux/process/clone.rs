@@ -127,6 +127,7 @@ fn clone(cx: &mut Context<'_>, arguments: CloneArguments) -> Result<State> {
 fn fork(cx: &mut Context<'_>, pid: Pid, parent: Pid, exit_signal: i32) {
     let mut child = Process {
         parent,
+        parent_thread: cx.tid,
         life: Life::Running,
         report: None,
         exit_signal,

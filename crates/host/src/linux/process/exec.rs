@@ -101,7 +101,7 @@ impl Context<'_> {
         })?;
         self.kernel.drop_unused_memory(self.guest, node);
         let name = path.rsplit(|byte| *byte == b'/').next().unwrap_or(path);
-        self.reset_for(Program { file: Some(Place::Node(node)), arguments, environment }, name);
+        self.reset_for(Program { file: Some(Place::Node(node)), environment }, name);
         Ok(())
     }
 

@@ -78,6 +78,11 @@ pub fn sys_exit(cx: &mut Context<'_>, code: i32) -> Result {
     cx.clear_exit_word();
     cx.kernel.remove_thread(cx.tid);
     cx.kernel.offer_signals(cx.pid);
+    // PR_SET_PDEATHSIG(2const) warns that the "parent" is the thread.
+    for child in cx.kernel.processes.keys_where(|process| process.parent_thread == cx.tid) {
+        let signal = cx.kernel.processes[child].settings.parent_death_signal;
+        cx.kernel.send_signal(Target::Process(child), SignalInfo::of_kernel(signal));
+    }
     if let Some(tracer) = cx.guest.tracer() {
         tracer.end_thread(cx.tid);
     }
@@ -137,6 +142,7 @@ impl Kernel {
         if let Some(tracer) = guest.tracer() {
             tracer.end_process(pid);
         }
+        let stopped_groups = self.stopped_groups();
         self.processes[pid].life = Life::Zombie;
         self.leave_memory(guest, pid);
         self.close_descriptors(pid, |_, _| true);
@@ -146,6 +152,7 @@ impl Kernel {
             self.let_go(&place);
         }
         self.hand_over_children(pid);
+        self.hang_up_orphaned(stopped_groups);
         self.notify_pidfds(pid);
         self.report_to_parent(pid, status);
         Ok(())

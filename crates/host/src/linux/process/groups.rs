@@ -1,6 +1,37 @@
 //! The ids of processes, their groups and their sessions: see credentials(7) and setpgid(2).
 
+use std::collections::BTreeSet;
+
+use super::{INIT, Life};
+use crate::linux::abi::SignalInfo;
 use crate::linux::prelude::*;
+use crate::linux::signal::Target;
+
+impl Kernel {
+    /// A group is orphaned unless a member's parent is in another group of its session.
+    fn is_orphaned(&self, group: Pid) -> bool {
+        let members = self.processes.values().filter(|it| it.group == group && it.life != Life::Zombie);
+        !members.filter(|member| member.parent != INIT).any(|member| {
+            let parent = &self.processes[member.parent];
+            parent.group != group && parent.session == member.session
+        })
+    }
+
+    /// Returns the groups that have a stopped member, and are not orphaned.
+    pub(super) fn stopped_groups(&self) -> BTreeSet<Pid> {
+        let stopped = self.processes.values().filter(|process| process.life == Life::Stopped);
+        stopped.map(|process| process.group).filter(|group| !self.is_orphaned(*group)).collect()
+    }
+
+    /// _exit(2): those of them that are orphaned by now get `SIGHUP` and `SIGCONT`.
+    pub(super) fn hang_up_orphaned(&mut self, groups: BTreeSet<Pid>) {
+        for pid in self.processes.keys_where(|it| groups.contains(&it.group) && self.is_orphaned(it.group)) {
+            for signal in [libc::SIGHUP, libc::SIGCONT] {
+                self.send_signal(Target::Process(pid), SignalInfo::of_kernel(signal));
+            }
+        }
+    }
+}
 
 pub fn sys_getpid(cx: &mut Context<'_>) -> Result<Pid> {
     Ok(cx.pid)

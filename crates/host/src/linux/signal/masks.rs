@@ -104,6 +104,7 @@ pub fn sys_rt_sigtimedwait(
 ) -> Result<i32> {
     let wanted = cx.read_signal_set(set, size)?;
     let timeout = cx.read_timeout(timeout)?;
+    cx.fail_after_stop()?;
     if let Some(info) = cx.take_signal(wanted) {
         cx.write_optional(result, info)?;
         return Ok(info.signal);

@@ -70,7 +70,7 @@ impl Task {
             "" | "fd" | "task" => Item::Directory,
             "auxv" => Item::OfTask(auxiliary_vector, self),
             "cgroup" => Item::Fixed("0::/\n"),
-            "cmdline" => Item::OfTask(|cx, it| terminated(&it.process(cx).program.arguments), self),
+            "cmdline" => Item::OfTask(command_line, self),
             "comm" if kernel.threads.contains_key(&self.tid) => Item::ThreadName(self.tid),
             "coredump_filter" => Item::Fixed("00000033\n"),
             "cwd" if is_alive => Item::Magic(process.directory.clone()),
@@ -127,6 +127,10 @@ fn terminated(words: &[Vec<u8>]) -> Vec<u8> {
 
 fn auxiliary_vector(cx: &mut Context<'_>, task: Task) -> Vec<u8> {
     cx.guest.tracer().map(|tracer| tracer.auxiliary_vector(task.pid)).unwrap_or_default()
+}
+
+fn command_line(cx: &mut Context<'_>, task: Task) -> Vec<u8> {
+    cx.guest.tracer().map(|tracer| tracer.command_line(task.pid)).unwrap_or_default()
 }
 
 fn maps(cx: &mut Context<'_>, task: Task) -> Vec<u8> {

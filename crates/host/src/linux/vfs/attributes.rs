@@ -12,6 +12,11 @@ use crate::linux::process::credentials::{UNCHANGED, or_unchanged};
 
 pub const PERMISSION_BITS: u32 = 0o7777;
 
+/// Returns the bits of a mode that would raise a program's privileges.
+pub fn set_id_bits(mode: u32) -> u32 {
+    mode & if mode & S_IXGRP == 0 { S_ISUID } else { S_ISUID | S_ISGID }
+}
+
 impl Context<'_> {
     pub(super) fn open_place(&mut self, fd: Fd) -> Result<Place> {
         let file = self.file(fd)?;
@@ -69,11 +74,7 @@ fn set_owner(cx: &mut Context<'_>, place: &Place, user: u32, group: u32) -> Resu
     let new = Owner { user: or_unchanged(user, old.user), group: or_unchanged(group, old.group) };
     let is_within_rights = new.user == old.user && (new.group == old.group || cx.credentials().is_in_group(new.group));
     ensure(cx.is_root() || [user, group] == [UNCHANGED; 2] || cx.owns(node) && is_within_rights, EPERM)?;
-    let cleared = match mode & S_IXGRP {
-        _ if inode.is_directory() => 0,
-        0 => S_ISUID,
-        _ => S_ISUID | S_ISGID,
-    };
+    let cleared = if inode.is_directory() { 0 } else { set_id_bits(mode) };
     cx.set_attributes(node, "owner", &|it| {
         it.owner = new;
         it.mode &= !cleared;

@@ -113,7 +113,7 @@ fn open_synthetic(cx: &mut Context<'_>, path: String, flags: OpenFlags) -> Resul
         Item::Terminal => return Err(ENXIO.into()),
         Item::PseudoTerminals => return refuse("a pseudo-terminal"),
         Item::ThreadName(_) => Kind::Generated,
-        _ if flags.writes() => return cx.decline("changing a setting in /proc or /sys", EACCES),
+        _ if flags.writes() => return cx.decline(&format!("writing {}", cx.general_name(&path)), EACCES),
         _ => Kind::Generated,
     };
     Ok(cx.kernel.create_file(kind, flags, Some(Place::Synthetic(path))))

@@ -12,7 +12,7 @@ The page is generated from [the kernel's table](../crates/host/src/linux/calls/r
 
 const SECTIONS: [(&str, &str); 6] = [
     ("Whole", "These follow their man pages, within [the limits of the model](linux.md#limits)."),
-    ("Partial", "What is missing is refused, declined or ignored, like the calls below."),
+    ("Partial", "An operation that is missing is refused, declined or ignored, like the calls below."),
     ("Native", "These concern only a process's own memory and registers, so the real kernel performs them."),
     ("Ignored", "These succeed. A run's summary and a failure's explanation name those that were made."),
     (
@@ -54,7 +54,7 @@ fn page() -> String {
 
 #[test]
 fn the_manual_lists_the_table() {
-    if option_env!("RUMORMILL_UPDATE_MANUAL").is_some() {
+    if std::env::var_os("RUMORMILL_UPDATE_MANUAL").is_some() {
         std::fs::write(PATH, page()).unwrap();
     }
     let is_current = std::fs::read_to_string(PATH).unwrap() == page();
