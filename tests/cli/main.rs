@@ -14,11 +14,15 @@ mod exhaustive;
 mod explore;
 mod help;
 mod histories;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod kernel;
 mod launched;
 mod maelstrom;
 mod movies;
 mod prompt;
 mod python;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod real_servers;
 mod record;
 mod reproduce;
 mod run;

@@ -17,7 +17,13 @@ const MIROS: [(&str, &[&str]); 2] =
 const HAS_HEADERS: &str = "import os, sysconfig; os.stat(sysconfig.get_path('include') + '/Python.h')";
 
 /// Debian packages that enable a system service, each with the service's name.
-const SERVICES: [(&str, &str); 6] = [
+const SERVICES: [(&str, &str); 12] = [
+    ("postgresql", "postgresql"),
+    ("beanstalkd", "beanstalkd"),
+    ("memcached", "memcached"),
+    ("mosquitto", "mosquitto"),
+    ("nats-server", "nats-server"),
+    ("nginx-light", "nginx"),
     ("rabbitmq-server", "rabbitmq-server"),
     ("redis-server", "redis-server"),
     ("openssh-server", "ssh"),
@@ -26,11 +32,27 @@ const SERVICES: [(&str, &str); 6] = [
     ("slurmd", "slurmd"),
 ];
 
+/// The servers that `--full` also runs on the simulated Linux: Debian's, each with one of its files, and conda-forge's.
+const DEBIAN_SERVERS: [(&str, &str); 9] = [
+    ("beanstalkd", "/usr/bin/beanstalkd"),
+    ("go-dqlite", "/usr/bin/dqlite-demo"),
+    ("mariadb-client-core", "/usr/bin/mariadb"),
+    ("mariadb-server-core", "/usr/sbin/mariadbd"),
+    ("memcached", "/usr/bin/memcached"),
+    ("mosquitto", "/usr/sbin/mosquitto"),
+    ("nats-server", "/usr/sbin/nats-server"),
+    ("nginx-light", "/usr/sbin/nginx"),
+    ("zookeeper", "/usr/share/zookeeper/bin"),
+];
+const CONDA_SERVERS: [&str; 2] = ["mongodb", "valkey-server"];
+
 /// The kinds of tests that will run.
 #[derive(Clone, Copy)]
 pub struct Needs {
     /// The Rust tests.
     pub rust: bool,
+    /// Those of them that need many packaged servers.
+    pub servers: bool,
     /// Any check that uses the web UI's npm packages.
     pub node: bool,
     /// The checks and tests of the Python package.
@@ -48,6 +70,9 @@ pub fn all(runner: &mut Runner, needs: Needs) -> Result<()> {
         if let Err(error) = miros(runner) {
             runner.print(&format!("warning: tests that need miros will be skipped: {error:#}"));
         }
+    }
+    if needs.servers {
+        results.push(more_servers(runner));
     }
     if needs.python {
         results.push(crate::python::install(runner));
@@ -81,15 +106,33 @@ pub fn cargo_tool(runner: &mut Runner, name: &str) -> Result<()> {
     }
     let prefix = tool_prefix(name);
     runner.print(&format!("Installing {name} into {}", prefix.display()));
-    if let Some(micromamba) = find("micromamba") {
-        let mut create = Command::new(micromamba);
-        create.args(["create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge", name]);
-        if runner.read(create.arg("--prefix").arg(&prefix), |_| {})? {
-            return Ok(());
-        }
+    if conda(runner, &prefix, &[name])? {
+        return Ok(());
     }
     // Avoid the workspace's target directory, which the concurrent test build has locked.
     runner.run(cargo().args(["install", "--locked", name, "--root"]).arg(&prefix).env_remove("CARGO_TARGET_DIR"))
+}
+
+/// Installs packages of conda-forge, and returns whether that has worked. It needs micromamba.
+fn conda(runner: &mut Runner, prefix: &Path, packages: &[&str]) -> Result<bool> {
+    let Some(micromamba) = find("micromamba") else { return Ok(false) };
+    let mut create = Command::new(micromamba);
+    create.args(["create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge"]).args(packages);
+    runner.read(create.arg("--prefix").arg(prefix), |_| {})
+}
+
+/// Installs the servers that Debian lacks, and the clients of all.
+fn more_servers(runner: &mut Runner) -> Result<()> {
+    let prefix = tool_prefix("servers");
+    if !prefix.join("bin").exists() && !conda(runner, &prefix, &CONDA_SERVERS)? {
+        runner.print(&format!(
+            "warning: without micromamba, the tests of {} will be skipped",
+            CONDA_SERVERS.join(" and ")
+        ));
+    }
+    let requirements = root().join("tests/servers/clients/requirements-full.txt");
+    let python = virtual_environment(runner, "redis-clients")?;
+    runner.run(Command::new(python).args(crate::python::PIP_INSTALL).arg("--requirement").arg(requirements))
 }
 
 /// The interpreter of the virtual environment that holds miros.
@@ -116,7 +159,7 @@ fn miros(runner: &mut Runner) -> Result<()> {
     Ok(())
 }
 
-/// Returns the folder of the Python and Node.js Redis clients that the store's tests use.
+/// Returns the folder of the Python and Node.js clients of Redis and the other servers.
 pub fn redis_clients_folder() -> PathBuf {
     target().join("redis-clients")
 }
@@ -160,6 +203,8 @@ fn missing_packages(needs: Needs) -> Vec<&'static str> {
         ("redis-tools", needs.rust && (lacks("redis-cli") || lacks("redis-benchmark"))),
         ("redis-server", needs.rust && lacks("redis-server")),
         ("rabbitmq-server", needs.rust && !Path::new("/usr/lib/rabbitmq/bin/rabbitmq-server").exists()),
+        ("postgresql", needs.rust && cfg!(target_os = "linux") && !has_postgres()),
+        ("g++", needs.rust && lacks("c++")),
         ("iproute2", needs.rust && cfg!(target_os = "linux") && lacks("ip")),
         ("openssh-server", lacks_cluster("/usr/sbin/sshd")),
         ("munge", lacks_cluster("/usr/sbin/munged")),
@@ -170,8 +215,15 @@ fn missing_packages(needs: Needs) -> Vec<&'static str> {
         ("python3-dev", needs.rust && !python_runs("python3", HAS_HEADERS)),
     ]
     .into_iter()
+    .chain(DEBIAN_SERVERS.map(|(package, file)| (package, needs.servers && !Path::new(file).exists())))
     .filter_map(|(package, missing)| missing.then_some(package))
     .collect()
+}
+
+/// Debian keeps PostgreSQL's server in a folder for each version.
+fn has_postgres() -> bool {
+    let mut versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
+    find("initdb").is_some() || versions.any(|version| version.path().join("bin/initdb").exists())
 }
 
 /// Whether tests can create network namespaces. If not, Slurm and sshd are neither installed nor tested.

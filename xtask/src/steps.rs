@@ -176,6 +176,7 @@ impl Plan {
         let browser = has(Step::Browser);
         Needs {
             rust: has(Step::Rust),
+            servers: has(Step::Rust) && self.full,
             python: has(Step::Python),
             node: browser || has(Step::Page) || has(Step::Dist),
             browser,

@@ -1,0 +1,103 @@
+//! Packaged servers on the simulated Linux.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use rumormill_test_kit::{is_full, scaled, skip};
+
+use crate::supervised::violation;
+use crate::support::{CommandOutput, finish, folder, root, rumormill};
+
+/// Returns a `PATH` with the servers and their clients' Python, or skips the test unless that has `program`.
+fn path_with(program: &str) -> Option<String> {
+    let Some(clients) = std::env::var_os("RUMORMILL_REDIS_CLIENTS").map(PathBuf::from) else {
+        skip("the servers' clients are not installed; cargo xtask test installs them");
+        return None;
+    };
+    let mut folders = vec![clients.join("bin"), "/usr/lib/rabbitmq/bin".into()];
+    folders.extend(fs::read_dir("/usr/lib/postgresql").into_iter().flatten().map(|it| it.unwrap().path().join("bin")));
+    folders.extend(std::env::split_paths(&std::env::var("PATH").unwrap()));
+    folders.extend(["/usr/sbin".into(), clients.with_file_name("tools").join("servers/bin")]);
+    if !folders.iter().any(|folder| folder.join(program).exists()) {
+        skip(&format!("{program} is not installed"));
+        return None;
+    }
+    std::env::join_paths(folders).unwrap().into_string().ok()
+}
+
+fn command(path: &str, experiment: &Path, words: &str) -> CommandOutput {
+    let folder = folder();
+    finish(rumormill(folder.path()).args(words.split(' ')).arg(experiment).env("PATH", path).spawn().unwrap())
+}
+
+/// Asserts that an example passes its seeds with power cuts, and loses data with the option `unsynced`.
+fn assert_needs_its_syncs(example: &str, program: &str, seeds: u64, unsynced: &str) {
+    let Some(path) = path_with(program) else { return };
+    let experiment = root().join(format!("examples/servers/{example}.star"));
+    let search = command(&path, &experiment, &format!("explore --no-guidance --seeds=1..{}", scaled(seeds, 50)));
+    search.expect(0).expect_stdout(&["checked: no_error, valid_history", "recovers"]);
+    let mut runs =
+        (1..=20).map(|seed| command(&path, &experiment, &format!("run --no-record --json --seed={seed} {unsynced}")));
+    assert!(runs.any(|run| run.code == Some(1) && violation(&run.json()).starts_with("lost")));
+}
+
+#[test]
+fn sqlite_in_two_processes_loses_rows_only_without_syncs() {
+    assert_needs_its_syncs("sqlite", "python3", 3, "--synchronous=off");
+}
+
+#[test]
+fn postgres_loses_rows_only_without_syncs() {
+    assert_needs_its_syncs("postgres", "initdb", 1, "--fsync=off");
+}
+
+#[test]
+fn zookeeper_loses_nodes_only_without_syncs() {
+    if !is_full() {
+        return skip("ZooKeeper runs with --full");
+    }
+    assert_needs_its_syncs("zookeeper", "/usr/share/java/zookeeper.jar", 50, "--force-sync=no");
+}
+
+/// Each `run` simulates twice, and fails if a host's calls or output differ between the two.
+fn assert_recovers_and_repeats(case: &str, program: &str) {
+    let experiment = root().join("../shared/cases/servers").join(case.replace('_', "-")).join("e.star");
+    if !is_full() || !experiment.exists() {
+        return skip("this server runs with --full, where the shared cases are");
+    }
+    let Some(path) = path_with(program) else { return };
+    let reports = [(); 5].map(|()| command(&path, &experiment, "run --no-record --json").expect(0).json());
+    assert_eq!(reports[0]["activity"]["runs"]["with_success_after_faults"], 1, "{:#}", reports[0]);
+    assert!(reports.iter().all(|report| report["digest"] == reports[0]["digest"]), "{reports:#?}");
+}
+
+macro_rules! cases {
+    ($($case:ident: $program:literal,)*) => {
+        mod serves_after_a_crash_and_repeats {$(
+            #[test]
+            fn $case() {
+                super::assert_recovers_and_repeats(stringify!($case), $program);
+            }
+        )*}
+    };
+}
+
+cases! {
+    beanstalkd: "beanstalkd",
+    dqlite: "dqlite-demo",
+    grpcio: "python3",
+    gunicorn: "gunicorn",
+    lmdb: "python3",
+    mariadb: "mariadbd",
+    memcached: "memcached",
+    mongodb: "mongod",
+    mosquitto: "mosquitto",
+    nats: "nats-server",
+    nginx: "nginx",
+    node: "node",
+    postgres: "initdb",
+    rabbitmq: "rabbitmq-server",
+    sqlite_wal: "python3",
+    valkey_cluster: "valkey-server",
+    zookeeper: "/usr/share/java/zookeeper.jar",
+}
