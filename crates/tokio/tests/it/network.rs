@@ -68,7 +68,8 @@ fn a_reader_that_does_not_read_stops_the_writer() {
             while let Ok(length) = timeout(ms(1000), stream.write(&data)).await {
                 taken += length?;
             }
-            assert_eq!(taken, 256 << 10, "the two buffers");
+            // As on Linux, a socket is writable only while a third of its buffer is free.
+            assert!((213 << 10..=256 << 10).contains(&taken), "the two buffers took {taken}");
             stream.write_all(&data).await?;
             assert!((60..62).contains(&start.elapsed().as_secs()));
             Ok(())
