@@ -7,6 +7,15 @@ use rumormill_experiment::{Problem, Values};
 
 use crate::{Failure, output};
 
+/// The variable that does for all commands what `--snapshot-memory` does for a local search.
+pub(crate) const SNAPSHOT_MEMORY: &str = "RUMORMILL_SNAPSHOT_MEMORY";
+
+pub(crate) fn memory_size(text: &str) -> Result<u64, String> {
+    let bytes = text.parse().ok().map(|size: bytesize::ByteSize| size.as_u64());
+    let is_sensible = |bytes: &u64| *bytes == 0 || (1 << 20..=1 << 50).contains(bytes);
+    bytes.filter(is_sensible).ok_or_else(|| format!("{text:?} is neither 0 nor a size from 1MiB to 1PiB, such as 4GiB"))
+}
+
 /// The folders of experiments and of recorded runs.
 #[derive(Args, Clone, Debug)]
 #[command(next_help_heading = "Folders")]

@@ -54,12 +54,25 @@ impl Bar {
         self.set(self.began.elapsed().min(budget).as_millis() as u64, budget.as_millis() as u64, words);
     }
 
+    /// Returns how many of these things have been done in a second.
+    pub(crate) fn rate(&self, done: u64) -> f64 {
+        done as f64 / self.began.elapsed().as_secs_f64()
+    }
+
     /// Removes the bar from the terminal.
     pub fn clear(&self) {
         if let Some(bar) = self.bar.lock().unwrap_or_else(std::sync::PoisonError::into_inner).take() {
             bar.finish_and_clear();
         }
     }
+}
+
+/// Prints a note on a line of its own, also while a bar is visible.
+pub(crate) fn note_above(text: &str) {
+    if console::user_attended_stderr() {
+        _ = console::Term::stderr().clear_line();
+    }
+    text.lines().for_each(output::note);
 }
 
 /// An observer that shows a run's progress.

@@ -1,9 +1,10 @@
 //! The interface that built-in and system-specific subcommands implement.
 
 use clap::{ArgMatches, FromArgMatches, Parser};
-use rumormill_experiment::Gallery;
+use rumormill_experiment::{Gallery, Problem};
 use rumormill_run::{PeerCommand, Registry, Workbench};
 
+use crate::args::{SNAPSHOT_MEMORY, memory_size};
 use crate::{CommandResult, Failure, Folders};
 
 /// The parsed arguments of a command, ready to be executed.
@@ -45,7 +46,12 @@ impl Context {
     /// Builds a workbench with this program's protocols and experiments.
     pub fn workbench(&self) -> Result<Workbench, Failure> {
         let peer = PeerCommand::this_program().map_err(Failure::run)?;
-        let (gallery, registry) = (self.gallery.clone(), self.registry.clone().on_warning(crate::output::warning));
+        let gallery = self.gallery.clone();
+        let mut registry = self.registry.clone().on_warning(crate::output::warning).on_note(crate::bar::note_above);
+        if let Ok(text) = std::env::var(SNAPSHOT_MEMORY) {
+            let bytes = memory_size(&text).map_err(|why| Problem::new(format!("{SNAPSHOT_MEMORY}: {why}")))?;
+            registry = registry.with_snapshot_memory(bytes);
+        }
         let experiments = &self.folders.experiments;
         Ok(match experiments.to_str().filter(|name| Gallery::is_file_name(name) && !experiments.is_dir()) {
             Some(file) => Workbench { gallery, registry, peer }.open(file)?,

@@ -59,6 +59,12 @@ pub(crate) struct SearchArgs {
     /// Try all seeds, also after a failure, and group the failures by cause; implies --no-guidance
     #[arg(long)]
     keep_going: bool,
+    /// Start whole programs anew in each run, without cached activations or snapshots; the result is the same
+    #[arg(long, conflicts_with_all = ["snapshot_memory", "on"])]
+    no_snapshots: bool,
+    /// The memory for those [default: the variable RUMORMILL_SNAPSHOT_MEMORY, or a quarter of the free memory up to 2GiB]
+    #[arg(long, value_name = "SIZE", value_parser = crate::args::memory_size, conflicts_with = "on")]
+    snapshot_memory: Option<u64>,
     #[command(flatten)]
     json: JsonArgs,
     #[command(flatten)]
@@ -85,6 +91,12 @@ impl SearchArgs {
     }
 
     pub(crate) fn run(self, workbench: &Workbench, order: &Order, thread_count: Option<u32>) -> CommandResult {
+        let workbench = &match self.snapshot_memory.or(self.no_snapshots.then_some(0)) {
+            Some(bytes) => {
+                Workbench { registry: workbench.registry.clone().with_snapshot_memory(bytes), ..workbench.clone() }
+            }
+            None => workbench.clone(),
+        };
         let seeds = self.seeds.map(seed_range).or(self.seed.map(|seed| (seed, seed)));
         let (first, last) = seeds.unwrap_or((1, if self.time_budget.is_some() { u64::MAX } else { 100 }));
         workbench.gallery.find(&order.experiment).iter().for_each(|it| print_notes(it, &order.values));
@@ -99,7 +111,7 @@ impl SearchArgs {
         let progress = |step| {
             let Step::Tried { .. } = step else { return show_shrinking(&bar, step) };
             let tried = tried.fetch_add(1, Ordering::Relaxed) + 1;
-            let words = || format!("{} seeds tried", output::count(tried));
+            let words = || format!("{} seeds tried, {:.1} a second", output::count(tried), bar.rate(tried));
             match self.time_budget {
                 Some(budget) => bar.set_by_time(budget, words),
                 None => bar.set(tried, (last - first).saturating_add(1), words),

@@ -166,13 +166,15 @@ pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Int
     let experiment = resolved.experiment.clone();
     let has_nemesis = resolved.setup.plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Nemesis(_)));
     rumormill_programs::lock_step::allow_breakpoints();
-    let handle = workbench.start(resolved, Box::new(RunBar::new())).map_err(|error| match error {
+    let mut folder = None;
+    let ended = workbench.run_to_end(resolved, &|| Box::new(RunBar::new()), &mut |handle| {
+        interrupt.tell(handle.stopper());
+        folder = handle.folder().map(PathBuf::from);
+    });
+    let (file, assessment) = ended.map_err(|error| match error {
         StartError::Record(error) => Failure::input(error),
         other => Failure::run(other),
     })?;
-    interrupt.tell(handle.stopper());
-    let folder = handle.folder().map(PathBuf::from);
-    let (file, assessment) = handle.wait_and_assess();
     if let Some((_, why)) = file.error.as_deref().and_then(|error| error.split_once(REFUSED)) {
         return Err(Problem::new(why).into());
     }

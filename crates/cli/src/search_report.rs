@@ -10,8 +10,12 @@ use super::interrupt::Interrupt;
 use super::{CommandResult, Exit, JsonArgs, check, output};
 
 pub(crate) fn show_shrinking(bar: &Bar, step: Step) {
-    if let Step::Shrinking { seed, tries, .. } = step {
-        bar.set(tries.into(), TRIES_MAX.into(), || format!("seed {seed} failed; {tries} smaller runs tried"));
+    if let Step::Shrinking { seed, tries, was, now } = step {
+        bar.set(tries.into(), TRIES_MAX.into(), || {
+            let (faults, peers) =
+                (output::plural(now.faults as u64, "fault"), output::plural(now.peers.into(), "peer"));
+            format!("seed {seed} failed; {faults} (from {}) and {peers} after {tries} runs", was.faults)
+        });
     }
 }
 
@@ -36,6 +40,7 @@ pub(crate) fn report(found: &Found, json: JsonArgs, interrupt: &Interrupt) -> Co
     } else {
         summary(found);
     }
+    found.snapshot_obstacles.iter().for_each(|text| output::note(text));
     match found.failure {
         _ if found.cancelled || interrupt.is_asked() => Ok(Exit::Interrupted),
         Some(_) => Ok(Exit::Failed),

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::property::Gap;
 #[doc(hidden)]
-pub use machine::{Ending, Situation};
+pub use machine::{Ending, SharedStart, Situation};
 pub use machine::{FileSystemModel, STOP_TIMEOUT};
 pub use nemesis::{Clients, FaultKind, FinalReads, Nemesis};
 pub use network::{Conditions, Latency, Matrix, NatKind, Network, Regions};
@@ -236,6 +236,14 @@ pub enum Fault {
         /// The number of activations.
         events: u64,
     },
+    /// Lets several seeds begin alike, so that a search starts whole programs only once for them. It must be scheduled
+    /// at time zero.
+    SharedStart {
+        /// The time until which the network and the programs draw from the seed of the start.
+        until: Duration,
+        /// How many seeds share one start.
+        seeds: u32,
+    },
 }
 
 /// The default `timeout` of [`Fault::Sessions`].
@@ -290,7 +298,7 @@ impl Fault {
     /// Returns whether this entry applies to the whole run, and must therefore be given once, at time zero.
     #[must_use]
     pub const fn is_setting(&self) -> bool {
-        matches!(self, Self::Sessions { .. } | Self::FileSystem(_) | Self::EventLimit { .. })
+        matches!(self, Self::Sessions { .. } | Self::FileSystem(_) | Self::EventLimit { .. } | Self::SharedStart { .. })
     }
 
     /// Returns whether this entry only sets up the run or decides when it ends. Shrinking keeps such entries.

@@ -316,6 +316,7 @@ fn fault(fault: &Fault) -> String {
             format!("final_reads(within = {}, peers = {})", span(reads.within), peers(&reads.peers))
         }
         Fault::FileSystem(model) => format!("file_system({})", quote(model.name())),
+        Fault::SharedStart { until, seeds } => format!("shared_start({}, seeds = {seeds})", span(*until)),
         Fault::EventLimit { events } => format!("event_limit({events})"),
         _ => format!("{}()", fault.name()),
     }

@@ -17,7 +17,7 @@ use crate::net::Packet;
 const LOSSES_MAX: usize = 200;
 
 /// What a kernel starts from.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct Boot {
     /// The records on the simulator's disk.
     pub journal: Vec<Vec<u8>>,
@@ -38,7 +38,7 @@ pub struct Clocks {
 }
 
 /// Why a kernel runs.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub enum Input {
     /// It has started, or time has passed.
     Time,
@@ -55,7 +55,7 @@ pub enum Input {
 }
 
 /// What a kernel has done that concerns the simulator.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Effects {
     /// What the power cut before its start has lost.
     pub losses: Vec<String>,

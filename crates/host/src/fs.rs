@@ -154,6 +154,15 @@ impl FileSystem {
         self.current.bytes()
     }
 
+    /// Returns about how much memory a copy can keep in use.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        let contents: usize =
+            self.current.nodes().into_iter().map(|node| self.inode(node).contents.memory_bytes()).sum();
+        let inodes = 2 * self.current.len() + self.lower.len();
+        // An unsynced write has its own data, and keeps what it has replaced.
+        contents + 2 * self.disk.dirty_bytes as usize + 2 * inodes * size_of::<Inode>()
+    }
+
     /// Returns a node of either layer. One that has been freed looks like an empty file without a name.
     pub(crate) fn inode(&self, node: Node) -> &Inode {
         self.current.get(node).or_else(|| self.lower.get(&node)).unwrap_or(Inode::FREED)

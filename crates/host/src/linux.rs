@@ -1,7 +1,7 @@
 //! Linux 6.1 on x86-64, for one host.
 //!
 //! One thread runs at a time, until its next system call. `calls` has a row for each call, which names its handler. A
-//! handler that cannot finish says what it [waits](wait) for, and runs again when that has happened.
+//! handler that cannot finish says what it waits for, and runs again when that has happened.
 //!
 //! The [`Kernel`] is plain data: processes, open files and inodes refer to each other by numbers. What is not data, such as
 //! a program's memory and registers, is behind [`Guest`] and [`Tracer`].
@@ -37,11 +37,12 @@ use crate::net::Network;
 pub use boot::{DISK_BYTES, HOME, Machine, Remains, Tenant};
 pub use file::DESCRIPTORS_PER_HOST;
 pub use guest::{
-    Call, Completion, Executable, Guest, Handler, MapRequest, NewThread, SharedMemory, Source, Spawn, Step, Stop,
-    Tracer,
+    Call, ClockPage, Completion, Executable, Guest, Handler, MapRequest, NewThread, SharedMemory, Source, Spawn, Step,
+    Stop, Tracer,
 };
 pub use process::{Exit, Pid, Tid};
 use table::Table;
+pub use time::{CLOCK_READ_MAX, JIFFY};
 
 /// The fault point at which a connection sends new data in two segments.
 pub const SPLIT_WRITE: &str = "TCP splits a write";
@@ -144,6 +145,12 @@ impl Kernel {
     #[must_use]
     pub fn has_served(&self) -> bool {
         self.network.has_served()
+    }
+
+    /// Returns about how much memory a copy can keep in use.
+    #[must_use]
+    pub fn memory_bytes(&self) -> usize {
+        self.files.memory_bytes() + self.unread_input()
     }
 
     /// Makes all files durable.

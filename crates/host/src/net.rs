@@ -47,7 +47,7 @@ pub struct Network {
     hosts: u32,
     /// The monotonic time in nanoseconds.
     now: u64,
-    rng: Rng,
+    pub(crate) rng: Rng,
     sockets: BTreeMap<SocketId, Socket>,
     next_id: SocketId,
     /// The packets from this host to itself, with their source and destination.

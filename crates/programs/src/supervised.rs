@@ -1,20 +1,40 @@
 //! Unmodified Linux programs as deterministic peers: see `docs/servers.md`.
 //!
-//! Each run has a thread that traces the processes of its hosts, and answers their system calls with a simulated
-//! [`Kernel`](rumormill_kernel::linux::Kernel) for each host. [`Supervised`] is the protocol that talks to that thread.
+//! [`Supervised`] is a host as a protocol. It takes each outcome from a memo of earlier runs if it can (`lives`). If not, a
+//! supervisor (`runner`) restores the host from a snapshot (`machines`), traces its processes (`tracees`), and answers their
+//! system calls with a simulated [`Kernel`](rumormill_kernel::linux::Kernel).
 
+mod activation;
+mod cache;
 mod client;
+mod cores;
 mod environment;
 mod etc;
 mod guest;
+mod lives;
+mod machine;
 mod machines;
+mod memo;
 mod peer;
 mod policy;
 mod programs;
 mod runner;
+mod shared_start;
+mod shelf;
+mod tape;
 mod tracees;
+mod watchdog;
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use environment::Environment;
+pub use memo::SNAPSHOT_BYTES;
 pub(crate) use peer::Timer;
 pub use peer::{Config, Message, Supervised};
 pub use programs::Programs;
+pub use shared_start::share_start;
+
+/// A refusal unwinds, and leaves the data valid.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

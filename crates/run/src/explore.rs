@@ -8,14 +8,15 @@ use std::time::Duration;
 
 use rumormill_core::Outcome;
 use rumormill_core::property::label;
-use rumormill_experiment::{Problem, Problems};
+use rumormill_experiment::{Problem, Problems, ProgramKind};
 use rumormill_sim::search::{self, Case, Cause, Counterexample, Finding, Findings, Inconclusive, Progress};
 use rumormill_sim::testing::Summary;
+use rumormill_sim::{Report, Settings};
 use rumormill_trace::Violation;
 use serde::Serialize;
 
 use super::order::complete_plan;
-use super::saved::{Run, save};
+use super::saved::{self, Run, save};
 use super::variants::Variants;
 use super::{Mode, Order, Resolved, Runnable, Workbench};
 
@@ -76,6 +77,9 @@ pub struct Found {
     pub faults_applied: u64,
     /// Statistics on events, branches and coverage.
     pub summary: Summary,
+    /// Which hosts could not be snapshotted, and why. That has only cost time.
+    #[serde(skip)]
+    pub snapshot_obstacles: Vec<String>,
 }
 
 /// A seed that produced different executions when repeated.
@@ -153,6 +157,13 @@ pub(crate) struct Prepared {
     checked: Vec<String>,
 }
 
+fn ending_of(report: &Report) -> String {
+    match report.violations.first() {
+        Some(violation) => format!("violates {}: {}", label(&violation.property), violation.text),
+        None => format!("outcome: {}", report.outcome),
+    }
+}
+
 impl Prepared {
     pub(super) fn new(workbench: &Workbench, variants: Variants, first_seed: u64) -> Result<Self, Problems> {
         let first = variants.of_seed(first_seed);
@@ -163,16 +174,35 @@ impl Prepared {
 
     /// Saves a counterexample. Returns its experiment file, and a line of code that replays it as a test.
     pub(super) fn save(&self, found: &Counterexample, folder: &Path) -> Result<(PathBuf, String), Problem> {
-        let ends = match found.report.violations.first() {
-            Some(violation) => format!("violates {}: {}", label(&violation.property), violation.text),
-            None => format!("outcome: {}", found.report.outcome),
-        };
-        let file = self.save_run(&Run { json: &found.json, ends: &ends, explanation: &found.explanation }, folder)?;
+        let ends = ending_of(&found.report);
+        let run = Run { json: &found.json, ends: &ends, explanation: &found.explanation, is_unshrunk: false };
+        let file = self.save_run(&run, folder)?;
         let test = match self.protocol.test_line(&file.with_extension("")) {
             Some(line) => line,
             None => self.subject()?.test_line(&file.with_extension("json")),
         };
         Ok((file, test))
+    }
+
+    /// Saves and announces a failure of whole programs before it is shrunk, since that can take minutes.
+    fn save_unshrunk(
+        &self,
+        settings: &Settings,
+        report: &Report,
+        folder: &Path,
+        note: Option<fn(&str)>,
+    ) -> Option<PathBuf> {
+        self.protocol.program().filter(|it| matches!(it.kind, ProgramKind::Servers | ProgramKind::Maelstrom))?;
+        let (json, ends) = (self.subject().ok()?.case_of(settings, report), ending_of(report));
+        let file = self.save_run(&Run { json: &json, ends: &ends, explanation: &[], is_unshrunk: true }, folder);
+        let place = match &file {
+            Ok(file) => format!("until then it is saved as {}", file.display()),
+            Err(problem) => format!("it is not saved: {problem}"),
+        };
+        if let Some(note) = note {
+            note(&format!("seed {} {ends}\nshrinking it; {place}", settings.seed));
+        }
+        file.ok()
     }
 
     fn save_run(&self, run: &Run<'_>, folder: &Path) -> Result<PathBuf, Problem> {
@@ -250,10 +280,11 @@ impl Workbench {
         run: &mut dyn FnMut(&search::Search<'_>) -> Findings,
     ) -> Result<Found, Problems> {
         let prepared = self.prepare_search(order, *search.seeds.start())?;
-        let was = OnceLock::new();
+        let (was, unshrunk) = (OnceLock::new(), OnceLock::new());
         let report = |step: Progress<'_>| match step {
             Progress::Tried { seed, outcome } => progress(Step::Tried { seed, outcome }),
             Progress::Shrinking { tries, settings, report } => {
+                unshrunk.get_or_init(|| prepared.save_unshrunk(settings, report, search.folder, self.registry.note));
                 let now = Size::of(settings, report);
                 progress(Step::Shrinking { seed: settings.seed, tries, was: *was.get_or_init(|| now), now });
             }
@@ -264,6 +295,9 @@ impl Workbench {
         match findings.finding {
             Some(Finding::Counterexample(found)) => {
                 let (file, test) = prepared.save(&found, search.folder)?;
+                if let Some(Some(unshrunk)) = unshrunk.get() {
+                    saved::remove(unshrunk);
+                }
                 let now = Size::of(&found.settings, &found.report);
                 failure = Some(Failure {
                     seed: found.settings.seed,
@@ -288,7 +322,10 @@ impl Workbench {
         }
         let (summary, mut inconclusive) = (findings.summary, findings.inconclusive);
         let storm = inconclusive.as_mut().and_then(|why| why.run.take()).map(|json| {
-            prepared.save_run(&Run { json: &json, ends: "violates no_storm", explanation: &[] }, search.folder)
+            prepared.save_run(
+                &Run { json: &json, ends: "violates no_storm", explanation: &[], is_unshrunk: false },
+                search.folder,
+            )
         });
         Ok(Found {
             held: summary.seeds,
@@ -302,6 +339,7 @@ impl Workbench {
             storm: storm.transpose()?,
             checked: summary.properties.iter().map(ToString::to_string).collect(),
             summary,
+            snapshot_obstacles: prepared.protocol.snapshot_obstacles(),
         })
     }
 

@@ -205,6 +205,8 @@ pub(super) struct PendingFaults {
     is_over: bool,
     pub(super) progress: Progress,
     pub(super) assessment: Option<Assessment>,
+    /// The plan with which the run must be repeated, if its faults are not to blame for its violation.
+    pub(super) excused: Option<rumormill_core::plan::Plan>,
 }
 
 /// A manual fault that the run has not picked up yet.

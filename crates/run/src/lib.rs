@@ -38,9 +38,11 @@ mod variants;
 mod verdict;
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use rumormill_core::Outcome;
 use rumormill_core::plan::Timed;
+use rumormill_sim::search::Assessment;
 use rumormill_trace::{RunFile, State};
 
 pub use branch::{Branched, Change};
@@ -113,6 +115,36 @@ impl Workbench {
         let protocol = self.protocol_of(&resolved.experiment)?;
         let (resolved, unapplied) = self.concretized(resolved);
         start::start(resolved, unapplied, protocol, self.peer.clone(), self.registry.cluster.clone(), observer)
+    }
+
+    /// Executes a run to its end, and simulates an adaptive plan only once: the recording gets its concrete faults at the
+    /// end. A run whose service turns out never to have answered is replaced by a second, so both callbacks can be called twice.
+    ///
+    /// # Errors
+    /// Those of [`Workbench::start`].
+    #[doc(hidden)]
+    pub fn run_to_end(
+        &self,
+        mut resolved: Resolved,
+        observer: &dyn Fn() -> Box<dyn Observer>,
+        on_start: &mut dyn FnMut(&RunHandle),
+    ) -> Result<(RunFile, Option<Assessment>), StartError> {
+        let protocol = self.protocol_of(&resolved.experiment)?;
+        let mut missed = Vec::new();
+        if resolved.order.mode != Mode::Sim {
+            (resolved, missed) = self.concretized(resolved);
+        }
+        loop {
+            let (peer, cluster) = (self.peer.clone(), self.registry.cluster.clone());
+            let handle = start::start(resolved.clone(), missed, Arc::clone(&protocol), peer, cluster, observer())?;
+            on_start(&handle);
+            let (control, folder) = (Arc::clone(&handle.control), handle.folder.clone());
+            let (file, assessment) = handle.wait_and_assess();
+            let Some(plan) = control.lock().excused.take() else { return Ok((file, assessment)) };
+            _ = folder.map(std::fs::remove_dir_all);
+            resolved.setup.plan = plan;
+            missed = assessment.into_iter().flat_map(|it| it.unapplied).filter(|it| it.fault.is_adaptive()).collect();
+        }
     }
 
     /// Replaces an adaptive plan with the faults that it causes, by simulating the run once.

@@ -29,6 +29,8 @@ pub(super) struct Run<'a> {
     /// What it does, as in `violates agreement: ..`.
     pub ends: &'a str,
     pub explanation: &'a [String],
+    /// Whether its name says that it has yet to be shrunk.
+    pub is_unshrunk: bool,
 }
 
 impl Workbench {
@@ -84,7 +86,8 @@ pub(super) fn save(
     // Never overwrite a file with other contents, which the user may have edited. An identical file is reused.
     for number in 1..=NAME_SUFFIX_MAX {
         let end = if number == 1 { String::new() } else { format!("-{number}") };
-        let stem = format!("{name}-seed-{seed}{end}");
+        let stage = if run.is_unshrunk { "-unshrunk" } else { "" };
+        let stem = format!("{name}-seed-{seed}{stage}{end}");
         let file = folder.join(format!("{stem}.star"));
         let written = written(&stem, &file);
         let is_free =
@@ -100,6 +103,13 @@ pub(super) fn save(
         folder.display()
     ))
     .next("delete those that are no longer needed"))
+}
+
+/// Removes the files of a failure that [`save`] has written.
+pub(super) fn remove(file: &Path) {
+    for extension in ["star", "json"] {
+        _ = std::fs::remove_file(file.with_extension(extension));
+    }
 }
 
 fn write(folder: &Path, file: &Path, written: &rumormill_experiment::Written, json: &str) -> std::io::Result<()> {

@@ -12,7 +12,7 @@ use rumormill_trace::{Messages, RunFile, Target};
 
 use super::handle::{FaultRequest, InjectError};
 use super::start::{End, Running};
-use super::{Progress, Speed, limits};
+use super::{Progress, Speed, limits, trial};
 
 /// The target wall-clock duration of one simulation step at full speed. It bounds the delay of a stop request.
 const SLICE: Duration = Duration::from_millis(40);
@@ -40,6 +40,10 @@ impl Running {
         };
         let (outcome, error) = self.drive(&mut *simulation);
         let report = simulation.report();
+        let is_adaptive = self.file.plan.is_adaptive();
+        if is_adaptive && let Some(plan) = simulation.concrete_plan() {
+            self.file.plan = plan;
+        }
         // An invalid program is an error in the input, not a bug that the run found.
         if let Some(why) = report.refusal() {
             return End { outcome: Outcome::Failed, digest: None, error: Some(format!("{REFUSED}{why}")) };
@@ -47,8 +51,13 @@ impl Running {
         let mut assessment = simulation.assess();
         assessment.iter_mut().for_each(|assessment| assessment.unapplied.append(&mut self.missed));
         self.control.lock().assessment = assessment;
-        self.file.violations = self.violations(&report);
         let mut progress = self.progress(&simulation.status());
+        drop(simulation);
+        if is_adaptive && let Some(plan) = trial::excused(&*self.protocol, &self.resolved, &self.file.plan, &report) {
+            self.control.lock().excused = Some(plan);
+            return End { outcome, digest: None, error };
+        }
+        self.file.violations = self.violations(&report);
         progress.virtual_seconds = report.virtual_time.as_secs_f64();
         self.publish(Instant::ZERO + report.virtual_time, progress);
         End { outcome, digest: Some(report.digest.to_string()), error }

@@ -48,26 +48,38 @@ fn simulation(
 
 /// Simulates the run once to resolve its adaptive plan into concrete faults. Also returns the unapplied ones.
 pub(super) fn concrete_plan(protocol: &dyn Runnable, resolved: &Resolved) -> Option<(Plan, Vec<Timed>)> {
-    let run = |resolved: &Resolved| {
-        let mut simulation = simulation(protocol, resolved, None)?;
-        simulation.run_until(Instant::MAX);
-        Some(simulation)
-    };
     let simulate = || {
-        let simulation = run(resolved)?;
-        let (mut plan, assessment, report) = (simulation.concrete_plan()?, simulation.assess(), simulation.report());
+        let simulation = finished(protocol, resolved)?;
+        let (plan, assessment, report) = (simulation.concrete_plan()?, simulation.assess(), simulation.report());
         drop(simulation);
-        // As in a search, the faults are not to blame if the service does not answer without them either.
-        if plan.final_reads().is_some() && report.violations.first().is_some_and(|it| it.property == RECOVERS) {
-            let mut control = resolved.clone();
-            control.setup.plan = without_faults(&Settings { plan: plan.clone(), ..resolved.settings() }).plan;
-            if run(&control).and_then(|it| it.assess()).is_some_and(|it| it.summary.activity.runs.unrecovered > 0) {
-                plan.allow(&[Gap::NoRecovery]);
-            }
-        }
-        Some((plan, assessment.map(|it| it.unapplied).unwrap_or_default()))
+        Some((
+            excused(protocol, resolved, &plan, &report).unwrap_or(plan),
+            assessment.map(|it| it.unapplied).unwrap_or_default(),
+        ))
     };
     catch_panic(simulate).ok()?
+}
+
+fn finished(protocol: &dyn Runnable, resolved: &Resolved) -> Option<Box<dyn Simulated>> {
+    let mut simulation = simulation(protocol, resolved, None)?;
+    simulation.run_until(Instant::MAX);
+    Some(simulation)
+}
+
+/// As in a search, the faults are not to blame if the service does not answer without them either. For such a run, returns
+/// its concrete plan with that allowed.
+pub(super) fn excused(
+    protocol: &dyn Runnable,
+    resolved: &Resolved,
+    plan: &Plan,
+    report: &rumormill_sim::Report,
+) -> Option<Plan> {
+    plan.final_reads().and(report.violations.first()).filter(|violation| violation.property == RECOVERS)?;
+    let mut control = resolved.clone();
+    control.setup.plan = without_faults(&Settings { plan: plan.clone(), ..resolved.settings() }).plan;
+    let mut plan = plan.clone();
+    plan.allow(&[Gap::NoRecovery]);
+    (finished(protocol, &control)?.assess()?.summary.activity.runs.unrecovered > 0).then_some(plan)
 }
 
 impl Workbench {

@@ -83,6 +83,7 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
             disk: settings.plan.disk,
             churn: settings.plan.churn.clone(),
             file_system: settings.plan.file_system(),
+            shared_start: settings.plan.shared_start(settings.seed),
             has_final_reads: settings.plan.final_reads().is_some(),
             time_limit: rumormill_core::time::nanos(settings.time_limit),
             conditions: settings.plan.network.conditions,

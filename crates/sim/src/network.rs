@@ -28,6 +28,8 @@ const RETRANSMISSIONS_MAX: u64 = 5;
 #[derive(Clone)]
 pub(crate) struct Network {
     seed: u64,
+    /// Has the seed of the earliest messages.
+    start: plan::SharedStart,
     model: Model,
     /// The default conditions, for links without an override.
     conditions: Conditions,
@@ -113,6 +115,7 @@ impl Network {
     pub(crate) fn new(seed: u64, plan: &plan::Network) -> Self {
         let mut network = Self {
             seed: mix(seed ^ 0x6e65_7477_6f72_6b21),
+            start: plan::SharedStart { seed, until: 0 },
             model: Model::new(&plan.latency),
             conditions: plan.conditions,
             plain: false,
@@ -126,6 +129,10 @@ impl Network {
         };
         network.update_fast_path();
         network
+    }
+
+    pub(crate) fn sharing(self, start: Option<plan::SharedStart>) -> Self {
+        Self { start: start.map_or(self.start, |it| plan::SharedStart { seed: mix(!it.seed), ..it }), ..self }
     }
 
     /// Applies a network fault, and ignores any other fault.
@@ -209,7 +216,8 @@ impl Network {
     /// Returns a message's latency, and the RNG for the remaining random decisions about that message.
     #[inline]
     fn latency(&self, packet: Packet) -> (u64, Rng) {
-        let mut draw = Rng::new(self.seed ^ (u64::from(packet.from) << 32 | u64::from(packet.sequence)));
+        let seed = if packet.time < self.start.until { self.start.seed } else { self.seed };
+        let mut draw = Rng::new(seed ^ (u64::from(packet.from) << 32 | u64::from(packet.sequence)));
         (self.model.latency(&mut draw, packet.from, packet.to), draw)
     }
 

@@ -52,6 +52,7 @@ const POLL_EVENTS: u64 = 128;
 /// The immutable data that all shards of a run share.
 pub(crate) struct Shared {
     pub(crate) seed: u64,
+    pub(crate) shared_start: Option<rumormill_core::plan::SharedStart>,
     pub(crate) peers: u32,
     /// The number of peers in each shard. The last shard may have fewer.
     pub(crate) per_shard: u32,
@@ -195,8 +196,10 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let mut cells: Vec<Cell<P>> = (first..first + count).map(cell).collect();
         let metas = cells.iter_mut().map(|cell| &mut cell.meta);
         let neighbors = Neighbors::new(settings.topology, shared.seed, shared.peers, first, metas);
-        let (sessions, mut network) =
-            (sessions::Sessions::of(&settings.plan), Network::new(shared.seed, &settings.plan.network));
+        let (sessions, mut network) = (
+            sessions::Sessions::of(&settings.plan),
+            Network::new(shared.seed, &settings.plan.network).sharing(shared.shared_start),
+        );
         if sessions.is_some() {
             network.retransmits = true;
             cells.iter_mut().for_each(|cell| cell.meta.set(INTERCEPTED, true));

@@ -73,6 +73,7 @@ export type Fault =
   | { sessions: { timeout: Span } }
   | { file_system: "default" | "strict" }
   | { final_reads: { peers: Peers; within: Span } }
+  | { shared_start: { until: Span; seeds: number } }
   | { event_limit: { events: number } }
   | { fault_point: { peers: Peers; name: string } }
   | { reseed: { peers: Peers; seed: number } }

@@ -198,6 +198,8 @@ export function describeFault(fault: Fault, size = Number.POSITIVE_INFINITY): st
     return `power cuts follow the ${fault.file_system} model of file systems`;
   if ("final_reads" in fault)
     return `the final reads begin, and have ${formatDuration(secondsOf(fault.final_reads.within))} to succeed`;
+  if ("shared_start" in fault)
+    return `${exact(fault.shared_start.seeds)} seeds share the start, until ${formatDuration(secondsOf(fault.shared_start.until))}`;
   if ("event_limit" in fault) return `the run may have ${exact(fault.event_limit.events)} events`;
   if ("fault_point" in fault)
     return `the fault point "${fault.fault_point.name}" fires at ${describePeers(fault.fault_point.peers)}`;

@@ -1,4 +1,4 @@
-//! The ways in which a peer goes down, and what they leave of a simulated machine's files.
+//! How a simulated machine starts and goes down, and what that leaves of its files.
 
 use std::time::Duration;
 
@@ -58,9 +58,41 @@ pub struct Situation {
     pub ending: Ending,
     /// How often the peer has gone down before.
     pub incarnation: u16,
+    /// What the run has in common with those of other seeds.
+    #[serde(skip)]
+    pub shared_start: Option<SharedStart>,
+}
+
+/// The [`Fault::SharedStart`] of one run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct SharedStart {
+    /// The seed of the start.
+    pub seed: u64,
+    /// When the run's own seed takes over, in nanoseconds.
+    pub until: u64,
+}
+
+impl SharedStart {
+    /// How many seeds share a start by default.
+    pub const SEEDS: u32 = 32;
+
+    /// Consecutive seeds take turns among this many starts, so that even a short search sees several.
+    const IN_TURN: u64 = 8;
 }
 
 impl Plan {
+    /// Returns the start that a seed's run shares with others, if the plan [declares](Fault::SharedStart) one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn shared_start(&self, seed: u64) -> Option<SharedStart> {
+        self.faults.iter().find_map(|timed| {
+            let Fault::SharedStart { until, seeds: seeds @ 2.. } = timed.fault else { return None };
+            let block = seed / (SharedStart::IN_TURN * u64::from(seeds));
+            let seed = block * SharedStart::IN_TURN + seed % SharedStart::IN_TURN;
+            Some(SharedStart { seed, until: crate::time::nanos(until) })
+        })
+    }
+
     /// Adds what a plan for simulated machines has by default: a model of their file systems and, if it has clients,
     /// final reads with this much time.
     #[doc(hidden)]

@@ -100,6 +100,7 @@ impl Fault {
             Self::FileSystem(_) => "file_system",
             Self::FinalReads(_) => "final_reads",
             Self::EventLimit { .. } => "event_limit",
+            Self::SharedStart { .. } => "shared_start",
         }
     }
 }
@@ -193,6 +194,7 @@ impl fmt::Display for Fault {
             Self::FileSystem(model) => write!(f, "power cuts follow the {} model of file systems", model.name()),
             Self::FinalReads(it) => write!(f, "the final reads begin, and have {} to succeed", span(it.within)),
             Self::EventLimit { events } => write!(f, "the run may have {events} events"),
+            Self::SharedStart { until, seeds } => write!(f, "{seeds} seeds share the start, until {}", span(*until)),
         }
     }
 }

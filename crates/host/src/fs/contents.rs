@@ -56,6 +56,11 @@ fn part_in(page: usize, bytes: &Range<usize>) -> Range<usize> {
 }
 
 impl Contents {
+    /// Returns about how much memory they take.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.pages.values().map(|page| page.len() + 2 * size_of::<(usize, Page)>()).sum()
+    }
+
     /// Returns a file that is one hole.
     pub(super) const fn hole(size: usize) -> Self {
         Self { pages: BTreeMap::new(), size }

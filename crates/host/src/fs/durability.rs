@@ -32,7 +32,7 @@ pub(super) struct Unsynced {
 pub(super) struct Disk {
     pub durable: Image,
     unsynced: Vec<Unsynced>,
-    dirty_bytes: u64,
+    pub dirty_bytes: u64,
     /// Whether some data is readable but will never be durable: it is volatile, or its `fsync` has failed.
     pub has_doomed_data: bool,
 }

@@ -19,7 +19,7 @@ const RECORD_BYTES: u64 = 256;
 const CHECKPOINT: &str = "checkpoint of all files";
 
 /// An entry of the journal, in the form of a key and a value for the simulator's disk.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone, Hash, Serialize, Deserialize)]
 pub struct Record {
     /// The record's position and a description. Keys sort in the order of the journal.
     pub key: String,

@@ -59,7 +59,7 @@ pub enum Tenant {
 }
 
 /// What a kernel's processes had stored in mapped files when the host went down.
-#[derive(Default)]
+#[derive(Clone, Default, Hash)]
 pub struct Remains {
     /// The position in the journal that the records follow.
     position: u64,
@@ -170,11 +170,30 @@ impl Kernel {
         self.open_standard_streams(pid);
     }
 
+    /// Draws the further choices of the scheduler and the network from another stream.
+    pub fn reseed_choices(&mut self, rng: &mut Rng) {
+        self.network.rng = Rng::new(rng.next_u64());
+        self.scheduler.reseed(rng);
+    }
+
+    /// Draws the further random numbers that programs ask for from another stream.
+    pub fn reseed_entropy(&mut self, rng: Rng) {
+        self.entropy = rng;
+    }
+
+    /// Whether [`Kernel::take_remains`] could find anything.
+    #[must_use]
+    pub fn may_leave_remains(&self) -> bool {
+        let mut dirty =
+            self.inodes.iter().filter(|(_, it)| it.mirror.as_ref().is_some_and(|mirror| mirror.may_be_dirty));
+        dirty.any(|(node, _)| self.files.inode(*node).links > 0)
+    }
+
     /// Ends a kernel whose host has gone down. Stores to a mapped file make no system call, so they are found only now.
     #[must_use]
-    pub fn into_remains(mut self, guest: &mut dyn Guest) -> Remains {
+    pub fn take_remains(&mut self, guest: &mut dyn Guest) -> Remains {
         let position = self.files.position();
         self.write_back_all(guest);
-        Remains { position, records: self.files.journal, refusal: self.refusal }
+        Remains { position, records: std::mem::take(&mut self.files.journal), refusal: self.refusal }
     }
 }

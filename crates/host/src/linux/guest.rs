@@ -39,10 +39,30 @@ pub trait Guest {
     /// Takes what the program has written to its standard output (1) or error (2).
     fn output(&mut self, stream: u8, text: &[u8]);
 
+    /// Returns the page from which the next thread reads the clocks without a call, if the guest has one.
+    fn clock_page(&mut self) -> Option<&mut ClockPage> {
+        None
+    }
+
     /// Returns the control over real processes, if the guest consists of [whole programs](super::Tenant::Programs).
     fn tracer(&mut self) -> Option<&mut dyn Tracer> {
         None
     }
+}
+
+/// The clocks as a vDSO sees them: see vdso(7). Each reading advances both by 1 to
+/// [`CLOCK_READ_MAX`](super::CLOCK_READ_MAX) nanoseconds.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
+#[repr(C)]
+pub struct ClockPage {
+    /// What `CLOCK_REALTIME` shows, in nanoseconds.
+    pub realtime: u64,
+    /// What `CLOCK_MONOTONIC` shows.
+    pub monotonic: u64,
+    /// The state of the generator that draws how long a reading takes.
+    pub noise: u64,
+    /// After this many further readings, the next one is a call.
+    pub readings_left: u64,
 }
 
 /// Controls real processes, all of whose threads are stopped. They have only memory and registers: their descriptors,
@@ -64,7 +84,7 @@ pub trait Tracer {
     fn spawn(&mut self, thread: Tid, spawn: Spawn) -> Result<(), Errno>;
 
     /// Replaces a process's program. Its only thread then has the id of the process.
-    fn exec(&mut self, thread: Tid, executable: &Executable<'_>) -> Result<(), Errno>;
+    fn exec(&mut self, thread: Tid, executable: &Executable) -> Result<(), Errno>;
 
     /// Completes a thread's last step, saves its state on its stack, and points it at a signal handler.
     fn enter_handler(&mut self, thread: Tid, completion: Completion, handler: &Handler<'_>) -> Result<(), Errno>;
@@ -113,7 +133,7 @@ pub trait SharedMemory {
 }
 
 /// Where the bytes of a mapped or executed file are.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, Hash)]
 pub enum Source {
     /// In the real file with this path.
     Real(Vec<u8>),
@@ -122,7 +142,7 @@ pub enum Source {
 }
 
 /// The arguments of `mmap`.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Hash)]
 #[allow(missing_docs, reason = "mmap(2) describes them")]
 pub struct MapRequest {
     pub address: u64,
@@ -135,7 +155,7 @@ pub struct MapRequest {
 }
 
 /// A thread or a process to be created.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Hash)]
 pub struct Spawn {
     /// The id of the new thread.
     pub id: Tid,
@@ -150,19 +170,20 @@ pub struct Spawn {
 }
 
 /// An ELF file to be executed.
-pub struct Executable<'a> {
+#[derive(Clone, Hash)]
+pub struct Executable {
     /// Where its bytes are.
     pub source: Source,
     /// The path that the caller has named, for `AT_EXECFN`.
-    pub path: &'a [u8],
+    pub path: Vec<u8>,
     /// Its arguments, starting with its name.
-    pub arguments: &'a [Vec<u8>],
+    pub arguments: Vec<Vec<u8>>,
     /// Its variables, as `NAME=value`.
-    pub environment: &'a [Vec<u8>],
+    pub environment: Vec<Vec<u8>>,
     /// The bytes for `AT_RANDOM`.
-    pub random: &'a [u8],
+    pub random: Vec<u8>,
     /// The types and values of further entries that replace those of the auxiliary vector.
-    pub auxiliary: &'a [(u64, u64)],
+    pub auxiliary: Vec<(u64, u64)>,
 }
 
 /// A call of a signal handler.
@@ -203,6 +224,7 @@ impl Completion {
 }
 
 /// What a thread did when it was resumed.
+#[derive(Clone)]
 pub enum Step {
     /// It made a system call.
     Call(Call),
@@ -224,7 +246,7 @@ pub enum Step {
 }
 
 /// A system call's number and arguments.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Hash)]
 pub struct Call(pub i64, pub [u64; 6]);
 
 impl Call {
@@ -245,7 +267,7 @@ pub struct NewThread {
 }
 
 /// Why a program cannot go on.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Stop {
     /// It has failed in this way.
     Failed(String),

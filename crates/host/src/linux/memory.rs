@@ -24,18 +24,12 @@ const MAPPING: &str = "mmap of a file";
 #[derive(Clone)]
 pub struct Mapping {
     range: Range<u64>,
-    backing: Backing,
+    node: Node,
     /// mmap(2): a mapping keeps its file open, and with it the locks of that description.
     file: Option<FileId>,
-    /// Where it starts in its backing.
+    /// Where it starts in the node.
     offset: u64,
     is_shared: bool,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Backing {
-    File(Node),
-    Anonymous(u64),
 }
 
 impl Mapping {
@@ -90,13 +84,7 @@ impl Context<'_> {
             Some(mirror) => {
                 mirror.may_be_dirty |= request.may_write;
                 let is_shared = MapFlags::from_bits_truncate(request.flags).contains(MapFlags::MAP_SHARED);
-                self.add_mapping(Mapping {
-                    range,
-                    backing: Backing::File(node),
-                    file,
-                    offset: request.offset,
-                    is_shared,
-                });
+                self.add_mapping(Mapping { range, node, file, offset: request.offset, is_shared });
             }
             None => self.kernel.unmap(self.guest, self.pid, range),
         }
@@ -132,17 +120,24 @@ pub fn sys_mmap(
         let request = MapRequest { address, length, protection, flags: flags.bits(), offset, may_write };
         return cx.map_node(file.regular(ENODEV)?, Some(file.id), request);
     }
+    if is_shared {
+        let flags = flags.difference(MapFlags::MAP_ANONYMOUS).bits();
+        return map_shared_zeros(cx, MapRequest { address, length, protection, flags, offset: 0, may_write: true });
+    }
     let flags = (flags | MapFlags::MAP_ANONYMOUS).bits();
     let address =
         cx.execute(MAPPING, Call::new(libc::SYS_mmap, &[address, length, protection.into(), flags.into()]))?;
-    let range = pages(address, length);
-    if is_shared {
-        let backing = Backing::Anonymous(cx.kernel.ipc.next_anonymous());
-        cx.add_mapping(Mapping { range, backing, file: None, offset: 0, is_shared });
-    } else {
-        cx.kernel.unmap(cx.guest, cx.pid, range);
-    }
+    cx.kernel.unmap(cx.guest, cx.pid, pages(address, length));
     Ok(address)
+}
+
+/// As in Linux, shared anonymous memory is a file without a name.
+fn map_shared_zeros(cx: &mut Context<'_>, request: MapRequest) -> Result<u64> {
+    const ADDRESS_SPACE_BYTES: u64 = 1 << 47;
+    ensure(request.length < ADDRESS_SPACE_BYTES, ENOMEM)?;
+    let node = cx.create_memory_file(b"dev/zero");
+    cx.kernel.files.truncate(node, request.length.next_multiple_of(PAGE));
+    cx.map_node(node, None, request)
 }
 
 pub fn sys_munmap(cx: &mut Context<'_>, address: u64, length: u64) -> Result {
@@ -189,7 +184,7 @@ pub fn sys_msync(cx: &mut Context<'_>, address: u64, length: u64, flags: SyncFla
     let parts: Vec<Mapping> =
         cx.process().mappings.iter().filter_map(|it| it.within(&pages(address, length))).collect();
     for part in parts {
-        let Mapping { backing: Backing::File(node), is_shared: true, offset, range, .. } = part else { continue };
+        let Mapping { node, is_shared: true, offset, range, .. } = part else { continue };
         let range = offset as usize..(offset + (range.end - range.start)) as usize;
         if flags.contains(SyncFlags::MS_SYNC) {
             cx.syncs.push(SyncJob::Range(node, range));

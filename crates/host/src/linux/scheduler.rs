@@ -1,5 +1,7 @@
 //! Draws the next thread after each system call, and decides when a host's work takes virtual time.
 
+mod readings;
+
 use rumormill_core::Rng;
 
 use super::prelude::*;
@@ -45,6 +47,8 @@ pub struct Scheduler {
     /// The monotonic time until which the host stands still, and the last such time for being busy.
     busy_until: u64,
     busy_time: u64,
+    /// How many more steps the host can take before it counts as busy.
+    steps_left: u32,
     /// The changes of files since the host was last idle, and the bytes written since it last stood still.
     file_changes: u32,
     pub written_bytes: u64,
@@ -66,12 +70,17 @@ impl Scheduler {
             last: None,
             busy_until: 0,
             busy_time: 0,
+            steps_left: 0,
             file_changes: 0,
             written_bytes: 0,
             work: 0,
             next_review: 0,
             doomed: Vec::new(),
         }
+    }
+
+    pub fn reseed(&mut self, rng: &mut Rng) {
+        Self { rng: self.rng, stickiness: self.stickiness, .. } = Self::new(rng, self.stickiness < 1.0);
     }
 
     pub fn draw_sync_time(&mut self) -> u64 {
@@ -110,7 +119,9 @@ impl Kernel {
 
     /// Returns the time for which the host then stands still.
     fn run_until_pause(&mut self, guest: &mut dyn Guest) -> Result<u64, Stop> {
-        for _ in 0..if self.machine.runs_programs() { BUSY_STEPS_OF_PROGRAMS } else { BUSY_STEPS } {
+        self.scheduler.steps_left = if self.machine.runs_programs() { BUSY_STEPS_OF_PROGRAMS } else { BUSY_STEPS };
+        while self.scheduler.steps_left > 0 {
+            self.scheduler.steps_left -= 1;
             self.settle(guest)?;
             let Some(tid) = self.choose().or_else(|| self.choose_yielding()) else {
                 self.scheduler.last = None;
@@ -176,6 +187,14 @@ impl Kernel {
         waits.chain(self.timer_deadline()).chain(self.aio_deadline()).min()
     }
 
+    /// Whether work is under way that needs no input: the host stands still, or loads a program.
+    #[must_use]
+    pub fn is_busy(&self) -> bool {
+        let is_loading =
+            |state: &State| matches!(state, State::Waiting(Wait { then: Then::Complete(Completion::Unchanged), .. }));
+        self.scheduler.busy_until > self.clocks.monotonic || self.threads.values().any(|it| is_loading(&it.state))
+    }
+
     fn choose(&mut self) -> Option<Tid> {
         let Scheduler { rng, stickiness, last, .. } = &mut self.scheduler;
         let mut ready = self.threads.iter().filter(|(_, thread)| thread.can_run()).map(|(tid, _)| *tid);
@@ -232,7 +251,7 @@ impl Context<'_> {
     fn resume(&mut self, completion: Completion) -> Result<(), Stop> {
         let Some(completion) = self.handle_signals(completion)? else { return Ok(()) };
         self.thread_mut().state = State::Ready(Completion::Unchanged);
-        match self.guest.resume(self.tid, completion) {
+        match self.resume_with_clocks(completion) {
             Step::Call(call) => {
                 self.kernel.charge(self.tid, CALL_CPU_TIME);
                 // A loop that yields may look at the clock too.

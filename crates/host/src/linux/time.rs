@@ -17,7 +17,7 @@ pub const TICK: u64 = 10 * MILLISECOND;
 pub const JIFFY: u64 = 4 * MILLISECOND;
 
 /// The most nanoseconds that reading the clock takes. Programs seed their timeouts from it, so hosts must differ.
-const CLOCK_READ_MAX: u64 = 2_000;
+pub const CLOCK_READ_MAX: u64 = 2_000;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Clock {

@@ -1,23 +1,21 @@
-//! A host's processes as its kernel sees them, with their output and the hashes that reveal nondeterminism.
-
-use std::sync::Arc;
+//! A host's processes as its kernel sees them, with their output and the hash that reveals nondeterminism.
 
 use nix::libc;
 use rumormill_core::coverage::hash;
 use rumormill_kernel::Errno;
-use rumormill_kernel::linux::{Completion, Guest, Pid, Step, Stop, Tid, Tracer};
+use rumormill_kernel::linux::{ClockPage, Completion, Guest, Pid, Step, Stop, Tid, Tracer};
 
-use super::runner::Progress;
-use super::tracees::Tracees;
+use super::tape::Processes;
+use super::tracees::Time;
 
 /// The maximum length of a line of output, and of all output in one life of a host.
 const LINE_BYTES_MAX: usize = 16 << 20;
 const OUTPUT_BYTES_MAX: usize = 1 << 30;
 
+#[derive(Clone, Default)]
 pub(super) struct Program {
-    pub tracees: Tracees,
-    /// Hashes of all that has gone in, and of all that it has done.
-    pub inputs: u64,
+    pub time: Time,
+    /// A hash of all that it has done.
     pub calls: u64,
     /// The threads that have stopped at a call which lists a directory.
     listing: Vec<Tid>,
@@ -30,19 +28,6 @@ pub(super) struct Program {
 }
 
 impl Program {
-    pub fn new(progress: Arc<Progress>) -> Self {
-        Self {
-            tracees: Tracees::new(progress),
-            inputs: 0,
-            calls: 0,
-            listing: Vec::new(),
-            partial: Default::default(),
-            lines: Vec::new(),
-            output_bytes: 0,
-            excess: None,
-        }
-    }
-
     fn end_line(&mut self, stream: u8) {
         let line = std::mem::take(&mut self.partial[usize::from(stream == 2)]);
         self.lines.push((stream, String::from_utf8_lossy(line.trim_ascii_end()).into()));
@@ -58,13 +43,23 @@ impl Program {
 /// A program during an activation.
 pub(super) struct Running<'a> {
     pub program: &'a mut Program,
+    pub processes: &'a mut Processes,
     pub fault_point: &'a mut dyn FnMut(&str) -> bool,
+}
+
+/// Describes a step for the diagnostic log.
+fn describe(step: &Step, place: u64) -> String {
+    match step {
+        Step::Call(call) => format!("{} {:x?} at {place:x}", call.name(), call.1),
+        Step::Fault { signal, .. } => format!("a fault with the signal {signal} at {place:x}"),
+        _ => "no call".into(),
+    }
 }
 
 impl Guest for Running<'_> {
     fn resume(&mut self, thread: Tid, completion: Completion) -> Step {
-        let Program { tracees, calls, listing, .. } = &mut *self.program;
-        let (step, place) = tracees.resume(thread, completion).unwrap_or_else(|errno| {
+        let Program { time, calls, listing, .. } = &mut *self.program;
+        let (step, place) = self.processes.resume(thread, completion, time).unwrap_or_else(|errno| {
             let what =
                 format!("a process that could not be traced, or that this machine has killed ({})", errno.desc());
             (Step::Stopped(Stop::Unsupported(what)), 0)
@@ -72,28 +67,35 @@ impl Guest for Running<'_> {
         // Python lists the experiment's folder, to which a search adds its failures. That alone is no divergence.
         let has_listed = listing.extract_if(.., |it| *it == thread).count() > 0;
         let call = if let Step::Call(call) = step { Some(call) } else { None };
-        *calls = hash(&(*calls, thread, (!has_listed).then_some(completion), call.map(|call| call.0), place));
+        *calls = hash(&(
+            *calls,
+            thread,
+            (!has_listed).then_some(completion),
+            call.map(|call| call.0),
+            place,
+            time.page.monotonic,
+        ));
         listing.extend(call.is_some_and(|call| call.0 == libc::SYS_getdents64).then_some(thread));
-        tracing::trace!("{thread} {completion:?}, then {}", tracees.describe(thread, &step));
+        tracing::trace!("{thread} {completion:?}, then {}", describe(&step, place));
         step
     }
 
     fn read(&self, process: Pid, address: u64, buffer: &mut [u8]) -> Result<(), Errno> {
-        self.program.tracees.read(process, address, buffer)
+        self.processes.read(process, address, buffer)
     }
 
     fn string(&self, process: Pid, address: u64, limit: usize) -> Result<Vec<u8>, Errno> {
-        self.program.tracees.string(process, address, limit)
+        self.processes
+            .string(process, address, limit)
+            .inspect(|text| tracing::trace!("with \"{}\"", text.escape_ascii()))
     }
 
     fn write(&mut self, process: Pid, address: u64, bytes: &[u8]) -> Result<(), Errno> {
-        self.program.tracees.write(process, address, bytes)
+        self.processes.write(process, address, bytes)
     }
 
     fn fault_point(&mut self, name: &str) -> bool {
-        let fires = (self.fault_point)(name);
-        self.program.inputs = hash(&(self.program.inputs, fires));
-        fires
+        (self.fault_point)(name)
     }
 
     fn output(&mut self, stream: u8, text: &[u8]) {
@@ -118,7 +120,11 @@ impl Guest for Running<'_> {
         }
     }
 
+    fn clock_page(&mut self) -> Option<&mut ClockPage> {
+        Some(&mut self.program.time.page)
+    }
+
     fn tracer(&mut self) -> Option<&mut dyn Tracer> {
-        Some(&mut self.program.tracees)
+        Some(self.processes)
     }
 }

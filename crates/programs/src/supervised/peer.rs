@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::fmt::{self, Debug};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use rumormill_core::plan::{Ending, STOP_TIMEOUT};
 use rumormill_core::property::Property;
@@ -11,17 +11,19 @@ use rumormill_core::trace::{CLIENT, PROGRAM};
 use rumormill_core::{
     Context, Duration, Init, Instant, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Rng, Wire,
 };
-use rumormill_kernel::driver::{Driver, Input};
+use rumormill_kernel::driver::{Clocks, Driver, Input};
 use rumormill_kernel::net::Packet;
 use rumormill_sim::lock_step::wire::REFUSED;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::activation::{Activation, Birth, Cause, Outcome};
 use super::client::Client;
-use super::machines::{Activation, Cause, Outcome};
+use super::lives::Lives;
+use super::lock;
 use super::policy::{Fate, restart_delay};
 use super::programs::{Host, Programs};
-use super::runner::Runner;
+use super::shared_start::{self, Starting};
 use crate::lock_step::intern;
 use crate::maelstrom::simulated::{Cluster, Node, NodeTimer, describe};
 use crate::process::excerpt;
@@ -40,7 +42,7 @@ const TAIL_LINES: usize = 6;
 pub struct Config {
     programs: Arc<Programs>,
     hosts: Vec<Host>,
-    runner: Mutex<Option<Runner>>,
+    lives: Mutex<Lives>,
     last_id: AtomicU64,
     /// What Maelstrom nodes share.
     pub(crate) cluster: Option<Cluster>,
@@ -52,7 +54,15 @@ impl Config {
             .maelstrom
             .as_ref()
             .map(|it| Cluster::new(it, hosts.iter().map(|host| host.name.clone()).collect()));
-        Self { programs, hosts, runner: Mutex::new(None), last_id: AtomicU64::new(0), cluster }
+        let lives = Mutex::new(Lives::new(Arc::clone(&programs)));
+        Self { programs, hosts, lives, last_id: AtomicU64::new(0), cluster }
+    }
+
+    /// Lets the run reuse the activations and snapshots of others that do. The programs' real files must not change.
+    #[must_use]
+    pub fn reusing(self) -> Self {
+        lock(&self.lives).is_cold = self.programs.memo.budget == 0;
+        self
     }
 
     /// Returns a number that no other host of the run gets.
@@ -75,6 +85,9 @@ pub struct Supervised {
     fate: Fate,
     /// The monotonic time at which the command was last started, and the delay before that.
     started: (Instant, Duration),
+    starting: Option<Starting>,
+    /// The calls that a client has yet to get.
+    input: String,
 }
 
 /// A packet or a Maelstrom message. It has a hash of its sender's system calls, so that the digest covers them.
@@ -181,6 +194,7 @@ impl Supervised {
     fn start(&mut self, cx: &mut Context<'_, Self>, cause: Cause) {
         self.client = self.host(cx.config).is_client.then(Client::default);
         (self.fate, self.started.0) = (Fate::default(), cx.monotonic());
+        self.input.clear();
         self.report_status(cx);
         self.activate(cx, Some(cause), None);
     }
@@ -194,7 +208,7 @@ impl Supervised {
     }
 
     /// Reacts to the failure of a process, and to the end of the last one.
-    fn judge(&mut self, cx: &mut Context<'_, Self>, failure: Option<String>, fate: Fate, has_served: bool) {
+    fn judge(&mut self, cx: &mut Context<'_, Self>, failure: Option<String>, fate: Fate) {
         let (config, had_ended) = (cx.config, std::mem::replace(&mut self.fate, fate).has_ended);
         let (policy, unanswered) = (self.host(config).policy, self.client.as_ref().and_then(Client::unanswered));
         match failure {
@@ -215,6 +229,7 @@ impl Supervised {
             return;
         }
         self.report_status(cx);
+        let has_served = lock(&config.lives).has_served(self.number);
         if policy.restarts(fate) {
             self.started.1 = restart_delay(self.started.1, cx.monotonic() - self.started.0);
             cx.set_timer(self.started.1, Timer::Restart);
@@ -230,19 +245,61 @@ impl Supervised {
         self.activate(cx, input.map(Cause::Input), None);
     }
 
+    fn take_input(&mut self, clocks: Clocks) -> Option<Cause> {
+        if self.starting.as_ref().is_some_and(|starting| starting.holds_input(clocks.monotonic)) {
+            return None;
+        }
+        let text = self.node.as_mut().and_then(Node::take_input).unwrap_or_else(|| std::mem::take(&mut self.input));
+        (!text.is_empty()).then_some(Cause::Input(Input::Text(text)))
+    }
+
+    fn outcome_of(&self, cx: &Context<'_, Self>, activation: Activation) -> Outcome {
+        let outcome = lock(&cx.config.lives).activate(self.number, activation, &|name| cx.fault_point(name));
+        outcome.unwrap_or_else(|why| self.refuse(cx.config, &why))
+    }
+
+    fn next_pid(&self, cx: &Context<'_, Self>) -> u32 {
+        lock(&cx.config.lives).next_pid(self.number, is_of_0_1_2(cx))
+    }
+
+    /// Ends the previous life, and returns what the next begins with.
+    fn birth(&mut self, cx: &Context<'_, Self>) -> Birth {
+        let mut rng = self.rng.clone();
+        let power_cut_seed = cx.config.programs.has_power_cuts.then(|| rng.next_u64());
+        // Release 0.1.2 drew a number here, and its saved failures need those that follow.
+        rng.next_u64();
+        let mut boot = self.driver.boot(cx, power_cut_seed.unwrap_or(0), rng);
+        if power_cut_seed.is_none() {
+            boot.situation.ending = Ending::Kill;
+        }
+        let mut own_seed = None;
+        if let Some(start) = boot.situation.shared_start {
+            self.starting = Some(Starting::new(start, boot.rng.next_u64(), cx.monotonic().as_nanos()));
+            match boot.situation.incarnation {
+                0 => boot.power_cut_seed = 0,
+                _ => own_seed = Some(boot.rng.next_u64()),
+            }
+            boot.rng = shared_start::rng_of(start, self.number, boot.situation.incarnation);
+        }
+        let remains = lock(&cx.config.lives).renew(self.number).unwrap_or_else(|why| self.refuse(cx.config, &why));
+        Birth { host: self.host(cx.config).clone(), boot, remains, pid: self.next_pid(cx), own_seed }
+    }
+
     /// Runs the program, and goes on while the harness has more input for it. `timer` is that of [`Driver::clocks`].
     fn activate(&mut self, cx: &mut Context<'_, Self>, mut cause: Option<Cause>, timer: Option<u64>) {
         let config = cx.config;
         let clocks = self.driver.clocks(cx, timer);
-        while let Some(cause) =
-            cause.take().or_else(|| Some(Cause::Input(Input::Text(self.node.as_mut()?.take_input()?))))
-        {
-            let activation = Activation { host: self.number, clocks, cause };
-            let mut runner = config.runner.lock().unwrap_or_else(PoisonError::into_inner);
-            let runner = runner.get_or_insert_with(|| Runner::new(&config.programs));
-            let outcome = runner.activate(activation, &|name| cx.fault_point(name));
-            let Outcome { mut effects, lines, calls, fate, accepted, has_served, failure } =
-                outcome.unwrap_or_else(|why| self.refuse(config, &why));
+        while let Some(cause) = cause.take().or_else(|| self.take_input(clocks)) {
+            if let Some(Starting { own_seed, .. }) =
+                self.starting.take_if(|starting| starting.is_over(clocks.monotonic))
+            {
+                self.outcome_of(cx, Activation { clocks: Clocks::default(), cause: Cause::Reseed(own_seed) });
+            }
+            let Outcome { mut effects, lines, calls, fate, accepted, failure, is_busy, .. } =
+                self.outcome_of(cx, Activation { clocks, cause });
+            if let Some(starting) = &mut self.starting {
+                starting.is_busy = is_busy;
+            }
             self.calls = calls;
             // The simulator's disk would lose the latest records in a crash.
             let is_lossless = !config.programs.has_power_cuts && !is_of_0_1_2(cx);
@@ -254,7 +311,7 @@ impl Supervised {
             self.read_lines(cx, lines);
             accepted.into_iter().take(NOTES_MAX).for_each(|exit| cx.note(format_args!("{} {exit}", self.name(config))));
             let has_failed = failure.is_some();
-            self.judge(cx, failure, fate, has_served);
+            self.judge(cx, failure, fate);
             if has_failed {
                 return;
             }
@@ -307,21 +364,13 @@ impl Protocol for Supervised {
     type Indication = Never;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
-        let host = Box::new(self.host(cx.config).clone());
-        cx.show_name(&host.name);
-        let mut rng = self.rng.clone();
-        let power_cut_seed = cx.config.programs.has_power_cuts.then(|| rng.next_u64());
-        // Release 0.1.2 drew a number here, and its saved failures need those that follow.
-        rng.next_u64();
-        let mut boot = self.driver.boot(cx, power_cut_seed.unwrap_or(0), rng);
-        if power_cut_seed.is_none() {
-            boot.situation.ending = Ending::Kill;
-        }
+        cx.show_name(self.name(cx.config));
+        let birth = self.birth(cx);
         self.node = Node::start(cx, self.number);
         if self.node.is_none() {
             cx.done();
         }
-        self.start(cx, Cause::Boot { host, hosts: cx.config.hosts.len() as u32, boot });
+        self.start(cx, Cause::Boot(birth.into()));
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, Message(body, _): Message) {
@@ -341,22 +390,19 @@ impl Protocol for Supervised {
                 Some(Err(why)) => self.fail(cx.config, &why),
                 _ => self.run(cx, None),
             },
-            Timer::Restart => self.start(cx, Cause::Restart),
+            Timer::Restart => self.start(cx, Cause::Restart(self.next_pid(cx))),
             Timer::StopTimeout => self.run(cx, Some(Input::Kill)),
             Timer::Stopped => cx.halt("shut down by the plan"),
         }
     }
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, text: String) {
-        let input = match (parse_call(&text), &mut self.node, &mut self.client) {
-            (Some((id, call)), Some(node), _) => {
-                node.call(cx, id, call);
-                None
-            }
-            (Some((id, call)), _, Some(client)) => Some(Input::Text(client.call(id, call))),
+        match (parse_call(&text), &mut self.node, &mut self.client) {
+            (Some((id, call)), Some(node), _) => node.call(cx, id, call),
+            (Some((id, call)), _, Some(client)) => self.input += &client.call(id, call),
             _ => return cx.note("this host is not a client, and ignores calls"),
-        };
-        self.run(cx, input);
+        }
+        self.run(cx, None);
     }
 
     /// Ends the processes while the machine is still up, so that their connections close and their files survive.
@@ -379,8 +425,8 @@ impl Launch for Supervised {
     }
 
     fn init(_: &Config, Init { seat, rng, .. }: Init) -> Self {
-        let (driver, calls, tail, error, client, node, fate, started) = Default::default();
-        Self { number: seat.peerid, rng, driver, calls, tail, error, client, node, fate, started }
+        let (driver, calls, tail, error, client, node, fate, started, starting, input) = Default::default();
+        Self { number: seat.peerid, rng, driver, calls, tail, error, client, node, fate, started, starting, input }
     }
 
     fn request_with(_: &Config, text: &str) -> Option<String> {

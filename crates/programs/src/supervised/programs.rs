@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Read;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use rumormill_check::jepsen::Checker;
@@ -14,8 +14,10 @@ use rumormill_kernel::linux::{DISK_BYTES, HOME};
 use rumormill_kernel::net::address_of;
 use serde::Deserialize;
 
+use super::memo::{Memo, SNAPSHOT_BYTES};
 use super::policy::{Policy, Restart};
-use super::{Config, Environment, etc};
+use super::runner::Runners;
+use super::{Config, Environment, etc, lock};
 use crate::maelstrom::simulated::Settings;
 
 const HOSTS_MAX: usize = 200;
@@ -48,11 +50,11 @@ pub struct Programs {
     pub(super) workload: Option<Checker>,
     pub(super) maelstrom: Option<Settings>,
     pub(super) has_power_cuts: bool,
-    pub(super) has_disk_errors: bool,
+    has_disk_errors: bool,
     /// The CPU time after which a thread that makes no system call is in an endless loop.
     pub(super) timeout: Duration,
-    /// For the hash of all inputs that a host has had in some run, the hash of what it did.
-    outcomes: Mutex<BTreeMap<u64, u64>>,
+    pub(super) memo: Arc<Memo>,
+    pub(super) runners: Runners,
 }
 
 /// The arguments of `servers(..)`.
@@ -105,6 +107,9 @@ impl Declared {
 /// A host of a run.
 #[derive(Clone, Hash)]
 pub(super) struct Host {
+    /// Its number from 1, and how many there are.
+    pub number: u32,
+    pub hosts: u32,
     pub name: String,
     pub command: Vec<String>,
     pub environment: Vec<String>,
@@ -113,6 +118,7 @@ pub(super) struct Host {
     /// Further ones, which a run of release 0.1.2 does not get.
     pub system_files: Vec<(String, String)>,
     pub disk_bytes: u64,
+    pub has_disk_errors: bool,
     pub is_root: bool,
     pub is_client: bool,
     pub policy: Policy,
@@ -120,10 +126,18 @@ pub(super) struct Host {
 
 impl Programs {
     fn new(declared: Vec<Declared>, folder: &Path, timeout: Duration) -> Self {
-        let (folder, (workload, maelstrom, has_power_cuts, has_disk_errors, outcomes)) =
-            (folder.into(), Default::default());
-        let inherited = Environment::current();
-        Self { declared, folder, inherited, workload, maelstrom, has_power_cuts, has_disk_errors, timeout, outcomes }
+        Self {
+            declared,
+            folder: folder.into(),
+            inherited: Environment::current(),
+            workload: None,
+            maelstrom: None,
+            has_power_cuts: false,
+            has_disk_errors: false,
+            timeout,
+            memo: Arc::new(Memo::new(SNAPSHOT_BYTES)),
+            runners: Runners::default(),
+        }
     }
 
     /// Reads the arguments of `servers(..)`.
@@ -210,11 +224,21 @@ impl Programs {
         (1..).zip(&self.declared).filter(|(_, host)| host.client == are_clients).map(|it| it.0).collect()
     }
 
-    pub(super) fn outcomes(&self) -> MutexGuard<'_, BTreeMap<u64, u64>> {
-        self.outcomes.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Sets the memory for what runs leave to later ones. With 0, they reuse nothing.
+    pub fn set_snapshot_memory(&mut self, bytes: usize) {
+        self.memo = Arc::new(Memo::new(bytes));
     }
 
-    /// Returns the configuration of a run.
+    /// Says which hosts have had to run again, because a snapshot was impossible, and why.
+    #[must_use]
+    pub fn snapshot_obstacles(&self) -> Vec<String> {
+        lock(&self.memo.obstacles)
+            .iter()
+            .map(|(host, why)| format!("{host} ran again for lack of a snapshot: {why}"))
+            .collect()
+    }
+
+    /// Returns the configuration of a run that starts all its processes.
     ///
     /// # Errors
     /// When the number of peers does not fit, or a program is missing.
@@ -261,12 +285,15 @@ impl Programs {
         environment.extend(python_path.reduce(|all, folder| format!("{all}:{folder}")).map(|it| ("PYTHONPATH", it)));
         environment.extend(declared.environment.iter().map(|(name, value)| (&**name, fill(value))));
         Ok(Host {
+            number: index as u32 + 1,
+            hosts: names.len() as u32,
             name: name.clone(),
             command: words.collect::<Result<_, _>>()?,
             environment: environment.iter().map(|(name, value)| format!("{name}={value}")).collect(),
             files: system.chain(python.into_iter().flatten()).chain(files).collect(),
             system_files: etc::identity(name, declared.user()?),
             disk_bytes: declared.disk_bytes()?,
+            has_disk_errors: self.has_disk_errors,
             is_root: declared.user()? == etc::ROOT,
             is_client: declared.client,
             policy: Policy {

@@ -4,17 +4,22 @@
 
 mod exec;
 mod handlers;
+mod image;
 mod instructions;
 mod memory;
 mod mirrors;
 mod real_files;
+mod regions;
 mod spin;
 mod start;
 mod stub;
+mod sys;
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
 
 use nix::errno::Errno;
 use nix::libc::{self, user_regs_struct as Registers};
@@ -24,10 +29,12 @@ use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid as RealId;
 use rumormill_kernel::fs::{Lower, Node};
 use rumormill_kernel::linux::{
-    Call, Completion, Executable, Handler, MapRequest, Pid, SharedMemory, Source, Spawn, Step, Stop, Tid, Tracer,
+    Call, ClockPage, Completion, Executable, Handler, MapRequest, Pid, SharedMemory, Source, Spawn, Step, Stop, Tid,
+    Tracer,
 };
 
-use super::runner::Progress;
+use super::watchdog::Progress;
+pub(super) use image::Image;
 
 /// The signal with which the watchdog stops a thread that makes no system call. No program ever sees it.
 pub(super) const PROBE: Signal = Signal::SIGURG;
@@ -40,17 +47,42 @@ const NO_CALL: u64 = u64::MAX;
 
 const OWN_TRACEES: WaitPidFlag = WaitPidFlag::__WALL.union(WaitPidFlag::__WNOTHREAD);
 
+/// The flags of `clone`. A new process becomes the tracer's child, which can then reap it.
+const NEW_PROCESS: i32 = libc::CLONE_PARENT | libc::SIGCHLD;
+const NEW_THREAD: i32 = libc::CLONE_VM | libc::CLONE_FS | libc::CLONE_FILES | libc::CLONE_SIGHAND | libc::CLONE_THREAD;
+
+/// What the hosts of one supervisor share.
+pub(super) struct Tools {
+    progress: Arc<Progress>,
+    clocks: sys::SharedClocks,
+}
+
+impl Tools {
+    pub fn new(progress: Arc<Progress>) -> std::io::Result<Self> {
+        Ok(Self { progress, clocks: sys::SharedClocks::new()? })
+    }
+}
+
+/// What a thread can learn about the time without a system call. Each reading changes it.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Time {
+    pub page: ClockPage,
+    /// The value of the time stamp counter, in nanoseconds.
+    pub counter: u64,
+}
+
 pub(super) struct Tracees {
     threads: BTreeMap<Tid, Thread>,
     processes: BTreeMap<Pid, Process>,
     real_files: real_files::RealFiles,
     mirrors: mirrors::Mirrors,
-    pub processor: instructions::Processor,
-    progress: Arc<Progress>,
+    processor: instructions::Processor,
+    tools: Rc<Tools>,
     /// What the real machine has denied. The next step reports it, so that the program is not blamed.
     shortage: Option<String>,
 }
 
+#[derive(Clone)]
 struct Thread {
     real: RealId,
     process: Pid,
@@ -63,15 +95,35 @@ struct Thread {
 #[derive(Clone)]
 struct Process {
     real: RealId,
-    has_had_threads: bool,
-    /// Its only real descriptor, with the file's path. A loader maps each library several times in a row.
+    /// Whether it runs in its parent's memory, as after `vfork`.
+    borrows_memory: bool,
+    /// The address of its dynamic loader, or 0.
+    loader: u64,
+    /// Its only real descriptor besides that of the clock page, with the file's path. A loader maps each library several times in a row.
     open_file: Option<(Vec<u8>, u64)>,
     auxiliary_vector: Vec<u8>,
+}
+
+impl Process {
+    fn new(real: RealId) -> Self {
+        Self { real, borrows_memory: false, loader: 0, open_file: None, auxiliary_vector: Vec::new() }
+    }
+
+    /// If its first thread has been reaped, that id may be another process's by now.
+    fn is_alive(&self) -> bool {
+        waitpid(self.real, Some(OWN_TRACEES | WaitPidFlag::WNOHANG)) == Ok(WaitStatus::StillAlive)
+    }
 }
 
 impl Thread {
     fn new(real: RealId, process: Pid, registers: Registers) -> Self {
         Self { real, process, registers, lap: spin::Lap::default() }
+    }
+
+    /// Returns a new thread or process, which is stopped.
+    fn clone_real(&self, flags: i32) -> nix::Result<RealId> {
+        let real = RealId::from_raw(self.call(libc::SYS_clone, &[flags as u64])? as i32);
+        wait_for(Some(real)).map(|_| real)
     }
 
     fn complete(&mut self, completion: Completion) {
@@ -109,14 +161,14 @@ fn raw<T>(result: nix::Result<T>) -> Result<T, i32> {
 }
 
 impl Tracees {
-    pub fn new(progress: Arc<Progress>) -> Self {
+    pub fn new(tools: Rc<Tools>) -> Self {
         Self {
             threads: BTreeMap::new(),
             processes: BTreeMap::new(),
             real_files: Default::default(),
             mirrors: Default::default(),
             processor: Default::default(),
-            progress,
+            tools,
             shortage: None,
         }
     }
@@ -131,7 +183,7 @@ impl Tracees {
     }
 
     /// Completes a thread's last step, and runs it until its next one. Also returns where that one is.
-    pub fn resume(&mut self, id: Tid, completion: Completion) -> nix::Result<(Step, u64)> {
+    pub fn resume(&mut self, id: Tid, completion: Completion, time: &mut Time) -> nix::Result<(Step, u64)> {
         if let Some(what) = self.shortage.take() {
             return Ok((Step::Stopped(Stop::Unsupported(what)), 0));
         }
@@ -139,9 +191,18 @@ impl Tracees {
         let real = thread.real;
         thread.complete(completion);
         ptrace::setregs(real, thread.registers)?;
-        self.progress.thread.store(real.as_raw(), Relaxed);
-        self.progress.steps.fetch_add(1, Relaxed);
+        self.tools.clocks.set(time.page);
+        self.tools.progress.thread.store(real.as_raw(), Relaxed);
+        self.tools.progress.steps.fetch_add(1, Relaxed);
+        let step = self.run_to_step(id, &mut time.counter);
+        self.tools.progress.thread.store(0, Relaxed);
+        time.page = self.tools.clocks.get();
+        Ok((step?, self.thread(id)?.registers.rip))
+    }
 
+    fn run_to_step(&mut self, id: Tid, counter: &mut u64) -> nix::Result<Step> {
+        let real = self.thread(id)?.real;
+        let loader = self.process_of(id)?.loader;
         let mut found = self.repeat_lap(id)?;
         let mut probes = 0;
         let step = loop {
@@ -155,14 +216,14 @@ impl Tracees {
                 WaitStatus::PtraceEvent(_, _, libc::PTRACE_EVENT_SECCOMP) => {
                     break Step::Call(Call(it.orig_rax.cast_signed(), [it.rdi, it.rsi, it.rdx, it.r10, it.r8, it.r9]));
                 }
-                _ if self.progress.is_stuck.load(Relaxed) => {
+                _ if self.tools.progress.is_stuck.load(Relaxed) => {
                     break Step::Stopped(Stop::Unsupported(format!("{:#x}", it.rip)));
                 }
                 WaitStatus::Stopped(_, PROBE) => {
                     found = self.look_for_spin(id, probes)?;
                     probes += 1;
                 }
-                WaitStatus::Stopped(_, Signal::SIGSEGV) if self.processor.emulate(real, it)? => {}
+                WaitStatus::Stopped(_, Signal::SIGSEGV) if self.processor.emulate(real, it, loader, counter)? => {}
                 WaitStatus::Stopped(_, signal) if FAULTS.contains(&signal) => {
                     break Step::Fault { signal: signal as i32, code: ptrace::getsiginfo(real)?.si_code };
                 }
@@ -170,23 +231,12 @@ impl Tracees {
                 _ => {}
             }
         };
-        self.progress.thread.store(0, Relaxed);
-        Ok((step, self.thread(id)?.registers.rip))
+        Ok(step)
     }
 
-    /// Describes a step for the diagnostic log, with those of a call's first arguments that look like text.
-    pub fn describe(&self, id: Tid, step: &Step) -> String {
-        let text = |address: &u64| {
-            let text = self.string(self.threads.get(&id)?.process, *address, 1).ok()?;
-            (text.len() > 1 && text.is_ascii()).then(|| format!(" \"{}\"", text.escape_ascii()))
-        };
-        match step {
-            Step::Call(call) => {
-                format!("{} {:x?}{}", call.name(), call.1, call.1[..2].iter().filter_map(text).collect::<String>())
-            }
-            Step::Fault { signal, .. } => format!("a fault with the signal {signal}"),
-            _ => "no call".into(),
-        }
+    /// If the last step has ended because its thread made no system call, returns for how long.
+    pub fn take_stuck(&self) -> Option<Duration> {
+        self.tools.progress.is_stuck.swap(false, Relaxed).then_some(self.tools.progress.timeout)
     }
 
     fn fetch_registers(&mut self, id: Tid) -> nix::Result<Registers> {
@@ -197,27 +247,19 @@ impl Tracees {
 
     /// Waits for a thread to stop. Only something outside the simulation, such as a lack of memory, can end it.
     fn wait(&mut self, id: Tid) -> nix::Result<WaitStatus> {
-        let real = self.thread(id)?.real;
-        let process = self.process_of(id)?;
-        // The end of a process's first thread is not reported before those of the others.
-        match wait_for((real != process.real || !process.has_had_threads).then_some(real))? {
+        match wait_for(Some(self.thread(id)?.real))? {
             WaitStatus::Exited(..) | WaitStatus::Signaled(..) => Err(Errno::ESRCH),
             status => Ok(status),
         }
     }
 
-    /// A new process becomes the tracer's child, which can then reap it.
     fn clone_thread(&mut self, id: Tid, spawn: Spawn) -> nix::Result<()> {
-        let flags = match spawn {
-            Spawn { is_thread: true, .. } => {
-                libc::CLONE_VM | libc::CLONE_FS | libc::CLONE_FILES | libc::CLONE_SIGHAND | libc::CLONE_THREAD
-            }
-            Spawn { shares_memory: true, .. } => libc::CLONE_PARENT | libc::CLONE_VM | libc::SIGCHLD,
-            Spawn { .. } => libc::CLONE_PARENT | libc::SIGCHLD,
-        };
         let parent = self.thread(id)?;
-        let real = RealId::from_raw(parent.call(libc::SYS_clone, &[flags as u64])? as i32);
-        wait_for(Some(real))?;
+        let real = parent.clone_real(match spawn {
+            Spawn { is_thread: true, .. } => NEW_THREAD,
+            Spawn { shares_memory: true, .. } => NEW_PROCESS | libc::CLONE_VM,
+            Spawn { .. } => NEW_PROCESS,
+        })?;
         let registers = Registers {
             rax: 0,
             rsp: spawn.stack.unwrap_or(parent.registers.rsp),
@@ -226,11 +268,8 @@ impl Tracees {
         };
         let pid = if spawn.is_thread { parent.process } else { spawn.id };
         self.threads.insert(spawn.id, Thread::new(real, pid, registers));
-        let process = self.process_of(id)?;
-        if spawn.is_thread {
-            process.has_had_threads = true;
-        } else {
-            let child = Process { real, has_had_threads: false, ..process.clone() };
+        if !spawn.is_thread {
+            let child = Process { real, borrows_memory: spawn.shares_memory, ..self.process_of(id)?.clone() };
             self.processes.insert(pid, child);
         }
         Ok(())
@@ -260,7 +299,7 @@ impl Tracer for Tracees {
         }))
     }
 
-    fn exec(&mut self, id: Tid, executable: &Executable<'_>) -> Result<(), i32> {
+    fn exec(&mut self, id: Tid, executable: &Executable) -> Result<(), i32> {
         raw(self.replace_program(id, executable))
     }
 
@@ -277,7 +316,7 @@ impl Tracer for Tracees {
     }
 
     fn memory_map(&self, process: Pid, name: &dyn Fn(Node) -> String) -> String {
-        self.processes.get(&process).map(|process| memory::map(process.real, name)).unwrap_or_default()
+        self.processes.get(&process).map(|process| regions::describe(process.real, name)).unwrap_or_default()
     }
 
     fn command_line(&self, process: Pid) -> Vec<u8> {
@@ -301,11 +340,10 @@ impl Tracer for Tracees {
     }
 
     fn end_process(&mut self, process: Pid) {
-        let Some(Process { real, .. }) = self.processes.remove(&process) else { return };
+        let Some(ended) = self.processes.remove(&process) else { return };
         let threads: Vec<_> = self.threads.extract_if(.., |_, it| it.process == process).map(|it| it.1.real).collect();
-        // If the first thread has been reaped, its id may be another process's by now.
-        if waitpid(real, Some(OWN_TRACEES | WaitPidFlag::WNOHANG)) == Ok(WaitStatus::StillAlive) {
-            _ = kill(real, Signal::SIGKILL);
+        if ended.is_alive() {
+            _ = kill(ended.real, Signal::SIGKILL);
             threads.into_iter().rev().for_each(reap);
         }
     }

@@ -36,6 +36,9 @@ pub struct Registry {
     /// The callback for warnings from external programs. `warned` deduplicates them.
     warn: Option<fn(&str)>,
     warned: Arc<Mutex<BTreeSet<String>>>,
+    /// The callback for what a long search has to say before its end.
+    pub(crate) note: Option<fn(&str)>,
+    snapshot_memory: Option<u64>,
     /// The cluster on which real processes run, if not on this machine.
     pub(crate) cluster: Option<Arc<crate::cluster::Cluster>>,
 }
@@ -94,6 +97,18 @@ impl Registry {
         Self { warn: Some(warn), ..self }
     }
 
+    /// Sets a callback for what a long search has to say before its end, such as a failure that it has yet to shrink.
+    #[must_use]
+    pub fn on_note(self, note: fn(&str)) -> Self {
+        Self { note: Some(note), ..self }
+    }
+
+    /// Sets the bytes of memory for the cached activations and the snapshots of whole programs. 0 turns both off.
+    #[must_use]
+    pub fn with_snapshot_memory(self, bytes: u64) -> Self {
+        Self { snapshot_memory: Some(bytes), ..self }
+    }
+
     /// Returns the names of all protocols.
     pub fn names(&self) -> impl Iterator<Item = &'static str> + Clone {
         self.protocols.keys().copied()
@@ -106,7 +121,7 @@ impl Registry {
     pub fn peer(&self) -> Result<(), PeerProcessError> {
         let assignment = Assignment::read(std::io::stdin().lock())?;
         if let Some(program) = program::of_assignment(&assignment) {
-            return Ok(program::load(program).map_err(PeerProcessError::Program)?.peer(assignment)?);
+            return Ok(program::load(program, None).map_err(PeerProcessError::Program)?.peer(assignment)?);
         }
         let protocol = self.get(&assignment.protocol);
         let protocol = protocol.ok_or_else(|| PeerProcessError::Protocol { name: assignment.protocol.clone() })?;
@@ -137,6 +152,11 @@ pub trait Runnable: Send + Sync {
     /// Returns the warnings that an external program reported about its source code.
     fn warnings(&self) -> &[String] {
         &[]
+    }
+
+    /// Says which hosts could not be snapshotted so far, and why.
+    fn snapshot_obstacles(&self) -> Vec<String> {
+        Vec::new()
     }
 
     /// Whether this is an external program that cannot generate client operations.

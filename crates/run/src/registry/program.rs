@@ -34,7 +34,8 @@ struct External {
     host: Option<Arc<Host>>,
 }
 
-pub(super) fn load(program: Program) -> Result<Arc<dyn Runnable>, String> {
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(unused_variables))]
+pub(super) fn load(program: Program, snapshot_memory: Option<u64>) -> Result<Arc<dyn Runnable>, String> {
     let Program { command, folder, timeout, .. } = program.clone();
     if !folder.is_dir() {
         return Err(format!("the folder {} does not exist; it is relative to the experiment file", folder.display()));
@@ -43,7 +44,7 @@ pub(super) fn load(program: Program) -> Result<Arc<dyn Runnable>, String> {
         ProgramKind::Python => Some(python::invocation(&command.concat(), &folder)),
         ProgramKind::LockStep => Some(Invocation { command, folder, environment: Vec::new() }),
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-        ProgramKind::Servers | ProgramKind::Maelstrom => return super::supervised::load(program),
+        ProgramKind::Servers | ProgramKind::Maelstrom => return super::supervised::load(program, snapshot_memory),
         ProgramKind::Reporter => None,
         _ => {
             return Err("programs in virtual time need Linux on x86-64. Test in real time instead, with `rumormill \

@@ -12,7 +12,7 @@ use rumormill_core::{Duration, ParameterError, Parameters, Wire};
 use rumormill_experiment::{Program, ProgramKind};
 use rumormill_net::{Assignment, PeerError};
 use rumormill_programs::lock_step::{TIMEOUT, intern};
-use rumormill_programs::supervised::{Environment, Message, Programs, Supervised};
+use rumormill_programs::supervised::{Config, Environment, Message, Programs, SNAPSHOT_BYTES, Supervised, share_start};
 use rumormill_sim::search::{Subject, shell_word};
 use rumormill_sim::tree::Tree;
 use rumormill_sim::{Checks, Settings, SettingsError, Simulation};
@@ -39,7 +39,12 @@ struct Entry {
     warnings: Vec<String>,
 }
 
-pub(super) fn load(mut program: Program) -> Result<Arc<dyn Runnable>, String> {
+/// Leaves most of the memory to the runs themselves.
+fn default_snapshot_memory() -> u64 {
+    (crate::available_memory_bytes().unwrap_or(u64::MAX) / 4).min(SNAPSHOT_BYTES as u64)
+}
+
+pub(super) fn load(mut program: Program, snapshot_memory: Option<u64>) -> Result<Arc<dyn Runnable>, String> {
     let saved_hashes = program.arguments.remove(HASHES).unwrap_or_default();
     let saved = program.arguments.remove(INHERITED).map(serde_json::from_value::<Environment>).transpose();
     let saved = saved.map_err(|error| format!("{INHERITED}: {error}"))?;
@@ -49,7 +54,10 @@ pub(super) fn load(mut program: Program) -> Result<Arc<dyn Runnable>, String> {
             ProgramKind::Servers => Programs::servers(arguments, &program.folder, timeout),
             _ => Programs::maelstrom(program.command.clone(), arguments, &program.folder, timeout),
         }?;
-        Arc::get_mut(&mut programs).into_iter().for_each(|programs| programs.inherit(environment.clone()));
+        if let Some(programs) = Arc::get_mut(&mut programs) {
+            programs.inherit(environment.clone());
+            programs.set_snapshot_memory(snapshot_memory.unwrap_or_else(default_snapshot_memory) as usize);
+        }
         Ok::<_, String>(programs)
     };
     let mut environment = Environment::current();
@@ -133,6 +141,7 @@ impl Runnable for Entry {
     fn add_defaults(&self, plan: &mut Plan) {
         let recovery_time = self.programs.needs_final_reads().then_some(FinalReads::WITHIN);
         plan.add_machine_defaults(FileSystemModel::Default, recovery_time);
+        share_start(plan);
     }
 
     fn may_have_machines(&self) -> bool {
@@ -161,7 +170,7 @@ impl Runnable for Entry {
 
     fn rewind(&self, parameters: &Parameters, settings: Settings) -> Result<Box<dyn Rewind>, SimulateError> {
         let programs = Arc::clone(&self.programs);
-        rerunning::<Supervised>(move |parameters| programs.config(parameters), self.settings(parameters, settings))
+        rerunning::<Supervised>(move |it| programs.config(it).map(Config::reusing), self.settings(parameters, settings))
     }
 
     fn decode(&self, bytes: &[u8]) -> Option<String> {
@@ -197,8 +206,10 @@ impl Runnable for Entry {
     }
 
     fn subject(&self, names: &[String]) -> Option<Subject> {
-        let (programs, own) = (Arc::clone(&self.programs), self.programs.properties());
-        let subject = Subject::new(self.chosen(names)).configured_by(move |it| programs.config(it), &own);
+        let [warm, cold] = [&self.programs; 2].map(Arc::clone);
+        let subject = Subject::new(self.chosen(names))
+            .configured_by(move |it| warm.config(it).map(Config::reusing), &self.programs.properties())
+            .audited_by::<Supervised>(move |it| cold.config(it));
         Some(subject.sampling(&RUNTIME_PROPERTIES).in_own_processes(no_fields).hiding_idle_steps())
     }
 
@@ -208,6 +219,10 @@ impl Runnable for Entry {
 
     fn warnings(&self) -> &[String] {
         &self.warnings
+    }
+
+    fn snapshot_obstacles(&self) -> Vec<String> {
+        self.programs.snapshot_obstacles()
     }
 
     fn test_line(&self, file: &Path) -> Option<String> {

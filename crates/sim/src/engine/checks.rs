@@ -31,6 +31,17 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
         self.shards[0].monitor.as_ref().map(|monitor| monitor.violations.clone()).unwrap_or_default()
     }
 
+    /// Returns the violations that the run would have if it ended now, or `None` if a monitor cannot be copied.
+    pub(crate) fn violations_if_ended(&self) -> Option<Vec<Violation>> {
+        if self.scheduler.ended.is_some() {
+            return Some(self.violations());
+        }
+        let mut monitor = self.shards[0].monitor.as_ref()?.fork()?;
+        let time = Instant::from_nanos(self.scheduler.now());
+        monitor.check_end(&World::new(time, self.settings.seed, &*self.shards[0].config, &AllPeers(&self.shards)));
+        Some(monitor.violations)
+    }
+
     /// Runs the final property checks. A violation overrides the outcome `Completed` or `TimeLimit`.
     pub(crate) fn check_end(&mut self, sink: &mut dyn FnMut(&TraceEvent)) {
         let Some(mut monitor) = self.shards[0].monitor.take() else { return };

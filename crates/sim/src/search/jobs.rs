@@ -199,7 +199,7 @@ impl Worker<'_> {
     }
 
     fn audit(&self, seed: u64, output: &mut JobOutput) -> Result<(), String> {
-        let mut run = self.search.subject.start(&self.search.settings_of(seed), Purpose::Audit)?;
+        let mut run = self.search.subject.start_cold(&self.search.settings_of(seed), Purpose::Audit)?;
         let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, self.is_over) else { return Ok(()) };
         output.record_end(&run);
         Ok(())

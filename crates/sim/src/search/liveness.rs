@@ -8,7 +8,7 @@ use rumormill_core::{Instant, Outcome};
 
 use super::recoveries::is_input;
 use super::subject::{Purpose, Subject, advance_within, guarded};
-use crate::machine::Control;
+use crate::machine::{CheckedEngine, Control};
 use crate::{Report, Settings};
 
 /// The number of evenly spaced run prefixes to check. Also limits the number of prefixes that end at a request.
@@ -40,24 +40,53 @@ pub(super) fn is_liveness_failure(
     if subject.declares_liveness(&violation.property) {
         return true;
     }
-    let is_violated_by = |settings: &Settings, time_limit: Duration| {
-        let violations = guarded(|| {
-            let mut run = subject.start(&Settings { time_limit, ..settings.clone() }, Purpose::Audit)?;
-            subject.check_only(&mut run, &violation.property, false);
-            advance_within(&mut run, Instant::MAX, 4 * report.events + 10_000, &mut |_| {}, is_cancelled);
-            Ok(run.report().violations)
-        });
-        violations.is_ok_and(|all| all.iter().any(|other| other.property == violation.property))
-    };
     let (start, end) = (Duration::from_nanos(1), report.virtual_time);
     let requests = settings.plan.faults.iter().filter(|timed| is_input(&timed.fault) && timed.at < end);
     let mut times: Vec<Duration> = requests.map(|timed| timed.at + start).take(PREFIXES as usize).collect();
     times.extend((1..=PREFIXES).flat_map(|index| [end / PREFIXES * index, end / (PREFIXES << index)]));
     times.push(settings.time_limit);
     times.sort();
-    let recovers = |settings: &Settings| {
-        let verdicts = times.iter().take_while(|_| !is_cancelled()).map(|&time| is_violated_by(settings, time));
-        !verdicts.is_sorted()
-    };
-    is_violated_by(settings, start) || recovers(&without_faults(settings)) || recovers(settings)
+    let prefixes =
+        Prefixes { subject, property: &violation.property, events_max: 4 * report.events + 10_000, is_cancelled };
+    let recovers = |settings: &Settings| !prefixes.verdicts(settings, &times).is_sorted();
+    prefixes.verdicts(settings, &[start]) == [true] || recovers(&without_faults(settings)) || recovers(settings)
+}
+
+/// Judges the prefixes of runs by one property.
+struct Prefixes<'a> {
+    subject: &'a Subject,
+    property: &'a str,
+    events_max: u64,
+    is_cancelled: &'a dyn Fn() -> bool,
+}
+
+impl Prefixes<'_> {
+    /// Returns whether the run violates the property if it ends at each of these times, which are in order.
+    fn verdicts(&self, settings: &Settings, times: &[Duration]) -> Vec<bool> {
+        let Ok(mut run) = guarded(|| self.start(settings)) else { return Vec::new() };
+        let mut verdict = |time: Duration| match self.verdict(&mut run, Instant::ZERO + time) {
+            Some(is_violated) => Ok(is_violated),
+            // A monitor that cannot be copied gives only one verdict, and so needs a run for each.
+            None => {
+                let mut short = self.start(&Settings { time_limit: time, ..settings.clone() })?;
+                Ok(self.verdict(&mut short, Instant::MAX) == Some(true))
+            }
+        };
+        times.iter().take_while(|_| !(self.is_cancelled)()).map(|time| guarded(|| verdict(*time)) == Ok(true)).collect()
+    }
+
+    fn start(&self, settings: &Settings) -> Result<Box<CheckedEngine>, String> {
+        let mut run = self.subject.start(settings, Purpose::Audit)?;
+        self.subject.check_only(&mut run, self.property, false);
+        Ok(run)
+    }
+
+    fn verdict(&self, run: &mut CheckedEngine, until: Instant) -> Option<bool> {
+        if run.events() > self.events_max
+            || advance_within(run, until, self.events_max, &mut |_| {}, self.is_cancelled).is_none()
+        {
+            return Some(false);
+        }
+        Some(run.violations_if_ended()?.iter().any(|violation| violation.property == self.property))
+    }
 }

@@ -54,12 +54,15 @@ pub(super) fn confirm(
 ) -> Option<Finding> {
     let (seed, subject) = (settings.seed, &search.subject);
     let found = guarded(|| {
-        let mut run = subject.start(&settings, Purpose::Audit)?;
+        let mut run = subject.start_cold(&settings, Purpose::Audit)?;
         // The time budget does not end this run, because the search would then pass although it has found a failure.
         if advance(&mut run, Instant::MAX, &mut |_| {}, &with_grace(&|| search.is_cancelled())).is_none() {
             return Ok(None);
         }
         let report = run.report();
+        if let Some(why) = report.refusal() {
+            return Err(why.into());
+        }
         if report.digest != digest || report.outcome == Outcome::Completed {
             return Ok(Some(Finding::Nondeterminism { seed, text: subject.describe_nondeterminism(&settings) }));
         }
@@ -86,10 +89,21 @@ pub(super) fn confirm(
         shrinker.shrink(events);
         let is_minimal = !shrinker.is_exhausted();
         let Shrinker { best: settings, report, reason, tries, .. } = shrinker;
+        if subject.reuses_work() && report.digest != digest && !repeats_cold(search, &settings, &report)? {
+            return Ok(Some(Finding::Nondeterminism { seed, text: subject.describe_nondeterminism(&settings) }));
+        }
         let found = Counterexample::explained(search, settings, report, reason, is_cancelled);
         Ok(Some(Finding::Counterexample(Counterexample { tries, is_minimal, branched_at, ..found }.into())))
     });
     found.unwrap_or_else(|text| Some(Finding::Invalid { seed, text }))
+}
+
+/// Checks that the run which will be saved owes nothing to earlier ones, unless the search is cancelled.
+fn repeats_cold(search: &Search<'_>, settings: &Settings, report: &Report) -> Result<bool, String> {
+    let mut run = search.subject.start_cold(settings, Purpose::Audit)?;
+    let is_cancelled = advance(&mut run, Instant::MAX, &mut |_| {}, &|| search.is_cancelled()).is_none();
+    let cold = run.report();
+    cold.refusal().map_or(Ok(is_cancelled || cold.digest == report.digest), |why| Err(why.into()))
 }
 
 /// Estimates a run's CPU cost deterministically, in units of events. It includes sends, because a message storm sends

@@ -27,6 +27,8 @@ use crate::{Checks, Report, Settings, Simulate, catch_panic, determinism};
 pub struct Subject {
     pub(super) type_name: &'static str,
     configure: Arc<Configure>,
+    /// Configures a run that reuses nothing of earlier ones, if those of `configure` do.
+    configure_cold: Option<Arc<Configure>>,
     pub(super) clone: Option<fn(&Dynamic) -> Dynamic>,
     /// Like `clone`, for states in another process, which only an exhaustive check copies.
     pub(super) copy: Option<fn(&Dynamic) -> Dynamic>,
@@ -91,6 +93,7 @@ impl Subject {
         Self {
             type_name: std::any::type_name::<P>(),
             configure: Arc::new(|parameters| P::config(parameters).map(Config::new::<P>)),
+            configure_cold: None,
             clone: None,
             copy: None,
             identify: None,
@@ -125,6 +128,21 @@ impl Subject {
             own,
             ..self
         }
+    }
+
+    /// Declares that runs reuse the work of earlier ones, which would hide nondeterminism. Audits and confirmations get
+    /// this configuration instead.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn audited_by<P: Simulate>(
+        self,
+        configure: impl Fn(&Parameters) -> Result<P::Config, ParameterError> + Send + Sync + 'static,
+    ) -> Self {
+        Self { configure_cold: Some(Arc::new(move |parameters| configure(parameters).map(Config::new::<P>))), ..self }
+    }
+
+    pub(super) fn reuses_work(&self) -> bool {
+        self.configure_cold.is_some()
     }
 
     /// Lets a search branch from snapshots. `P` must be the subject's protocol.
@@ -230,6 +248,7 @@ impl Subject {
             self.own.iter().chain(&self.unchecked).partition(|own| names.iter().any(|name| name == **own));
         let subject = Self {
             configure: Arc::clone(&self.configure),
+            configure_cold: self.configure_cold.clone(),
             audit: Checks::new(properties.clone()),
             checks: Checks::new(properties),
             own,
@@ -295,17 +314,35 @@ impl Subject {
 
     /// Completes and validates the settings of a run, and builds its configuration.
     pub(super) fn configured(&self, settings: &Settings) -> Result<(Settings, Config), String> {
+        self.configured_with(&*self.configure, settings)
+    }
+
+    fn configured_with(&self, configure: &Configure, settings: &Settings) -> Result<(Settings, Config), String> {
         let mut settings = Settings { threads: 1, check_codec: !self.audit.properties.is_empty(), ..settings.clone() };
         settings.parameters.0.entry("peers".into()).or_insert(Value::Count(settings.peers.into()));
         let config =
-            (self.configure)(&settings.parameters).map_err(|error| format!("invalid Settings::parameters: {error}"))?;
+            configure(&settings.parameters).map_err(|error| format!("invalid Settings::parameters: {error}"))?;
         settings.validate_against::<Dynamic>(&config).map_err(|error| format!("invalid settings: {error}"))?;
         Ok((settings, config))
     }
 
     /// Creates a run. Returns an error if the settings are invalid.
     pub(crate) fn start(&self, settings: &Settings, purpose: Purpose) -> Result<Box<CheckedEngine>, String> {
-        let (settings, config) = self.configured(settings)?;
+        self.start_with(&*self.configure, settings, purpose)
+    }
+
+    /// Creates a run that reuses nothing of earlier ones.
+    pub(super) fn start_cold(&self, settings: &Settings, purpose: Purpose) -> Result<Box<CheckedEngine>, String> {
+        self.start_with(self.configure_cold.as_deref().unwrap_or(&*self.configure), settings, purpose)
+    }
+
+    fn start_with(
+        &self,
+        configure: &Configure,
+        settings: &Settings,
+        purpose: Purpose,
+    ) -> Result<Box<CheckedEngine>, String> {
+        let (settings, config) = self.configured_with(configure, settings)?;
         let checks = if matches!(purpose, Purpose::Audit | Purpose::Record) { &self.audit } else { &self.checks };
         let mut engine = machine::checked(config, settings, checks, purpose == Purpose::Record);
         let shard = &mut engine.shards[0];
@@ -319,6 +356,13 @@ impl Subject {
         // Without a monitor, a panic or a timer loop is reported as a failed run rather than a violation.
         shard.monitor.take_if(|_| self.audit.properties.is_empty());
         Ok(engine)
+    }
+
+    /// Returns a failing run as the JSON of a [`Counterexample`](super::Counterexample).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn case_of(&self, settings: &Settings, report: &Report) -> String {
+        super::Case::json(self, settings, report, super::part::failure_text(report))
     }
 
     /// Runs these settings once.
@@ -342,7 +386,7 @@ impl Subject {
         on_failure: impl FnOnce() -> String,
     ) -> Result<(Report, Assessment), String> {
         guarded(|| {
-            let mut run = self.start(settings, Purpose::Audit)?;
+            let mut run = self.start_cold(settings, Purpose::Audit)?;
             run.shards[0].activity = Some(Box::default());
             advance(&mut run, Instant::MAX, &mut |_| {}, &|| false);
             let report = run.report();
@@ -369,7 +413,7 @@ impl Subject {
     /// Reruns these settings and describes where the runs diverge.
     pub(super) fn describe_nondeterminism(&self, settings: &Settings) -> String {
         determinism::describe(&|| {
-            let mut run = self.start(settings, Purpose::Record).ok()?;
+            let mut run = self.start_cold(settings, Purpose::Record).ok()?;
             Some(Box::new(move |until, events| run.advance(until, &mut |event| events.push(event.clone())).is_some()))
         })
     }

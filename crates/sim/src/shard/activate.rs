@@ -59,7 +59,12 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 fault_point: &|name| self.fault_points.reach(time, number, name, self.director.as_deref()),
                 clock_steps: &|| if is_skewed { clock::steps(&self.timeline, &self.happened, number) } else { 0 },
                 has_read: false.into(),
-                situation: Situation { file_system: self.shared.file_system, ending, incarnation },
+                situation: Situation {
+                    file_system: self.shared.file_system,
+                    ending,
+                    incarnation,
+                    shared_start: self.shared.shared_start,
+                },
                 delays_stop: &self.delays_stop,
             },
         };

@@ -2,7 +2,6 @@
 
 use libc::{ETIMEDOUT, FUTEX_OWNER_DIED, FUTEX_TID_MASK, FUTEX_WAITERS};
 
-use super::Backing;
 use crate::linux::Completion;
 use crate::linux::abi::{RobustList, Timespec};
 use crate::linux::prelude::*;
@@ -21,8 +20,8 @@ const ROBUST_ENTRIES_MAX: usize = 2048;
 pub enum FutexKey {
     /// With whether the call had `FUTEX_PRIVATE_FLAG`, without which it meets no call that had it.
     Private(Pid, u64, bool),
-    /// With the offset in the backing, since processes may map it at different addresses.
-    Shared(Backing, u64),
+    /// With the offset in the file, since processes may map it at different addresses.
+    Shared(Node, u64),
 }
 
 #[derive(Clone, Copy)]
@@ -37,7 +36,7 @@ impl Context<'_> {
         Futex {
             word,
             key: shared
-                .map_or(FutexKey::Private(self.pid, word.0, is_private), |it| FutexKey::Shared(it.backing, it.offset)),
+                .map_or(FutexKey::Private(self.pid, word.0, is_private), |it| FutexKey::Shared(it.node, it.offset)),
         }
     }
 

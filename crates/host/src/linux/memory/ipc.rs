@@ -20,15 +20,6 @@ pub struct Ipc {
     pub(super) segments: Table<i32, Segment>,
     pub(super) semaphores: Table<i32, SemaphoreSet>,
     last_id: i32,
-    last_anonymous: u64,
-}
-
-impl Ipc {
-    /// Returns the number of a new piece of shared anonymous memory.
-    pub(super) fn next_anonymous(&mut self) -> u64 {
-        self.last_anonymous += 1;
-        self.last_anonymous
-    }
 }
 
 impl Context<'_> {

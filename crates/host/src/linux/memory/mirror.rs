@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use super::{Backing, MAPPING, Mapping};
+use super::{MAPPING, Mapping};
 use crate::linux::context::lower_of;
 use crate::linux::prelude::*;
 use crate::linux::vfs::Place;
@@ -36,9 +36,7 @@ impl Kernel {
         if let Some(file) = mapping.file {
             self.retain_file(file);
         }
-        if let Backing::File(node) = mapping.backing
-            && let Some(mirror) = self.mirror(node)
-        {
+        if let Some(mirror) = self.mirror(mapping.node) {
             mirror.mappings += 1;
         }
     }
@@ -47,11 +45,9 @@ impl Kernel {
         if let Some(file) = mapping.file {
             self.release_file(file);
         }
-        if let Backing::File(node) = mapping.backing
-            && let Some(mirror) = self.mirror(node)
-        {
+        if let Some(mirror) = self.mirror(mapping.node) {
             mirror.mappings -= 1;
-            self.drop_unused_memory(guest, node);
+            self.drop_unused_memory(guest, mapping.node);
         }
     }
 

@@ -1,6 +1,6 @@
 //! The shared memory of System V: see shmget(2) and shmop(2). As in Linux, a segment is a file in memory.
 
-use super::{Backing, MapFlags, PAGE, sys_munmap};
+use super::{MapFlags, PAGE, sys_munmap};
 use crate::linux::MapRequest;
 use crate::linux::abi::SegmentStatus;
 use crate::linux::prelude::*;
@@ -79,8 +79,8 @@ pub fn sys_shmat(cx: &mut Context<'_>, id: i32, address: u64, flags: AttachFlags
 }
 
 pub fn sys_shmdt(cx: &mut Context<'_>, address: u64) -> Result {
-    let backing = cx.mapping_at(address).filter(|mapping| mapping.offset == 0).ok_or(EINVAL)?.backing;
-    let id = *cx.kernel.ipc.segments.keys_where(|it| Backing::File(it.node) == backing).first().ok_or(EINVAL)?;
+    let node = cx.mapping_at(address).filter(|mapping| mapping.offset == 0).ok_or(EINVAL)?.node;
+    let id = *cx.kernel.ipc.segments.keys_where(|it| it.node == node).first().ok_or(EINVAL)?;
     let status = cx.kernel.ipc.segments[id].status;
     cx.kernel.ipc.segments[id].status = SegmentStatus { detached: cx.seconds_now(), last_user: cx.pid, ..status };
     sys_munmap(cx, address, status.size)

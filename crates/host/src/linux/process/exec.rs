@@ -86,7 +86,7 @@ impl Context<'_> {
     ) -> Result {
         let node = self.find_executable(place, path, &mut arguments)?;
         let ids = &self.process().credentials;
-        let auxiliary = [
+        let auxiliary = vec![
             (libc::AT_UID, ids.user.real.into()),
             (libc::AT_EUID, ids.user.effective.into()),
             (libc::AT_GID, ids.group.real.into()),
@@ -95,9 +95,8 @@ impl Context<'_> {
         let random = self.kernel.random_bytes(16);
         let tid = self.tid;
         self.with_source(node, |tracer, source| {
-            let (arguments, environment) = (&*arguments, &*environment);
-            tracer
-                .exec(tid, &Executable { source, path, arguments, environment, random: &random, auxiliary: &auxiliary })
+            let environment = environment.clone();
+            tracer.exec(tid, &Executable { source, path: path.into(), arguments, environment, random, auxiliary })
         })?;
         self.kernel.drop_unused_memory(self.guest, node);
         let name = path.rsplit(|byte| *byte == b'/').next().unwrap_or(path);

@@ -13,7 +13,7 @@ use super::{FAULTS, Process, Thread, Tracees, memory, wait_for};
 const WORD: u64 = size_of::<u64>() as u64;
 
 impl Tracees {
-    pub(super) fn replace_program(&mut self, id: Tid, executable: &Executable<'_>) -> nix::Result<()> {
+    pub(super) fn replace_program(&mut self, id: Tid, executable: &Executable) -> nix::Result<()> {
         // The path of a mirror has a real process id, whose length would move the new stack. That of a descriptor does not.
         let (directory, path) = match &executable.source {
             Source::Real(path) => (libc::AT_FDCWD as u64, &**path),
@@ -23,7 +23,7 @@ impl Tracees {
         let caller = self.thread(id)?;
         let mut data = Arguments::default();
         let (path, arguments, environment) =
-            (data.text(path), data.texts(executable.arguments), data.texts(executable.environment));
+            (data.text(path), data.texts(&executable.arguments), data.texts(&executable.environment));
         data.send(caller.real)?;
         caller
             .prepare_call(libc::SYS_execveat, &[directory, path, arguments, environment, libc::AT_EMPTY_PATH as u64])?;
@@ -35,11 +35,13 @@ impl Tracees {
         let thread = self.threads.entry(pid).or_insert(thread);
         let prepared = prepare(thread, executable);
         self.processor.take_over(thread);
-        let auxiliary_vector = prepared.unwrap_or_else(|errno| {
+        let vector = prepared.unwrap_or_else(|errno| {
             self.shortage = Some(format!("a program that could not be prepared for tracing ({})", errno.desc()));
             Vec::new()
         });
-        self.processes.insert(pid, Process { real, has_had_threads: false, open_file: None, auxiliary_vector });
+        let loader = vector.chunks(2).find(|entry| entry[0] == libc::AT_BASE).map_or(0, |entry| entry[1]);
+        self.processes
+            .insert(pid, Process { loader, auxiliary_vector: memory::bytes_of(&vector), ..Process::new(real) });
         Ok(())
     }
 }
@@ -60,11 +62,12 @@ fn await_exec(caller: &Thread) -> nix::Result<()> {
 }
 
 /// Returns the program's auxiliary vector: see getauxval(3).
-fn prepare(thread: &mut Thread, executable: &Executable<'_>) -> nix::Result<Vec<u8>> {
+fn prepare(thread: &mut Thread, executable: &Executable) -> nix::Result<Vec<u64>> {
     thread.run_to_call_boundary()?;
     thread.install_stub()?;
+    thread.install_clocks()?;
     thread.install_carriers()?;
-    memory::write(thread.real, stub::PROGRAM_PATH, executable.path)?;
+    memory::write(thread.real, stub::PROGRAM_PATH, &executable.path)?;
 
     // The stack has the number of arguments, two arrays of pointers that each end with a null one, and the vector.
     let count = memory::word(thread.real, thread.registers.rsp)?;
@@ -73,17 +76,15 @@ fn prepare(thread: &mut Thread, executable: &Executable<'_>) -> nix::Result<Vec<
     for address in (start..).step_by(2 * WORD as usize) {
         let (kind, value) = (memory::word(thread.real, address)?, memory::word(thread.real, address + WORD)?);
         vector.extend(match kind {
-            // Without the vDSO, a program asks for the time.
-            libc::AT_SYSINFO_EHDR => [libc::AT_IGNORE, 0],
+            libc::AT_SYSINFO_EHDR => [kind, stub::VDSO],
             libc::AT_EXECFN => [kind, stub::PROGRAM_PATH],
-            libc::AT_RANDOM => memory::write(thread.real, value, executable.random).map(|()| [kind, value])?,
+            libc::AT_RANDOM => memory::write(thread.real, value, &executable.random).map(|()| [kind, value])?,
             _ => [kind, executable.auxiliary.iter().find(|entry| entry.0 == kind).map_or(value, |entry| entry.1)],
         });
         if kind == libc::AT_NULL {
             break;
         }
     }
-    let vector = memory::bytes_of(&vector);
-    memory::write(thread.real, start, &vector)?;
+    memory::write(thread.real, start, &memory::bytes_of(&vector))?;
     Ok(vector)
 }

@@ -60,6 +60,10 @@ impl Thread {
             };
             memory::write(self.real, info + SI_ADDR, &address.to_ne_bytes())?;
         }
+        // Linux leaves the address of the thread's last fault there, which a snapshot does not keep.
+        if !handler.is_fault {
+            memory::write(self.real, context + PAGE_FAULT_ADDRESS, &0_u64.to_ne_bytes())?;
+        }
         self.registers = Registers { rip: handler.address, rdi: handler.signal as u64, ..entered };
         Ok(())
     }

@@ -22,10 +22,12 @@ const WAITPKG: u32 = 1 << 5;
 const RDPID: u32 = 1 << 22;
 const APIC_ID: u32 = 0xff << 24;
 
-#[derive(Default)]
+/// glibc's loader reads the counter for its statistics alone, within this many bytes of its start. It gets a constant, so that a
+/// start does not depend on the time.
+const LOADER_CODE_BYTES: u64 = 192 << 10;
+
+#[derive(Clone, Default)]
 pub struct Processor {
-    /// The value of the time stamp counter, in nanoseconds.
-    pub counter: u64,
     traps_cpuid: bool,
     /// The answers by leaf and subleaf. In a virtual machine, each real one is slow.
     answers: BTreeMap<(u32, u32), CpuidResult>,
@@ -45,6 +47,12 @@ fn identify(leaf: u32, subleaf: u32) -> CpuidResult {
     }
 }
 
+fn read_counter(counter: &mut u64, registers: &mut Registers) {
+    *counter += READING_TICKS;
+    registers.rax = *counter & u64::from(u32::MAX);
+    registers.rdx = *counter >> u32::BITS;
+}
+
 impl Processor {
     /// Makes `cpuid` fault in a new program, if the processor can.
     pub(super) fn take_over(&mut self, thread: &Thread) {
@@ -52,7 +60,15 @@ impl Processor {
     }
 
     /// Performs the instruction that has caused a `SIGSEGV`, and returns whether it is one of ours.
-    pub(super) fn emulate(&mut self, thread: RealId, mut registers: Registers) -> nix::Result<bool> {
+    pub(super) fn emulate(
+        &mut self,
+        thread: RealId,
+        mut registers: Registers,
+        loader: u64,
+        counter: &mut u64,
+    ) -> nix::Result<bool> {
+        let is_loader = (loader..loader + LOADER_CODE_BYTES).contains(&registers.rip);
+        let counter = if is_loader { &mut 0 } else { counter };
         match memory::array(thread, registers.rip) {
             Ok([0x0f, 0xa2, _]) => {
                 let (leaf, subleaf) = (registers.rax as u32, registers.rcx as u32);
@@ -62,24 +78,18 @@ impl Processor {
                 registers.rip += 2;
             }
             Ok([0x0f, 0x31, _]) => {
-                self.read_counter(&mut registers);
+                read_counter(counter, &mut registers);
                 registers.rip += 2;
             }
             // `rdtscp` also gives the number of the core.
             Ok([0x0f, 0x01, 0xf9]) => {
-                self.read_counter(&mut registers);
+                read_counter(counter, &mut registers);
                 registers.rcx = 0;
                 registers.rip += 3;
             }
             _ => return Ok(false),
         }
         ptrace::setregs(thread, registers).map(|()| true)
-    }
-
-    fn read_counter(&mut self, registers: &mut Registers) {
-        self.counter += READING_TICKS;
-        registers.rax = self.counter & u64::from(u32::MAX);
-        registers.rdx = self.counter >> u32::BITS;
     }
 
     /// Where `cpuid` cannot be trapped, keeps `std::random_device` from `rdrand` all the same. libstdc++ uses that only

@@ -11,7 +11,7 @@ use rumormill_kernel::fs::Node;
 use rumormill_kernel::linux::{MapRequest, Pid, Source, Tid};
 use rustix::process::{Resource, Rlimit, getrlimit, prlimit};
 
-use super::{RealId, Tracees, mirrors, raw};
+use super::{RealId, Tracees, raw};
 
 pub const PAGE_BYTES: u64 = 4096;
 
@@ -53,6 +53,12 @@ pub fn patch(thread: RealId, address: u64, bytes: &[u8]) -> nix::Result<()> {
         .map_err(|error| error.try_into().unwrap_or(Errno::EIO))
 }
 
+/// Reads a page whatever its protection.
+pub fn peek_page(thread: RealId, address: u64) -> std::io::Result<Vec<u8>> {
+    let mut bytes = vec![0; PAGE_BYTES as usize];
+    File::open(format!("/proc/{thread}/mem"))?.read_exact_at(&mut bytes, address).map(|()| bytes)
+}
+
 /// Sets a soft limit, as far as the real hard one allows.
 pub fn limit(process: RealId, resource: u32, bytes: u64) -> Result<(), i32> {
     let resource = match resource {
@@ -63,22 +69,6 @@ pub fn limit(process: RealId, resource: u32, bytes: u64) -> Result<(), i32> {
     let maximum = getrlimit(resource).maximum;
     let limit = Rlimit { current: Some(bytes.min(maximum.unwrap_or(u64::MAX))), maximum };
     prlimit(rustix::process::Pid::from_raw(process.as_raw()), resource, limit).map(drop).map_err(|it| it.raw_os_error())
-}
-
-/// Returns `/proc/PID/maps` without the real devices and inodes, of which those of shared memory differ in each run.
-pub fn map(process: RealId, name: &dyn Fn(Node) -> String) -> String {
-    let text = std::fs::read(format!("/proc/{process}/maps")).unwrap_or_default();
-    let line = |line: &str| {
-        let [range, access, offset, _, inode, path] = line.splitn(6, ' ').collect::<Vec<_>>()[..] else { return None };
-        let path = mirrors::node_named(path.trim_start()).map_or(path.trim_start().into(), name);
-        let file = if inode == "0" {
-            "00:00 0".into()
-        } else {
-            format!("08:01 {}", rumormill_core::coverage::hash(&path) >> 40)
-        };
-        Some(format!("{range} {access} {offset} {file} {path}\n"))
-    };
-    String::from_utf8_lossy(&text).lines().filter_map(line).collect()
 }
 
 impl Tracees {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::ops::Range;
 use std::os::fd::AsRawFd;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 
 use nix::libc::ENOENT;
 use rumormill_kernel::Errno;
@@ -14,9 +14,17 @@ use rustix::fs::{FallocateFlags, MemfdFlags, SeekFrom, fallocate, memfd_create, 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use super::real_files::errno_of;
+use super::regions::Region;
 
 #[derive(Default)]
 pub struct Mirrors(BTreeMap<Node, File>);
+
+/// The size of each mirror, and its parts that have been touched, by their offsets.
+#[derive(Default)]
+pub struct SavedMirrors {
+    sizes: Vec<(Node, usize)>,
+    parts: Vec<(Node, usize, Vec<u8>)>,
+}
 
 /// Returns the node whose mirror has this path in `/proc/PID/maps`.
 pub fn node_named(path: &str) -> Option<Node> {
@@ -26,6 +34,36 @@ pub fn node_named(path: &str) -> Option<Node> {
 impl Mirrors {
     pub fn path(&self, node: Node) -> Option<String> {
         Some(format!("/proc/{}/fd/{}", std::process::id(), self.0.get(&node)?.as_raw_fd()))
+    }
+
+    /// Returns the node whose mirror a region maps. An executed file keeps a mirror of its own, which never changes.
+    pub fn node_of(&self, region: &Region) -> Option<Node> {
+        let node = node_named(&region.path)?;
+        (self.0.get(&node)?.metadata().ok()?.ino() == region.inode).then_some(node)
+    }
+
+    /// Returns the memory that they take.
+    pub fn bytes(&self) -> usize {
+        const BLOCK_BYTES: usize = 512;
+        self.0.values().flat_map(File::metadata).map(|it| it.blocks() as usize * BLOCK_BYTES).sum()
+    }
+
+    pub fn save(&self) -> Result<SavedMirrors, Errno> {
+        let mut saved = SavedMirrors::default();
+        for (&node, file) in &self.0 {
+            saved.sizes.push((node, file.metadata().map_err(errno_of)?.len() as usize));
+            for range in std::iter::successors(self.next_data(node, 0), |last| self.next_data(node, last.end)) {
+                saved.parts.push((node, range.start, self.read(node, range)?));
+            }
+        }
+        Ok(saved)
+    }
+
+    pub fn restore(saved: &SavedMirrors) -> Result<Self, Errno> {
+        let mut mirrors = Self::default();
+        saved.sizes.iter().try_for_each(|(node, size)| mirrors.resize(*node, *size))?;
+        saved.parts.iter().try_for_each(|(node, offset, bytes)| mirrors.write(*node, *offset, bytes))?;
+        Ok(mirrors)
     }
 
     fn file(&self, node: Node) -> Result<&File, Errno> {

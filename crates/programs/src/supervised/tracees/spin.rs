@@ -4,9 +4,7 @@
 //! all memory as they were, the number of laps cannot matter. The thread is then stopped at the lap's least state, which
 //! is the same wherever the timer has caught it. A loop that counts its laps is not found.
 
-use std::fs::File;
-use std::ops::{ControlFlow, Range};
-use std::os::unix::fs::FileExt;
+use std::ops::ControlFlow;
 
 use nix::libc::{self, user_regs_struct as Registers};
 use nix::sys::ptrace::{self, regset};
@@ -16,7 +14,7 @@ use rumormill_core::coverage::hash;
 use rumormill_kernel::linux::Tid;
 
 use super::memory::{self, PAGE_BYTES};
-use super::{NO_CALL, PROBE, RealId, Tracees};
+use super::{NO_CALL, PROBE, RealId, Tracees, regions};
 
 /// The longest lap that each look finds, in instructions. Stepping is slow, so honest work gets a short look first.
 const LAP_LIMITS: [usize; 4] = [200, 600, 2000, 5000];
@@ -132,40 +130,12 @@ impl Tracees {
 
 /// Returns a hash of a thread's floating-point registers, and of all memory that it can have written.
 fn rest_of_state(thread: RealId) -> Option<u64> {
-    /// The bits of an entry in `pagemap` for a page that is present or swapped out.
-    const IS_USED: u64 = 0b11 << 62;
-    const ENTRIES: usize = 4096;
-
     let floats = ptrace::getregset::<regset::NT_PRFPREG>(thread).ok()?;
     let mut state = hash(&(floats.st_space, floats.xmm_space));
-    let page_map = File::open(format!("/proc/{thread}/pagemap")).ok()?;
-    for pages in written_ranges(thread)? {
-        for first in pages.clone().step_by(ENTRIES) {
-            let mut entries = vec![[0; size_of::<u64>()]; ENTRIES.min((pages.end - first) as usize)];
-            page_map.read_exact_at(entries.as_flattened_mut(), first * size_of::<u64>() as u64).ok()?;
-            for (page, _) in (first..).zip(entries).filter(|(_, entry)| u64::from_ne_bytes(*entry) & IS_USED != 0) {
-                state = hash(&(state, memory::array::<{ PAGE_BYTES as usize }>(thread, page * PAGE_BYTES).ok()));
-            }
+    for region in regions::read(thread, "smaps").ok()?.iter().filter(|region| region.access.contains('w')) {
+        for address in region.used_pages(thread).ok()? {
+            state = hash(&(state, memory::array::<{ PAGE_BYTES as usize }>(thread, address).ok()));
         }
     }
     Some(state)
-}
-
-/// Returns the page numbers of the writable mappings that have some page in memory.
-fn written_ranges(thread: RealId) -> Option<Vec<Range<u64>>> {
-    let text = std::fs::read(format!("/proc/{thread}/smaps")).ok()?;
-    let page = |address: &str| u64::from_str_radix(address, 16).ok().map(|address| address / PAGE_BYTES);
-    let mut ranges = Vec::new();
-    let mut writable = None;
-    for line in String::from_utf8_lossy(&text).lines() {
-        let mut words = line.split_whitespace();
-        match (words.next()?, words.next().unwrap_or_default()) {
-            ("Rss:", kibibytes) => ranges.extend(writable.take().filter(|_| kibibytes != "0")),
-            (range, access) if let Some((start, end)) = range.split_once('-') => {
-                writable = access.contains('w').then_some(page(start)?..page(end)?);
-            }
-            _ => {}
-        }
-    }
-    Some(ranges)
 }

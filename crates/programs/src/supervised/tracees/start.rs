@@ -26,7 +26,8 @@ impl Tracees {
     pub fn start(&mut self, pid: Pid) -> Result<(), String> {
         let mut command = Command::new("/bin/sh");
         command.args(["-c", "read _"]).env_clear().current_dir("/").process_group(0);
-        let shell = command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn();
+        command.stdin(Stdio::piped()).stderr(Stdio::null());
+        let shell = self.tools.clocks.file.try_clone().and_then(|clocks| command.stdout(clocks).spawn());
         let shell = shell.map_err(|error| format!("cannot start /bin/sh: {error}"))?;
         let real = RealId::from_raw(shell.id().cast_signed());
         let thread = seize(real, pid).map_err(|errno| ("ptrace", errno)).and_then(confine).map_err(|(facility, errno)| {
@@ -39,8 +40,7 @@ impl Tracees {
             )
         })?;
         self.threads.insert(pid, thread);
-        self.processes
-            .insert(pid, Process { real, has_had_threads: false, open_file: None, auxiliary_vector: Vec::new() });
+        self.processes.insert(pid, Process::new(real));
         Ok(())
     }
 }
@@ -69,7 +69,7 @@ fn confine(thread: Thread) -> Result<Thread, Lack> {
         .map_err(|it| ("a stack of 8 MiB", Errno::from_raw(it)))?;
 
     let need = |facility, number, arguments: &[u64]| thread.call(number, arguments).map_err(|errno| (facility, errno));
-    need("close_range, which Linux has since 5.9", libc::SYS_close_range, &[0, u32::MAX.into()])?;
+    need("close_range, which Linux has since 5.9", libc::SYS_close_range, &[stub::CLOCK_FILE + 1, u32::MAX.into()])?;
     need("ptrace", libc::SYS_rt_sigprocmask, &[libc::SIG_SETMASK as u64, zeros, 0, size_of::<u64>() as u64])?;
     need("turning off core dumps", libc::SYS_setrlimit, &[libc::RLIMIT_CORE.into(), zeros])?;
     need("turning off address randomization", libc::SYS_personality, &[libc::ADDR_NO_RANDOMIZE as u64])?;

@@ -1,6 +1,7 @@
 //! A few pages in each process, through which the tracer makes real system calls on a thread's behalf.
 //!
-//! The first page has a `syscall` instruction that the filter lets through, and a breakpoint. The others hold arguments.
+//! One page has a `syscall` instruction that the filter lets through, and a breakpoint. Those after it hold arguments, and
+//! those before it the clock page and the vDSO.
 
 use nix::errno::Errno;
 use nix::libc::{self, user_regs_struct as Registers};
@@ -10,7 +11,7 @@ use nix::sys::wait::WaitStatus;
 use rumormill_kernel::linux::Call;
 
 use super::memory::{self, PAGE_BYTES};
-use super::{FAULTS, NO_CALL, RealId, Thread, wait_for};
+use super::{FAULTS, NO_CALL, RealId, Thread, sys, wait_for};
 
 /// A terabyte below the libraries, in the range that sanitizers leave to the program.
 const ADDRESS: u64 = 0x7f00_0000_0000;
@@ -19,6 +20,12 @@ const ADDRESS: u64 = 0x7f00_0000_0000;
 const CODE: [u8; 3] = [0x0f, 0x05, 0xcc];
 pub const SYSCALL_BYTES: u64 = 2;
 pub const BREAKPOINT: u64 = ADDRESS + SYSCALL_BYTES;
+
+pub const VDSO: u64 = ADDRESS - PAGE_BYTES;
+const CLOCK_PAGE: u64 = VDSO - PAGE_BYTES;
+
+/// Every process inherits the file of the clock page as its real standard output.
+pub const CLOCK_FILE: u64 = 1;
 
 /// Where the path for `AT_EXECFN` stays.
 pub const PROGRAM_PATH: u64 = ADDRESS + PAGE_BYTES;
@@ -74,11 +81,17 @@ impl Thread {
         memory::patch(self.real, here, &CODE)?;
         let flags = (libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_NORESERVE | libc::MAP_FIXED_NOREPLACE) as u64;
         let executable = (libc::PROT_READ | libc::PROT_EXEC) as u64;
-        self.aim_at(here, Call::new(libc::SYS_mmap, &[ADDRESS, PAGE_BYTES, executable, flags]))?;
+        self.aim_at(here, Call::new(libc::SYS_mmap, &[VDSO, 2 * PAGE_BYTES, executable, flags]))?;
         result_of(self.run_to_breakpoint(None)?)?;
         memory::patch(self.real, here, &original)?;
-        memory::patch(self.real, ADDRESS, &CODE)?;
+        memory::patch(self.real, VDSO, &[&sys::VDSO[..], &CODE].concat())?;
         self.call(libc::SYS_mmap, &[PROGRAM_PATH, BYTES, (libc::PROT_READ | libc::PROT_WRITE) as u64, flags]).map(drop)
+    }
+
+    pub fn install_clocks(&self) -> nix::Result<()> {
+        let access = (libc::PROT_READ | libc::PROT_WRITE) as u64;
+        let flags = (libc::MAP_SHARED | libc::MAP_FIXED_NOREPLACE) as u64;
+        self.call(libc::SYS_mmap, &[CLOCK_PAGE, PAGE_BYTES, access, flags, CLOCK_FILE]).map(drop)
     }
 
     fn aim_at(&self, rip: u64, Call(number, [rdi, rsi, rdx, r10, r8, r9]): Call) -> nix::Result<()> {

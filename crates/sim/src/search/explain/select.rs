@@ -33,7 +33,7 @@ impl Explainer<'_> {
             Some(Fault::Restart { .. } | Fault::Join { .. } | Fault::Shutdown { .. }) => false,
             // A machine has a step of its own when it is killed.
             Some(Fault::Kill { .. }) => self.settings.plan.file_system().is_none(),
-            Some(Fault::FileSystem(_) | Fault::EventLimit { .. }) => false,
+            Some(Fault::FileSystem(_) | Fault::EventLimit { .. } | Fault::SharedStart { .. }) => false,
             Some(Fault::Wait | Fault::DropInFlight | Fault::Link { .. } | Fault::Conditions(_)) => false,
             Some(Fault::Sessions { .. } | Fault::FaultPoint { .. } | Fault::Reseed { .. }) => false,
             Some(Fault::Intercept { action, .. }) => {

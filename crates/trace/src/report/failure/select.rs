@@ -27,7 +27,7 @@ const STEPS_MAX: usize = 12;
 const SHORT_TRACE: u64 = 1_000_000;
 
 /// The names of the plan's entries that are no faults.
-const SCAFFOLDING: [&str; 3] = ["wait", "file_system", "event_limit"];
+const SCAFFOLDING: [&str; 4] = ["wait", "file_system", "event_limit", "shared_start"];
 
 /// The parts of a trace that explain a violation.
 #[derive(Default)]

@@ -1,0 +1,50 @@
+//! Lets a thread read the clocks without a call, for as long as the scheduler would have let it go on anyway.
+//!
+//! The draws that would follow each reading are made in advance. So threads switch at readings as often as at other calls.
+
+use super::CALL_CPU_TIME;
+use crate::linux::prelude::*;
+use crate::linux::{CLOCK_READ_MAX, ClockPage, Completion, Step};
+
+/// The most draws that are made in advance.
+const DRAWS_MAX: u64 = 32;
+
+const READINGS: [i64; 3] = [libc::SYS_clock_gettime, libc::SYS_gettimeofday, libc::SYS_time];
+
+impl Kernel {
+    /// Returns how many readings need no call, and whether the next one ends the thread's turn.
+    fn draw_readings(&mut self) -> (u64, bool) {
+        let scheduler = &mut self.scheduler;
+        let before_review = scheduler.next_review.saturating_sub(self.clocks.monotonic) / CLOCK_READ_MAX;
+        let limit = before_review.min(scheduler.steps_left.into());
+        if self.threads.values().filter(|thread| thread.can_run()).nth(1).is_none() {
+            return (limit, false);
+        }
+        let limit = limit.min(DRAWS_MAX);
+        let switch = (0..limit).find(|_| !scheduler.rng.chance(scheduler.stickiness));
+        (switch.unwrap_or(limit), switch.is_some())
+    }
+}
+
+impl Context<'_> {
+    pub(super) fn resume_with_clocks(&mut self, completion: Completion) -> Step {
+        let Some(page) = self.guest.clock_page().filter(|_| !self.kernel.files.is_of_0_1_2()) else {
+            return self.guest.resume(self.tid, completion);
+        };
+        let (granted, ends_turn) = self.kernel.draw_readings();
+        let [realtime, monotonic] = self.kernel.shown_clocks();
+        *page = ClockPage { realtime, monotonic, noise: self.kernel.scheduler.rng.next_u64(), readings_left: granted };
+        let step = self.guest.resume(self.tid, completion);
+
+        // A program can write to the page, so its values are bounded.
+        let page = self.guest.clock_page().copied().unwrap_or_default();
+        let readings = granted.saturating_sub(page.readings_left);
+        self.kernel.spend(page.monotonic.saturating_sub(monotonic).min(readings * CLOCK_READ_MAX));
+        self.kernel.charge(self.tid, readings * CALL_CPU_TIME);
+        self.kernel.scheduler.steps_left -= readings as u32;
+        if ends_turn && readings == granted && matches!(step, Step::Call(call) if READINGS.contains(&call.0)) {
+            self.kernel.scheduler.last = None;
+        }
+        step
+    }
+}

@@ -1,0 +1,115 @@
+//! What goes into a host and what comes out. The outcomes of one life depend on nothing but its activations, and on
+//! which fault points fire.
+
+use std::hash::{Hash, Hasher};
+use std::mem::discriminant;
+
+use rumormill_core::Wire;
+use rumormill_kernel::driver::{Boot, Clocks, Effects, Input};
+use rumormill_kernel::fs::Record;
+use rumormill_kernel::linux::{Pid, Remains};
+
+use super::cache::Key;
+use super::policy::Fate;
+use super::programs::Host;
+
+/// About what a packet, a record or a line takes besides its data.
+const ITEM_BYTES: usize = 128;
+
+#[derive(Hash)]
+pub(super) struct Activation {
+    pub clocks: Clocks,
+    pub cause: Cause,
+}
+
+pub(super) enum Cause {
+    Boot(Box<Birth>),
+    /// Starts the command again, on a machine that has stayed up.
+    Restart(Pid),
+    Input(Input),
+    /// Ends a [shared start](super::shared_start).
+    Reseed(u64),
+    /// The host has gone down, and its next life needs the remains.
+    End,
+}
+
+/// What a life begins with.
+pub(super) struct Birth {
+    pub host: Host,
+    pub boot: Boot,
+    pub remains: Remains,
+    pub pid: Pid,
+    /// Set for a restart that takes only the programs' entropy from `boot`, and all else from this seed.
+    pub own_seed: Option<u64>,
+}
+
+impl Hash for Cause {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        discriminant(self).hash(state);
+        match self {
+            Self::Boot(birth) => {
+                let Birth { host, boot: Boot { journal, situation, power_cut_seed, rng }, remains, pid, own_seed } =
+                    &**birth;
+                (host, journal, situation, power_cut_seed, rng.clone().next_u64(), remains, pid, own_seed).hash(state);
+            }
+            Self::Restart(pid) => pid.hash(state),
+            Self::Input(input) => {
+                discriminant(input).hash(state);
+                match input {
+                    Input::Packet(from, packet) => {
+                        let mut bytes = Vec::new();
+                        packet.encode(&mut bytes);
+                        (from, bytes).hash(state);
+                    }
+                    Input::Text(text) => text.hash(state),
+                    Input::Time | Input::Unpark | Input::Terminate | Input::Kill => {}
+                }
+            }
+            Self::Reseed(seed) => seed.hash(state),
+            Self::End => {}
+        }
+    }
+}
+
+/// An activation that the host's processes have yet to perform.
+pub(super) struct Task {
+    pub activation: Activation,
+    /// The keys of the host's inputs before the activation, and with it.
+    pub before: Key,
+    pub key: Key,
+    /// Whether its first fault points fire, if the simulator has already decided that.
+    pub fires: Vec<bool>,
+}
+
+#[derive(Clone, Default)]
+pub(super) struct Outcome {
+    pub effects: Effects,
+    /// The lines of the standard output (1) and error (2).
+    pub lines: Vec<(u8, String)>,
+    /// A hash of the host's system calls and output so far.
+    pub calls: u64,
+    pub fate: Fate,
+    /// The ends of processes that the host's policy accepts, although they are failures.
+    pub accepted: Vec<String>,
+    /// Whether the host has been a server in this life.
+    pub has_served: bool,
+    /// Whether it will go on working without any input.
+    pub is_busy: bool,
+    /// Whether [`Cause::End`] could find anything, and what it has found.
+    pub may_leave_remains: bool,
+    pub remains: Remains,
+    /// How the program has failed.
+    pub failure: Option<String>,
+}
+
+impl Outcome {
+    /// Returns about how much memory it takes.
+    pub fn bytes(&self) -> usize {
+        let Effects { journal, packets, losses, .. } = &self.effects;
+        let records =
+            journal.iter().chain(&self.remains.records).map(|Record { key, value, .. }| key.len() + value.len());
+        let packets = packets.iter().map(|(_, packet)| packet.measure().bytes as usize);
+        let texts = self.lines.iter().map(|(_, line)| line).chain(losses).map(String::len);
+        size_of::<Self>() + records.chain(packets).chain(texts).map(|bytes| ITEM_BYTES + bytes).sum::<usize>()
+    }
+}

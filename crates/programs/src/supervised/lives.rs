@@ -1,0 +1,128 @@
+//! The hosts of one run, on the simulator's side. A host has no processes for as long as its inputs are those of an
+//! earlier run.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rumormill_kernel::driver::Clocks;
+use rumormill_kernel::linux::{Pid, Remains};
+
+use super::activation::{Activation, Cause, Outcome, Task};
+use super::cache::Key;
+use super::memo::{Entry, Memo};
+use super::programs::Programs;
+use super::runner::Lease;
+
+/// Each start of a host has its own process ids, until they would exceed Linux's limit of 2^22.
+const IDS_PER_HOST: u32 = 1000;
+const IDS_PER_START: u32 = 10_000;
+const STARTS_MAX: u32 = 390;
+
+pub(super) struct Lives {
+    hosts: BTreeMap<u32, Biography>,
+    programs: Arc<Programs>,
+    /// Whether the run reuses nothing. It is still compared with earlier ones.
+    pub is_cold: bool,
+}
+
+#[derive(Default)]
+struct Biography {
+    /// None after a failure.
+    life: Option<Life>,
+    /// How often the host has started its command.
+    starts: u32,
+    has_served: bool,
+}
+
+#[derive(Default)]
+struct Life {
+    key: Key,
+    /// The activations whose outcomes were known. The processes catch up with them at the first that is not.
+    backlog: Vec<Task>,
+    processes: Option<Lease>,
+    may_leave_remains: bool,
+}
+
+impl Lives {
+    pub fn new(programs: Arc<Programs>) -> Self {
+        Self { hosts: BTreeMap::new(), is_cold: true, programs }
+    }
+
+    /// Returns the id of a host's next command. In a run of release 0.1.2, ids repeat.
+    pub fn next_pid(&mut self, host: u32, is_of_0_1_2: bool) -> Pid {
+        let starts = &mut self.hosts.entry(host).or_default().starts;
+        let pid = IDS_PER_HOST * host + *starts % STARTS_MAX * IDS_PER_START;
+        *starts += u32::from(!is_of_0_1_2);
+        pid
+    }
+
+    /// Whether a host has been a server at some time in the run.
+    pub fn has_served(&self, host: u32) -> bool {
+        self.hosts.get(&host).is_some_and(|it| it.has_served)
+    }
+
+    /// Ends a host's life, if it has one, and makes room for the next.
+    pub fn renew(&mut self, host: u32) -> Result<Remains, String> {
+        let mut remains = Remains::default();
+        if self.hosts.get(&host).and_then(|it| it.life.as_ref()).is_some_and(|life| life.may_leave_remains) {
+            remains =
+                self.activate(host, Activation { clocks: Clocks::default(), cause: Cause::End }, &|_| false)?.remains;
+        }
+        self.hosts.entry(host).or_default().life = Some(Life::default());
+        Ok(remains)
+    }
+
+    /// Returns the outcome, or why the run cannot be simulated.
+    pub fn activate(
+        &mut self,
+        host: u32,
+        activation: Activation,
+        fault_point: &dyn Fn(&str) -> bool,
+    ) -> Result<Outcome, String> {
+        let biography = self.hosts.entry(host).or_default();
+        let Some(life) = &mut biography.life else { return Ok(Outcome::default()) };
+        let mut task = Task { before: life.key, key: life.key.then(&activation), activation, fires: Vec::new() };
+        life.key = task.key;
+        let may_recall = !self.is_cold && life.processes.is_none();
+        let known = may_recall.then(|| life.recall(&self.programs.memo, &mut task.fires, fault_point)).flatten();
+        life.backlog.push(task);
+        let outcome = match known {
+            Some(outcome) => outcome,
+            None => life.catch_up(&self.programs, self.is_cold, fault_point)?,
+        };
+        life.may_leave_remains = outcome.may_leave_remains;
+        biography.has_served |= outcome.has_served;
+        if outcome.failure.is_some() {
+            biography.life = None;
+        }
+        Ok(outcome)
+    }
+}
+
+impl Life {
+    /// Follows an earlier run through an activation, and adds the answers of the fault points on the way to `fires`.
+    fn recall(&mut self, memo: &Memo, fires: &mut Vec<bool>, fault_point: &dyn Fn(&str) -> bool) -> Option<Outcome> {
+        loop {
+            match memo.get(self.key)? {
+                Entry::Asks(name) => fires.push(ask(&mut self.key, &name, fault_point)),
+                Entry::Ends { outcome, .. } => return outcome.map(Arc::unwrap_or_clone),
+            }
+        }
+    }
+
+    fn catch_up(
+        &mut self,
+        programs: &Programs,
+        is_cold: bool,
+        fault_point: &dyn Fn(&str) -> bool,
+    ) -> Result<Outcome, String> {
+        let processes = self.processes.get_or_insert_with(|| programs.runners.lease(programs, is_cold));
+        processes.perform(std::mem::take(&mut self.backlog), &mut |name| ask(&mut self.key, name, fault_point))
+    }
+}
+
+fn ask(key: &mut Key, name: &str, fault_point: &dyn Fn(&str) -> bool) -> bool {
+    let fires = fault_point(name);
+    *key = key.then(&fires);
+    fires
+}

@@ -1,0 +1,237 @@
+//! One life of a host: its kernel and its processes. An activation goes in, and its outcome comes out.
+
+use std::rc::Rc;
+
+use nix::errno::Errno;
+use rumormill_core::coverage::hash;
+use rumormill_core::{Rng, Wire};
+use rumormill_kernel::driver::{Clocks, Effects, Input};
+use rumormill_kernel::linux::{self, Kernel, Stop, Tenant};
+
+use super::activation::{Activation, Birth, Cause, Outcome};
+use super::guest::{Program, Running};
+use super::policy::{Fate, Restart};
+use super::programs::Host;
+use super::shelf::Shelf;
+use super::tape::Processes;
+use super::tracees::{Image, Tracees};
+
+/// The maximum length of a program's unread input.
+const INPUT_BYTES_MAX: usize = 256 << 20;
+
+pub(super) struct Machine {
+    state: State,
+    processes: Processes,
+}
+
+pub(super) struct Snapshot {
+    state: State,
+    image: Image,
+}
+
+/// All of a machine that is plain data.
+#[derive(Clone)]
+struct State {
+    host: Rc<Host>,
+    kernel: Kernel,
+    program: Program,
+    fate: Fate,
+    is_first_life: bool,
+    /// In a run of release 0.1.2, only the first process is judged, and a kill syncs.
+    is_of_0_1_2: bool,
+}
+
+impl Snapshot {
+    pub fn name(&self) -> &str {
+        &self.state.host.name
+    }
+
+    pub fn restore(&self) -> nix::Result<Machine> {
+        Ok(Machine { state: self.state.clone(), processes: Processes::new(self.image.thaw()?, None) })
+    }
+}
+
+impl Machine {
+    /// Boots a kernel, whose command has yet to be started.
+    pub fn boot(
+        Birth { host, boot, remains, own_seed, .. }: Birth,
+        tracees: Tracees,
+        tapes: Option<Rc<Shelf>>,
+    ) -> Self {
+        let is_of_0_1_2 = boot.situation.file_system.is_none();
+        let is_first_life = boot.situation.incarnation == 0;
+        let mut files = host.files.clone();
+        if !is_of_0_1_2 {
+            files.extend(host.system_files.iter().cloned());
+        }
+        let machine = linux::Machine {
+            number: host.number,
+            hosts: host.hosts,
+            name: host.name.clone(),
+            disk_bytes: host.disk_bytes,
+            has_disk_errors: host.has_disk_errors,
+            tenant: Tenant::Programs { files, is_root: host.is_root },
+        };
+        let mut kernel = Kernel::boot(machine, boot, remains);
+        if let Some(seed) = own_seed {
+            kernel.reseed_choices(&mut Rng::new(seed));
+        }
+        let state = State {
+            host: host.into(),
+            kernel,
+            program: Program::default(),
+            fate: Fate::default(),
+            is_first_life,
+            is_of_0_1_2,
+        };
+        Self { state, processes: Processes::new(tracees, tapes) }
+    }
+
+    pub fn name(&self) -> &str {
+        &self.state.host.name
+    }
+
+    pub fn is_first_life(&self) -> bool {
+        self.state.is_first_life
+    }
+
+    /// Returns a snapshot of at most `budget` bytes with its size, or why there is none.
+    pub fn snapshot(&self, budget: usize) -> Result<(Snapshot, usize), String> {
+        let kernel_bytes = self.state.kernel.memory_bytes();
+        let image = self.processes.real().freeze(budget.saturating_sub(kernel_bytes))?;
+        let bytes = kernel_bytes + image.bytes;
+        Ok((Snapshot { state: self.state.clone(), image }, bytes))
+    }
+
+    /// Returns the outcome, or why the run cannot be simulated.
+    pub fn activate(
+        &mut self,
+        activation: Activation,
+        fault_point: &mut dyn FnMut(&str) -> bool,
+    ) -> Result<Outcome, String> {
+        let input = match activation.cause {
+            Cause::Reseed(seed) => return Ok(self.reseed(seed)),
+            Cause::End => return Ok(self.end()),
+            Cause::Boot(_) => unreachable!("the caller turns it into a machine and a start"),
+            Cause::Restart(pid) => {
+                self.set_clocks(activation.clocks);
+                self.start(pid)?;
+                Input::Time
+            }
+            Cause::Input(input) => {
+                self.set_clocks(activation.clocks);
+                input
+            }
+        };
+        let mut outcome = Outcome::default();
+        match self.run(input, fault_point, &mut outcome) {
+            Err(Stop::Unsupported(what)) => return Err(self.refusal(&what)),
+            Err(Stop::Failed(why)) => outcome.failure = Some(why),
+            Ok(()) => {}
+        }
+        self.collect(&mut outcome)?;
+        Ok(outcome)
+    }
+
+    fn refusal(&self, what: &str) -> String {
+        match self.processes.real().take_stuck() {
+            Some(timeout) => format!(
+                "has run for {timeout:?} without a system call, and is at the address {what}. Another thread gets its \
+                 turn only at a system call, or in a loop that changes nothing. If it is only slow, raise `timeout` \
+                 in the experiment"
+            ),
+            None => format!("used {what}, which is not simulated"),
+        }
+    }
+
+    fn reseed(&mut self, seed: u64) -> Outcome {
+        let mut rng = Rng::new(seed);
+        self.state.kernel.reseed_choices(&mut rng);
+        self.state.kernel.reseed_entropy(rng);
+        self.processes.real();
+        Outcome::default()
+    }
+
+    fn end(&mut self) -> Outcome {
+        let Self { state: State { kernel, program, .. }, processes } = self;
+        let remains = kernel.take_remains(&mut Running { program, processes, fault_point: &mut |_| false });
+        Outcome { calls: hash(&remains), remains, ..Outcome::default() }
+    }
+
+    fn set_clocks(&mut self, clocks: Clocks) {
+        let State { kernel, program, .. } = &mut self.state;
+        kernel.set_clocks(clocks);
+        let [_, monotonic] = kernel.shown_clocks();
+        program.time.counter = monotonic.max(program.time.counter);
+    }
+
+    fn start(&mut self, pid: u32) -> Result<(), String> {
+        let Self { state: State { host, kernel, program, fate, .. }, processes } = self;
+        let Host { command, environment, .. } = &**host;
+        *fate = Fate::default();
+        processes.start(pid)?;
+        let mut guest = Running { program, processes, fault_point: &mut |_| false };
+        kernel.start_command(&mut guest, pid, command, environment).map_err(|errno| {
+            let why = Errno::from_raw(errno).desc();
+            format!("cannot execute {}: {why}. A script needs a first line such as #!/bin/sh", command[0])
+        })
+    }
+
+    fn run(
+        &mut self,
+        input: Input,
+        fault_point: &mut dyn FnMut(&str) -> bool,
+        outcome: &mut Outcome,
+    ) -> Result<(), Stop> {
+        let Self { state: State { host, kernel, program, fate, is_of_0_1_2, .. }, processes } = self;
+        let policy = host.policy;
+        fate.is_stopping |= matches!(input, Input::Terminate | Input::Kill);
+        if *is_of_0_1_2 && matches!(input, Input::Kill) {
+            kernel.sync();
+        }
+        let mut guest = Running { program, processes, fault_point };
+        kernel.run(&mut guest, input)?;
+        if *is_of_0_1_2 {
+            let failed = kernel.take_exits().into_iter().find(|exit| exit.fails_the_command());
+            return failed.map_or(Ok(()), |exit| Err(Stop::Failed(exit.to_string())));
+        }
+        for exit in kernel.take_exits() {
+            let has_failed = exit.crash_signal().is_some() || exit.fails_the_command() && !fate.is_stopping;
+            fate.has_failed |= has_failed;
+            match policy.failure(exit, fate.is_stopping) {
+                Some(why) => _ = outcome.failure.get_or_insert(why),
+                None => outcome.accepted.extend(has_failed.then(|| exit.to_string())),
+            }
+            // As under systemd, the other processes of a service do not outlive the failure of its main one.
+            if exit.fails_the_command() && !fate.is_stopping && policy.restart != Restart::No {
+                kernel.run(&mut guest, Input::Kill)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds what the host has done, unless that exceeds a limit.
+    fn collect(&mut self, outcome: &mut Outcome) -> Result<(), String> {
+        let State { kernel, program, fate, .. } = &mut self.state;
+        program.excess.take().map_or(Ok(()), Err)?;
+        if kernel.unread_input() > INPUT_BYTES_MAX {
+            return Err(format!("has left {} MiB of its input unread", INPUT_BYTES_MAX >> 20));
+        }
+        fate.has_ended = kernel.has_exited();
+        if fate.has_ended && !fate.is_stopping {
+            program.end_lines();
+        }
+        outcome.fate = *fate;
+        outcome.has_served = kernel.has_served();
+        outcome.is_busy = kernel.is_busy();
+        outcome.may_leave_remains = kernel.may_leave_remains();
+        outcome.effects = kernel.take_effects();
+        outcome.lines = std::mem::take(&mut program.lines);
+        let Effects { packets, journal, deadline, .. } = &outcome.effects;
+        let packets: Vec<_> = packets.iter().map(|(to, packet)| (to, packet.measure().hash)).collect();
+        let records: Vec<_> = journal.iter().map(|record| &record.value).collect();
+        program.calls = hash(&(program.calls, &outcome.lines, packets, records, deadline));
+        outcome.calls = program.calls;
+        Ok(())
+    }
+}

@@ -1,0 +1,69 @@
+//! What all runs of an experiment's programs remember together: the outcomes of activations.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex};
+
+use super::activation::Outcome;
+use super::cache::{Cache, Key};
+use super::lock;
+
+/// The default memory for outcomes and snapshots together.
+pub const SNAPSHOT_BYTES: usize = 2 << 30;
+
+/// Outcomes get this part of it. Some are kept under any budget, since they also reveal nondeterminism.
+const OUTCOMES_SHARE: usize = 8;
+const OUTCOME_BYTES_MIN: usize = 16 << 20;
+
+pub(super) struct Memo {
+    pub budget: usize,
+    /// The number of threads that have snapshots of their own.
+    pub supervisors: AtomicUsize,
+    entries: Mutex<Cache<Entry>>,
+    /// Why a snapshot has failed, by the host's name.
+    pub obstacles: Mutex<BTreeMap<String, String>>,
+}
+
+/// What a host does after some inputs.
+#[derive(Clone)]
+pub(super) enum Entry {
+    /// It reaches this fault point. Whether that fires is its next input.
+    Asks(Arc<str>),
+    /// It ends the activation, with this hash of its calls. A cold run leaves no more than that.
+    Ends { calls: u64, outcome: Option<Arc<Outcome>> },
+}
+
+impl Memo {
+    pub fn new(budget: usize) -> Self {
+        Self { budget, supervisors: AtomicUsize::new(0), entries: Mutex::default(), obstacles: Mutex::default() }
+    }
+
+    /// Returns the memory for the snapshots of one supervisor.
+    pub fn snapshot_budget(&self) -> usize {
+        (self.budget - self.budget / OUTCOMES_SHARE) / self.supervisors.load(Relaxed).max(1)
+    }
+
+    pub fn get(&self, key: Key) -> Option<Entry> {
+        lock(&self.entries).get(key).cloned()
+    }
+
+    /// Adds what a host has done, and returns whether that agrees with earlier runs.
+    #[must_use]
+    pub fn add(&self, key: Key, entry: Entry) -> bool {
+        let bytes = if let Entry::Ends { outcome: Some(outcome), .. } = &entry { outcome.bytes() } else { 0 };
+        let mut entries = lock(&self.entries);
+        let is_new = match (entries.get(key), &entry) {
+            (None, _) => true,
+            (Some(Entry::Asks(known)), Entry::Asks(name)) if known == name => false,
+            (Some(Entry::Ends { calls: known, outcome }), Entry::Ends { calls, .. }) if known == calls => {
+                outcome.is_none()
+            }
+            _ => return false,
+        };
+        if is_new {
+            entries.insert(key, entry, bytes, OUTCOME_BYTES_MIN.max(self.budget / OUTCOMES_SHARE));
+        }
+        true
+    }
+}
