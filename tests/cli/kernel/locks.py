@@ -50,6 +50,16 @@ def flock_follows_the_description():
 
 
 @case
+def pipes_and_devices_have_locks():
+    reader, writer = os.pipe()
+    fcntl.flock(reader, LOCK_EX)
+    see([attempt(fcntl.flock, it, LOCK_EX | LOCK_NB) for it in (writer, os.pipe()[0])])
+    os.close(reader)
+    see(fcntl.flock, writer, LOCK_EX | LOCK_NB)
+    see(fcntl.lockf, os.open("/dev/null", os.O_RDONLY), LOCK_SH)
+
+
+@case
 def a_mapping_keeps_the_lock_of_its_file():
     fd = new(data=b"x")
     fcntl.flock(fd, LOCK_EX)

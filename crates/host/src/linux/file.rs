@@ -101,6 +101,7 @@ pub trait Operations {
 }
 
 /// What a file without a path is, with the number of its inode.
+#[derive(Hash)]
 pub enum Identity {
     Pipe(u64),
     Socket(u64),
@@ -158,6 +159,7 @@ pub struct Description {
 /// All open file descriptions, and the state of each kind.
 #[derive(Clone, Default)]
 pub struct OpenFiles {
+    locks: Table<locks::Lockable, locks::Locks>,
     pub descriptions: Table<FileId, Description>,
     last_id: FileId,
     listings: Table<FileId, Vec<directory::Listed>>,
@@ -210,13 +212,13 @@ impl Kernel {
         if self.open.descriptions[id].references > 0 {
             return;
         }
+        self.release_locks_of_file(id);
         let Some(Description { file, place, watchers, .. }) = self.open.descriptions.remove(&id) else { return };
         for (epoll, fd) in watchers {
             self.open.epolls[epoll].remove((fd, id));
         }
         file.operations().close(self, file);
         if let Some(place @ Place::Node(node)) = place {
-            self.release_locks_of_file(node, id);
             self.announce_close(node, file.flags);
             self.let_go(&place);
         }

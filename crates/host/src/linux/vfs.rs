@@ -8,7 +8,6 @@ mod resolve;
 pub mod status;
 
 use super::file::inotify::Changes;
-use super::file::locks::Locks;
 use super::memory::Mirror;
 use super::prelude::*;
 use crate::fs::Owner;
@@ -33,7 +32,6 @@ impl Place {
 #[derive(Clone, Default)]
 pub struct ActiveInode {
     references: u32,
-    pub locks: Locks,
     pub mirror: Option<Mirror>,
 }
 

@@ -12,7 +12,7 @@ pub enum Channel {
     /// A change in the readiness of an open file.
     File(FileId),
     /// The release of a lock on a node.
-    Locks(Node),
+    Locks(super::file::locks::Lockable),
     /// Says which process holds the wanted record lock, so that deadlocks are found. Nothing wakes it.
     LockHolder(Pid),
     /// A futex, with the bits of which a waker must have one.

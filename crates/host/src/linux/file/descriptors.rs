@@ -85,8 +85,8 @@ impl Kernel {
         table.extend(new.map(|new| (fd, new)));
         if let Some(Descriptor { file, .. }) = old {
             // fcntl(2): closing any descriptor of a file releases all the process's record locks on it.
-            if let Some(node) = self.node_of(file).filter(|_| !self.file(file).flags.contains(OpenFlags::O_PATH)) {
-                self.release_locks_of_process(node, pid);
+            if !self.file(file).flags.contains(OpenFlags::O_PATH) {
+                self.release_locks_of_process(file, pid);
             }
             self.release_file(file);
         }

@@ -2,6 +2,10 @@
 
 use std::ops::Range;
 
+use rumormill_core::coverage::hash;
+
+use super::Description;
+use crate::linux::vfs::Place;
 use crate::linux::abi::RecordLock;
 use crate::linux::prelude::*;
 use crate::linux::wait::State;
@@ -19,6 +23,13 @@ pub enum Holder {
     Description(FileId),
     /// The same with `flock`, whose locks conflict only with each other.
     Flock(FileId),
+}
+
+/// An inode. Devices, pipes and sockets have one too, although it is on no disk.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Lockable {
+    Node(Node),
+    Other(u64),
 }
 
 #[derive(Clone)]
@@ -67,19 +78,34 @@ impl Locks {
 }
 
 impl Kernel {
-    fn unlock(&mut self, node: Node, holder: Holder, range: &Range<usize>) {
-        if self.inodes[node].locks.release(holder, range) {
-            self.wake(Channel::Locks(node));
+    fn lockable(&self, id: FileId) -> Lockable {
+        let Description { file, place, .. } = &self.open.descriptions[id];
+        match place {
+            Some(Place::Node(inode)) => Lockable::Node(*inode),
+            Some(Place::Synthetic(path)) => Lockable::Other(hash(path)),
+            _ => Lockable::Other(hash(&file.operations().identity(*file))),
         }
     }
 
-    pub(super) fn release_locks_of_process(&mut self, node: Node, pid: Pid) {
-        self.unlock(node, Holder::Process(pid), &(0..NO_END));
+    fn conflict(&self, inode: Lockable, wanted: &Lock) -> Option<Lock> {
+        self.open.locks.get(&inode)?.conflict(wanted)
     }
 
-    pub(super) fn release_locks_of_file(&mut self, node: Node, file: FileId) {
-        self.unlock(node, Holder::Description(file), &(0..NO_END));
-        self.unlock(node, Holder::Flock(file), &(0..NO_END));
+    fn unlock(&mut self, inode: Lockable, holder: Holder, range: &Range<usize>) {
+        if self.open.locks.get_mut(&inode).is_some_and(|locks| locks.release(holder, range)) {
+            self.open.locks.retain(|_, locks| !locks.0.is_empty());
+            self.wake(Channel::Locks(inode));
+        }
+    }
+
+    pub(super) fn release_locks_of_process(&mut self, file: FileId, pid: Pid) {
+        self.unlock(self.lockable(file), Holder::Process(pid), &(0..NO_END));
+    }
+
+    pub(super) fn release_locks_of_file(&mut self, file: FileId) {
+        for holder in [Holder::Description(file), Holder::Flock(file)] {
+            self.unlock(self.lockable(file), holder, &(0..NO_END));
+        }
     }
 
     /// Returns the process for whose record lock this one waits.
@@ -91,18 +117,14 @@ impl Kernel {
     }
 }
 
-fn lockable(cx: &Context<'_>, file: File) -> Result<Node> {
-    cx.kernel.node_of(file.id).map_or_else(|| refuse("a lock on a pipe, a socket or a device"), Ok)
-}
-
-fn acquire(cx: &mut Context<'_>, node: Node, lock: Lock, waits: bool) -> Result {
-    let Some(held) = cx.kernel.inodes[node].locks.conflict(&lock) else {
-        cx.kernel.unlock(node, lock.holder, &lock.range);
-        cx.kernel.inodes[node].locks.add(lock);
+fn acquire(cx: &mut Context<'_>, inode: Lockable, lock: Lock, waits: bool) -> Result {
+    let Some(held) = cx.kernel.conflict(inode, &lock) else {
+        cx.kernel.unlock(inode, lock.holder, &lock.range);
+        cx.kernel.open.locks.entry(inode).or_default().add(lock);
         return Ok(());
     };
     ensure(waits, EAGAIN)?;
-    let mut channels = vec![Channel::Locks(node)];
+    let mut channels = vec![Channel::Locks(inode)];
     if let (Holder::Process(waiter), Holder::Process(holder)) = (lock.holder, held.holder) {
         let mut chain = std::iter::successors(Some(holder), |pid| cx.kernel.blocker_of(*pid)).take(DEADLOCK_STEPS_MAX);
         ensure(chain.all(|pid| pid != waiter), libc::EDEADLK)?;
@@ -116,16 +138,17 @@ pub fn sys_flock(cx: &mut Context<'_>, fd: Fd, operation: i32) -> Result {
     let kind = operation & !libc::LOCK_NB;
     ensure([libc::LOCK_SH, libc::LOCK_EX, libc::LOCK_UN].contains(&kind), EINVAL)?;
     let file = cx.file(fd)?;
-    let node = lockable(cx, file)?;
+    let inode = cx.kernel.lockable(file.id);
     let lock = Lock { holder: Holder::Flock(file.id), range: 0..NO_END, is_exclusive: kind == libc::LOCK_EX };
     // Linux gives up the old lock first, so a conversion is not atomic.
-    cx.kernel.unlock(node, lock.holder, &lock.range);
-    if kind == libc::LOCK_UN { Ok(()) } else { acquire(cx, node, lock, operation & libc::LOCK_NB == 0) }
+    cx.kernel.unlock(inode, lock.holder, &lock.range);
+    if kind == libc::LOCK_UN { Ok(()) } else { acquire(cx, inode, lock, operation & libc::LOCK_NB == 0) }
 }
 
-fn decode(cx: &Context<'_>, file: File, holder: Holder, request: &RecordLock) -> Result<(Node, Lock)> {
-    let node = lockable(cx, file)?;
-    let start = cx.kernel.offset_in(file, cx.kernel.size_of(node), request.start, request.whence.into())?;
+fn decode(cx: &Context<'_>, file: File, holder: Holder, request: &RecordLock) -> Result<(Lockable, Lock)> {
+    let inode = cx.kernel.lockable(file.id);
+    let size = cx.kernel.node_of(file.id).map_or(0, |it| cx.kernel.size_of(it));
+    let start = cx.kernel.offset_in(file, size, request.start, request.whence.into())?;
     let length = request.length.unsigned_abs() as usize;
     let range = match request.length {
         0 => start..NO_END,
@@ -134,7 +157,7 @@ fn decode(cx: &Context<'_>, file: File, holder: Holder, request: &RecordLock) ->
     };
     ensure(range.end <= NO_END, libc::EOVERFLOW)?;
     ensure(matches!(holder, Holder::Process(_)) || request.pid == 0, EINVAL)?;
-    Ok((node, Lock { holder, range, is_exclusive: i32::from(request.kind) == libc::F_WRLCK }))
+    Ok((inode, Lock { holder, range, is_exclusive: i32::from(request.kind) == libc::F_WRLCK }))
 }
 
 /// `F_SETLK`, `F_SETLKW` and their variants for descriptions.
@@ -146,25 +169,25 @@ pub fn set_record_lock(
     waits: bool,
 ) -> Result {
     let request = cx.read(request)?;
-    let (node, lock) = decode(cx, file, holder, &request)?;
+    let (inode, lock) = decode(cx, file, holder, &request)?;
     match request.kind.into() {
         libc::F_RDLCK => ensure(file.flags.reads(), EBADF)?,
         libc::F_WRLCK => ensure(file.flags.writes(), EBADF)?,
         libc::F_UNLCK => {
-            cx.kernel.unlock(node, holder, &lock.range);
+            cx.kernel.unlock(inode, holder, &lock.range);
             return Ok(());
         }
         _ => return Err(EINVAL.into()),
     }
-    acquire(cx, node, lock, waits)
+    acquire(cx, inode, lock, waits)
 }
 
 /// `F_GETLK` and `F_OFD_GETLK`.
 pub fn get_record_lock(cx: &mut Context<'_>, file: File, holder: Holder, pointer: Pointer<RecordLock>) -> Result {
     let request = cx.read(pointer)?;
     ensure([libc::F_RDLCK, libc::F_WRLCK].contains(&request.kind.into()), EINVAL)?;
-    let (node, lock) = decode(cx, file, holder, &request)?;
-    let answer = match cx.kernel.inodes[node].locks.conflict(&lock) {
+    let (inode, lock) = decode(cx, file, holder, &request)?;
+    let answer = match cx.kernel.conflict(inode, &lock) {
         None => RecordLock { kind: libc::F_UNLCK as i16, ..request },
         Some(Lock { holder, range, is_exclusive }) => RecordLock {
             kind: if is_exclusive { libc::F_WRLCK } else { libc::F_RDLCK } as i16,
