@@ -28,9 +28,20 @@ class Run(NamedTuple):
     cpu: float
     # The peak of the largest process.
     megabytes: float
+    # The user time of its children alone, or 0 where the system does not tell.
+    children_user: float
 
     def json(self) -> Any:
         return json.loads(self.output)
+
+
+def user_time_of_children(pid: int) -> float:
+    """Waits for a process to end without reaping it, and returns its `cutime`: see proc_pid_stat(5)."""
+    if sys.platform != "linux":
+        return 0
+    os.waitid(os.P_PID, pid, os.WEXITED | os.WNOWAIT)
+    after_name = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return int(after_name[13]) / os.sysconf("SC_CLK_TCK")
 
 
 def measure(
@@ -46,13 +57,15 @@ def measure(
         assert child.stdout
         with child.stdout:
             output = child.stdout.read().decode(errors="replace")
+        children_user = user_time_of_children(child.pid)
         _, status, usage = os.wait4(child.pid, 0)
         wall = time.monotonic() - began
         child.returncode = os.waitstatus_to_exitcode(status)
         if child.returncode not in codes:
             errors.seek(0)
             sys.exit(f"{shlex.join(words)} ended with code {child.returncode}:\n{output}{errors.read()}")
-    return Run(child.returncode, output, wall, usage.ru_utime + usage.ru_stime, usage.ru_maxrss * 1024 / 1e6)
+    cpu = usage.ru_utime + usage.ru_stime
+    return Run(child.returncode, output, wall, cpu, usage.ru_maxrss * 1024 / 1e6, children_user)
 
 
 @contextlib.contextmanager

@@ -28,6 +28,8 @@ mod reproduce;
 mod run;
 mod saved;
 mod shards;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod snapshots;
 mod snoop;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod supervised;

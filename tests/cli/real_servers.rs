@@ -52,6 +52,17 @@ fn postgres_loses_rows_only_without_syncs() {
 }
 
 #[test]
+fn etcd_is_linearizable_unless_its_reads_are_serializable() {
+    if !is_full() {
+        return skip("etcd runs with --full");
+    }
+    let Some(path) = path_with("etcd") else { return };
+    let experiment = root().join("examples/servers/etcd.star");
+    command(&path, &experiment, "explore --no-guidance --seeds=1..50").expect(0).expect_stdout(&["linearizable"]);
+    command(&path, &experiment, "explore --reads=serializable").expect(1).expect_stdout(&["linearizable at"]);
+}
+
+#[test]
 fn zookeeper_loses_nodes_only_without_syncs() {
     if !is_full() {
         return skip("ZooKeeper runs with --full");
@@ -59,14 +70,14 @@ fn zookeeper_loses_nodes_only_without_syncs() {
     assert_needs_its_syncs("zookeeper", "/usr/share/java/zookeeper.jar", 50, "--force-sync=no");
 }
 
-/// Each `run` simulates twice, and fails if a host's calls or output differ between the two.
+/// Each message has a hash of its sender's calls and output so far, so the digest covers those.
 fn assert_recovers_and_repeats(case: &str, program: &str) {
     let experiment = root().join("../shared/cases/servers").join(case.replace('_', "-")).join("e.star");
     if !is_full() || !experiment.exists() {
         return skip("this server runs with --full, where the shared cases are");
     }
     let Some(path) = path_with(program) else { return };
-    let reports = [(); 5].map(|()| command(&path, &experiment, "run --no-record --json").expect(0).json());
+    let reports = [(); 10].map(|()| command(&path, &experiment, "run --no-record --json").expect(0).json());
     assert_eq!(reports[0]["activity"]["runs"]["with_success_after_faults"], 1, "{:#}", reports[0]);
     assert!(reports.iter().all(|report| report["digest"] == reports[0]["digest"]), "{reports:#?}");
 }

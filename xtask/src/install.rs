@@ -17,9 +17,10 @@ const MIROS: [(&str, &[&str]); 2] =
 const HAS_HEADERS: &str = "import os, sysconfig; os.stat(sysconfig.get_path('include') + '/Python.h')";
 
 /// Debian packages that enable a system service, each with the service's name.
-const SERVICES: [(&str, &str); 12] = [
+const SERVICES: [(&str, &str); 13] = [
     ("postgresql", "postgresql"),
     ("beanstalkd", "beanstalkd"),
+    ("etcd-server", "etcd"),
     ("memcached", "memcached"),
     ("mosquitto", "mosquitto"),
     ("nats-server", "nats-server"),
@@ -33,8 +34,9 @@ const SERVICES: [(&str, &str); 12] = [
 ];
 
 /// The servers that `--full` also runs on the simulated Linux: Debian's, each with one of its files, and conda-forge's.
-const DEBIAN_SERVERS: [(&str, &str); 9] = [
+const DEBIAN_SERVERS: [(&str, &str); 10] = [
     ("beanstalkd", "/usr/bin/beanstalkd"),
+    ("etcd-server", "/usr/bin/etcd"),
     ("go-dqlite", "/usr/bin/dqlite-demo"),
     ("mariadb-client-core", "/usr/bin/mariadb"),
     ("mariadb-server-core", "/usr/sbin/mariadbd"),

@@ -9,6 +9,7 @@
 mod changes;
 mod contents;
 mod durability;
+mod extents;
 mod image;
 mod inode;
 mod journal;

@@ -37,7 +37,7 @@ pub const BENCHMARKS: &[Benchmark] = &[
     benchmark("simulators", Bench("simulators"), "the simulator, beside turmoil and madsim"),
     benchmark("tokio", Script("tokio_speed.py"), "tokio code, beside turmoil and madsim"),
     benchmark("programs", Script("supervised.py"), "the costs of whole programs in virtual time"),
-    benchmark("servers", Script("servers.py"), "the examples with Redis, etcd and the store's binary"),
+    benchmark("servers", Script("servers.py"), "searches of whole programs, with and without snapshots"),
     benchmark("cluster", Script("cluster.py"), "the overhead of Slurm or SSH; takes ENGINE HOSTS SEEDS"),
     benchmark("store", Bench("servers"), "the store, beside Redis and etcd"),
     benchmark("communities", Bench("communities"), "set reconciliation, and signed messages beside pyipv8"),

@@ -32,6 +32,9 @@ pub(crate) struct ExploreArgs {
     /// Missing evidence that is no reason to doubt a pass, such as no-recovery
     #[arg(long, value_name = "GAPS", value_delimiter = ',', value_parser = PossibleValuesParser::new(Gap::ALL.iter().map(|gap| gap.name())))]
     allow: Vec<String>,
+    /// Give each seed its own start of the nodes, with other random numbers; this is slower
+    #[arg(long)]
+    no_shared_starts: bool,
     /// Try the seeds from 1 to N
     #[arg(long, value_name = "N", conflicts_with_all = ["seeds", "seed"], value_parser = clap::value_parser!(u64).range(1..))]
     test_count: Option<u64>,
@@ -101,6 +104,9 @@ impl ExploreArgs {
         let mut clients = format!(r#"at("0s", clients({concurrency}, {duration}, timeout = "{CALL_TIMEOUT}"))"#);
         if *recovery_time > FinalReads::WITHIN && !workload.has_final_reads() {
             clients += &format!(r#", at("0s", final_reads(within = {}))"#, span(*recovery_time));
+        }
+        if self.no_shared_starts {
+            clients += r#", at("0s", shared_start(seeds = 1))"#;
         }
         let allow = literal(&json!(self.allow));
         format!(

@@ -76,8 +76,9 @@ impl SharedStart {
     /// How many seeds share a start by default.
     pub const SEEDS: u32 = 32;
 
-    /// Consecutive seeds take turns among this many starts, so that even a short search sees several.
-    const IN_TURN: u64 = 8;
+    /// Consecutive seeds take turns among this many starts, so that even a short search sees several. The number is
+    /// odd, so that the audits of every 16th seed reach them all.
+    const IN_TURN: u64 = 7;
 }
 
 impl Plan {

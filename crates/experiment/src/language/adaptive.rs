@@ -214,10 +214,7 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
     }
 
     /// Lets this many seeds begin alike, until a time.
-    fn shared_start(
-        until: Option<&str>,
-        #[starlark(require = named)] seeds: Option<u32>,
-    ) -> anyhow::Result<Data> {
+    fn shared_start(until: Option<&str>, #[starlark(require = named)] seeds: Option<u32>) -> anyhow::Result<Data> {
         let seeds = seeds.unwrap_or(rumormill_core::plan::SharedStart::SEEDS);
         anyhow::ensure!(seeds > 0, "seeds must be at least 1, which gives each seed a start of its own");
         fault(Fault::SharedStart { until: until.map(time).transpose()?.unwrap_or_default(), seeds })

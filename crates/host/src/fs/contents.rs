@@ -7,6 +7,8 @@ use std::sync::Arc;
 use rumormill_core::Bytes;
 use serde::{Deserialize, Serialize};
 
+use super::extents::Extents;
+
 /// The unit in which Linux allocates a file and writes it back.
 pub(crate) const PAGE_BYTES: usize = 4096;
 
@@ -15,7 +17,8 @@ const ZEROS: [u8; PAGE_BYTES] = [0; PAGE_BYTES];
 /// The bytes of a file. Holes and zeros take no memory, since databases allocate much in advance.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Contents {
-    /// The allocated pages by their numbers.
+    allocated: Extents,
+    /// Those of the allocated pages that may differ from zeros, by their numbers.
     pages: BTreeMap<usize, Page>,
     size: usize,
 }
@@ -63,7 +66,7 @@ impl Contents {
 
     /// Returns a file that is one hole.
     pub(super) const fn hole(size: usize) -> Self {
-        Self { pages: BTreeMap::new(), size }
+        Self { allocated: Extents::NONE, pages: BTreeMap::new(), size }
     }
 
     /// Returns the number of bytes.
@@ -92,44 +95,50 @@ impl Contents {
     }
 
     pub(crate) fn allocated_bytes(&self) -> u64 {
-        (self.pages.len() * PAGE_BYTES) as u64
+        (self.allocated.count() * PAGE_BYTES) as u64
     }
 
     /// Returns the space that a write of this range would allocate.
     pub(crate) fn missing_bytes(&self, range: &Range<usize>) -> u64 {
         let pages = pages_of(range);
-        ((pages.len() - self.pages.range(pages).count()) * PAGE_BYTES) as u64
+        ((pages.len() - self.allocated.count_within(&pages)) * PAGE_BYTES) as u64
     }
 
     /// Returns the first offset from `start` on that is in no hole, as for `SEEK_DATA`.
     pub(crate) fn next_data(&self, start: usize) -> Option<usize> {
-        let (number, _) = self.pages.range(start / PAGE_BYTES..).next()?;
+        let number = self.allocated.since(start / PAGE_BYTES).next()?.start;
         Some(start.max(number * PAGE_BYTES)).filter(|offset| *offset < self.size)
     }
 
     /// Returns the first offset from `start` on that is in a hole. The end of the file counts as one.
     pub(crate) fn next_hole(&self, start: usize) -> usize {
         let first = start / PAGE_BYTES;
-        let allocated = (first..).take_while(|number| self.pages.contains_key(number)).count();
-        start.max((first + allocated) * PAGE_BYTES).min(self.size)
+        let extent = self.allocated.since(first).next().filter(|pages| pages.contains(&first));
+        extent.map_or(start, |pages| pages.end * PAGE_BYTES).min(self.size)
     }
 
     pub(super) fn write(&mut self, offset: usize, data: &[u8]) {
         let range = offset..offset + data.len();
         for number in pages_of(&range) {
             let part = part_in(number, &range);
-            let page = self.pages.entry(number).or_default();
+            let page = self.pages.get(&number).map_or(&[][..], |page| page);
             let end = part.end - number * PAGE_BYTES;
             let mut bytes = ZEROS;
             bytes[..page.len()].copy_from_slice(page);
             bytes[end - part.len()..end].copy_from_slice(&data[part.start - offset..part.end - offset]);
-            *page = if bytes == ZEROS { Page::default() } else { Page(bytes[..end.max(page.len())].into()) };
+            if bytes == ZEROS {
+                self.pages.remove(&number);
+            } else {
+                self.pages.insert(number, Page(bytes[..end.max(page.len())].into()));
+            }
         }
+        self.allocate(&range);
         self.size = self.size.max(range.end);
     }
 
     pub(super) fn resize(&mut self, size: usize) {
         if size < self.size {
+            self.allocated.remove(size.div_ceil(PAGE_BYTES)..usize::MAX);
             self.pages.split_off(&size.div_ceil(PAGE_BYTES));
             if let Some(page) = self.pages.get_mut(&(size / PAGE_BYTES)) {
                 *page = Page(page[..page.len().min(size % PAGE_BYTES)].into());
@@ -140,13 +149,12 @@ impl Contents {
 
     /// Reserves the space of a range, and keeps the size.
     pub(super) fn allocate(&mut self, range: &Range<usize>) {
-        for number in pages_of(range) {
-            self.pages.entry(number).or_default();
-        }
+        self.allocated.add(pages_of(range));
     }
 
     /// Frees the whole pages of a range, and zeroes the rest of it.
     pub(super) fn punch(&mut self, range: &Range<usize>) {
+        self.allocated.remove(range.start.div_ceil(PAGE_BYTES)..range.end / PAGE_BYTES);
         let numbers: Vec<usize> = self.pages.range(pages_of(range)).map(|(number, _)| *number).collect();
         for number in numbers {
             let part = part_in(number, range);

@@ -64,7 +64,7 @@ impl Guest for Running<'_> {
                 format!("a process that could not be traced, or that this machine has killed ({})", errno.desc());
             (Step::Stopped(Stop::Unsupported(what)), 0)
         });
-        // Python lists the experiment's folder, to which a search adds its failures. That alone is no divergence.
+        // Python lists the experiment's folder, which has more files when a saved failure is run. The digest ignores that.
         let has_listed = listing.extract_if(.., |it| *it == thread).count() > 0;
         let call = if let Step::Call(call) = step { Some(call) } else { None };
         *calls = hash(&(

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex};
 use super::activation::Outcome;
 use super::cache::{Cache, Key};
 use super::lock;
+use super::tracees::Listings;
 
 /// The default memory for outcomes and snapshots together.
 pub const SNAPSHOT_BYTES: usize = 2 << 30;
@@ -21,6 +22,7 @@ pub(super) struct Memo {
     /// The number of threads that have snapshots of their own.
     pub supervisors: AtomicUsize,
     entries: Mutex<Cache<Entry>>,
+    pub listings: Listings,
     /// Why a snapshot has failed, by the host's name.
     pub obstacles: Mutex<BTreeMap<String, String>>,
 }
@@ -36,7 +38,13 @@ pub(super) enum Entry {
 
 impl Memo {
     pub fn new(budget: usize) -> Self {
-        Self { budget, supervisors: AtomicUsize::new(0), entries: Mutex::default(), obstacles: Mutex::default() }
+        Self {
+            budget,
+            supervisors: AtomicUsize::new(0),
+            entries: Mutex::default(),
+            listings: Listings::default(),
+            obstacles: Mutex::default(),
+        }
     }
 
     /// Returns the memory for the snapshots of one supervisor.

@@ -69,6 +69,7 @@ impl Tape {
             Some((index, self.shelf.get::<Image>(image_key(*key))?.thaw().ok()?))
         };
         if let Some((index, restored)) = backlog.iter().enumerate().rev().find_map(restore) {
+            tracing::debug!("restored a start after {index} of {} orders", backlog.len());
             *tracees = restored;
             backlog.drain(..=index);
         }

@@ -35,6 +35,7 @@ use rumormill_kernel::linux::{
 
 use super::watchdog::Progress;
 pub(super) use image::Image;
+pub(super) use real_files::Listings;
 
 /// The signal with which the watchdog stops a thread that makes no system call. No program ever sees it.
 pub(super) const PROBE: Signal = Signal::SIGURG;
@@ -54,12 +55,15 @@ const NEW_THREAD: i32 = libc::CLONE_VM | libc::CLONE_FS | libc::CLONE_FILES | li
 /// What the hosts of one supervisor share.
 pub(super) struct Tools {
     progress: Arc<Progress>,
+    listings: Listings,
     clocks: sys::SharedClocks,
 }
 
 impl Tools {
-    pub fn new(progress: Arc<Progress>) -> std::io::Result<Self> {
-        Ok(Self { progress, clocks: sys::SharedClocks::new()? })
+    /// Makes the calling thread a supervisor.
+    pub fn new(progress: Arc<Progress>, listings: Listings) -> std::io::Result<Self> {
+        sys::set_cpuid_faults(true);
+        Ok(Self { progress, listings, clocks: sys::SharedClocks::new()? })
     }
 }
 
@@ -165,7 +169,7 @@ impl Tracees {
         Self {
             threads: BTreeMap::new(),
             processes: BTreeMap::new(),
-            real_files: Default::default(),
+            real_files: real_files::RealFiles::new(Arc::clone(&tools.listings)),
             mirrors: Default::default(),
             processor: Default::default(),
             tools,

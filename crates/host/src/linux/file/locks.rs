@@ -5,9 +5,9 @@ use std::ops::Range;
 use rumormill_core::coverage::hash;
 
 use super::Description;
-use crate::linux::vfs::Place;
 use crate::linux::abi::RecordLock;
 use crate::linux::prelude::*;
+use crate::linux::vfs::Place;
 use crate::linux::wait::State;
 
 /// The end of a lock that follows its file as that grows.

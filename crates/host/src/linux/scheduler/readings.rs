@@ -1,6 +1,6 @@
 //! Lets a thread read the clocks without a call, for as long as the scheduler would have let it go on anyway.
 //!
-//! The draws that would follow each reading are made in advance. So threads switch at readings as often as at other calls.
+//! The draws that would follow each reading are made in advance. So threads still switch at readings, and timers still fire.
 
 use super::CALL_CPU_TIME;
 use crate::linux::prelude::*;
@@ -9,6 +9,12 @@ use crate::linux::{CLOCK_READ_MAX, ClockPage, Completion, Step};
 /// The most draws that are made in advance.
 const DRAWS_MAX: u64 = 32;
 
+/// Servers read the clock more often than they do anything else, so at most one reading in five ends a turn.
+const STICKINESS_MIN: f64 = 0.8;
+
+/// By how many nanoseconds readings may delay a timer. This is Linux's default: see `PR_SET_TIMERSLACK`.
+const SLACK: u64 = 50_000;
+
 const READINGS: [i64; 3] = [libc::SYS_clock_gettime, libc::SYS_gettimeofday, libc::SYS_time];
 
 impl Kernel {
@@ -16,12 +22,12 @@ impl Kernel {
     fn draw_readings(&mut self) -> (u64, bool) {
         let scheduler = &mut self.scheduler;
         let before_review = scheduler.next_review.saturating_sub(self.clocks.monotonic) / CLOCK_READ_MAX;
-        let limit = before_review.min(scheduler.steps_left.into());
+        let limit = (before_review + SLACK / CLOCK_READ_MAX).min(scheduler.steps_left.into());
         if self.threads.values().filter(|thread| thread.can_run()).nth(1).is_none() {
             return (limit, false);
         }
         let limit = limit.min(DRAWS_MAX);
-        let switch = (0..limit).find(|_| !scheduler.rng.chance(scheduler.stickiness));
+        let switch = (0..limit).find(|_| !scheduler.rng.chance(scheduler.stickiness.max(STICKINESS_MIN)));
         (switch.unwrap_or(limit), switch.is_some())
     }
 }

@@ -6,9 +6,8 @@ use std::collections::BTreeMap;
 use nix::libc::{self, user_regs_struct as Registers};
 use nix::sys::ptrace;
 
+use super::sys::{ARCH_SET_CPUID, set_cpuid_faults};
 use super::{RealId, Thread, memory};
-
-const ARCH_SET_CPUID: u64 = 0x1012;
 
 /// What each reading adds to the time stamp counter, so that a loop that waits for it ends.
 const READING_TICKS: u64 = 100;
@@ -34,7 +33,9 @@ pub struct Processor {
 }
 
 fn identify(leaf: u32, subleaf: u32) -> CpuidResult {
+    set_cpuid_faults(false);
     let real = __cpuid_count(leaf, subleaf);
+    set_cpuid_faults(true);
     match (leaf, subleaf) {
         (1, _) => CpuidResult { ebx: real.ebx & !APIC_ID, ecx: real.ecx & !RDRAND, ..real },
         // The only descriptor of a cache says "see leaf 4". glibc asks again for each one, hundreds of times in all.

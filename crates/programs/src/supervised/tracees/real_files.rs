@@ -1,20 +1,35 @@
 //! The real machine's files, as the read-only layer beneath a host's own.
 
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
+use std::sync::{Arc, Mutex};
 
 use nix::libc::{EIO, ENOENT};
 use rumormill_kernel::fs::{FileType, Lower, LowerFile};
 use rumormill_kernel::{Errno, SECOND};
 
-#[derive(Default)]
+use super::super::lock;
+
+type Listing = Vec<(Vec<u8>, FileType)>;
+
+/// The real folders as they were first listed. Python lists the experiment's folder, to which a search adds its failures.
+pub type Listings = Arc<Mutex<BTreeMap<Vec<u8>, Listing>>>;
+
 pub struct RealFiles {
+    listings: Listings,
     /// The file that was last read, with its path.
     last: Option<(Vec<u8>, File)>,
+}
+
+impl RealFiles {
+    pub fn new(listings: Listings) -> Self {
+        Self { listings, last: None }
+    }
 }
 
 pub fn errno_of(error: impl Into<io::Error>) -> Errno {
@@ -57,15 +72,19 @@ impl Lower for RealFiles {
         })
     }
 
-    fn list(&mut self, path: &[u8]) -> Result<Vec<(Vec<u8>, FileType)>, Errno> {
+    fn list(&mut self, path: &[u8]) -> Result<Listing, Errno> {
         // What other programs keep in `/tmp` comes and goes. It can still be opened by its name.
         if path == b"/tmp" {
             return Ok(Vec::new());
         }
+        let mut listings = lock(&self.listings);
+        if let Some(listing) = listings.get(path) {
+            return Ok(listing.clone());
+        }
         let entries = fs::read_dir(as_path(path)).map_err(errno_of)?.flatten();
         let visible =
             |it: fs::DirEntry| Some((it.file_name().into_vec(), visible_type(&it.path(), it.file_type().ok()?)?));
-        Ok(entries.filter_map(visible).collect())
+        Ok(listings.entry(path.into()).or_insert(entries.filter_map(visible).collect()).clone())
     }
 
     fn read(&mut self, path: &[u8], offset: usize, length: usize) -> Result<Vec<u8>, Errno> {
