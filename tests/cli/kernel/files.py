@@ -1,5 +1,6 @@
 """Paths, modes, times, links, sparse files and copies."""
 
+import ctypes
 import fcntl
 import os
 import resource
@@ -142,6 +143,47 @@ def own_programs():
     os.close(new("plain", b"#!/bin/sh"))
     for name in ("./script", "./text", "./plain", ".", "./none"):
         in_child(lambda name=name: see(os.execv, name, ["name", "7"]))
+
+
+@case
+def a_program_is_not_written_and_executed_at_once():
+    with open("/bin/sleep", "rb") as program:
+        fd = new("sleep", text := program.read(), mode=0o755)
+    in_child(lambda: see(os.execv, "sleep", ["sleep", "0"]))
+    os.close(fd)
+    reader, writer = os.pipe()
+    child = spawn(lambda: os.execv("sleep", ["sleep", "60"]))
+    os.close(writer)
+    os.read(reader, 1)
+    see([attempt(os.open, "sleep", os.O_WRONLY), attempt(os.truncate, "sleep", 0), os.stat("sleep").st_size > 0])
+    os.kill(child, signal.SIGKILL)
+    see([wait(child), attempt(os.truncate, "sleep", 0)])
+    os.write(memory := os.memfd_create("sleep"), text)
+    in_child(lambda: see(os.execve, memory, ["sleep", "0"], {}))
+
+
+@case
+def a_new_root():
+    os.makedirs("jail/d")
+    new("jail/f")
+    os.symlink("/../f", "jail/d/link")
+    if see(os.chroot, "jail") is None:
+        see(os.getcwd)
+        os.chdir("jail/d")
+        see([os.getcwd(), sorted(os.listdir("../..")), os.path.samefile("link", "/f"), attempt(os.stat, "/proc")])
+        in_child(lambda: (os.chdir("/"), see(os.getcwd)))
+
+
+@case
+def the_older_listing():
+    os.mkdir("a long name")
+    buffer = ctypes.create_string_buffer(999)
+    length = c(78, os.open(".", os.O_RDONLY), buffer, len(buffer))  # getdents
+    rest, entries = buffer.raw[:length], []
+    while rest:
+        record, rest = rest[: rest[16]], rest[rest[16] :]
+        entries.append((record[18:].partition(b"\0")[0], record[-1]))
+    see(sorted(entries))
 
 
 @case

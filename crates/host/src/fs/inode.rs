@@ -42,6 +42,7 @@ pub(crate) struct Attributes {
     pub accessed: FileTime,
     pub modified: FileTime,
     pub changed: FileTime,
+    pub born: FileTime,
     /// The values of xattr(7), by name.
     pub extended: BTreeMap<Vec<u8>, Vec<u8>>,
 }
@@ -78,6 +79,7 @@ impl Inode {
                 accessed: time,
                 modified: time,
                 changed: time,
+                born: time,
                 extended: BTreeMap::new(),
             },
             links: 0,

@@ -7,7 +7,6 @@ use rumormill_core::Rng;
 use super::prelude::*;
 use super::process::{Process, Thread};
 use super::scheduler::Scheduler;
-use super::vfs::Place;
 use super::{Guest, NewThread};
 use crate::driver::{Boot, Clocks};
 use crate::fs::{FileSystem, Owner, ROOT, Record};
@@ -164,8 +163,11 @@ impl Kernel {
     fn add_first_process(&mut self, pid: Pid, main: NewThread, directory: Node) {
         self.first_pid = pid;
         self.last_id = pid;
-        self.hold(&Place::Node(directory));
-        self.processes.insert(pid, Process::first(pid, self.machine.owner(), directory, self.clocks.monotonic));
+        let process = Process::first(pid, self.machine.owner(), directory, self.clocks.monotonic);
+        for place in process.places() {
+            self.hold(&place);
+        }
+        self.processes.insert(pid, process);
         self.threads.insert(main.id, Thread::new(pid, main.exit_word));
         self.open_standard_streams(pid);
     }

@@ -16,7 +16,7 @@ use super::prelude::*;
 use super::signal::{ProcessSignals, ThreadSignals};
 use super::vfs::Place;
 use super::wait::{State, Unfinished};
-use crate::fs::Owner;
+use crate::fs::{Owner, ROOT};
 use credentials::Credentials;
 pub use exit::Exit;
 use limits::Limits;
@@ -45,7 +45,9 @@ pub struct Process {
     pub credentials: Credentials,
     pub limits: Limits,
     pub descriptors: Descriptors,
+    /// Its working directory, and the one that it sees as `/`: see chroot(2).
     pub directory: Place,
+    pub root: Place,
     pub umask: u32,
     pub signals: ProcessSignals,
     /// Its mappings of the host's files, and of shared anonymous memory.
@@ -90,6 +92,7 @@ impl Process {
             limits: Limits::default(),
             descriptors: Descriptors::default(),
             directory: Place::Node(directory),
+            root: Place::Node(ROOT),
             umask: 0o022,
             signals: ProcessSignals::default(),
             mappings: Vec::new(),
@@ -104,7 +107,7 @@ impl Process {
 
     /// Returns the places that it keeps in use besides its open files.
     pub fn places(&self) -> Vec<Place> {
-        self.program.file.iter().chain([&self.directory]).cloned().collect()
+        self.program.file.iter().chain([&self.directory, &self.root]).cloned().collect()
     }
 }
 

@@ -1,6 +1,7 @@
 //! What a path can lead to, what the kernel keeps of a node that is in use, and who may use it.
 
 pub mod attributes;
+pub mod directories;
 pub mod extended;
 pub mod names;
 pub mod open;

@@ -9,7 +9,18 @@ pub const USER: &str = "user";
 pub const ROOT: &str = "root";
 
 /// Debian's fixed accounts, to which servers that start as root change.
-const ACCOUNTS: [(&str, u32); 4] = [(ROOT, 0), ("daemon", 1), ("www-data", 33), ("nobody", 65_534)];
+const ACCOUNTS: [(&str, u32); 10] = [
+    (ROOT, 0),
+    ("daemon", 1),
+    ("bin", 2),
+    ("sys", 3),
+    ("mail", 8),
+    ("news", 9),
+    ("proxy", 13),
+    ("www-data", 33),
+    ("irc", 39),
+    ("nobody", 65_534),
+];
 
 const OS_RELEASE: &str = "NAME=\"Linux\"\nID=linux\nPRETTY_NAME=\"Linux\"\nVERSION_ID=\"6.1\"\n";
 

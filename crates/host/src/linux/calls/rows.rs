@@ -15,7 +15,7 @@ use crate::linux::process::{clone, credentials, exec, exit, groups, limits, prct
 use crate::linux::signal::{masks, sending};
 use crate::linux::socket::{connections, messages, options};
 use crate::linux::time::timers;
-use crate::linux::vfs::{attributes, extended, names, open, status};
+use crate::linux::vfs::{attributes, directories, extended, names, open, status};
 use crate::linux::{memory, scheduler, system, time};
 
 // libc lacks these.
@@ -62,6 +62,7 @@ pub(super) static ROWS: &[Row] = rows! {
     SYS_dup2 => whole!(descriptors::sys_dup2),
     SYS_dup3 => whole!(descriptors::sys_dup3),
     SYS_close_range => partial!(descriptors::sys_close_range, "no unsharing between threads"),
+    SYS_getdents => whole!(directory::sys_getdents),
     SYS_getdents64 => whole!(directory::sys_getdents64),
     SYS_epoll_create => whole!(epoll::sys_epoll_create),
     SYS_epoll_wait => whole!(epoll::sys_epoll_wait),
@@ -140,9 +141,10 @@ pub(super) static ROWS: &[Row] = rows! {
     SYS_removexattr => whole!(extended::sys_removexattr),
     SYS_lremovexattr => whole!(extended::sys_lremovexattr),
     SYS_fremovexattr => whole!(extended::sys_fremovexattr),
-    SYS_getcwd => whole!(names::sys_getcwd),
-    SYS_chdir => whole!(names::sys_chdir),
-    SYS_fchdir => whole!(names::sys_fchdir),
+    SYS_getcwd => whole!(directories::sys_getcwd),
+    SYS_chdir => whole!(directories::sys_chdir),
+    SYS_fchdir => whole!(directories::sys_fchdir),
+    SYS_chroot => partial!(directories::sys_chroot, "no `execve` afterwards"),
     SYS_rename => whole!(names::sys_rename),
     SYS_mkdir => whole!(names::sys_mkdir),
     SYS_rmdir => whole!(names::sys_rmdir),
@@ -236,8 +238,8 @@ pub(super) static ROWS: &[Row] = rows! {
     SYS_setfsgid => partial!(credentials::sys_setfsgid, "only with the effective id"),
     SYS_capget => whole!(credentials::sys_capget),
     SYS_capset => partial!(credentials::sys_capset, "root keeps its capabilities, and nobody else gets any"),
-    SYS_execve => partial!(exec::sys_execve, "no programs of 32 bits; set-ID bits have no effect, as with `nosuid`; no `ETXTBSY`"),
-    SYS_execveat => partial!(exec::sys_execveat, "no programs of 32 bits; set-ID bits have no effect, as with `nosuid`; no `ETXTBSY`"),
+    SYS_execve => partial!(exec::sys_execve, "no programs of 32 bits; set-ID bits have no effect, as with `nosuid`"),
+    SYS_execveat => partial!(exec::sys_execveat, "no programs of 32 bits; set-ID bits have no effect, as with `nosuid`"),
     SYS_exit => whole!(exit::sys_exit),
     SYS_wait4 => whole!(exit::sys_wait4),
     SYS_exit_group => whole!(exit::sys_exit_group),
@@ -343,6 +345,8 @@ pub(super) static ROWS: &[Row] = rows! {
     SYS_fanotify_mark => NOT_BUILT,
     SYS_name_to_handle_at => NOT_BUILT,
     SYS_open_by_handle_at => NOT_BUILT,
+    SYS_process_vm_readv => NOT_BUILT,
+    SYS_process_vm_writev => NOT_BUILT,
     SYS_kcmp => NOT_BUILT,
     SYS_seccomp => NOT_BUILT,
     SYS_bpf => NOT_BUILT,
@@ -404,11 +408,9 @@ pub(super) static ROWS: &[Row] = rows! {
     SYS_msgsnd => Refused,
     SYS_msgrcv => Refused,
     SYS_msgctl => Refused,
-    SYS_getdents => Refused,
     SYS_ptrace => Refused,
     SYS_ustat => Refused,
     SYS_pivot_root => Refused,
-    SYS_chroot => Refused,
     SYS_mount => Refused,
     SYS_umount2 => Refused,
     SYS_remap_file_pages => Refused,
@@ -419,8 +421,6 @@ pub(super) static ROWS: &[Row] = rows! {
     SYS_mq_timedreceive => Refused,
     SYS_mq_notify => Refused,
     SYS_mq_getsetattr => Refused,
-    SYS_process_vm_readv => Refused,
-    SYS_process_vm_writev => Refused,
     SYS_open_tree => Refused,
     SYS_move_mount => Refused,
     SYS_fsopen => Refused,

@@ -1,5 +1,7 @@
 //! Open directories: see getdents(2).
 
+use std::mem::offset_of;
+
 use rumormill_core::coverage::hash;
 
 use crate::fs::{FileType, ROOT};
@@ -68,11 +70,30 @@ fn list(cx: &mut Context<'_>, place: &Place) -> Result<Vec<Listed>> {
     Ok(listing)
 }
 
-/// The listing is taken at the first read. POSIX leaves open whether later changes show.
-pub fn sys_getdents64(cx: &mut Context<'_>, fd: Fd, buffer: Address, capacity: u32) -> Result<usize> {
-    /// `d_type` is the type bits of the mode, shifted down.
-    const TYPE_SHIFT: u32 = 12;
+impl Listed {
+    /// Returns its record. The older layout, `linux_dirent`, has the type in its last byte, and not before the name.
+    fn encode(&self, next_position: usize, is_old: bool) -> Vec<u8> {
+        /// `d_type` is the type bits of the mode, shifted down.
+        const TYPE_SHIFT: u32 = 12;
 
+        let length = (size_of::<DirectoryEntry>() + self.name.len() + 1).next_multiple_of(size_of::<u64>());
+        let header = DirectoryEntry {
+            inode: self.inode,
+            next_position: next_position as u64,
+            length: length as u16,
+            kind: (status::type_bits(self.kind) >> TYPE_SHIFT) as u8,
+        };
+        let mut record = [bytes_of(&header), &self.name].concat();
+        record.resize(length, 0);
+        if is_old {
+            record[offset_of!(DirectoryEntry, kind)..].rotate_left(1);
+        }
+        record
+    }
+}
+
+/// The listing is taken at the first read. POSIX leaves open whether later changes show.
+fn read_entries(cx: &mut Context<'_>, fd: Fd, buffer: Address, capacity: u32, is_old: bool) -> Result<usize> {
     let file = cx.file(fd)?;
     ensure(matches!(file.kind, Kind::Directory), ENOTDIR)?;
     let mut position = cx.kernel.start_of(file, None);
@@ -81,25 +102,24 @@ pub fn sys_getdents64(cx: &mut Context<'_>, fd: Fd, buffer: Address, capacity: u
         cx.kernel.open.listings.insert(file.id, listing);
     }
     let mut records = Vec::new();
-    while let Some(Listed { name, inode, kind }) = cx.kernel.open.listings[file.id].get(position) {
-        let length = (size_of::<DirectoryEntry>() + name.len() + 1).next_multiple_of(8);
-        let end = records.len() + length;
-        if end > capacity as usize {
+    while let Some(entry) = cx.kernel.open.listings[file.id].get(position) {
+        let record = entry.encode(position + 1, is_old);
+        if records.len() + record.len() > capacity as usize {
             ensure(!records.is_empty(), EINVAL)?;
             break;
         }
         position += 1;
-        let kind = (status::type_bits(*kind) >> TYPE_SHIFT) as u8;
-        records.extend(bytes_of(&DirectoryEntry {
-            inode: *inode,
-            next_position: position as u64,
-            length: length as u16,
-            kind,
-        }));
-        records.extend(name);
-        records.resize(end, 0);
+        records.extend(record);
     }
     cx.write_bytes(buffer, &records)?;
     cx.kernel.advance(file, None, position);
     Ok(records.len())
+}
+
+pub fn sys_getdents(cx: &mut Context<'_>, fd: Fd, buffer: Address, capacity: u32) -> Result<usize> {
+    read_entries(cx, fd, buffer, capacity, true)
+}
+
+pub fn sys_getdents64(cx: &mut Context<'_>, fd: Fd, buffer: Address, capacity: u32) -> Result<usize> {
+    read_entries(cx, fd, buffer, capacity, false)
 }

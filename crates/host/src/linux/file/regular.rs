@@ -133,8 +133,9 @@ impl Context<'_> {
         Ok(limit.min(SIZE_MAX))
     }
 
-    /// Copies a real file to the host's own layer, so that it can be changed.
+    /// Prepares for changes of a file's contents. A real file is copied to the host's own layer.
     pub fn make_writable(&mut self, node: Node) -> Result {
+        self.kernel.check_not_running(node)?;
         if self.kernel.files.inode(node).origin.is_some() {
             self.check_space(self.kernel.size_of(node) as u64)?;
             self.kernel.files.copy_contents(lower_of(self.guest), node)?;

@@ -1,9 +1,9 @@
 //! Replaces a process's program: see execve(2).
 
-use libc::ENOEXEC;
+use libc::{ENOEXEC, ETXTBSY};
 
-use super::Program;
-use crate::fs::FileType;
+use super::{Life, Program};
+use crate::fs::{FileType, ROOT};
 use crate::linux::prelude::*;
 use crate::linux::time::TimerKey;
 use crate::linux::vfs::{Access, Place};
@@ -76,6 +76,22 @@ fn interpreter_of(start: &[u8]) -> Option<Vec<Vec<u8>>> {
     (!words.is_empty()).then_some(words)
 }
 
+impl Kernel {
+    /// Whether a file is open for writing. Linux does not count the descriptor that memfd_create(2) has returned.
+    fn has_writer(&self, node: Node) -> bool {
+        let inode = self.files.inode(node);
+        let is_memory_file = inode.is_volatile && inode.links == 0;
+        let mut descriptions = self.open.descriptions.values();
+        !is_memory_file && descriptions.any(|it| it.place == Some(Place::Node(node)) && it.file.flags.writes())
+    }
+
+    /// open(2): nobody may write to a program that is running.
+    pub(in crate::linux) fn check_not_running(&self, node: Node) -> Result {
+        let mut living = self.processes.values().filter(|process| process.life != Life::Zombie);
+        ensure(living.all(|process| process.program.file != Some(Place::Node(node))), ETXTBSY)
+    }
+}
+
 impl Context<'_> {
     pub fn exec(
         &mut self,
@@ -85,6 +101,10 @@ impl Context<'_> {
         environment: Vec<Vec<u8>>,
     ) -> Result {
         let node = self.find_executable(place, path, &mut arguments)?;
+        // The real kernel would take the dynamic loader from outside the new root.
+        if self.process().root != Place::Node(ROOT) {
+            return refuse("execve after chroot");
+        }
         let ids = &self.process().credentials;
         let auxiliary = vec![
             (libc::AT_UID, ids.user.real.into()),
@@ -111,6 +131,7 @@ impl Context<'_> {
             let node =
                 place.node().filter(|it| self.kernel.files.inode(*it).kind == FileType::Regular).ok_or(EACCES)?;
             self.check_access(node, Access::X_OK)?;
+            ensure(!self.kernel.has_writer(node), ETXTBSY)?;
             let start = self.read_node(node, 0, FIRST_LINE_BYTES)?;
             if start.starts_with(ELF) {
                 return if start.starts_with(ELF_64) { Ok(node) } else { refuse("a program of 32 bits") };

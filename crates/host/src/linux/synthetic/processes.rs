@@ -2,7 +2,6 @@
 
 use super::Item;
 use super::machine::{MOUNT_INFO, MOUNTS};
-use crate::fs::ROOT;
 use crate::linux::prelude::*;
 use crate::linux::process::credentials::Ids;
 use crate::linux::process::limits::RESIDENT_BYTES;
@@ -83,7 +82,7 @@ impl Task {
             "mounts" => Item::Fixed(MOUNTS),
             "net" => Item::Link("/proc/net".into()),
             "oom_score_adj" => Item::Fixed("0\n"),
-            "root" => Item::Magic(Place::Node(ROOT)),
+            "root" if is_alive => Item::Magic(process.root.clone()),
             "stat" => Item::OfTask(stat, self),
             "statm" => Item::OfTask(|_, _| format!("{} {RESIDENT_PAGES} 0 1 0 1 0\n", 8 * RESIDENT_PAGES).into(), self),
             "status" => Item::OfTask(status, self),

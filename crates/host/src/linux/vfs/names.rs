@@ -1,4 +1,4 @@
-//! The calls that change the entries of directories, and the working directory.
+//! The calls that change the entries of directories.
 
 use libc::{ENOTEMPTY, EXDEV, S_IFMT, S_ISGID, S_ISVTX};
 
@@ -230,32 +230,4 @@ pub fn sys_renameat2(
         cx.after_unlinking(replaced);
     }
     Ok(())
-}
-
-fn change_directory(cx: &mut Context<'_>, place: Place) -> Result {
-    ensure(cx.is_directory(&place), ENOTDIR)?;
-    cx.check_place(&place, Access::X_OK, cx.credentials().effective())?;
-    cx.kernel.hold(&place);
-    let old = std::mem::replace(&mut cx.process_mut().directory, place);
-    cx.kernel.let_go(&old);
-    Ok(())
-}
-
-pub fn sys_chdir(cx: &mut Context<'_>, path: Text) -> Result {
-    let place = cx.lookup(Fd::HERE, path, AtFlags::empty())?;
-    change_directory(cx, place)
-}
-
-pub fn sys_fchdir(cx: &mut Context<'_>, fd: Fd) -> Result {
-    change_directory(cx, cx.kernel.place_of(cx.any_file(fd)?.id))
-}
-
-pub fn sys_getcwd(cx: &mut Context<'_>, buffer: Address, capacity: usize) -> Result<usize> {
-    let directory = &cx.process().directory;
-    ensure(cx.status(directory)?.links > 0, ENOENT)?;
-    let mut path = cx.kernel.path_of(directory);
-    path.push(0);
-    ensure(path.len() <= capacity, ERANGE)?;
-    cx.write_bytes(buffer, &path)?;
-    Ok(path.len())
 }

@@ -62,12 +62,12 @@ impl Context<'_> {
 
     pub fn resolve(&mut self, directory: Fd, path: &[u8], follow: Follow) -> Result<Resolved> {
         ensure(!path.is_empty(), ENOENT)?;
-        let start = if path.starts_with(b"/") { Place::Node(ROOT) } else { self.place_at(directory)? };
+        let start = if path.starts_with(b"/") { self.process().root.clone() } else { self.place_at(directory)? };
         self.walk(start, path, follow, &mut 0)
     }
 
     fn walk(&mut self, start: Place, path: &[u8], follow: Follow, links: &mut u32) -> Result<Resolved> {
-        let mut directory = if path.starts_with(b"/") { Place::Node(ROOT) } else { start };
+        let mut directory = if path.starts_with(b"/") { self.process().root.clone() } else { start };
         let mut names = path.split(|byte| *byte == b'/').filter(|name| !name.is_empty());
         let last = names.next_back().unwrap_or(b".");
         for name in names {
@@ -121,6 +121,7 @@ impl Context<'_> {
 
     pub fn parent_of(&self, directory: &Place) -> Place {
         match directory {
+            _ if *directory == self.process().root => directory.clone(),
             Place::Node(node) => Place::Node(self.kernel.files.inode(*node).parent()),
             Place::Synthetic(path) if let Some(end @ 1..) = path.rfind('/') => Place::Synthetic(path[..end].into()),
             _ => Place::Node(ROOT),

@@ -115,7 +115,7 @@ pub fn sys_newfstatat(
     cx.write(result, cx.status(&place)?)
 }
 
-/// statx(2) lets a file system return other fields than were asked for. This one has no time of birth.
+/// statx(2) lets a file system return other fields than were asked for. Only nodes have a time of birth.
 pub fn sys_statx(
     cx: &mut Context<'_>,
     directory: Fd,
@@ -127,8 +127,10 @@ pub fn sys_statx(
     let place = cx.lookup(directory, path, flags)?;
     let status = cx.status(&place)?;
     let split = |device| [libc::major(device), libc::minor(device)];
+    let born = place.node().map(|node| date(cx.kernel.files.inode(node).attributes.born));
     let extended = Statx {
-        mask: libc::STATX_BASIC_STATS,
+        mask: libc::STATX_BASIC_STATS | born.map_or(0, |_| libc::STATX_BTIME),
+        born: born.unwrap_or(Zeroable::zeroed()),
         block_size: status.block_size as u32,
         links: status.links as u32,
         user: status.user,
