@@ -2,12 +2,13 @@
 
 import ctypes
 import fcntl
+import mmap
 import os
 import resource
 import signal
 import stat
 
-from harness import attempt, await_sleep, c, case, events, in_child, main, new, one_of, see, spawn, wait
+from harness import attempt, await_sleep, c, case, events, in_child, longs, main, new, one_of, see, spawn, wait
 
 
 def mode(path):
@@ -121,6 +122,14 @@ def copies():
     see(os.splice, reader, target, 2)
     see(os.splice, source, target, 1)
     see([os.pread(target, 99, 0), os.read(reader, 9), os.read(second_reader, 9), os.lseek(source, 0, os.SEEK_CUR)])
+
+
+@case
+def vectors():
+    memory = mmap.mmap(-1, 1 << 17)
+    address = ctypes.addressof(ctypes.c_char.from_buffer(memory))
+    see(c, "vmsplice", os.pipe()[1], longs(address, len(memory)), 1, 0)
+    see(c, "readv", new(), longs(address, -1), 1)
 
 
 @case

@@ -81,6 +81,7 @@ def semaphores_wait_and_are_undone():
     see([change((0, 1, 0), (1, -1, no_wait)), c("semctl", semaphores, 0, get_value)])
     child = spawn(lambda: change((0, -2, undo)))
     await_sleep(child)
+    see([c("semctl", semaphores, index, command) for index in (0, 1) for command in (14, 15)])  # GETNCNT, GETZCNT
     see([change((0, 3, 0)), wait(child), c("semctl", semaphores, 0, get_value)])
     child = spawn(lambda: see(change((0, 0, 0))))
     await_sleep(child)

@@ -57,4 +57,15 @@ def inotify():
     see([attempt(c, "inotify_rm_watch", watcher, it) for it in (1, 2)] + list(changes()))
 
 
+@case
+def a_directory_hears_of_an_unlinked_file_unless_it_declines():
+    modify, exclude_unlinked = 2, 0x4000000
+    for mask in (modify, modify | exclude_unlinked):
+        watcher, fd = c("inotify_init1", os.O_NONBLOCK), new()
+        c("inotify_add_watch", watcher, b".", mask)
+        os.unlink("f")
+        os.write(fd, b"x")
+        see(os.read, watcher, 99)
+
+
 main()

@@ -1,6 +1,7 @@
 """Children, groups, users, signals and timers."""
 
 import os
+import resource
 import select
 import signal
 import struct
@@ -158,6 +159,24 @@ def cpu_time_passes_while_a_process_works():
             pass
 
     in_child(work)
+
+
+@case
+def a_limit_on_cpu_time_signals():
+    def work():
+        resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+        resource.setrlimit(resource.RLIMIT_CPU, (1, 9))
+        while True:
+            time.process_time()
+
+    in_child(work)
+
+
+@case
+def settings_in_proc_read_back():
+    for name, text in [("comm", b"worker"), ("oom_score_adj", b"900\n"), ("oom_score_adj", b"many")]:
+        fd = os.open(f"/proc/self/{name}", os.O_RDWR)
+        see([attempt(os.write, fd, text), os.pread(fd, 99, 0)])
 
 
 main()

@@ -93,10 +93,9 @@ impl Context<'_> {
 }
 
 flags! {
-    /// Without `MAP_LOCKED`, whose success would depend on the real machine's limit.
     MapFlags, unknown: None;
     MAP_SHARED, MAP_PRIVATE, MAP_FIXED, MAP_ANONYMOUS, MAP_32BIT, MAP_GROWSDOWN, MAP_NORESERVE, MAP_STACK, MAP_HUGETLB,
-    MAP_SYNC, MAP_FIXED_NOREPLACE,
+    MAP_SYNC, MAP_FIXED_NOREPLACE, MAP_LOCKED,
 }
 
 pub fn sys_mmap(
@@ -104,10 +103,16 @@ pub fn sys_mmap(
     address: u64,
     length: u64,
     protection: u32,
-    flags: MapFlags,
+    mut flags: MapFlags,
     fd: Fd,
     offset: u64,
 ) -> Result<u64> {
+    ensure(length > 0 && flags.intersects(MapFlags::MAP_SHARED | MapFlags::MAP_PRIVATE), EINVAL)?;
+    // Its success would depend on the real machine's limit.
+    if flags.contains(MapFlags::MAP_LOCKED) {
+        cx.ignore("MAP_LOCKED");
+        flags.remove(MapFlags::MAP_LOCKED);
+    }
     let is_shared = flags.contains(MapFlags::MAP_SHARED);
     // As on most machines, no huge pages are reserved, and no disk is persistent memory.
     ensure(!flags.contains(MapFlags::MAP_HUGETLB), ENOMEM)?;

@@ -238,7 +238,9 @@ impl Kernel {
     fn charge(&mut self, tid: Tid, time: u64) {
         if let Some(thread) = self.threads.get_mut(&tid) {
             thread.cpu_time += time;
-            self.processes[thread.process].cpu_time += time;
+            let pid = thread.process;
+            self.processes[pid].cpu_time += time;
+            self.enforce_cpu_limit(pid);
         }
     }
 }

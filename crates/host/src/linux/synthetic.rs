@@ -18,8 +18,8 @@ pub enum Item {
     Fixed(&'static str),
     OfMachine(fn(&mut Kernel) -> String),
     OfTask(fn(&mut Context<'_>, processes::Task) -> Vec<u8>, processes::Task),
-    /// The only file that can be written.
-    ThreadName(Tid),
+    /// A file that can also be written.
+    Setting(processes::Setting, processes::Task),
     /// With its minor number.
     Device(Device, u32),
     Terminal,
@@ -47,14 +47,14 @@ impl Item {
         match self {
             Self::Directory => FileType::Directory,
             Self::Link(_) | Self::Magic(_) => FileType::SymbolicLink,
-            Self::Fixed(_) | Self::OfMachine(_) | Self::OfTask(..) | Self::ThreadName(_) => FileType::Regular,
+            Self::Fixed(_) | Self::OfMachine(_) | Self::OfTask(..) | Self::Setting(..) => FileType::Regular,
             Self::Device(..) | Self::Terminal | Self::PseudoTerminals => FileType::Device,
         }
     }
 
     pub fn mode(&self) -> u32 {
         match self.kind() {
-            _ if matches!(self, Self::ThreadName(_)) => 0o644,
+            _ if matches!(self, Self::Setting(..)) => 0o644,
             FileType::Directory => 0o555,
             FileType::SymbolicLink => 0o777,
             FileType::Device => 0o666,
@@ -68,7 +68,7 @@ impl Item {
             Self::Fixed(text) => text.into(),
             Self::OfMachine(generate) => generate(cx.kernel).into(),
             Self::OfTask(generate, task) => generate(cx, task),
-            Self::ThreadName(tid) => [abi::unpadded(&cx.kernel.threads[tid].name), b"\n"].concat(),
+            Self::Setting(setting, task) => setting.read(cx.kernel, task),
             _ => Vec::new(),
         }
     }

@@ -62,6 +62,8 @@ impl Context<'_> {
     pub fn clock(&self, id: i32) -> Result<Clock> {
         /// The id of another's CPU clock has the complement of its id above three bits, of which this marks a thread.
         const PER_THREAD: i32 = 4;
+        /// With both other bits, it would be the clock of a device.
+        const OF_DEVICE: i32 = 3;
         match id {
             // No daemon has set the offset of TAI, and a host is never suspended.
             libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_TAI => Ok(Clock::Realtime),
@@ -70,6 +72,7 @@ impl Context<'_> {
             }
             libc::CLOCK_PROCESS_CPUTIME_ID => Ok(Clock::Process(self.pid)),
             libc::CLOCK_THREAD_CPUTIME_ID => Ok(Clock::Thread(self.tid)),
+            ..0 if id & OF_DEVICE == OF_DEVICE => Err(EINVAL.into()),
             ..0 if id & PER_THREAD != 0 => self.named_thread(!(id >> 3)).map(Clock::Thread).or(Err(EINVAL.into())),
             ..0 => self.named_process(!(id >> 3)).map(Clock::Process).or(Err(EINVAL.into())),
             _ => Err(EINVAL.into()),

@@ -24,6 +24,12 @@ pub enum Channel {
     /// This child of `vfork` executes a program or ends.
     Vfork(Pid),
     Semaphores(i32),
+    /// Says which of them holds the call up, so that semctl(2) can count the waiters. Nothing wakes it.
+    Semaphore {
+        set: i32,
+        index: u32,
+        awaits_zero: bool,
+    },
     /// The completion of some asynchronous I/O of this process.
     Aio(Pid),
     /// A jump of `CLOCK_REALTIME`.

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use super::address::{address_of, host_of};
 use super::packet::{Body, Flag, Marks, Packet, Segment};
 use super::tcp::{Connection, State};
-use super::{Datagram, Kind, Network, Owner, Socket, SocketId, Wake};
+use super::{Datagram, Kind, Network, Owner, Socket, SocketId, Tuning, Wake};
 
 impl Network {
     /// Advances the monotonic clock, and handles the deadlines that have passed.
@@ -153,11 +153,11 @@ impl Network {
         if matches!(&socket.kind, Kind::Listener { backlog, established } if established.len() > *backlog) {
             return None;
         }
-        // An accepted socket inherits the listener's options.
+        // An accepted socket inherits the listener's options, but not its multicast groups.
         Some(self.add(Socket {
             local: Some(to),
             remote: Some(from),
-            tuning: socket.tuning.clone(),
+            tuning: Tuning { groups: Default::default(), ..socket.tuning.clone() },
             owner: Owner::Opening(listener),
             changes: 0,
             kind: Kind::Stream(Connection::new(id, State::SynReceived, self.now, &socket.tuning).into()),

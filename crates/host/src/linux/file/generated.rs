@@ -25,8 +25,8 @@ impl Operations for Generated {
     }
 
     fn write(&self, cx: &mut Context<'_>, file: File, data: &[u8], _: Option<usize>) -> Result<usize> {
-        let Item::ThreadName(tid) = item(cx, file)? else { return Err(EINVAL.into()) };
-        cx.kernel.threads[tid].name = abi::padded(data);
+        let Item::Setting(setting, task) = item(cx, file)? else { return Err(EINVAL.into()) };
+        setting.write(cx, task, data)?;
         Ok(data.len())
     }
 

@@ -89,11 +89,12 @@ impl Operations for InotifyFile {
 
 impl Kernel {
     /// Tells those who watch a node. `name` is that of the entry which has changed, if the node is its directory.
-    fn tell_watchers(&mut self, node: Node, change: Changes, cookie: u32, name: &[u8]) {
+    /// A watch with one of the flags in `deaf` is left out.
+    fn tell_watchers(&mut self, node: Node, change: Changes, cookie: u32, name: &[u8], deaf: Changes) {
         for file in self.open.inotifies.keys_where(|inotify| inotify.watches.contains_key(&node)) {
             let inotify = &mut self.open.inotifies[file];
             let Watch { id, mask } = inotify.watches[node];
-            let is_wanted = mask.intersects(change - Changes::IN_ISDIR);
+            let is_wanted = mask.intersects(change - Changes::IN_ISDIR) && !mask.intersects(deaf);
             let ends = change == Changes::IN_DELETE_SELF || is_wanted && mask.contains(Changes::IN_ONESHOT);
             if is_wanted {
                 inotify.push(id, change, cookie, name);
@@ -114,13 +115,14 @@ impl Kernel {
 
     /// Announces a change to the watchers of a node alone.
     pub(in crate::linux) fn announce_to_self(&mut self, node: Node, change: Changes) {
-        self.tell_watchers(node, change, 0, b"");
+        self.tell_watchers(node, change, 0, b"", Changes::empty());
     }
 
     /// Announces a change of an entry to the watchers of its directory. Both halves of a rename get the same cookie.
     pub(in crate::linux) fn announce_entry(&mut self, (directory, name): &Entry, change: Changes) {
         let is_move = change.intersects(Changes::IN_MOVED_FROM | Changes::IN_MOVED_TO);
-        self.tell_watchers(*directory, change, if is_move { self.files.position() as u32 } else { 0 }, name);
+        let cookie = if is_move { self.files.position() as u32 } else { 0 };
+        self.tell_watchers(*directory, change, cookie, name, Changes::empty());
     }
 
     /// Announces a use of a node to its watchers and to those of its directory. Of hard links, the latest counts.
@@ -130,8 +132,12 @@ impl Kernel {
         }
         let change = change | self.directory_mark(node);
         let inode = self.files.inode(node);
-        if node != ROOT && inode.links > 0 {
-            self.announce_entry(&inode.entry.clone(), change);
+        let (directory, name) = inode.entry.clone();
+        // inotify(7): a directory still hears of a file that has been unlinked, unless its watch has `IN_EXCL_UNLINK`.
+        let deaf = if inode.links == 0 { Changes::IN_EXCL_UNLINK } else { Changes::empty() };
+        let is_memory_file = inode.is_volatile != self.files.inode(directory).is_volatile && inode.links == 0;
+        if node != ROOT && !is_memory_file {
+            self.tell_watchers(directory, change, 0, &name, deaf);
         }
         self.announce_to_self(node, change);
     }

@@ -45,10 +45,12 @@ fn parts(buffers: &[Buffer], mut skipped: usize, mut length: usize) -> impl Iter
 impl Context<'_> {
     pub fn read_buffers(&self, vector: Pointer<Buffer>, count: usize) -> Result<Vec<Buffer>> {
         ensure(count <= libc::UIO_MAXIOV as usize, EINVAL)?;
-        self.read_array(vector, count)
+        let buffers = self.read_array(vector, count)?;
+        ensure(buffers.iter().all(|buffer| isize::try_from(buffer.length).is_ok()), EINVAL)?;
+        Ok(buffers)
     }
 
-    fn gather(&self, buffers: &[Buffer], skipped: usize, length: usize) -> Result<Vec<u8>> {
+    pub(super) fn gather(&self, buffers: &[Buffer], skipped: usize, length: usize) -> Result<Vec<u8>> {
         let mut data = vec![0; length];
         let mut start = 0;
         for part in parts(buffers, skipped, length) {

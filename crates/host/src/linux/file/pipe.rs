@@ -117,6 +117,7 @@ impl PipeEnd {
 
     /// `F_SETPIPE_SZ`
     pub fn set_capacity(self, kernel: &mut Kernel, bytes: usize) -> Result<usize> {
+        ensure(bytes <= 1 << 31, EINVAL)?;
         ensure(bytes <= CAPACITY_MAX, EPERM)?;
         let pages = bytes.div_ceil(PAGE_BYTES).next_power_of_two();
         ensure(pages >= kernel.open.pipes[self.pipe].pages.len(), EBUSY)?;

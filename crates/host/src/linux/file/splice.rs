@@ -131,7 +131,9 @@ pub fn sys_vmsplice(
     ensure(side.is_pipe(), EBADF)?;
     let buffers = cx.read_buffers(vector, count)?;
     if side.file.flags.writes() {
-        cx.write_file(side.file, &buffers, None)
+        // Unlike write(2), it takes only what fits.
+        let data = cx.gather(&buffers, 0, io::total_length(&buffers).min(CHUNK_BYTES))?;
+        side.write(cx, &data)
     } else {
         cx.read_file(side.file, &buffers, None)
     }

@@ -100,6 +100,11 @@ pub fn sys_futex(
     let is_private = operation & libc::FUTEX_PRIVATE_FLAG != 0;
     let clock = if operation & libc::FUTEX_CLOCK_REALTIME == 0 { Clock::Monotonic } else { Clock::Realtime };
     let futex = cx.futex(word, is_private);
+    // futex(2) needs an aligned word. The key of a shared one comes from its page, so that must exist.
+    ensure(word.0.is_multiple_of(size_of::<u32>() as u64), EINVAL)?;
+    if !is_private && !cx.progress.is_retry {
+        cx.read(word)?;
+    }
     let time = Pointer::<Timespec>::new(fourth);
     match operation & libc::FUTEX_CMD_MASK {
         libc::FUTEX_WAIT => wait(cx, futex, value, ANY_BITS, cx.read_timeout(time)?),
@@ -107,6 +112,9 @@ pub fn sys_futex(
         libc::FUTEX_WAIT_BITSET => wait(cx, futex, value, last, deadline(cx, clock, time)?),
         libc::FUTEX_WAKE => Ok(cx.wake_futex(futex, ANY_BITS, value.max(1))),
         libc::FUTEX_WAKE_BITSET => Ok(cx.wake_futex(futex, last, value.max(1))),
+        libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE if (value | fourth as u32).cast_signed() < 0 => {
+            Err(EINVAL.into())
+        }
         libc::FUTEX_CMP_REQUEUE if cx.read(word)? != last => Err(EAGAIN.into()),
         libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => {
             Ok(cx.wake_futex(futex, ANY_BITS, value) + requeue(cx, futex, cx.futex(other, is_private), fourth as u32))

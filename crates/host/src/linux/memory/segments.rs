@@ -10,6 +10,11 @@ use crate::linux::vfs::{Access, Place};
 /// The bit of the mode that marks a segment which ends with its last attachment.
 const SHM_DEST: u32 = 0o1000;
 
+// libc lacks these commands.
+const SHM_STAT: i32 = 13;
+const SHM_INFO: i32 = 14;
+const SHM_STAT_ANY: i32 = 15;
+
 #[derive(Clone, Copy)]
 pub struct Segment {
     node: Node,
@@ -87,6 +92,10 @@ pub fn sys_shmdt(cx: &mut Context<'_>, address: u64) -> Result {
 }
 
 pub fn sys_shmctl(cx: &mut Context<'_>, id: i32, command: i32, buffer: Pointer<SegmentStatus>) -> Result {
+    // These take no id.
+    if [libc::IPC_INFO, SHM_INFO, SHM_STAT, SHM_STAT_ANY].contains(&command) {
+        return refuse("shmctl to list all segments");
+    }
     let Segment { node, status } = *cx.kernel.ipc.segments.get(&id).ok_or(EINVAL)?;
     match command {
         libc::IPC_STAT => {
@@ -97,6 +106,7 @@ pub fn sys_shmctl(cx: &mut Context<'_>, id: i32, command: i32, buffer: Pointer<S
         libc::IPC_SET => {
             cx.kernel.ipc.segments[id].status.permissions =
                 cx.changed_permissions(status.permissions, buffer.cast())?;
+            cx.kernel.ipc.segments[id].status.changed = cx.seconds_now();
         }
         libc::IPC_RMID => {
             cx.check_object_owner(status.permissions)?;
@@ -106,7 +116,7 @@ pub fn sys_shmctl(cx: &mut Context<'_>, id: i32, command: i32, buffer: Pointer<S
             cx.kernel.free_removed_segments();
         }
         libc::SHM_LOCK | libc::SHM_UNLOCK => cx.ignore("SHM_LOCK"),
-        _ => return refuse("shmctl to list all segments"),
+        _ => return Err(EINVAL.into()),
     }
     Ok(())
 }

@@ -84,7 +84,8 @@ pub fn sys_semtimedop(
         ensure(semaphore.value <= VALUE_MAX, ERANGE)?;
         if semaphore.value < 0 || change == 0 && semaphore.value != 0 {
             ensure(flags & libc::IPC_NOWAIT == 0, EAGAIN)?;
-            let end = cx.wait(&[Channel::Semaphores(id)], cx.read_timeout(timeout)?)?;
+            let obstacle = Channel::Semaphore { set: id, index: index.into(), awaits_zero: change == 0 };
+            let end = cx.wait(&[Channel::Semaphores(id), obstacle], cx.read_timeout(timeout)?)?;
             return Err(if end == WaitEnd::TimedOut { EAGAIN } else { EINTR }.into());
         }
         semaphore.last_user = cx.pid;
@@ -101,6 +102,10 @@ pub fn sys_semtimedop(
 }
 
 pub fn sys_semctl(cx: &mut Context<'_>, id: i32, index: u32, command: i32, argument: u64) -> Result<i32> {
+    // These take no id.
+    if [libc::IPC_INFO, libc::SEM_INFO, libc::SEM_STAT, libc::SEM_STAT_ANY].contains(&command) {
+        return refuse("semctl to list all sets");
+    }
     let mut set = cx.kernel.ipc.semaphores.get(&id).ok_or(EINVAL)?.clone();
     match command {
         libc::IPC_RMID | libc::IPC_SET => cx.check_object_owner(set.status.permissions)?,
@@ -112,6 +117,12 @@ pub fn sys_semctl(cx: &mut Context<'_>, id: i32, index: u32, command: i32, argum
     match command {
         libc::GETVAL => return Ok(chosen?.value),
         libc::GETPID => return Ok(chosen?.last_user.cast_signed()),
+        libc::GETNCNT | libc::GETZCNT => {
+            chosen?;
+            let obstacle = Channel::Semaphore { set: id, index, awaits_zero: command == libc::GETZCNT };
+            let waiters = cx.kernel.threads.values().filter(|thread| thread.state.waits_for(|it| *it == obstacle));
+            return Ok(waiters.count() as i32);
+        }
         libc::GETALL => cx.write_array(values, &set.semaphores.iter().map(|it| it.value as u16).collect::<Vec<_>>())?,
         libc::IPC_STAT => cx.write(Pointer::new(argument), set.status)?,
         libc::SETVAL => *chosen? = Semaphore::set_by(cx.pid, argument as i32)?,
@@ -124,7 +135,7 @@ pub fn sys_semctl(cx: &mut Context<'_>, id: i32, index: u32, command: i32, argum
             set.status.permissions = cx.changed_permissions(set.status.permissions, Pointer::new(argument))?
         }
         libc::IPC_RMID => _ = cx.kernel.ipc.semaphores.remove(&id),
-        _ => return refuse("semctl to count waiters or to list all sets"),
+        _ => return Err(EINVAL.into()),
     }
     cx.kernel.ipc.semaphores.entry(id).and_modify(|old| *old = set);
     cx.kernel.wake(Channel::Semaphores(id));

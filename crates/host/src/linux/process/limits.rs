@@ -2,8 +2,9 @@
 
 use libc::RLIM_INFINITY;
 
-use crate::linux::abi::{Limit, Timeval, Usage};
+use crate::linux::abi::{Limit, SignalInfo, Timeval, Usage};
 use crate::linux::prelude::*;
+use crate::linux::signal::Target;
 use crate::linux::time::{Clock, TICK};
 
 const RESOURCES: usize = 16;
@@ -41,6 +42,21 @@ impl Limits {
     }
 }
 
+impl Kernel {
+    /// getrlimit(2): from its soft limit on, a process gets `SIGXCPU` once a second, and at its hard limit `SIGKILL`.
+    pub(in crate::linux) fn enforce_cpu_limit(&mut self, pid: Pid) {
+        let process = &mut self.processes[pid];
+        let seconds = process.cpu_time / SECOND;
+        let limit = &mut process.limits.0[libc::RLIMIT_CPU as usize];
+        if seconds >= limit.hard {
+            self.send_signal(Target::Process(pid), SignalInfo::of_kernel(libc::SIGKILL));
+        } else if seconds >= limit.soft {
+            limit.soft += 1;
+            self.send_signal(Target::Process(pid), SignalInfo::of_kernel(libc::SIGXCPU));
+        }
+    }
+}
+
 pub fn sys_getrlimit(cx: &mut Context<'_>, resource: u32, limit: Pointer<Limit>) -> Result {
     sys_prlimit64(cx, 0, resource, Pointer::NULL, limit)
 }
@@ -68,7 +84,6 @@ pub fn sys_prlimit64(
             libc::RLIMIT_STACK | libc::RLIMIT_DATA | libc::RLIMIT_AS => {
                 cx.tracer("a limit on memory")?.limit_memory(pid, resource, new.soft)?;
             }
-            libc::RLIMIT_CPU => cx.ignore("RLIMIT_CPU"),
             libc::RLIMIT_MEMLOCK => cx.ignore("RLIMIT_MEMLOCK"),
             _ => {}
         }

@@ -14,6 +14,8 @@ pub struct Settings {
     pub parent_death_signal: i32,
     pub is_subreaper: bool,
     pub keeps_capabilities: bool,
+    /// The value of `/proc/PID/oom_score_adj`.
+    pub oom_score: i32,
     is_undumpable: bool,
     has_no_new_privileges: bool,
     has_no_huge_pages: bool,

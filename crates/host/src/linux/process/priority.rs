@@ -141,9 +141,13 @@ pub fn sys_rseq(cx: &mut Context<'_>, processor_fields: Pointer<[i32; 2]>, _size
 }
 
 /// All other threads are stopped, so each barrier already holds.
-pub fn sys_membarrier(_: &mut Context<'_>, command: u32) -> Result<u32> {
+pub fn sys_membarrier(_: &mut Context<'_>, command: u32, flags: u32) -> Result<u32> {
     const QUERY: u32 = 0;
     const ALL_COMMANDS: u32 = 0x1ff;
+    /// The only command that takes a flag.
+    const PRIVATE_EXPEDITED_RSEQ: u32 = 1 << 7;
+
+    ensure(flags == 0 || command == PRIVATE_EXPEDITED_RSEQ, EINVAL)?;
     ensure(command.count_ones() <= 1 && command <= ALL_COMMANDS, EINVAL)?;
     Ok(if command == QUERY { ALL_COMMANDS } else { 0 })
 }

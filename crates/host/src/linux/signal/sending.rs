@@ -60,7 +60,7 @@ fn queue(cx: &mut Context<'_>, target: Target, signal: i32, info: Pointer<Signal
 }
 
 pub fn sys_rt_sigqueueinfo(cx: &mut Context<'_>, pid: Pid, signal: i32, info: Pointer<SignalInfo>) -> Result {
-    queue(cx, Target::Process(pid), signal, info)
+    queue(cx, Target::Process(cx.kernel.process_of(pid).ok_or(ESRCH)?), signal, info)
 }
 
 pub fn sys_rt_tgsigqueueinfo(

@@ -47,6 +47,39 @@ pub struct Task {
     tid: Tid,
 }
 
+/// The files that can be written.
+#[derive(Clone, Copy)]
+pub enum Setting {
+    ThreadName,
+    /// It only reads back, since no process is ever killed for lack of memory.
+    OomScore,
+}
+
+impl Setting {
+    pub fn read(self, kernel: &Kernel, task: Task) -> Vec<u8> {
+        match self {
+            Self::ThreadName => [abi::unpadded(&kernel.threads[task.tid].name), b"\n"].concat(),
+            Self::OomScore => format!("{}\n", kernel.processes[task.pid].settings.oom_score).into(),
+        }
+    }
+
+    pub fn write(self, cx: &mut Context<'_>, task: Task, text: &[u8]) -> Result {
+        match self {
+            Self::ThreadName => cx.kernel.threads[task.tid].name = abi::padded(text),
+            Self::OomScore => {
+                let score = String::from_utf8_lossy(abi::unpadded(text)).trim().parse().or(Err(EINVAL))?;
+                ensure((-1000..=1000).contains(&score), EINVAL)?;
+                // proc_pid_oom_score_adj(5): going below the start needs a capability that root lacks in a container.
+                if score < 0 {
+                    return cx.decline("a negative oom_score_adj", EACCES);
+                }
+                cx.kernel.processes[task.pid].settings.oom_score = score;
+            }
+        }
+        Ok(())
+    }
+}
+
 /// Splits a path into the task whose directory it is in, and the rest.
 pub fn split<'a>(kernel: &Kernel, path: &'a str) -> Option<(Task, &'a str)> {
     let task = |path: &'a str| {
@@ -70,7 +103,7 @@ impl Task {
             "auxv" => Item::OfTask(auxiliary_vector, self),
             "cgroup" => Item::Fixed("0::/\n"),
             "cmdline" => Item::OfTask(command_line, self),
-            "comm" if kernel.threads.contains_key(&self.tid) => Item::ThreadName(self.tid),
+            "comm" if kernel.threads.contains_key(&self.tid) => Item::Setting(Setting::ThreadName, self),
             "coredump_filter" => Item::Fixed("00000033\n"),
             "cwd" if is_alive => Item::Magic(process.directory.clone()),
             "environ" => Item::OfTask(|cx, it| terminated(&it.process(cx).program.environment), self),
@@ -81,7 +114,7 @@ impl Task {
             "mountinfo" => Item::Fixed(MOUNT_INFO),
             "mounts" => Item::Fixed(MOUNTS),
             "net" => Item::Link("/proc/net".into()),
-            "oom_score_adj" => Item::Fixed("0\n"),
+            "oom_score_adj" => Item::Setting(Setting::OomScore, self),
             "root" if is_alive => Item::Magic(process.root.clone()),
             "stat" => Item::OfTask(stat, self),
             "statm" => Item::OfTask(|_, _| format!("{} {RESIDENT_PAGES} 0 1 0 1 0\n", 8 * RESIDENT_PAGES).into(), self),

@@ -5,6 +5,9 @@ use crate::linux::abi::{SignalEvent, SignalInfo, TimerSpec, TimerValue, Timespec
 use crate::linux::prelude::*;
 use crate::linux::signal::{SIGNAL_MAX, Target};
 
+/// The largest overrun: see timer_getoverrun(2).
+const DELAYTIMER_MAX: u64 = i32::MAX as u64;
+
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TimerKey {
     /// With `ITIMER_REAL` or one of its siblings.
@@ -51,18 +54,19 @@ impl Kernel {
                     self.notify(file, Events::READABLE);
                 }
                 (TimerKey::Interval(..), Some((target, info))) => self.send_signal(target, info),
-                (TimerKey::Posix(..), Some((target, info))) => self.send_timer_signal(target, info, count as u32),
+                (TimerKey::Posix(..), Some((target, info))) => self.send_timer_signal(target, info, count),
                 (_, None) => {}
             }
         }
     }
 
     /// timer_getoverrun(2): a timer has at most one signal pending, which counts its further expirations.
-    fn send_timer_signal(&mut self, target: Target, info: SignalInfo, count: u32) {
+    fn send_timer_signal(&mut self, target: Target, info: SignalInfo, count: u64) {
+        let capped = |overrun: u64| overrun.min(DELAYTIMER_MAX) as u32;
         let mut pending = self.pending_of(target).into_iter().flatten();
         match pending.find(|it| it.code == libc::SI_TIMER && it.pid_or_timer == info.pid_or_timer) {
-            Some(earlier) => earlier.user_or_overrun = earlier.user_or_overrun.saturating_add(count),
-            None => self.send_signal(target, SignalInfo { user_or_overrun: count.saturating_sub(1), ..info }),
+            Some(earlier) => earlier.user_or_overrun = capped(u64::from(earlier.user_or_overrun) + count),
+            None => self.send_signal(target, SignalInfo { user_or_overrun: capped(count - 1), ..info }),
         }
     }
 

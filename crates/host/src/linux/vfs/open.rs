@@ -112,7 +112,7 @@ fn open_synthetic(cx: &mut Context<'_>, path: String, flags: OpenFlags) -> Resul
         // tty(4): no process has a controlling terminal.
         Item::Terminal => return Err(ENXIO.into()),
         Item::PseudoTerminals => return refuse("a pseudo-terminal"),
-        Item::ThreadName(_) => Kind::Generated,
+        Item::Setting(..) => Kind::Generated,
         _ if flags.writes() => return cx.decline(&format!("writing {}", cx.general_name(&path)), EACCES),
         _ => Kind::Generated,
     };

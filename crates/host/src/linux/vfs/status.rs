@@ -121,9 +121,10 @@ pub fn sys_statx(
     directory: Fd,
     path: Text,
     flags: AtFlags,
-    _wanted: u32,
+    wanted: u32,
     result: Pointer<Statx>,
 ) -> Result {
+    ensure(wanted & libc::STATX__RESERVED.cast_unsigned() == 0, EINVAL)?;
     let place = cx.lookup(directory, path, flags)?;
     let status = cx.status(&place)?;
     let split = |device| [libc::major(device), libc::minor(device)];
