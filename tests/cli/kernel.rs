@@ -91,6 +91,25 @@ fn a_host_changes_real_files_only_in_its_own_layer_which_survives_a_power_cut() 
 }
 
 #[test]
+fn only_a_host_of_root_sees_the_accounts_of_packages_and_their_files() {
+    let folder = folder();
+    if folder.path().metadata().unwrap().uid() != 0 {
+        return rumormill_test_kit::skip("only root can give a real file to another account");
+    }
+    let accounts = fs::read_to_string("/etc/passwd").unwrap();
+    let account = accounts.lines().map(|line| line.split(':').collect::<Vec<_>>()).find(|it| it[2] == "2").unwrap();
+    for (name, id) in [("packaged", 2), ("personal", 1001)] {
+        fs::write(folder.path().join(name), "").unwrap();
+        std::os::unix::fs::chown(folder.path().join(name), Some(id), None).unwrap();
+    }
+    for (user, owners) in [("root", format!("{} root", account[0])), ("user", "user user".into())] {
+        let script = format!("cd {{folder}}; test \"$(stat -c %U packaged personal | xargs)\" = '{owners}'");
+        host(folder.path(), &["sh", "-c", &script], &format!("user = {user:?}"), "");
+        finishes(folder.path(), 1);
+    }
+}
+
+#[test]
 fn a_store_to_a_mapped_file_survives_a_kill_and_may_miss_a_power_cut_unless_it_is_synced() {
     const PROGRAM: &str = "
 import mmap, os, sys, time

@@ -28,8 +28,8 @@ pub(crate) use contents::PAGE_BYTES;
 use durability::Disk;
 pub(crate) use image::Entry;
 use image::Image;
-pub use inode::FileType;
-pub(crate) use inode::{Attributes, FileTime, Inode, Owner};
+pub(crate) use inode::{Attributes, FileTime, Inode};
+pub use inode::{FileType, Owner};
 use journal::Event;
 pub use journal::Record;
 pub(crate) use overlay::NoLower;
@@ -61,7 +61,7 @@ pub struct FileSystem {
     disk: Disk,
     /// The nodes of the lower layer that have been looked up, and not changed.
     lower: BTreeMap<Node, Inode>,
-    /// The owner of those nodes, and of the files that the host starts with.
+    /// The host's user, who owns the files that it starts with.
     owner: Owner,
     /// The number of records so far.
     position: u64,
@@ -201,7 +201,11 @@ impl FileSystem {
 
     /// Returns the absolute path that a node was last given.
     pub(crate) fn path_of(&self, node: Node) -> Vec<u8> {
-        let names = self.ancestors(node).filter(|node| *node != ROOT).map(|node| self.inode(node).name());
+        let names = self.ancestors(node).filter(|node| *node != ROOT).map(|node| match self.inode(node).name() {
+            // A directory that has been removed is freed, although an open file can still be in it.
+            [] => b"(removed)",
+            name => name,
+        });
         let path = names.fold(Vec::new(), |path, name| [b"/", name, &path].concat());
         if path.is_empty() { b"/".into() } else { path }
     }

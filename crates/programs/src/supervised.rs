@@ -4,6 +4,7 @@
 //! supervisor (`runner`) restores the host from a snapshot (`machines`), traces its processes (`tracees`), and answers their
 //! system calls with a simulated [`Kernel`](rumormill_kernel::linux::Kernel).
 
+mod accounts;
 mod activation;
 mod cache;
 mod client;
@@ -20,7 +21,7 @@ mod policy;
 mod programs;
 mod runner;
 mod shared_start;
-mod shelf;
+mod snapshot_cache;
 mod tape;
 mod tracees;
 mod watchdog;

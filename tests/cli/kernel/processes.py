@@ -85,6 +85,13 @@ def users():
 
 
 @case
+def each_version_of_capabilities():
+    for version in (0x19980330, 0x20071026, 0x20080522, 0):
+        header, sets = longs(version), longs(-1, -1, -1)
+        see([attempt(c, "capget", header, sets), hex(header[0]), sets[2] == -1, attempt(c, "capget", longs(version), 0)])
+
+
+@case
 def a_thread_executes_a_program():
     script = "kill -PIPE $$; test $$ = $0 && exit 5"
     in_child(lambda: thread(lambda: os.execv("/bin/sh", ["sh", "-c", script, str(os.getpid())])).join())

@@ -21,13 +21,17 @@ pub enum FileType {
     Device,
 }
 
+/// Who owns a node, or acts as a process.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Owner {
+pub struct Owner {
+    /// The user's id.
     pub user: u32,
+    /// The group's id.
     pub group: u32,
 }
 
 impl Owner {
+    /// The superuser.
     pub const ROOT: Self = Self { user: 0, group: 0 };
     /// The ordinary user.
     pub const USER: Self = Self { user: 1000, group: 1000 };

@@ -6,7 +6,7 @@ use libc::{EBUSY, EINVAL, EISDIR, ENOENT, ENOTDIR, ENOTEMPTY};
 use rumormill_core::coverage::hash;
 
 use super::journal::Event;
-use super::{Contents, Entry, FileSystem, FileTime, FileType, Inode, Node, ROOT};
+use super::{Contents, Entry, FileSystem, FileTime, FileType, Inode, Node, Owner, ROOT};
 use crate::{EPOCH, Errno};
 
 /// The numbers of lower nodes are from here to twice this, which JavaScript's numbers still hold exactly.
@@ -15,8 +15,9 @@ const FIRST_LOWER_NODE: Node = 1 << 52;
 /// The lower layer. Its paths are absolute, and have no symbolic link before their last name.
 #[allow(clippy::missing_errors_doc, reason = "the errors are those of the real calls")]
 pub trait Lower {
-    /// Describes a regular file, a directory or a symbolic link. Anything else does not exist.
-    fn describe(&mut self, path: &[u8]) -> Result<LowerFile, Errno>;
+    /// Describes a regular file, a directory or a symbolic link, with the owner that it has for a host whose user is root.
+    /// Anything else does not exist.
+    fn describe(&mut self, path: &[u8]) -> Result<(LowerFile, Owner), Errno>;
 
     /// Returns the entries of a directory, in any order.
     fn list(&mut self, path: &[u8]) -> Result<Vec<(Vec<u8>, FileType)>, Errno>;
@@ -46,7 +47,7 @@ pub enum LowerFile {
 pub(crate) struct NoLower;
 
 impl Lower for NoLower {
-    fn describe(&mut self, _: &[u8]) -> Result<LowerFile, Errno> {
+    fn describe(&mut self, _: &[u8]) -> Result<(LowerFile, Owner), Errno> {
         Err(ENOENT)
     }
 
@@ -98,20 +99,22 @@ impl FileSystem {
         if self.lower.contains_key(&node) {
             return Ok(Some(node));
         }
-        let inode = match lower.describe(&path) {
-            Ok(LowerFile::Regular { mode, size, modified }) => Inode {
+        let (file, owner) = match lower.describe(&path) {
+            Err(ENOENT) => return Ok(None),
+            result => result?,
+        };
+        // The ordinary user owns everything, so that a server can use its package's folders without any privilege.
+        let owner = if self.owner == Owner::ROOT { owner } else { self.owner };
+        let inode = match file {
+            LowerFile::Regular { mode, size, modified } => Inode {
                 contents: Contents::hole(size),
                 origin: Some(path),
-                ..Inode::new(FileType::Regular, mode, self.owner, modified - FileTime::from(EPOCH))
+                ..Inode::new(FileType::Regular, mode, owner, modified - FileTime::from(EPOCH))
             },
-            Ok(LowerFile::Directory(mode)) => {
-                Inode { origin: Some(path), ..Inode::new(FileType::Directory, mode, self.owner, 0) }
+            LowerFile::Directory(mode) => {
+                Inode { origin: Some(path), ..Inode::new(FileType::Directory, mode, owner, 0) }
             }
-            Ok(LowerFile::SymbolicLink(target)) => {
-                Inode::new(FileType::SymbolicLink, 0o777, self.owner, 0).pointing_to(&target)
-            }
-            Err(ENOENT) => return Ok(None),
-            Err(errno) => return Err(errno),
+            LowerFile::SymbolicLink(target) => Inode::new(FileType::SymbolicLink, 0o777, owner, 0).pointing_to(&target),
         };
         let is_volatile = parent.is_volatile;
         self.lower.insert(node, Inode { links: 1, entry: (directory, name.into()), is_volatile, ..inode });

@@ -1,26 +1,9 @@
-//! The files of `/etc` that say who and where a host is. They hide the real ones, so they are the same on every machine.
+//! The files of `/etc` that say who and where a host is. They hide the real ones, so that a run does not depend on the machine.
 
 use rumormill_core::coverage::hash;
-use rumormill_kernel::linux::HOME;
 use rumormill_kernel::net::address_of;
 
-/// The name of user 1000, unless a host chooses another.
-pub const USER: &str = "user";
-pub const ROOT: &str = "root";
-
-/// Debian's fixed accounts, to which servers that start as root change.
-const ACCOUNTS: [(&str, u32); 10] = [
-    (ROOT, 0),
-    ("daemon", 1),
-    ("bin", 2),
-    ("sys", 3),
-    ("mail", 8),
-    ("news", 9),
-    ("proxy", 13),
-    ("www-data", 33),
-    ("irc", 39),
-    ("nobody", 65_534),
-];
+use super::accounts;
 
 const OS_RELEASE: &str = "NAME=\"Linux\"\nID=linux\nPRETTY_NAME=\"Linux\"\nVERSION_ID=\"6.1\"\n";
 
@@ -52,11 +35,10 @@ pub fn names(all: &[String], own: &str) -> Vec<(String, String)> {
 
 /// Returns the accounts, the time zone and the identity of a host whose command runs as `user`.
 pub fn identity(host: &str, user: &str) -> Vec<(String, String)> {
-    let ordinary = if user == ROOT { USER } else { user };
-    let accounts = ACCOUNTS.into_iter().filter(|(name, _)| *name != ordinary).chain([(ordinary, 1000)]);
+    let [users, groups] = accounts::files(user);
     in_etc([
-        ("passwd", accounts.clone().map(|(name, id)| format!("{name}:x:{id}:{id}::{HOME}:/bin/sh\n")).collect()),
-        ("group", accounts.chain([("nogroup", 65_534)]).map(|(name, id)| format!("{name}:x:{id}:\n")).collect()),
+        ("passwd", users),
+        ("group", groups),
         ("machine-id", format!("{:016x}{:016x}\n", hash(host), hash(&[host]))),
         ("os-release", OS_RELEASE.into()),
         ("localtime", UTC.into()),

@@ -19,14 +19,14 @@ const IDS_PER_START: u32 = 10_000;
 const STARTS_MAX: u32 = 390;
 
 pub(super) struct Lives {
-    hosts: BTreeMap<u32, Biography>,
+    hosts: BTreeMap<u32, HostState>,
     programs: Arc<Programs>,
     /// Whether the run reuses nothing. It is still compared with earlier ones.
     pub is_cold: bool,
 }
 
 #[derive(Default)]
-struct Biography {
+struct HostState {
     /// None after a failure.
     life: Option<Life>,
     /// How often the host has started its command.
@@ -79,8 +79,8 @@ impl Lives {
         activation: Activation,
         fault_point: &dyn Fn(&str) -> bool,
     ) -> Result<Outcome, String> {
-        let biography = self.hosts.entry(host).or_default();
-        let Some(life) = &mut biography.life else { return Ok(Outcome::default()) };
+        let state = self.hosts.entry(host).or_default();
+        let Some(life) = &mut state.life else { return Ok(Outcome::default()) };
         let mut task = Task { before: life.key, key: life.key.then(&activation), activation, fires: Vec::new() };
         life.key = task.key;
         let may_recall = !self.is_cold && life.processes.is_none();
@@ -91,9 +91,9 @@ impl Lives {
             None => life.catch_up(&self.programs, self.is_cold, fault_point)?,
         };
         life.may_leave_remains = outcome.may_leave_remains;
-        biography.has_served |= outcome.has_served;
+        state.has_served |= outcome.has_served;
         if outcome.failure.is_some() {
-            biography.life = None;
+            state.life = None;
         }
         Ok(outcome)
     }

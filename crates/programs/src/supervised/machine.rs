@@ -12,7 +12,7 @@ use super::activation::{Activation, Birth, Cause, Outcome};
 use super::guest::{Program, Running};
 use super::policy::{Fate, Restart};
 use super::programs::Host;
-use super::shelf::Shelf;
+use super::snapshot_cache::SnapshotCache;
 use super::tape::Processes;
 use super::tracees::{Image, Tracees};
 
@@ -56,7 +56,7 @@ impl Machine {
     pub fn boot(
         Birth { host, boot, remains, own_seed, .. }: Birth,
         tracees: Tracees,
-        tapes: Option<Rc<Shelf>>,
+        tapes: Option<Rc<SnapshotCache>>,
     ) -> Self {
         let is_of_0_1_2 = boot.situation.file_system.is_none();
         let is_first_life = boot.situation.incarnation == 0;

@@ -14,7 +14,7 @@ use super::cache::Key;
 use super::lock;
 use super::machine::{Machine, Snapshot};
 use super::memo::{Entry, Memo};
-use super::shelf::{Shelf, WORK_MIN};
+use super::snapshot_cache::{SnapshotCache, WORK_MIN};
 use super::tracees::{Tools, Tracees};
 
 /// Within a repetition, there is this many times as much work between two snapshots as before one at its end.
@@ -29,7 +29,7 @@ pub(super) struct Ticket {
 
 pub(super) struct Machines {
     running: BTreeMap<Ticket, Running>,
-    shelf: Rc<Shelf>,
+    snapshots: Rc<SnapshotCache>,
     tools: Rc<Tools>,
 }
 
@@ -43,7 +43,7 @@ struct Running {
 
 impl Machines {
     pub fn new(memo: Arc<Memo>, tools: Tools) -> Self {
-        Self { running: BTreeMap::new(), shelf: Rc::new(Shelf::new(memo)), tools: Rc::new(tools) }
+        Self { running: BTreeMap::new(), snapshots: Rc::new(SnapshotCache::new(memo)), tools: Rc::new(tools) }
     }
 
     pub fn is_idle(&self) -> bool {
@@ -74,7 +74,7 @@ impl Machines {
                 let spacing = if ends_shared_start || left == 0 { 1 } else { SPACING };
                 let is_worth_it = running.unsaved_work >= spacing * running.snapshot_cost.max(WORK_MIN);
                 if (is_repeating || ends_shared_start) && is_worth_it {
-                    running.save(&self.shelf, task.before);
+                    running.save(&self.snapshots, task.before);
                 }
             }
             // The simulator has already moved past the fault points of the earlier tasks.
@@ -86,15 +86,15 @@ impl Machines {
     /// Returns the latest snapshot that precedes one of the tasks, with the index of that task.
     fn restore(&self, tasks: &[Task]) -> Option<(usize, Running)> {
         tasks.iter().enumerate().rev().find_map(|(index, task)| {
-            let snapshot = self.shelf.get::<Snapshot>(task.before)?;
+            let snapshot = self.snapshots.get::<Snapshot>(task.before)?;
             let began = Instant::now();
             let machine = snapshot.restore().inspect_err(|errno| {
                 note_obstacle(
-                    &self.shelf,
+                    &self.snapshots,
                     snapshot.name(),
                     format!("a snapshot could not be restored ({})", errno.desc()),
                 );
-                self.shelf.remove(task.before);
+                self.snapshots.remove(task.before);
             });
             tracing::debug!(
                 "restored {} in {:?}, {} activations behind",
@@ -120,7 +120,7 @@ impl Machines {
         let began = Instant::now();
         if let Cause::Boot(birth) = activation.cause {
             activation.cause = Cause::Restart(birth.pid);
-            let tapes = (birth.own_seed.is_some() && !ticket.is_cold).then(|| Rc::clone(&self.shelf));
+            let tapes = (birth.own_seed.is_some() && !ticket.is_cold).then(|| Rc::clone(&self.snapshots));
             let machine = Machine::boot(*birth, Tracees::new(Rc::clone(&self.tools)), tapes);
             self.running
                 .insert(ticket, Running { machine, unsaved_work: Duration::ZERO, snapshot_cost: Duration::ZERO });
@@ -129,7 +129,7 @@ impl Machines {
         let seconds = activation.clocks.monotonic as f64 / 1e9;
         tracing::trace!("activation of {} at {seconds:.9} s", running.machine.name());
 
-        let memo = &self.shelf.memo;
+        let memo = &self.snapshots.memo;
         let mut fires = fires.into_iter();
         let mut agrees = true;
         let outcome = running.machine.activate(activation, &mut |name| {
@@ -152,20 +152,20 @@ impl Machines {
 }
 
 impl Running {
-    fn save(&mut self, shelf: &Shelf, key: Key) {
+    fn save(&mut self, snapshots: &SnapshotCache, key: Key) {
         let began = Instant::now();
-        match self.machine.snapshot(shelf.memo.snapshot_budget()) {
+        match self.machine.snapshot(snapshots.memo.snapshot_budget()) {
             Ok((snapshot, bytes)) => {
                 tracing::debug!("saved {} in {:?}, {} KiB", snapshot.name(), began.elapsed(), bytes >> 10);
-                shelf.put(key, snapshot, bytes);
+                snapshots.put(key, snapshot, bytes);
             }
-            Err(why) => note_obstacle(shelf, self.machine.name(), why),
+            Err(why) => note_obstacle(snapshots, self.machine.name(), why),
         }
         self.unsaved_work = Duration::ZERO;
         self.snapshot_cost = began.elapsed();
     }
 }
 
-fn note_obstacle(shelf: &Shelf, host: &str, why: String) {
-    lock(&shelf.memo.obstacles).entry(host.into()).or_insert(why);
+fn note_obstacle(snapshots: &SnapshotCache, host: &str, why: String) {
+    lock(&snapshots.memo.obstacles).entry(host.into()).or_insert(why);
 }

@@ -425,8 +425,20 @@ impl Launch for Supervised {
     }
 
     fn init(_: &Config, Init { seat, rng, .. }: Init) -> Self {
-        let (driver, calls, tail, error, client, node, fate, started, starting, input) = Default::default();
-        Self { number: seat.peerid, rng, driver, calls, tail, error, client, node, fate, started, starting, input }
+        Self {
+            number: seat.peerid,
+            rng,
+            driver: Driver::default(),
+            calls: 0,
+            tail: VecDeque::new(),
+            error: None,
+            client: None,
+            node: None,
+            fate: Fate::default(),
+            started: (Instant::ZERO, Duration::ZERO),
+            starting: None,
+            input: String::new(),
+        }
     }
 
     fn request_with(_: &Config, text: &str) -> Option<String> {

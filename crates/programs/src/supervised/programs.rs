@@ -17,7 +17,7 @@ use serde::Deserialize;
 use super::memo::{Memo, SNAPSHOT_BYTES};
 use super::policy::{Policy, Restart};
 use super::runner::Runners;
-use super::{Config, Environment, etc, lock};
+use super::{Config, Environment, accounts, etc, lock};
 use crate::maelstrom::simulated::Settings;
 
 const HOSTS_MAX: usize = 200;
@@ -85,7 +85,7 @@ struct Declared {
 
 impl Declared {
     fn user(&self) -> Result<&str, String> {
-        let user = self.user.as_deref().unwrap_or(etc::USER);
+        let user = self.user.as_deref().unwrap_or(accounts::USER);
         let is_plain = user.starts_with(|it: char| it.is_ascii_alphabetic() || it == '_')
             && user.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
         let advice = "write \"root\", or a name of up to 32 letters, digits and '-' for the ordinary user";
@@ -294,7 +294,7 @@ impl Programs {
             system_files: etc::identity(name, declared.user()?),
             disk_bytes: declared.disk_bytes()?,
             has_disk_errors: self.has_disk_errors,
-            is_root: declared.user()? == etc::ROOT,
+            is_root: declared.user()? == accounts::ROOT,
             is_client: declared.client,
             policy: Policy {
                 restart: declared.restart,
@@ -316,8 +316,11 @@ impl Programs {
 
     /// Returns the absolute path of a real file that an argument names.
     fn file(&self, host: &Declared, word: &str) -> Option<String> {
-        let file = Some(self.folder.join(word)).filter(|file| file.is_file() && !host.files.contains_key(word))?;
-        file.to_str().map(String::from)
+        let file = self.folder.join(word);
+        // The host has its own of these, such as `/dev/stderr`.
+        let is_synthetic = ["/dev", "/proc", "/sys"].iter().any(|folder| file.starts_with(folder));
+        let is_real = file.is_file() && !is_synthetic && !host.files.contains_key(word);
+        file.to_str().filter(|_| is_real).map(String::from)
     }
 
     /// Returns a hash of each executable, interpreter and file that the commands name.

@@ -19,7 +19,7 @@ use rumormill_kernel::linux::{
 };
 
 use super::cache::Key;
-use super::shelf::{Shelf, WORK_MIN};
+use super::snapshot_cache::{SnapshotCache, WORK_MIN};
 use super::tracees::{Image, Time, Tracees};
 
 /// A tape ends after this many bytes, since a program that reads or writes so much has long started.
@@ -42,7 +42,7 @@ struct State {
 type Order = Box<dyn Fn(&mut Tracees)>;
 
 struct Tape {
-    shelf: Rc<Shelf>,
+    snapshots: Rc<SnapshotCache>,
     /// Stands for all orders so far.
     key: Key,
     bytes: usize,
@@ -56,9 +56,9 @@ fn image_key(order: Key) -> Key {
 
 impl Tape {
     fn save_image(&self, tracees: &Tracees) {
-        if let Ok(image) = tracees.freeze(self.shelf.memo.snapshot_budget()) {
+        if let Ok(image) = tracees.freeze(self.snapshots.memo.snapshot_budget()) {
             let bytes = image.bytes;
-            self.shelf.put(image_key(self.key), image, bytes);
+            self.snapshots.put(image_key(self.key), image, bytes);
         }
     }
 
@@ -66,7 +66,7 @@ impl Tape {
     fn catch_up(&mut self, tracees: &mut Tracees) {
         let Some(mut backlog) = self.backlog.take() else { return };
         let restore = |(index, (key, _)): (usize, &(Key, Order))| {
-            Some((index, self.shelf.get::<Image>(image_key(*key))?.thaw().ok()?))
+            Some((index, self.snapshots.get::<Image>(image_key(*key))?.thaw().ok()?))
         };
         if let Some((index, restored)) = backlog.iter().enumerate().rev().find_map(restore) {
             tracing::debug!("restored a start after {index} of {} orders", backlog.len());
@@ -89,7 +89,7 @@ impl State {
         let tape = self.tape.as_mut()?;
         let key = tape.key.then(question);
         let answer =
-            tape.backlog.as_mut().and_then(|backlog| tape.shelf.get(key).inspect(|_| backlog.push((key, order()))));
+            tape.backlog.as_mut().and_then(|backlog| tape.snapshots.get(key).inspect(|_| backlog.push((key, order()))));
         if answer.is_none() {
             tape.catch_up(&mut self.tracees);
         }
@@ -102,7 +102,7 @@ impl State {
         match (&mut self.tape, answer) {
             (Some(tape), Some(answer)) if tape.bytes + bytes < BYTES_MAX => {
                 tape.bytes += ORDER_BYTES + bytes;
-                tape.shelf.put(tape.key, answer.clone(), size_of::<Answer>() + bytes);
+                tape.snapshots.put(tape.key, answer.clone(), size_of::<Answer>() + bytes);
             }
             _ => self.tape = None,
         }
@@ -117,9 +117,10 @@ impl State {
 }
 
 impl Processes {
-    /// With a shelf, what the new processes do is played from there or recorded there.
-    pub fn new(tracees: Tracees, shelf: Option<Rc<Shelf>>) -> Self {
-        let tape = shelf.map(|shelf| Tape { shelf, key: Key::default(), bytes: 0, backlog: Some(Vec::new()) });
+    /// With a cache, what the new processes do is played from there or recorded there.
+    pub fn new(tracees: Tracees, snapshots: Option<Rc<SnapshotCache>>) -> Self {
+        let tape =
+            snapshots.map(|snapshots| Tape { snapshots, key: Key::default(), bytes: 0, backlog: Some(Vec::new()) });
         Self(RefCell::new(State { tracees, tape }))
     }
 

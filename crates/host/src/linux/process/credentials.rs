@@ -11,6 +11,8 @@ use crate::linux::prelude::*;
 pub const UNCHANGED: u32 = u32::MAX;
 
 pub const ROOT_CAPABILITIES: u32 = 0xa804_25fb;
+const CAPABILITY_VERSION_1: u32 = 0x1998_0330;
+const CAPABILITY_VERSION_2: u32 = 0x2007_1026;
 const CAPABILITY_VERSION_3: u32 = 0x2008_0522;
 const GROUPS_MAX: usize = 65_536;
 
@@ -193,18 +195,31 @@ pub fn sys_setgroups(cx: &mut Context<'_>, count: u32, list: Pointer<u32>) -> Re
     Ok(())
 }
 
-pub fn sys_capget(cx: &mut Context<'_>, header: Pointer<CapabilityHeader>, sets: Pointer<[Capabilities; 2]>) -> Result {
-    let CapabilityHeader { version, pid } = cx.read(header)?;
-    if version != CAPABILITY_VERSION_3 {
-        // capget(2): this is how a program asks for the version.
-        cx.write(header, CapabilityHeader { version: CAPABILITY_VERSION_3, pid })?;
-        return ensure(sets.is_null(), EINVAL);
+/// Returns how many words a set has in the header's version. For an unknown one, capget(2) stores the preferred version.
+fn words_in_set(cx: &mut Context<'_>, pointer: Pointer<CapabilityHeader>) -> Result<usize> {
+    let header = cx.read(pointer)?;
+    match header.version {
+        CAPABILITY_VERSION_1 => Ok(1),
+        CAPABILITY_VERSION_2 | CAPABILITY_VERSION_3 => Ok(2),
+        _ => cx.write(pointer, CapabilityHeader { version: CAPABILITY_VERSION_3, ..header }).and(Err(EINVAL.into())),
     }
-    let held = cx.kernel.processes[cx.named_process(pid)?].credentials.capabilities();
-    cx.write_optional(sets, [Capabilities { effective: held, permitted: held, inheritable: 0 }, Zeroable::zeroed()])
 }
 
-pub fn sys_capset(cx: &mut Context<'_>, _: Pointer<CapabilityHeader>, sets: Pointer<Capabilities>) -> Result {
+pub fn sys_capget(cx: &mut Context<'_>, header: Pointer<CapabilityHeader>, sets: Pointer<Capabilities>) -> Result {
+    let words = match words_in_set(cx, header) {
+        // This is how a program asks for the version.
+        Ok(_) | Err(Error::Errno(EINVAL)) if sets.is_null() => return Ok(()),
+        words => words?,
+    };
+    let pid = cx.read(header)?.pid;
+    ensure(pid >= 0, EINVAL)?;
+    let held = cx.kernel.processes[cx.named_process(pid)?].credentials.capabilities();
+    let all = [Capabilities { effective: held, permitted: held, inheritable: 0 }, Zeroable::zeroed()];
+    cx.write_array(sets, &all[..words])
+}
+
+pub fn sys_capset(cx: &mut Context<'_>, header: Pointer<CapabilityHeader>, sets: Pointer<Capabilities>) -> Result {
+    words_in_set(cx, header)?;
     let wanted = cx.read(sets)?;
     let held = cx.credentials().capabilities();
     let permitted = if cx.process().settings.keeps_capabilities { ROOT_CAPABILITIES } else { held };

@@ -10,9 +10,10 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 
 use nix::libc::{EIO, ENOENT};
-use rumormill_kernel::fs::{FileType, Lower, LowerFile};
+use rumormill_kernel::fs::{FileType, Lower, LowerFile, Owner};
 use rumormill_kernel::{Errno, SECOND};
 
+use super::super::accounts::is_system_id;
 use super::super::lock;
 
 type Listing = Vec<(Vec<u8>, FileType)>;
@@ -54,12 +55,14 @@ fn visible_type(path: &Path, kind: fs::FileType) -> Option<FileType> {
 }
 
 impl Lower for RealFiles {
-    fn describe(&mut self, path: &[u8]) -> Result<LowerFile, Errno> {
+    fn describe(&mut self, path: &[u8]) -> Result<(LowerFile, Owner), Errno> {
         let path = as_path(path);
         // A folder that the user cannot enter looks empty, so that a host can keep its own files there.
         let metadata = fs::symlink_metadata(path).or(Err(ENOENT))?;
         let mode = metadata.mode() & 0o1777;
-        Ok(match visible_type(path, metadata.file_type()).ok_or(ENOENT)? {
+        // A package's accounts keep their files. Those of people are root's, whoever has installed them.
+        let [user, group] = [metadata.uid(), metadata.gid()].map(|id| if is_system_id(id) { id } else { 0 });
+        let file = match visible_type(path, metadata.file_type()).ok_or(ENOENT)? {
             FileType::Directory => LowerFile::Directory(mode | 0o700),
             FileType::SymbolicLink => {
                 LowerFile::SymbolicLink(fs::read_link(path).map_err(errno_of)?.into_os_string().into_vec())
@@ -69,7 +72,8 @@ impl Lower for RealFiles {
                 size: metadata.len() as usize,
                 modified: i128::from(metadata.mtime()) * i128::from(SECOND) + i128::from(metadata.mtime_nsec()),
             },
-        })
+        };
+        Ok((file, Owner { user, group }))
     }
 
     fn list(&mut self, path: &[u8]) -> Result<Listing, Errno> {

@@ -12,12 +12,12 @@ use super::memo::Memo;
 /// A snapshot must save at least this much work. Real time decides where snapshots are, and so no result.
 pub(super) const WORK_MIN: Duration = Duration::from_millis(4);
 
-pub(super) struct Shelf {
+pub(super) struct SnapshotCache {
     pub memo: Arc<Memo>,
     items: RefCell<Cache<Rc<dyn Any>>>,
 }
 
-impl Shelf {
+impl SnapshotCache {
     pub fn new(memo: Arc<Memo>) -> Self {
         Self { memo, items: RefCell::default() }
     }
