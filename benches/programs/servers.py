@@ -114,8 +114,10 @@ def main(part: str = "seeds", *names: str) -> None:
     os.environ["PATH"] = os.pathsep.join([*folders, os.environ["PATH"]])
     shutil.copytree(ROOT / "examples/servers", ".", dirs_exist_ok=True, ignore=shutil.ignore_patterns("shop"))
     shutil.copy(ROOT / "examples/maelstrom/node.py", ".")
-    measure(RUMORMILL, "store", "init", "--dir=shop", "--hosts=10.0.0.1,10.0.0.2,10.0.0.3")
-    PARTS[part]({name: EXAMPLES[name] for name in names or EXAMPLES if can_run(name)})
+    examples = {name: EXAMPLES[name] for name in names or EXAMPLES if can_run(name)}
+    if "store" in examples:
+        measure(RUMORMILL, "store", "init", "--dir=shop", "--hosts=10.0.0.1,10.0.0.2,10.0.0.3")
+    PARTS[part](examples)
 
 
 if __name__ == "__main__":

@@ -90,6 +90,11 @@ fn without_a_workload_a_parent_may_examine_the_crash_of_its_own_copy() {
         );
         simulate(folder.path(), 1).expect(code);
     }
+    for (command, code) in [("sys.executable, '-Sc', 'import os; os.abort()'", 0), ("'sh', '-c', 'kill -ABRT $$'", 1)] {
+        let script = format!("import subprocess, sys; subprocess.run([{command}])");
+        write(folder.path(), 1, &format!("servers([host('a', ['python3', '-Sc', {script:?}])])"), &downs(&[]));
+        simulate(folder.path(), 1).expect(code);
+    }
 }
 
 #[test]

@@ -110,6 +110,13 @@ fn only_a_host_of_root_sees_the_accounts_of_packages_and_their_files() {
 }
 
 #[test]
+fn a_run_that_ends_before_its_programs_have_run_is_no_pass() {
+    let folder = folder();
+    write(folder.path(), 1, "servers([host('a', ['sh', '-c', 'sleep 1; exit 1'])])", "");
+    simulate(folder.path(), 1).expect(3).expect_stderr(&["before its programs had done anything"]);
+}
+
+#[test]
 fn a_store_to_a_mapped_file_survives_a_kill_and_may_miss_a_power_cut_unless_it_is_synced() {
     const PROGRAM: &str = "
 import mmap, os, sys, time

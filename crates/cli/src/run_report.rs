@@ -81,6 +81,13 @@ impl Ended {
         if let Some(changes) = &self.changes {
             print(&no_longer_fails(changes));
         } else if let Some(why) = self.assessment.iter().flat_map(|it| &it.gaps).find(|it| it.gap == Gap::Idle) {
+            let has_programs = self.assessment.iter().any(|it| !it.summary.activity.unfinished.is_empty());
+            if has_programs && file.virtual_seconds == 0.0 && !self.allowed.contains(&Gap::Idle) {
+                let why = "the run ended at 0 s, before its programs had done anything; give it clients, faults, or \
+                           stop = time_limit(\"10s\")";
+                print(&format!("{}: {why}", output::strong("inconclusive")));
+                return INCONCLUSIVE;
+            }
             let cause = why.text.lines().next().unwrap_or_default().replace("every run", "the run");
             (!self.allowed.contains(&Gap::Idle)).then(|| output::note(&format!("warning: {cause}")));
         }

@@ -6,8 +6,8 @@ use crate::Checked;
 use rumormill_core::explanation::Explanation;
 use rumormill_core::trace::Event;
 use rumormill_core::{Duration, Instant, Outcome};
-use rumormill_sim::StopRule;
 use rumormill_sim::search::Subject;
+use rumormill_sim::{Settings, StopRule};
 use rumormill_trace::{Build, RunFile};
 use serde::Serialize;
 
@@ -82,7 +82,7 @@ impl Workbench {
     /// # Errors
     /// When its protocol is unknown or cannot run.
     pub fn explain(&self, run: &RunFile, is_cancelled: &dyn Fn() -> bool) -> Result<Option<Explanation>, Problem> {
-        self.subject_of(run)?.explain(&settings_of(run, 1), is_cancelled).map_err(Problem::new)
+        explain(&self.subject_of(run)?, &settings_of(run, 1), is_cancelled).map_err(Problem::new)
     }
 
     /// Runs a simulation again, and passes its events to `sink`: see [`Subject::events`].
@@ -115,4 +115,18 @@ pub fn settings_of(run: &RunFile, threads: u32) -> rumormill_sim::Settings {
         run.time_limit_s.and_then(|limit| Duration::try_from_secs_f64(limit).ok()).unwrap_or(Duration::MAX);
     settings.stop = if run.stop == "time-limit" { StopRule::TimeLimit } else { StopRule::TargetsMet };
     settings
+}
+
+/// Explains a run, and says so if that was cut short.
+pub(super) fn explain(
+    subject: &Subject,
+    settings: &Settings,
+    is_cancelled: &dyn Fn() -> bool,
+) -> Result<Option<Explanation>, String> {
+    let mut explanation = subject.explain(settings, is_cancelled)?;
+    if let Some(explanation) = explanation.as_mut().filter(|_| is_cancelled()) {
+        let remark = "The replays ended early, so a shorter explanation or a nearer passing run may exist.";
+        explanation.remarks.push(remark.into());
+    }
+    Ok(explanation)
 }

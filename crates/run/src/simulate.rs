@@ -12,7 +12,7 @@ use rumormill_trace::{Messages, RunFile, Target};
 
 use super::handle::{FaultRequest, InjectError};
 use super::start::{End, Running};
-use super::{Progress, Speed, limits, trial};
+use super::{Progress, Speed, limits, replay, trial};
 
 /// The target wall-clock duration of one simulation step at full speed. It bounds the delay of a stop request.
 const SLICE: Duration = Duration::from_millis(40);
@@ -73,10 +73,7 @@ impl Running {
         }
         let (settings, began) = (Settings { plan: file.plan.clone(), ..self.resolved.settings() }, Wall::now());
         let is_cancelled = || self.control.is_stopped() || began.elapsed() > EXPLAIN_TIMEOUT;
-        let mut explanation = self.protocol.subject(&file.checks)?.explain(&settings, &is_cancelled).ok()??;
-        let remark = "The replays ended early, so a shorter explanation or a nearer passing run may exist.";
-        explanation.remarks.extend(is_cancelled().then(|| remark.into()));
-        Some(explanation)
+        replay::explain(&self.protocol.subject(&file.checks)?, &settings, &is_cancelled).ok()?
     }
 
     fn drive(&mut self, simulation: &mut dyn Simulated) -> (Outcome, Option<String>) {

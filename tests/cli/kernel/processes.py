@@ -3,8 +3,10 @@
 import os
 import resource
 import select
+import shutil
 import signal
 import struct
+import subprocess
 import time
 from signal import SIG_BLOCK, SIGALRM, SIGCHLD, SIGCONT, SIGKILL, SIGRTMIN, SIGSTOP, SIGTERM, SIGUSR1
 
@@ -89,6 +91,39 @@ def each_version_of_capabilities():
     for version in (0x19980330, 0x20071026, 0x20080522, 0):
         header, sets = longs(version), longs(-1, -1, -1)
         see([attempt(c, "capget", header, sets), hex(header[0]), sets[2] == -1, attempt(c, "capget", longs(version), 0)])
+
+
+@case
+def capabilities_can_outlast_root():
+    def hold(bits):
+        return attempt(c, "capset", longs(0x20080522), struct.pack("6I", bits, bits, 0, 0, 0, 0))
+
+    set_gid, set_uid, keep = 1 << 6, 1 << 7, 8
+    for keeps in (0, 1):
+
+        def change(keeps=keeps):
+            c("prctl", keep, keeps)
+            see([attempt(os.setresuid, 7, 7, 7), attempt(os.setgid, 8), hold(set_gid), attempt(os.setgid, 8)])
+            see([hold(set_gid | set_uid), attempt(os.setuid, 0)])
+
+        in_child(change)
+    see([hold(0), attempt(os.chown, ".", 7, 7), attempt(os.setgroups, [])])
+
+
+@case
+def a_program_takes_the_ids_of_its_file():
+    shutil.copy("/usr/bin/id", "id")
+    see(os.chown, "id", 7, 8)
+    os.chmod("id", 0o6755)
+    allows_gain = c("prctl", 39, 0, 0, 0, 0) == 0 and not os.statvfs(".").f_flag & os.ST_NOSUID
+    for is_confined in (False, True):
+
+        def check(is_confined=is_confined):
+            is_confined and c("prctl", 38, 1, 0, 0, 0)  # PR_SET_NO_NEW_PRIVS
+            expected = os.stat("id")[4:6] if allows_gain and not is_confined else (os.geteuid(), os.getegid())
+            assert tuple(int(subprocess.check_output(["./id", it])) for it in ("-u", "-g")) == expected
+
+        in_child(check)
 
 
 @case

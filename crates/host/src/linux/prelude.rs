@@ -9,6 +9,7 @@ pub(super) use libc::{
 pub(super) use super::abi::{self, Address, AtFlags, Events, Fd, OpenFlags, Pointer, Text, flags};
 pub(super) use super::context::{Context, Error, Result, ensure, refuse};
 pub(super) use super::file::{File, FileId, Kind, Operations};
+pub(super) use super::process::capabilities::Capability;
 pub(super) use super::table::Table;
 pub(super) use super::wait::{Channel, Timeout, WaitEnd};
 pub(super) use super::{Kernel, Pid, Tid};

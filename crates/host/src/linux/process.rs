@@ -1,5 +1,6 @@
 //! The rows of the tables of processes and threads.
 
+pub mod capabilities;
 pub mod clone;
 pub mod credentials;
 pub mod exec;

@@ -73,7 +73,10 @@ impl Context<'_> {
     /// Applies the rules of path_resolution(7) to a mode that includes the type. `asker` has the caller's real or
     /// effective ids.
     pub fn check_mode(&self, mode: u32, owner: Owner, wanted: Access, asker: Owner) -> Result {
-        let granted = if asker.user == 0 {
+        // access(2) goes by the real user, with all capabilities if that is root.
+        let is_effective = asker == self.credentials().effective();
+        let overrides = if is_effective { self.can(Capability::DAC_OVERRIDE) } else { asker.user == 0 };
+        let granted = if overrides {
             let is_executable = mode & libc::S_IFMT == libc::S_IFDIR || mode & 0o111 != 0;
             if is_executable { 0o7 } else { 0o6 }
         } else if asker.user == owner.user {
@@ -98,6 +101,7 @@ impl Context<'_> {
     }
 
     fn owns(&self, node: Node) -> bool {
-        self.is_root() || self.kernel.files.inode(node).attributes.owner.user == self.credentials().user.effective
+        self.can(Capability::FOWNER)
+            || self.kernel.files.inode(node).attributes.owner.user == self.credentials().user.effective
     }
 }

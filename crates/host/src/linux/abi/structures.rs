@@ -369,7 +369,7 @@ pub struct CapabilityHeader {
 /// `__user_cap_data_struct`
 #[derive(Clone, Copy, Pod, Zeroable)]
 #[repr(C)]
-pub struct Capabilities {
+pub struct CapabilityWords {
     pub effective: u32,
     pub permitted: u32,
     pub inheritable: u32,

@@ -11,7 +11,7 @@ use crate::linux::file::{
     splice, sync, timerfd,
 };
 use crate::linux::memory::{futex, segments, semaphores};
-use crate::linux::process::{clone, credentials, exec, exit, groups, limits, prctl, priority};
+use crate::linux::process::{capabilities, clone, credentials, exec, exit, groups, limits, prctl, priority};
 use crate::linux::signal::{masks, sending};
 use crate::linux::socket::{connections, messages, options};
 use crate::linux::time::timers;
@@ -193,8 +193,8 @@ pub(super) static ROWS: &[Row] = rows! {
     SYS_recvmsg => whole!(messages::sys_recvmsg),
     SYS_recvmmsg => whole!(messages::sys_recvmmsg),
     SYS_sendmmsg => partial!(messages::sys_sendmmsg, "no urgent data, and no TCP Fast Open"),
-    SYS_setsockopt => partial!(options::sys_setsockopt, "see [the table of options](../crates/host/src/linux/socket/options.rs)"),
-    SYS_getsockopt => partial!(options::sys_getsockopt, "see [the table of options](../crates/host/src/linux/socket/options.rs)"),
+    SYS_setsockopt => partial!(options::sys_setsockopt, "the usual options of `SOL_SOCKET`, IP, IPv6, TCP and UDP; no filters, zero-copy or source-specific multicast"),
+    SYS_getsockopt => partial!(options::sys_getsockopt, "the usual options of `SOL_SOCKET`, IP, IPv6, TCP and UDP; no filters, zero-copy or source-specific multicast"),
 
     // Memory
     SYS_futex => partial!(futex::sys_futex, "no requeueing with priority inheritance"),
@@ -236,10 +236,10 @@ pub(super) static ROWS: &[Row] = rows! {
     SYS_getresgid => whole!(credentials::sys_getresgid),
     SYS_setfsuid => partial!(credentials::sys_setfsuid, "only with the effective id"),
     SYS_setfsgid => partial!(credentials::sys_setfsgid, "only with the effective id"),
-    SYS_capget => whole!(credentials::sys_capget),
-    SYS_capset => partial!(credentials::sys_capset, "root keeps its capabilities, and nobody else gets any"),
-    SYS_execve => partial!(exec::sys_execve, "no programs of 32 bits; set-ID bits have no effect, as with `nosuid`"),
-    SYS_execveat => partial!(exec::sys_execveat, "no programs of 32 bits; set-ID bits have no effect, as with `nosuid`"),
+    SYS_capget => whole!(capabilities::sys_capget),
+    SYS_capset => whole!(capabilities::sys_capset),
+    SYS_execve => partial!(exec::sys_execve, "no programs of 32 bits, and no capabilities of files"),
+    SYS_execveat => partial!(exec::sys_execveat, "no programs of 32 bits, and no capabilities of files"),
     SYS_exit => whole!(exit::sys_exit),
     SYS_wait4 => whole!(exit::sys_wait4),
     SYS_exit_group => whole!(exit::sys_exit_group),

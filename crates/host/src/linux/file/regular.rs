@@ -152,7 +152,7 @@ impl Context<'_> {
     /// chmod(2): an ordinary user's write clears them.
     fn clear_set_id_bits(&mut self, node: Node) {
         let bits = set_id_bits(self.kernel.files.inode(node).attributes.mode);
-        if bits != 0 && !self.is_root() {
+        if bits != 0 && !self.can(Capability::FSETID) {
             self.kernel.files.set_attributes(node, "mode", |it| it.mode &= !bits);
         }
     }

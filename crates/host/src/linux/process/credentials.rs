@@ -1,19 +1,15 @@
 //! Users and groups: see credentials(7).
 //!
-//! Linux keeps them for each thread, and libc repeats a change in all. Here they belong to the process. Root has the
-//! capabilities that it has in a Docker container, and nobody else has any.
+//! Linux keeps them for each thread, and libc repeats a change in all. Here they belong to the process.
 
-use crate::fs::Owner;
-use crate::linux::abi::{Capabilities, CapabilityHeader};
+use super::capabilities::Capabilities;
+use crate::fs::{Attributes, Owner};
 use crate::linux::prelude::*;
+use crate::linux::vfs::attributes::set_id_bits;
 
 /// The id that leaves one as it is.
 pub const UNCHANGED: u32 = u32::MAX;
 
-pub const ROOT_CAPABILITIES: u32 = 0xa804_25fb;
-const CAPABILITY_VERSION_1: u32 = 0x1998_0330;
-const CAPABILITY_VERSION_2: u32 = 0x2007_1026;
-const CAPABILITY_VERSION_3: u32 = 0x2008_0522;
 const GROUPS_MAX: usize = 65_536;
 
 #[derive(Clone)]
@@ -21,6 +17,7 @@ pub struct Credentials {
     pub user: Ids,
     pub group: Ids,
     pub groups: Vec<u32>,
+    pub capabilities: Capabilities,
 }
 
 #[derive(Clone, Copy)]
@@ -32,7 +29,7 @@ pub struct Ids {
 
 impl Credentials {
     pub fn new(Owner { user, group }: Owner) -> Self {
-        Self { user: Ids::all(user), group: Ids::all(group), groups: vec![group] }
+        Self { user: Ids::all(user), group: Ids::all(group), groups: vec![group], capabilities: Capabilities::of(user) }
     }
 
     pub fn effective(&self) -> Owner {
@@ -47,13 +44,21 @@ impl Credentials {
         self.group.effective == group || self.groups.contains(&group)
     }
 
-    pub fn capabilities(&self) -> u32 {
-        if self.user.effective == 0 { ROOT_CAPABILITIES } else { 0 }
-    }
-
-    pub fn save_effective(&mut self) {
+    /// Applies the rules of execve(2). `file` is the program, if its set-ID bits count.
+    pub fn execute(&mut self, file: Option<&Attributes>) {
+        let old = self.effective();
+        if let Some(Attributes { mode, owner, .. }) = file {
+            let bits = set_id_bits(*mode);
+            if bits & libc::S_ISUID != 0 {
+                self.user.effective = owner.user;
+            }
+            if bits & libc::S_ISGID != 0 {
+                self.group.effective = owner.group;
+            }
+        }
         self.user.saved = self.user.effective;
         self.group.saved = self.group.effective;
+        self.capabilities.follow_execution(self.user, self.effective() != old);
     }
 }
 
@@ -71,8 +76,11 @@ impl Ids {
     }
 
     /// setresuid(2): without privilege, each id can become only one of the three current ones.
-    fn set_each(&mut self, is_root: bool, real: u32, effective: u32, saved: u32) -> Result {
-        ensure(is_root || [real, effective, saved].iter().all(|id| *id == UNCHANGED || self.includes(*id)), EPERM)?;
+    fn set_each(&mut self, is_privileged: bool, real: u32, effective: u32, saved: u32) -> Result {
+        ensure(
+            is_privileged || [real, effective, saved].iter().all(|id| *id == UNCHANGED || self.includes(*id)),
+            EPERM,
+        )?;
         self.real = or_unchanged(real, self.real);
         self.effective = or_unchanged(effective, self.effective);
         self.saved = or_unchanged(saved, self.saved);
@@ -80,19 +88,19 @@ impl Ids {
     }
 
     /// setuid(2): root sets all three ids, and others only the effective one.
-    fn set(&mut self, is_root: bool, id: u32) -> Result {
+    fn set(&mut self, is_privileged: bool, id: u32) -> Result {
         ensure(id != UNCHANGED, EINVAL)?;
-        ensure(is_root || id == self.real || id == self.saved, EPERM)?;
-        *self = if is_root { Self::all(id) } else { Self { effective: id, ..*self } };
+        ensure(is_privileged || id == self.real || id == self.saved, EPERM)?;
+        *self = if is_privileged { Self::all(id) } else { Self { effective: id, ..*self } };
         Ok(())
     }
 
     /// setreuid(2): the saved id follows the effective one, unless that only returns to the real one.
-    fn set_real_and_effective(&mut self, is_root: bool, real: u32, effective: u32) -> Result {
-        ensure(is_root || [UNCHANGED, self.real, self.effective].contains(&real), EPERM)?;
+    fn set_real_and_effective(&mut self, is_privileged: bool, real: u32, effective: u32) -> Result {
+        ensure(is_privileged || [UNCHANGED, self.real, self.effective].contains(&real), EPERM)?;
         let keeps_saved = real == UNCHANGED && [UNCHANGED, self.real].contains(&effective);
         let saved = if keeps_saved { UNCHANGED } else { or_unchanged(effective, self.effective) };
-        self.set_each(is_root, real, effective, saved)
+        self.set_each(is_privileged, real, effective, saved)
     }
 
     fn report(self, cx: &mut Context<'_>, [real, effective, saved]: [Pointer<u32>; 3]) -> Result {
@@ -113,13 +121,27 @@ impl Context<'_> {
         &self.process().credentials
     }
 
+    /// Root may also raise its limits and priorities, as it can outside a container.
     pub fn is_root(&self) -> bool {
         self.credentials().user.effective == 0
     }
 
-    fn change_credentials(&mut self, change: impl FnOnce(&mut Credentials, bool) -> Result) -> Result {
-        let is_root = self.is_root();
-        change(&mut self.process_mut().credentials, is_root)
+    pub fn can(&self, capability: Capability) -> bool {
+        self.credentials().capabilities.effective.contains(capability)
+    }
+
+    fn change_user(&mut self, change: impl FnOnce(&mut Ids, bool) -> Result) -> Result {
+        let is_privileged = self.can(Capability::SETUID);
+        let Credentials { user, capabilities, .. } = &mut self.process_mut().credentials;
+        let old = *user;
+        change(user, is_privileged)?;
+        capabilities.follow_user(old, *user);
+        Ok(())
+    }
+
+    fn change_group(&mut self, change: impl FnOnce(&mut Ids, bool) -> Result) -> Result {
+        let is_privileged = self.can(Capability::SETGID);
+        change(&mut self.process_mut().credentials.group, is_privileged)
     }
 }
 
@@ -148,27 +170,27 @@ pub fn sys_getresgid(cx: &mut Context<'_>, real: Pointer<u32>, effective: Pointe
 }
 
 pub fn sys_setuid(cx: &mut Context<'_>, id: u32) -> Result {
-    cx.change_credentials(|it, is_root| it.user.set(is_root, id))
+    cx.change_user(|ids, is_privileged| ids.set(is_privileged, id))
 }
 
 pub fn sys_setgid(cx: &mut Context<'_>, id: u32) -> Result {
-    cx.change_credentials(|it, is_root| it.group.set(is_root, id))
+    cx.change_group(|ids, is_privileged| ids.set(is_privileged, id))
 }
 
 pub fn sys_setreuid(cx: &mut Context<'_>, real: u32, effective: u32) -> Result {
-    cx.change_credentials(|it, is_root| it.user.set_real_and_effective(is_root, real, effective))
+    cx.change_user(|ids, is_privileged| ids.set_real_and_effective(is_privileged, real, effective))
 }
 
 pub fn sys_setregid(cx: &mut Context<'_>, real: u32, effective: u32) -> Result {
-    cx.change_credentials(|it, is_root| it.group.set_real_and_effective(is_root, real, effective))
+    cx.change_group(|ids, is_privileged| ids.set_real_and_effective(is_privileged, real, effective))
 }
 
 pub fn sys_setresuid(cx: &mut Context<'_>, real: u32, effective: u32, saved: u32) -> Result {
-    cx.change_credentials(|it, is_root| it.user.set_each(is_root, real, effective, saved))
+    cx.change_user(|ids, is_privileged| ids.set_each(is_privileged, real, effective, saved))
 }
 
 pub fn sys_setresgid(cx: &mut Context<'_>, real: u32, effective: u32, saved: u32) -> Result {
-    cx.change_credentials(|it, is_root| it.group.set_each(is_root, real, effective, saved))
+    cx.change_group(|ids, is_privileged| ids.set_each(is_privileged, real, effective, saved))
 }
 
 pub fn sys_setfsuid(cx: &mut Context<'_>, id: u32) -> Result<u32> {
@@ -189,43 +211,8 @@ pub fn sys_getgroups(cx: &mut Context<'_>, capacity: i32, list: Pointer<u32>) ->
 }
 
 pub fn sys_setgroups(cx: &mut Context<'_>, count: u32, list: Pointer<u32>) -> Result {
-    ensure(cx.is_root(), EPERM)?;
+    ensure(cx.can(Capability::SETGID), EPERM)?;
     ensure(count as usize <= GROUPS_MAX, EINVAL)?;
     cx.process_mut().credentials.groups = cx.read_array(list, count as usize)?;
-    Ok(())
-}
-
-/// Returns how many words a set has in the header's version. For an unknown one, capget(2) stores the preferred version.
-fn words_in_set(cx: &mut Context<'_>, pointer: Pointer<CapabilityHeader>) -> Result<usize> {
-    let header = cx.read(pointer)?;
-    match header.version {
-        CAPABILITY_VERSION_1 => Ok(1),
-        CAPABILITY_VERSION_2 | CAPABILITY_VERSION_3 => Ok(2),
-        _ => cx.write(pointer, CapabilityHeader { version: CAPABILITY_VERSION_3, ..header }).and(Err(EINVAL.into())),
-    }
-}
-
-pub fn sys_capget(cx: &mut Context<'_>, header: Pointer<CapabilityHeader>, sets: Pointer<Capabilities>) -> Result {
-    let words = match words_in_set(cx, header) {
-        // This is how a program asks for the version.
-        Ok(_) | Err(Error::Errno(EINVAL)) if sets.is_null() => return Ok(()),
-        words => words?,
-    };
-    let pid = cx.read(header)?.pid;
-    ensure(pid >= 0, EINVAL)?;
-    let held = cx.kernel.processes[cx.named_process(pid)?].credentials.capabilities();
-    let all = [Capabilities { effective: held, permitted: held, inheritable: 0 }, Zeroable::zeroed()];
-    cx.write_array(sets, &all[..words])
-}
-
-pub fn sys_capset(cx: &mut Context<'_>, header: Pointer<CapabilityHeader>, sets: Pointer<Capabilities>) -> Result {
-    words_in_set(cx, header)?;
-    let wanted = cx.read(sets)?;
-    let held = cx.credentials().capabilities();
-    let permitted = if cx.process().settings.keeps_capabilities { ROOT_CAPABILITIES } else { held };
-    ensure((wanted.effective | wanted.permitted) & !permitted == 0, EPERM)?;
-    if wanted.effective != held {
-        cx.ignore("capset");
-    }
     Ok(())
 }

@@ -105,8 +105,11 @@ impl Context<'_> {
         if self.process().root != Place::Node(ROOT) {
             return refuse("execve after chroot");
         }
-        let ids = &self.process().credentials;
+        let mut ids = self.credentials().clone();
+        let may_gain = !self.process().settings.has_no_new_privileges;
+        ids.execute(may_gain.then_some(&self.kernel.files.inode(node).attributes));
         let auxiliary = vec![
+            (libc::AT_SECURE, (ids.effective() != ids.real()).into()),
             (libc::AT_UID, ids.user.real.into()),
             (libc::AT_EUID, ids.user.effective.into()),
             (libc::AT_GID, ids.group.real.into()),
@@ -120,6 +123,7 @@ impl Context<'_> {
         })?;
         self.kernel.drop_unused_memory(self.guest, node);
         let name = path.rsplit(|byte| *byte == b'/').next().unwrap_or(path);
+        self.process_mut().credentials = ids;
         self.reset_for(Program { file: Some(Place::Node(node)), environment }, name);
         Ok(())
     }
@@ -164,7 +168,6 @@ impl Context<'_> {
         }
         let process = self.process_mut();
         process.signals.reset_handlers();
-        process.credentials.save_effective();
         process.has_executed = true;
         process.exit_signal = libc::SIGCHLD;
         if let Some(old) = std::mem::replace(&mut process.program, program).file {

@@ -4,7 +4,7 @@ use std::fmt;
 
 use libc::{ECHILD, SIGCHLD, WEXITSTATUS, WIFCONTINUED, WIFEXITED, WIFSTOPPED, WSTOPSIG, WTERMSIG};
 
-use super::{INIT, Life, limits};
+use super::{INIT, Life, Process, limits};
 use crate::linux::abi::SignalInfo;
 use crate::linux::prelude::*;
 use crate::linux::signal::{ActionFlags, Target};
@@ -45,8 +45,8 @@ impl Exit {
         self.is_first && self.status != 0
     }
 
-    /// Whether it was a copy of its parent, which has asked for just this one's status, as after trying something risky.
-    /// Shells and the masters of workers wait for any child.
+    /// Whether it ran the same program as its parent, which has asked for just this one's status, as after trying
+    /// something risky. Shells and the masters of workers wait for any child.
     #[must_use]
     pub fn is_examined(self) -> bool {
         self.is_examined
@@ -101,10 +101,15 @@ impl Kernel {
         let is_busy = |pid: Pid| self.threads.values().any(|thread| thread.process == pid && thread.can_run());
         let is_open = |exit: &mut Exit| {
             let is_recent = self.clocks.monotonic < exit.time + EXAMINATION_TIME;
-            is_recent && self.processes.get(&exit.pid).is_some_and(|it| !it.has_executed && is_busy(it.parent))
+            is_recent && self.processes.get(&exit.pid).is_some_and(|it| self.is_copy(it) && is_busy(it.parent))
         };
         self.exits = exits.extract_if(.., is_open).collect();
         exits
+    }
+
+    /// Whether a process runs the same program as its parent.
+    fn is_copy(&self, process: &Process) -> bool {
+        self.processes.get(&process.parent).is_some_and(|parent| parent.program.file == process.program.file)
     }
 
     pub(in crate::linux) fn remove_thread(&mut self, tid: Tid) {
@@ -270,10 +275,11 @@ fn wait(
         return if waits { cx.block(&[Channel::Children(cx.pid)], Timeout::Never, EAGAIN) } else { Ok(None) };
     };
     let info = cx.kernel.child_info(pid, status);
+    let is_copy = cx.kernel.is_copy(&cx.kernel.processes[pid]);
     let child = &mut cx.kernel.processes[pid];
     let cpu_time = child.cpu_time + child.children_cpu_time;
     if let Some(exit) = cx.kernel.exits.iter_mut().rfind(|exit| exit.pid == pid) {
-        exit.is_examined = matches!(wanted, Children::One(_)) && !child.has_executed;
+        exit.is_examined = matches!(wanted, Children::One(_)) && is_copy;
     }
     if !flags.contains(WaitFlags::WNOWAIT) {
         child.report = None;

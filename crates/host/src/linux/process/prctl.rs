@@ -1,23 +1,22 @@
 //! The settings of prctl(2) and personality(2).
 
-use super::credentials::ROOT_CAPABILITIES;
+use super::Process;
+use super::credentials::Credentials;
 use crate::linux::prelude::*;
 use crate::linux::signal::SIGNAL_MAX;
 
-const CAPABILITY_MAX: u64 = 40;
 const DEFAULT_TIMER_SLACK: u64 = 50_000;
 
-/// Only the first two have an effect. The others concern core dumps, set-user-ID files, huge pages and how late a timer
+/// Only the first three have an effect. The others concern a lack of memory, core dumps, huge pages and how late a timer
 /// may be, none of which a program can observe here.
 #[derive(Clone, Copy, Default)]
 pub struct Settings {
     pub parent_death_signal: i32,
     pub is_subreaper: bool,
-    pub keeps_capabilities: bool,
+    pub has_no_new_privileges: bool,
     /// The value of `/proc/PID/oom_score_adj`.
     pub oom_score: i32,
     is_undumpable: bool,
-    has_no_new_privileges: bool,
     has_no_huge_pages: bool,
     timer_slack: Option<u64>,
 }
@@ -28,9 +27,9 @@ impl Settings {
     }
 }
 
-pub fn sys_prctl(cx: &mut Context<'_>, operation: i32, value: u64) -> Result<u64> {
+pub fn sys_prctl(cx: &mut Context<'_>, operation: i32, value: u64, second: u64) -> Result<u64> {
     let old = cx.process().settings;
-    let new = &mut cx.process_mut().settings;
+    let Process { settings: new, credentials: Credentials { capabilities, .. }, .. } = cx.process_mut();
     match operation {
         libc::PR_SET_PDEATHSIG => {
             ensure(value <= SIGNAL_MAX as u64, EINVAL)?;
@@ -43,8 +42,8 @@ pub fn sys_prctl(cx: &mut Context<'_>, operation: i32, value: u64) -> Result<u64
         libc::PR_GET_NAME => cx.write(Pointer::new(value), cx.thread().name)?,
         libc::PR_SET_DUMPABLE => new.is_undumpable = value == 0,
         libc::PR_GET_DUMPABLE => return Ok((!old.is_undumpable).into()),
-        libc::PR_SET_KEEPCAPS => new.keeps_capabilities = value != 0,
-        libc::PR_GET_KEEPCAPS => return Ok(old.keeps_capabilities.into()),
+        libc::PR_SET_KEEPCAPS => capabilities.outlast_root = value != 0,
+        libc::PR_GET_KEEPCAPS => return Ok(capabilities.outlast_root.into()),
         libc::PR_SET_NO_NEW_PRIVS => new.has_no_new_privileges = true,
         libc::PR_GET_NO_NEW_PRIVS => return Ok(old.has_no_new_privileges.into()),
         libc::PR_SET_THP_DISABLE => new.has_no_huge_pages = value != 0,
@@ -52,16 +51,10 @@ pub fn sys_prctl(cx: &mut Context<'_>, operation: i32, value: u64) -> Result<u64
         libc::PR_SET_TIMERSLACK => new.timer_slack = (value != 0).then_some(value),
         libc::PR_GET_TIMERSLACK => return Ok(old.timer_slack.unwrap_or(DEFAULT_TIMER_SLACK)),
         libc::PR_GET_SECUREBITS => return Ok(0),
-        libc::PR_CAPBSET_READ => {
-            ensure(value <= CAPABILITY_MAX, EINVAL)?;
-            return Ok(u64::from(ROOT_CAPABILITIES) >> value & 1);
-        }
-        libc::PR_CAP_AMBIENT if value == libc::PR_CAP_AMBIENT_RAISE as u64 => return Err(EPERM.into()),
-        // The ambient set is always empty.
-        libc::PR_CAP_AMBIENT => return Ok(0),
-        libc::PR_CAPBSET_DROP | libc::PR_SET_SECUREBITS | libc::PR_SET_MM => {
-            return cx.decline("privileged operations of prctl", EPERM);
-        }
+        libc::PR_CAPBSET_READ => return capabilities.is_bounded(value).map(u64::from),
+        libc::PR_CAPBSET_DROP => capabilities.drop_from_bounds(value)?,
+        libc::PR_CAP_AMBIENT => return capabilities.control_ambient(value as i32, second).map(u64::from),
+        libc::PR_SET_SECUREBITS | libc::PR_SET_MM => return cx.decline("privileged operations of prctl", EPERM),
         libc::PR_GET_SECCOMP | libc::PR_SET_SECCOMP => return cx.decline("seccomp", EINVAL),
         // Debian's kernel too is built without names for anonymous memory.
         libc::PR_SET_VMA => return Err(EINVAL.into()),

@@ -12,7 +12,7 @@ fn send(cx: &mut Context<'_>, target: Target, info: SignalInfo) -> Result {
     let (ours, theirs) = (cx.credentials().user, receiver.credentials.user);
     let is_same_user = [ours.real, ours.effective].iter().any(|id| [theirs.real, theirs.saved].contains(id));
     let continues_session = info.signal == libc::SIGCONT && receiver.session == cx.process().session;
-    ensure(cx.is_root() || is_same_user || continues_session, EPERM)?;
+    ensure(cx.can(Capability::KILL) || is_same_user || continues_session, EPERM)?;
     let limit = receiver.limits.soft(libc::RLIMIT_SIGPENDING);
     let queued = cx.kernel.pending_of(target).map_or(0, |pending| pending.len() as u64);
     ensure(info.signal < FIRST_REAL_TIME || queued < limit, EAGAIN)?;
@@ -27,7 +27,7 @@ pub fn sys_kill(cx: &mut Context<'_>, pid: i32, signal: i32) -> Result {
         0 => processes.keys_where(|process| process.group == cx.process().group),
         ..0 => processes.keys_where(|process| process.group == pid.unsigned_abs()),
         // Init belongs to root, and has no handlers.
-        _ if pid.unsigned_abs() == INIT && cx.pid != INIT => return ensure(cx.is_root(), EPERM),
+        _ if pid.unsigned_abs() == INIT && cx.pid != INIT => return ensure(cx.can(Capability::KILL), EPERM),
         _ => vec![cx.named_process(pid)?],
     };
     let info = cx.kernel.signal_from(cx.pid, signal, libc::SI_USER);

@@ -10,15 +10,15 @@ use crate::linux::system::{MEMORY_BYTES, RELEASE};
 use crate::linux::time::{Clock, TICK, UPTIME};
 
 pub const MOUNTS: &str = "\
-/dev/sda1 / ext4 rw,nosuid,noatime 0 0
-tmpfs /run tmpfs rw,nosuid,noatime 0 0
+/dev/sda1 / ext4 rw,noatime 0 0
+tmpfs /run tmpfs rw,noatime 0 0
 proc /proc proc rw 0 0
 sysfs /sys sysfs ro 0 0
 ";
 
 pub const MOUNT_INFO: &str = "\
-20 1 8:1 / / rw,nosuid,noatime - ext4 /dev/sda1 rw
-21 20 0:20 / /run rw,nosuid,noatime - tmpfs tmpfs rw
+20 1 8:1 / / rw,noatime - ext4 /dev/sda1 rw
+21 20 0:20 / /run rw,noatime - tmpfs tmpfs rw
 22 20 0:21 / /proc rw - proc proc rw
 23 20 0:21 / /sys ro - sysfs sysfs ro
 ";

@@ -236,7 +236,7 @@ fn status(cx: &mut Context<'_>, task: Task) -> Vec<u8> {
         ("VmSwap", size(0)),
         ("Threads", cx.kernel.threads_of(task.pid).len().to_string()),
         ("SigBlk", format!("{mask:016x}")),
-        ("CapEff", format!("{:016x}", process.credentials.capabilities())),
+        ("CapEff", format!("{:016x}", process.credentials.capabilities.effective.bits())),
         ("Cpus_allowed", "3".into()),
         ("Cpus_allowed_list", "0-1".into()),
         ("Mems_allowed", "00000001".into()),

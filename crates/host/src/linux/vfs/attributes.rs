@@ -45,7 +45,8 @@ fn set_mode(cx: &mut Context<'_>, place: &Place, mut mode: u32) -> Result {
     ensure(cx.link_at(place).is_none(), EOPNOTSUPP)?;
     let Some(node) = cx.node_for(place, "mode") else { return Ok(()) };
     ensure(cx.owns(node), EPERM)?;
-    if !cx.is_root() && !cx.credentials().is_in_group(cx.kernel.files.inode(node).attributes.owner.group) {
+    if !cx.can(Capability::FSETID) && !cx.credentials().is_in_group(cx.kernel.files.inode(node).attributes.owner.group)
+    {
         mode &= !S_ISGID;
     }
     cx.set_attributes(node, "mode", &|it| it.mode = mode & PERMISSION_BITS);
@@ -73,7 +74,7 @@ fn set_owner(cx: &mut Context<'_>, place: &Place, user: u32, group: u32) -> Resu
     let Attributes { owner: old, mode, .. } = inode.attributes;
     let new = Owner { user: or_unchanged(user, old.user), group: or_unchanged(group, old.group) };
     let is_within_rights = new.user == old.user && (new.group == old.group || cx.credentials().is_in_group(new.group));
-    ensure(cx.is_root() || [user, group] == [UNCHANGED; 2] || cx.owns(node) && is_within_rights, EPERM)?;
+    ensure(cx.can(Capability::CHOWN) || [user, group] == [UNCHANGED; 2] || cx.owns(node) && is_within_rights, EPERM)?;
     let cleared = if inode.is_directory() { 0 } else { set_id_bits(mode) };
     cx.set_attributes(node, "owner", &|it| {
         it.owner = new;

@@ -35,7 +35,7 @@ pub fn sys_chroot(cx: &mut Context<'_>, path: Text) -> Result {
     cx.tracer("the system call chroot")?;
     let place = cx.lookup(Fd::HERE, path, AtFlags::empty())?;
     check_entering(cx, &place)?;
-    ensure(cx.is_root(), EPERM)?;
+    ensure(cx.can(Capability::SYS_CHROOT), EPERM)?;
     replace(cx, |process| &mut process.root, place);
     Ok(())
 }

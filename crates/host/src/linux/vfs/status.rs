@@ -174,7 +174,7 @@ fn file_system_of(cx: &Context<'_>, place: &Place) -> StatFs {
         inodes: total,
         free_inodes: free,
         name_max: NAME_MAX as u64,
-        flags: ST_VALID | libc::ST_NOATIME | libc::ST_NOSUID,
+        flags: ST_VALID | libc::ST_NOATIME,
         ..Zeroable::zeroed()
     }
 }

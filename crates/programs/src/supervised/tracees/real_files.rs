@@ -59,7 +59,7 @@ impl Lower for RealFiles {
         let path = as_path(path);
         // A folder that the user cannot enter looks empty, so that a host can keep its own files there.
         let metadata = fs::symlink_metadata(path).or(Err(ENOENT))?;
-        let mode = metadata.mode() & 0o1777;
+        let mode = metadata.mode() & 0o7777;
         // A package's accounts keep their files. Those of people are root's, whoever has installed them.
         let [user, group] = [metadata.uid(), metadata.gid()].map(|id| if is_system_id(id) { id } else { 0 });
         let file = match visible_type(path, metadata.file_type()).ok_or(ENOENT)? {
