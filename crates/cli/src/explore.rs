@@ -62,7 +62,7 @@ pub(crate) struct SearchArgs {
     /// Start whole programs anew in each run, without cached activations or snapshots; the result is the same
     #[arg(long, conflicts_with_all = ["snapshot_memory", "on"])]
     no_snapshots: bool,
-    /// The memory for those [default: the variable RUMORMILL_SNAPSHOT_MEMORY, or a quarter of the free memory up to 2GiB]
+    /// The memory for cached activations and snapshots [default: the variable RUMORMILL_SNAPSHOT_MEMORY, or a quarter of the free memory up to 2GiB]
     #[arg(long, value_name = "SIZE", value_parser = crate::args::memory_size, conflicts_with = "on")]
     snapshot_memory: Option<u64>,
     #[command(flatten)]

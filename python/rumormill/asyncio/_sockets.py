@@ -120,6 +120,8 @@ class Socket(Base):  # type: ignore[misc]
         self.proto = max(proto, 0)
         self.timeout = 0.0 if type != -1 and type & socket.SOCK_NONBLOCK else socket.getdefaulttimeout()
         self.machine, self._io_refs, self._closed = running(), 0, False
+        if self.family == socket.AF_UNIX and not fileno:
+            self.machine.refuse("a Unix socket")
         self.descriptor = fileno or syscall(SYS_SOCKET, self.family, self.type | socket.SOCK_NONBLOCK, self.proto)[0]
 
     def __del__(self) -> None:
@@ -204,10 +206,10 @@ class Socket(Base):  # type: ignore[misc]
     def shutdown(self, how: int) -> None:
         syscall(SYS_SHUTDOWN, self.descriptor, how)
 
-    def getsockname(self) -> tuple[Any, ...]:
+    def getsockname(self) -> Any:
         return unpack_address(syscall(SYS_GETSOCKNAME, self.descriptor, b"", ADDRESS_LENGTH)[1][1])
 
-    def getpeername(self) -> tuple[Any, ...]:
+    def getpeername(self) -> Any:
         return unpack_address(syscall(SYS_GETPEERNAME, self.descriptor, b"", ADDRESS_LENGTH)[1][1])
 
     def setsockopt(self, level: int, name: int, value: int | bytes) -> None:

@@ -90,7 +90,8 @@ def users():
 def each_version_of_capabilities():
     for version in (0x19980330, 0x20071026, 0x20080522, 0):
         header, sets = longs(version), longs(-1, -1, -1)
-        see([attempt(c, "capget", header, sets), hex(header[0]), sets[2] == -1, attempt(c, "capget", longs(version), 0)])
+        see([attempt(c, "capget", header, sets), hex(header[0]), sets[2] == -1])
+        see(c, "capget", longs(version), 0)
 
 
 @case

@@ -52,8 +52,9 @@ static void read_clocks() {
 }
 
 int main(int count, char **) {
-    // A start that is worth a snapshot.
-    for (volatile long work = 0; work < 2000; work = work + 1) getpid();
+    // A start that is worth a snapshot, even on a fast machine.
+    volatile unsigned long work = 1;
+    for (int lap = 0; lap < 6000000; lap++) work = work * work + 1;
     if (count > 1 && vfork() == 0) pause();
 
     int file = open("data", O_RDWR | O_CREAT, 0600);

@@ -70,8 +70,8 @@ fn merge(ordinary: &str, real_users: &str, real_groups: &str) -> [String; 2] {
 
 #[test]
 fn packages_keep_their_accounts_and_people_do_not() {
-    let users = "root:secret:0:0::/root:/bin/zsh\nldap:secret:104:110:LDAP:/var/lib/ldap:/bin/false\n\
-        ada:x:1001:1001::/home/ada:/bin/sh\n+::::::\nwww-data:x:82:82::/var/www:/bin/false\n";
+    let users = "root:secret:0:0::/:/bin/zsh\nldap:secret:104:110:LDAP:/var/lib/ldap:/bin/false\n\
+        ada:x:1001:1001::/ada:/bin/sh\n+::::::\nwww-data:x:82:82::/var/www:/bin/false\n";
     let [users, groups] = merge(USER, users, "ssl-cert:x:111:ldap\nada:x:1001:\n");
     let ids: Vec<&str> = users.lines().filter_map(|line| line.split(':').nth(2)).collect();
     assert_eq!(ids, ["0", "1000", "104", "82", "1", "65534"]);

@@ -118,10 +118,12 @@ fn register(cluster: &mut Cluster) {
 }
 
 #[test]
-fn a_lost_write_is_shrunk_to_one_operation_and_its_final_reads() {
+fn a_lost_write_is_shrunk_to_that_write_and_the_read_that_misses_it() {
     let text = fails(&["linearizable", "peer 1 restarts"], register);
-    let (calls, final_reads) = text.split_once("the final reads begin").unwrap();
-    assert!(calls.matches("is asked").count() == 1 && final_reads.contains("is asked"), "{text}");
+    // The read can be a client's or a final one.
+    let (before, after) = text.split_once("peer 1 restarts").unwrap();
+    assert!(before.matches("is asked").count() == 1 && before.contains(r#"{"write":"#), "{text}");
+    assert!(after.lines().any(|line| line.contains("is asked") && line.ends_with(r#""read""#)), "{text}");
     let file = text.split("rumormill run ").nth(1).unwrap().split(" --watch").next().unwrap().trim_matches('\'');
     assert!(replay(file, register).unwrap_err().to_string().contains("property linearizable was violated"));
     let error =
