@@ -81,7 +81,7 @@ pub trait Operations {
         Err(ESPIPE.into())
     }
 
-    /// Returns its events, or `None` if it never makes anyone wait. Whoever changes them calls [`Kernel::notify`].
+    /// Returns its events, or `None` if it never makes anyone wait. Code that changes them calls [`Kernel::notify`].
     fn readiness(&self, _: &Context<'_>, _: File) -> Option<Events> {
         None
     }

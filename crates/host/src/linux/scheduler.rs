@@ -187,7 +187,7 @@ impl Kernel {
         waits.chain(self.timer_deadline()).chain(self.aio_deadline()).min()
     }
 
-    /// Whether work is under way that needs no input: the host stands still, or loads a program.
+    /// Whether work is in progress that needs no input: the host stands still, or loads a program.
     #[must_use]
     pub fn is_busy(&self) -> bool {
         let is_loading =

@@ -101,7 +101,7 @@ pub fn sys_fchownat(cx: &mut Context<'_>, directory: Fd, path: Text, user: u32, 
     set_owner(cx, &place, user, group)
 }
 
-/// Whoever may write a file can set its times to now. Any other time needs its owner.
+/// Write permission suffices to set a file's times to now. Any other time needs its owner.
 fn set_times(cx: &mut Context<'_>, directory: Fd, path: Text, times: Option<[Timespec; 2]>, flags: AtFlags) -> Result {
     let times = times.unwrap_or([Timespec { seconds: 0, nanoseconds: UTIME_NOW }; 2]);
     let place = if path.is_null() { cx.open_place(directory)? } else { cx.lookup(directory, path, flags)? };

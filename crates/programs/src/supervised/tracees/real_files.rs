@@ -60,7 +60,7 @@ impl Lower for RealFiles {
         // A folder that the user cannot enter looks empty, so that a host can keep its own files there.
         let metadata = fs::symlink_metadata(path).or(Err(ENOENT))?;
         let mode = metadata.mode() & 0o7777;
-        // A package's accounts keep their files. Those of people are root's, whoever has installed them.
+        // A system account keeps its files. Any other owner becomes root, so the installing user does not matter.
         let [user, group] = [metadata.uid(), metadata.gid()].map(|id| if is_system_id(id) { id } else { 0 });
         let file = match visible_type(path, metadata.file_type()).ok_or(ENOENT)? {
             FileType::Directory => LowerFile::Directory(mode | 0o700),
