@@ -19,13 +19,13 @@ from time import monotonic
 from types import MappingProxyType
 from typing import Any, NamedTuple
 
-from rumormill import Byzantine, Call, Context, Coverage, Property, Protocol, Roles, _Peer, _printable, _Run
+from rumormill import Byzantine, Call, Context, Coverage, Property, Protocol, _Peer, _printable, _Run
 from rumormill._checks import Check, Probe, World, declared
 from rumormill._codec import TAG_IN_JSON, encode, parse, restore, unpack
 from rumormill._debugger import Terminal, refuse_breakpoint
-from rumormill._display import opaque, state_tree
+from rumormill._display import state_tree
 from rumormill._lint import Refusal, lint, refuse_lazy_result
-from rumormill._loader import load, overrides, roles_of
+from rumormill._loader import class_of, load, overrides, roles_of
 from rumormill._reason import describe
 
 OK = '{"ok":true}'
@@ -235,17 +235,9 @@ class Child:
     def start(self, fields: list[Any]) -> str:
         peer = self.peer(fields[0])
         peer.disk = {key.encode("latin-1").decode(): value for key, value in fields[3]["entries"]} or None
-        peer.state = self.class_of(peer)()
+        peer.state = class_of(self.protocol, peer)()
         peer.tampers = isinstance(peer.state, Byzantine)
         return self.activate("on_start", fields)
-
-    def class_of(self, peer: _Peer) -> type[Protocol]:
-        if not issubclass(self.protocol, Roles):
-            return self.protocol
-        if (role := self.protocol.role(peer.number, peer.config)) not in self.roles:
-            name, shown = self.protocol.__name__, role.__name__ if isinstance(role, type) else opaque(role)
-            raise Refusal(f"{name}.role returned {shown} for peer {peer.number}; return a class from {name}.roles")
-        return role
 
     def message(self, fields: list[Any]) -> str:
         # `activate`, inlined for the most frequent command.
@@ -343,29 +335,37 @@ class Child:
         return describe(error) + (printed and f"\nIt printed: {_printable(printed)}")
 
 
-def load_child(target: str, channel: Channel) -> Child:
+def load_child(target: str, channel: Channel, scratch: str | None) -> Child:
     """Loads the protocol. Only a program that has hosts pays for importing asyncio."""
+    if scratch:
+        from rumormill.asyncio import _isolated
+
+        return _isolated.load_child(target, channel, scratch)
     with suppress(OSError):
         # The file's own imports must already find the simulated clock, because they may keep a reference to it.
         if b"rumormill.asyncio" in Path(target.partition(":")[0]).read_bytes():
             import_module("rumormill.asyncio._child")
     protocol = load(target)
     if "rumormill.asyncio" in sys.modules:
-        from rumormill.asyncio._child import HostsChild, has_hosts
+        from rumormill.asyncio._child import HostsChild
+        from rumormill.asyncio._classes import has_hosts
 
         if has_hosts(protocol):
             return HostsChild(protocol, channel)
     return Child(protocol, channel)
 
 
-def main(target: str) -> None:
-    """Serves the protocol until the host closes the socket that is the standard input."""
+def main(target: str, scratch: str | None = None) -> None:
+    """Serves the protocol until the host closes the socket that is the standard input.
+
+    With an empty folder `scratch`, the peers are hosts with processes of their own.
+    """
     channel = Channel(socket.socket(fileno=os.dup(0)))
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     signal.signal(signal.SIGINT, signal.default_int_handler)
     sys.breakpointhook = refuse_breakpoint
     try:
-        child = load_child(target, channel)
+        child = load_child(target, channel, scratch)
     except Refusal as refusal:
         sys.exit(str(refusal))
     sys.stdout, sys.breakpointhook = child.printed, child.terminal.breakpoint

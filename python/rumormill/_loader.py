@@ -6,11 +6,13 @@ import ast
 import importlib
 import sys
 from collections.abc import Sequence
+from functools import cache
 from itertools import product, takewhile
 from pathlib import Path
-from types import ModuleType
+from types import CodeType, ModuleType
 
-from rumormill import Byzantine, Protocol, Roles, _codec
+from rumormill import Byzantine, Protocol, Roles, _codec, _Peer
+from rumormill._display import opaque
 from rumormill._lint import HANDLERS, Refusal
 from rumormill._reason import describe
 
@@ -66,14 +68,30 @@ def roles_of(protocol: type[Protocol]) -> Sequence[type[Protocol]]:
     return roles
 
 
+def class_of(protocol: type[Protocol], peer: _Peer) -> type[Protocol]:
+    if not issubclass(protocol, Roles):
+        return protocol
+    if (role := protocol.role(peer.number, peer.config)) not in protocol.roles:
+        name, shown = protocol.__name__, role.__name__ if isinstance(role, type) else opaque(role)
+        raise Refusal(f"{name}.role returned {shown} for peer {peer.number}; return a class from {name}.roles")
+    return role
+
+
 def overrides(protocol: type[Protocol], member: str) -> bool:
     return getattr(protocol, member) is not getattr(Protocol, member)
 
 
+@cache
+def read(path: Path) -> tuple[CodeType, list[Path]]:
+    """Returns a file's code, and its `package_folders`."""
+    source = ast.parse(path.read_bytes(), path)
+    return compile(source, path, "exec", dont_inherit=True), package_folders(path, source)
+
+
 def execute(path: Path) -> ModuleType:
     """Returns the module of a file, after running it."""
-    source = ast.parse(path.read_bytes(), path)
-    if folders := package_folders(path, source):
+    code, folders = read(path)
+    if folders:
         # The modules next to the file must not hide those of the standard library.
         sys.path[:] = [str(folders[0].parent), *sys.path, str(path.parent)]
         package = ".".join(folder.name for folder in folders)
@@ -85,7 +103,7 @@ def execute(path: Path) -> ModuleType:
     name = _codec.home = path.stem if path.stem not in sys.modules else f"_{path.stem}_protocol"
     module = sys.modules[name] = ModuleType(name)
     module.__file__ = str(path)
-    exec(compile(source, path, "exec", dont_inherit=True), vars(module))
+    exec(code, vars(module))
     return module
 
 

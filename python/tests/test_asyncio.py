@@ -1,206 +1,129 @@
-"""Unmodified asyncio programs on simulated hosts."""
+"""Unmodified asyncio programs, each life of each host in a process of its own."""
 
-import os
+import re
+import socket
+import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from asyncio_hosts import CRASHES, ECHO, STORE, needs_linux, script, write_experiment
 
 from rumormill.testing import explore, run
 
-pytestmark = pytest.mark.skipif(
-    (sys.platform, os.uname().machine) != ("linux", "x86_64"), reason="simulated hosts need Linux on x86-64"
-)
+pytestmark = needs_linux
 
-EXAMPLE = Path(__file__).parents[2] / "examples/asyncio/aiohttp-register.star"
+EXAMPLES = Path(__file__).parents[2] / "examples"
 
-HEADER = """
-import asyncio, datetime, os, pathlib, random, shutil, socket, subprocess, sys, tempfile, threading, time, uuid
-from rumormill import Roles, always, eventually_each
-from rumormill.asyncio import Host
-
-async def error_of(awaitable):
-    return type((await asyncio.gather(awaitable, return_exceptions=True))[0])
-"""
-
-ECHO = """
-async def echo(reader, writer):
-    while data := await reader.read(1 << 16):
-        writer.write(data)
-        await writer.drain()
-    writer.close()
-
-class Server(Host):
-    async def main(self):
-        await asyncio.start_server(echo, port=7)
-
-class Pair(Roles):
-    roles = (Server, Client)
-
-    @staticmethod
-    def role(number, config):
-        return Server if number == 1 else Client
-"""
+RESTART = 'at("500ms", crash(1)), at("600ms", restart(1)), at("2s", wait())'
 
 
 @pytest.fixture
 def experiment(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-
-    def write(source, faults="", peers=1, more=""):
-        (tmp_path / "hosts.py").write_text(HEADER + source)
-        parameters = f'[count("peers", {peers}), flag("disk_errors", False)]'
-        text = f'title = "t", protocol = python("hosts.py"{more}), topology = full(), parameters = {parameters}'
-        (tmp_path / "hosts.star").write_text(f"experiment({text}, faults = [{faults}])")
-        return "hosts.star"
-
-    return write
+    return lambda *arguments, **options: write_experiment(*arguments, **options, more=", isolate = True")
 
 
-def script(body, name="Client"):
-    lines = "".join(f"        {line}\n" for line in body.strip("\n").splitlines())
-    return f"class {name}(Host):\n    must_return = True\n    async def main(self):\n{lines}"
+def test_globals_belong_to_one_life_of_one_host_and_a_module_runs_again_at_each_start(experiment, tmp_path):
+    (tmp_path / "node.py").write_text("import socket, uuid\nstarts, NAME, ID = [], socket.gethostname(), uuid.uuid4()\n")
+    source = """
+import node
+with open("starts", "a") as file:
+    print(node.ID, file=file, flush=True)
+    os.fsync(file)
+
+class Node(Host):
+    async def main(self):
+        node.starts.append(1)
+        assert (node.starts, node.NAME) == ([1], f"n{self.me}")
+        self.ids = open("starts").readlines()
+
+    @eventually
+    def each_start_has_drawn_its_own_id(hosts):
+        return len({it for host in hosts.values() for it in host.ids}) == 3
+"""
+    assert run(experiment(source, RESTART, 2))["outcome"] == "completed"
+    assert not (tmp_path / "starts").exists()
 
 
-def test_a_stream_has_back_pressure_and_arrives_whole_under_network_faults(experiment):
+def test_libraries_are_imported_once_unless_they_draw_random_numbers(experiment, tmp_path, monkeypatch):
+    subprocess.run([sys.executable, "-m", "venv", "--without-pip", "venv"], check=True)
+    monkeypatch.setenv("RUMORMILL_PYTHON", str(tmp_path / "venv/bin/python"))
+    (libraries,) = tmp_path.glob("venv/lib/*/site-packages")
+    (libraries / "plain.py").write_text("import os\nMODE, PROCESS = os.environ['MODE'], os.readlink('/proc/self')\n")
+    (libraries / "drawing.py").write_text("import plain, random\nID = random.random()\n")
+    (libraries / "indirect.py").write_text("from drawing import ID\n")
+    source = """
+os.environ["MODE"] = "set before the import"
+import indirect, plain
+
+class Node(Host):
+    async def main(self):
+        assert plain.MODE == "set before the import"
+        self.importer, self.id = plain.PROCESS, indirect.ID
+
+    @eventually
+    def only_the_plain_one_is_shared(hosts):
+        assert hosts[1].importer == hosts[2].importer and hosts[1].id != hosts[2].id
+"""
+    assert run(experiment(source, RESTART, 2))["outcome"] == "completed"
+
+
+def test_sqlite_tls_child_processes_and_signals_work_and_nothing_real_is_reached(experiment, tmp_path, monkeypatch):
+    monkeypatch.setenv("GREETING", "hello")
+    monkeypatch.setenv("SECRET", "hidden")
+    with socket.create_server(("127.0.0.1", 0)) as real:
+        source = "import signal, sqlite3, ssl\nsqlite3.connect('early.db').execute('create table t(n)')\n" + script(f"""
+assert os.environ["GREETING"] == "hello" and "hidden" not in os.environ.values()
+assert await error_of(asyncio.open_connection(*{real.getsockname()})) is ConnectionRefusedError
+sqlite3.connect("{tmp_path}/real.db").execute("create table t(n)")
+assert subprocess.run(["ls", "early.db"]).returncode == 0
+
+server, client = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), ssl._create_unverified_context()
+for side in (server, client):
+    side.maximum_version = ssl.TLSVersion.TLSv1_2
+    side.set_ciphers("AECDH-AES128-SHA:@SECLEVEL=0")
+await asyncio.start_server(lambda _, writer: writer.write(b"hi"), port=443, ssl=server)
+reader, writer = await asyncio.open_connection("localhost", 443, ssl=client)
+assert await reader.read(2) == b"hi"
+
+asyncio.get_running_loop().add_signal_handler(signal.SIGUSR1, (signalled := asyncio.Event()).set)
+os.kill(os.getpid(), signal.SIGUSR1)
+await signalled.wait()
+""")
+        assert run(experiment(source))["outcome"] == "completed"
+    assert not list(tmp_path.glob("*.db"))
+
+
+def test_the_top_level_of_a_file_cannot_change_real_files_or_use_the_network(experiment, tmp_path):
+    with socket.create_server(("127.0.0.1", 0)) as real:
+        for line in (f"open('{tmp_path}/real', 'w')", f"socket.create_connection({real.getsockname()})"):
+            with pytest.raises(RuntimeError, match=r"(?s)PermissionError.*move this into `main`"):
+                run(experiment(f"{line}\n{script('pass')}"))
+    assert not (tmp_path / "real").exists()
+
+
+def test_a_stream_arrives_whole_under_network_faults(experiment):
     client = script("""
 reader, writer = await asyncio.open_connection("n1", 7)
-writer.write(sent := random.randbytes(1_200_000))
+writer.write(sent := random.randbytes(300_000))
 writer.write_eof()
-assert await error_of(asyncio.wait_for(writer.drain(), 1)) is asyncio.TimeoutError
 assert await reader.read() == sent
 """)
     faults = 'at("0s", nemesis("2s", kinds = ["loss", "delay", "duplicate", "partition", "pause"]))'
     assert explore(experiment(client + ECHO, faults, 2), range(1, 3))["summary"]["dropped"] > 0
 
 
-def test_sockets_names_and_crashes_look_as_on_linux(experiment):
-    client = script("""
-assert socket.gethostname() == "n2"
-assert await error_of(asyncio.open_connection("n1", 8)) is ConnectionRefusedError
-assert await error_of(asyncio.open_connection("example.org", 80)) is socket.gaierror
-assert await error_of(asyncio.open_connection("192.0.2.1", 80)) is OSError
-reader, writer = await asyncio.open_connection("n1", 7, family=socket.AF_INET6)
-assert writer.get_extra_info("peername")[:2] == ("fd00::1", 7)
-with socket.create_connection(("n1", 7), timeout=0.5) as plain:
-    plain.sendall(b"blocking\\n")
-    assert plain.makefile("rb").readline() == b"blocking\\n"
-    assert await error_of(asyncio.to_thread(plain.recv, 1)) is TimeoutError
-
-class Inbox(asyncio.DatagramProtocol, asyncio.Queue):
-    def datagram_received(self, *arrival):
-        self.put_nowait(arrival)
-
-transport, inbox = await asyncio.get_running_loop().create_datagram_endpoint(Inbox, ("localhost", 9))
-transport.sendto(b"loop", ("127.0.0.1", 9))
-assert await inbox.get() == (b"loop", ("127.0.0.1", 9))
-await asyncio.sleep(3)
-writer.write(b"after the crash")
-assert await error_of(reader.read()) is ConnectionResetError
-""")
-    assert run(experiment(client + ECHO, 'at("2s", crash(1)), at("2500ms", restart(1))', 2))["outcome"] == "completed"
-
-
-def test_time_is_virtual_and_only_the_wall_clock_jumps(experiment):
-    source = script("""
-start, wall = time.monotonic(), datetime.datetime.now(datetime.timezone.utc)
-assert (wall.year, time.gmtime().tm_year) == (2025, 2025)
-await asyncio.gather(*[asyncio.to_thread(time.sleep, 2) for _ in range(3)])
-assert 2 <= time.monotonic() - start < 2.01
-assert 102 <= time.time() - wall.timestamp() < 102.01
-while time.monotonic() - start < 3:
-    pass
-while time.monotonic() - start < 4:
-    await asyncio.sleep(0)
-""")
-    assert run(experiment(source, 'at("1s", clock(1, offset = "100s"))'))["outcome"] == "completed"
-
-
-def test_threads_and_files_work_and_leave_the_real_disk_alone(experiment, tmp_path):
-    source = script("""
-lock, folder = threading.Lock(), pathlib.Path(tempfile.mkdtemp())
-
-def append(text):
-    with lock, open(folder / "log", "a") as file:
-        for letter in text:
-            file.write(letter)
-            file.flush()
-            os.fsync(file)
-
-(thread := threading.Thread(target=append, args=["aa"])).start()
-await asyncio.gather(asyncio.to_thread(append, "bb"), asyncio.to_thread(append, "cc"))
-thread.join()
-text = (folder / "log").read_text()
-assert sorted([text[:2], text[2:4], text[4:]]) == ["aa", "bb", "cc"] and (folder / "log").stat().st_size == 6
-shutil.copyfile(folder / "log", "copy")
-shutil.rmtree(folder)
-assert sorted(os.listdir()) == ["copy", "tmp"] and not os.listdir("/tmp") and not os.path.exists("/etc")
-assert pathlib.Path(asyncio.__file__).read_text()
-""")
-    assert run(experiment(source))["outcome"] == "completed"
-    assert not (tmp_path / "copy").exists()
-
-
-def test_randomness_and_sets_of_tasks_depend_only_on_the_seed_and_each_run_starts_afresh(experiment):
-    source = "starts = []\n" + script("""
-starts.append(1)
-done, _ = await asyncio.wait([asyncio.create_task(asyncio.sleep(0, number)) for number in range(20)])
-noise = [it.result() for it in done], random.random(), random.Random().random(), uuid.uuid4(), time.time_ns(), starts
-socket.socket(type=socket.SOCK_DGRAM).sendto(repr(noise).encode(), (f"n{3 - self.me}", 1))
-assert len(starts) <= 2
-await asyncio.sleep(1)
-""")
-    file = experiment(source, peers=2)
-    assert run(file, seed=1)["digest"] == run(file, seed=1)["digest"] != run(file, seed=2)["digest"]
-    assert explore(file, range(1, 6))["summary"]["seeds"] == 5
-
-
-def test_a_host_can_have_its_own_copy_of_a_module(experiment, tmp_path):
-    (tmp_path / "counter.py").write_text("starts = []\n")
-    source = script("""
-self.import_module("counter").starts.append(self.me)
-await asyncio.sleep(1)
-import counter
-assert counter.starts == [self.me]
-""")
-    assert run(experiment(source, 'at("500ms", crash(1)), at("600ms", restart(1))', 2))["outcome"] == "completed"
-
-
-STORE = """
-class Store(Host):
-    workload = "register"
-
-    async def main(self):
-        self.lock = asyncio.Lock()
-
-    async def call(self, f, value):
-        async with self.lock:
-            if f == "read":
-                return int(os.path.exists("value") and open("value").read().strip("\\0") or 0) or None
-            with open("new", "w") as file:
-                print(value, file=file, flush=True)
-                os.fsync(file)
-            os.rename("new", "value")
-            os.fsync(os.open("/", os.O_RDONLY))
-"""
-CRASHES = 'at("0s", nemesis("300ms", kinds = ["crash"], settle = "100ms")), at("0s", clients(2, "300ms"))'
-
-
-def test_a_store_that_syncs_survives_power_cuts(experiment):
-    assert "linearizable" in explore(experiment(STORE, CRASHES), range(1, 11))["checked"]
-
-
-@pytest.mark.parametrize(("omitted", "lost"), [("os.fsync(file)", "write"), ("os.fsync(os.open", "rename")])
-def test_a_missing_fsync_is_found_shrunk_and_explained(experiment, omitted, lost):
-    with pytest.raises(AssertionError, match=f"(?s)linearizable was violated.*the power cut.*{lost}"):
-        explore(experiment(STORE.replace(omitted, "#"), CRASHES))
-
-
-def test_a_disk_can_fail(experiment):
-    source = script('for _ in range(300):\n    open("f", "ab", 0).write(b"x")\n    await asyncio.sleep(0.01)')
-    with pytest.raises(AssertionError, match="No space left on device"):
-        explore(experiment(source, 'at("0s", nemesis("2s"))'), disk_errors=True)
+def test_a_store_that_syncs_passes_and_a_missing_fsync_is_explained_and_saved(experiment):
+    store = STORE.replace('os.open("/"', 'os.open("."')
+    assert "linearizable" in explore(experiment(store, CRASHES), range(1, 4))["checked"]
+    with pytest.raises(AssertionError, match=r"(?s)linearizable was violated.*the power cut.*write") as failure:
+        explore(experiment(store.replace("os.fsync(file)", "#"), CRASHES))
+    saved = re.search(r'run\("(.*)"\)', str(failure.value))[1]
+    assert "isolate = True" in Path(saved).read_text()
+    with pytest.raises(AssertionError, match="linearizable was violated"):
+        run(saved)
 
 
 @pytest.mark.parametrize(
@@ -208,54 +131,98 @@ def test_a_disk_can_fail(experiment):
     [
         ("1 / 0", r'(?s)hosts.py", line \d+, in main.*ZeroDivisionError'),
         ("asyncio.create_task(asyncio.sleep('x'))\nawait asyncio.sleep(1)", "(?s)never retrieved.*TypeError"),
-        (
-            "self.kept = asyncio.create_task(asyncio.sleep('x'))\nawait asyncio.sleep(1)",
-            "(?s)no_task_has_failed.*TypeE",
-        ),
-        ("asyncio.get_running_loop().call_soon(int, 'x')\nawait asyncio.sleep(1)", "(?s)in callback.*ValueError"),
+        ("self.kept = asyncio.create_task(asyncio.sleep('x'))\nawait asyncio.sleep(1)", "(?s)no_task_has_failed.*Type"),
+        ("threading.Thread(target=int, args=['x']).start()\nawait asyncio.sleep(1)", "ValueError"),
+        ("async def late():\n    asyncio.get_running_loop().call_soon(int, 'x')\n    await asyncio.sleep(1)\n"
+         "await asyncio.to_thread(asyncio.run, late())", "(?s)in callback.*ValueError"),
         ("sys.exit(3)", "exited with the code 3"),
-        ("os.abort()", "ended with signal 6"),
-        ("while True: pass", "(?s)did not reply in time.*while True: pass"),
     ],
 )
 def test_a_failure_anywhere_fails_the_run(experiment, body, message):
     with pytest.raises(AssertionError, match=message):
-        run(experiment(script(body), more=', timeout = "2s"' * ("while" in body)))
+        run(experiment(script(body)))
+
+
+def test_a_shutdown_runs_the_handler_of_sigterm(experiment):
+    source = """
+import signal
+class Node(Host):
+    async def main(self):
+        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, (stopped := asyncio.Event()).set)
+        await stopped.wait()
+        raise ValueError("the shutdown is broken")
+"""
+    with pytest.raises(AssertionError, match="the shutdown is broken"):
+        run(experiment(source, 'at("1s", shutdown(1)), at("2s", restart(1))'))
+
+
+COUNTER = """
+seen = []
+class Node(Host):
+    async def main(self):
+        self.count, self.task = 0, asyncio.current_task()
+        while True:
+            await asyncio.sleep(0.1)
+            self.count += 1
+            seen.append(self.count)
+"""
 
 
 @pytest.mark.parametrize(
-    ("call", "name"),
+    ("check", "message"),
     [
-        ("subprocess.run(['touch', 'real'])", "subprocess.Popen"),
-        ("__import__('io').FileIO('real', 'w')", "the real file 'real'"),
-        ("__import__('sqlite3').connect('real')", "sqlite3.connect"),
-        ("__import__('_socket').socket()", "socket.__new__"),
-        ("socket.socket(socket.AF_UNIX)", "a Unix socket"),
+        ("@always_each\n    def few(self): return len(seen) < 3 and not self.task.done()", r"seen = \[1, 2, 3\]"),
+        ("@always\n    def close(hosts): return len({it.count // 3 for it in hosts.values()}) <= 1", "close was viol"),
+        (
+            "@incremental\n    def grows(self, memory):\n"
+            "        assert self.count >= memory.get(self.me, 0), 'it fell'\n        memory[self.me] = self.count",
+            "it fell",
+        ),
     ],
 )
-def test_what_is_not_simulated_is_refused_by_name_and_cannot_be_caught(experiment, tmp_path, call, name):
-    with pytest.raises((AssertionError, RuntimeError), match=f"n1 used {name}.*not simulated"):
-        run(experiment(script(f"try:\n    {call}\nexcept BaseException:\n    pass")))
-    assert not (tmp_path / "real").exists()
+def test_properties_see_one_host_all_hosts_and_the_past(experiment, check, message):
+    with pytest.raises(AssertionError, match=message):
+        run(experiment(f"{COUNTER}    {check}", RESTART, 2))
 
 
 @pytest.mark.parametrize(
-    ("source", "message"),
-    [
-        ("class A(Host):\n    async def mian(self): pass", "A has no program"),
-        (script("pass") + "    def on_timer(self, cx, timer): pass", "on_timer would never be called"),
-        ("class A(Host):\n    def call(self, f, value): pass", "must be an async def"),
-    ],
+    ("condition", "message"),
+    [("len(seen) < 3", "reads the global variable hosts.seen"), ("not hosts[1].task.done()", "uses a Task")],
 )
-def test_a_class_that_would_not_run_is_refused(experiment, source, message):
+def test_a_property_of_several_hosts_gets_no_verdict_from_what_it_cannot_see(experiment, condition, message):
+    source = f"{COUNTER}    @eventually\n    def holds(hosts): return {condition}"
     with pytest.raises(RuntimeError, match=message):
-        run(experiment(source))
+        explore(experiment(source, RESTART))
 
 
-def test_the_aiohttp_example_is_linearizable_and_repeats_its_digests_in_fresh_processes(tmp_path, monkeypatch):
+def test_the_order_of_ready_sockets_varies_but_that_of_callbacks_does_not(experiment):
+    source = script("""
+loop, order = asyncio.get_running_loop(), []
+for number in range(9):
+    loop.call_soon(order.append, number)
+pairs = [socket.socketpair() for _ in range(3)]
+for number, (ours, theirs) in enumerate(pairs, 9):
+    theirs.send(b"x")
+    loop.add_reader(ours, lambda ours=ours, number=number: (ours.recv(1), order.append(number)))
+await asyncio.sleep(1)
+assert order[:9] == list(range(9)), "callbacks"
+assert order[9:] == [9, 10, 11], "sockets"
+""")
+    with pytest.raises(AssertionError, match="AssertionError: sockets"):
+        explore(experiment(source))
+
+
+def test_only_hosts_can_be_isolated(experiment):
+    with pytest.raises(RuntimeError, match=r"isolate = True needs a subclass of rumormill\.asyncio\.Host"):
+        run(experiment("from rumormill import Protocol\nclass Plain(Protocol): pass"))
+
+
+@pytest.mark.parametrize(
+    ("example", "checked"), [("asyncio/aiohttp-register.star", "linearizable"), ("ipv8/simulated.star", "all_have_all")]
+)
+def test_an_example_passes_and_repeats_its_digests_in_fresh_processes(tmp_path, monkeypatch, example, checked):
     monkeypatch.chdir(tmp_path)
     with ThreadPoolExecutor(2) as pool:
-        reports = list(pool.map(lambda seed: run(EXAMPLE, seed=seed), [2, 2, 3, 3]))
-    digests = [report["digest"] for report in reports]
-    assert digests[0] == digests[1] != digests[2] == digests[3]
-    assert "linearizable" in explore(EXAMPLE, range(2, 4))["checked"]
+        reports = list(pool.map(lambda seed: run(EXAMPLES / example, seed=seed), [2, 2]))
+    assert reports[0]["digest"] == reports[1]["digest"]
+    assert checked in explore(EXAMPLES / example, range(3, 4))["checked"]

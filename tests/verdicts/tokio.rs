@@ -73,5 +73,5 @@ pub fn search(defect: Defect) -> (i32, String) {
         cluster::<6>,
         cluster::<7>,
     ];
-    outcome_of(rumormill_tokio::check(setups[defect as usize]))
+    outcome_of(rumormill_tokio::explore(setups[defect as usize]))
 }

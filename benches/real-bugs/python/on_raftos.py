@@ -8,6 +8,8 @@ import random
 from itertools import count
 from typing import Any
 
+import raftos
+
 from rumormill import incremental
 from rumormill.asyncio import Host
 
@@ -21,7 +23,6 @@ class Replica(Host):
         self.log: Any = None
 
     async def main(self) -> None:
-        raftos = self.import_module("raftos")
         raftos.configure({"log_path": "/raftos", "serializer": raftos.serializers.JSONSerializer})
         # The library's handlers raise exceptions for some stale replies. In production they are only logged.
         asyncio.get_running_loop().set_exception_handler(lambda _, it: self.cx.note(repr(it.get("exception"))))

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::effects::Observation;
+use crate::plan::Situation;
 use crate::{Context, Effects, Host, PeerId, Protocol, Signature};
 
 /// Maps the messages, timers and disk keys of `Inner` into the outer protocol.
@@ -176,6 +177,14 @@ impl Host for PrefixedHost<'_> {
 
     fn is_rolled_back(&self, me: PeerId) -> bool {
         self.host.is_rolled_back(me)
+    }
+
+    fn situation(&self) -> Situation {
+        self.host.situation()
+    }
+
+    fn delay_stop(&self) {
+        self.host.delay_stop();
     }
 
     fn is_server(&self) -> bool {

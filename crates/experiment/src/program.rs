@@ -23,7 +23,7 @@ pub struct Program {
     pub folder: PathBuf,
     /// The timeout for each handler call; `None` for the default.
     pub timeout: Option<Duration>,
-    /// The other arguments of `servers(..)` or `maelstrom(..)`.
+    /// The other arguments of `python(..)`, `servers(..)` or `maelstrom(..)`.
     #[serde(default, skip_serializing_if = "Map::is_empty")]
     pub arguments: Map<String, Value>,
 }
@@ -45,6 +45,9 @@ pub enum ProgramKind {
 }
 
 impl Program {
+    /// The argument of `python(..)` that gives each host a process of its own.
+    pub const ISOLATE: &str = "isolate";
+
     /// Creates a lock-step program with the default timeout.
     #[must_use]
     pub fn lock_step(name: &str, command: Vec<String>, folder: &Path) -> Self {
@@ -86,7 +89,8 @@ impl Written {
         let arguments = program.arguments.iter().map(|(name, value)| format!("{name} = {}", literal(value)));
         let arguments = arguments.collect::<Vec<_>>().join(", ");
         let call = match program.kind {
-            ProgramKind::Python => format!("python({words}"),
+            ProgramKind::Python if arguments.is_empty() => format!("python({words}"),
+            ProgramKind::Python => format!("python({words}, {arguments}"),
             ProgramKind::LockStep => format!("lock_step([{words}]"),
             ProgramKind::Reporter => format!("program([{words}]"),
             ProgramKind::Servers => format!("servers({arguments}"),

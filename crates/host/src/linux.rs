@@ -40,7 +40,7 @@ pub use guest::{
     Call, ClockPage, Completion, Executable, Guest, Handler, MapRequest, NewThread, SharedMemory, Source, Spawn, Step,
     Stop, Tracer,
 };
-pub use process::{Exit, Pid, Tid};
+pub use process::{Exit, Heritage, Pid, Tid};
 use table::Table;
 pub use time::{CLOCK_READ_MAX, JIFFY};
 
@@ -131,8 +131,14 @@ impl Kernel {
             omissions: std::mem::take(&mut self.new_omissions),
             journal: std::mem::take(&mut self.files.journal),
             packets: std::mem::take(&mut self.network.outbox),
-            deadline: self.next_deadline().into_iter().chain(self.network.deadline()).min(),
+            deadline: self.deadline(),
         }
+    }
+
+    /// Returns the monotonic time at which it must run again at the latest.
+    #[must_use]
+    pub fn deadline(&self) -> Option<u64> {
+        self.next_deadline().into_iter().chain(self.network.deadline()).min()
     }
 
     /// Whether all threads have ended.

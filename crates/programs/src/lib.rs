@@ -19,5 +19,8 @@ pub mod supervised;
 
 pub use process::Invocation;
 
+/// The default memory for what runs of supervised programs leave to later ones: outcomes and snapshots.
+pub const SNAPSHOT_BYTES: usize = 2 << 30;
+
 #[cfg(all(debug_assertions, target_os = "linux", target_arch = "x86_64"))]
 rumormill_core::compile_adapters!(lock_step::Remote, supervised::Supervised);

@@ -7,6 +7,8 @@
 mod connection;
 mod debugger;
 mod extensions;
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), path = "lock_step/no_hosted.rs")]
+mod hosted;
 mod interleave;
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), path = "lock_step/no_machine.rs")]
 mod machine;
@@ -23,6 +25,7 @@ use rumormill_check::jepsen::Checker;
 use rumormill_sim::lock_step::wire::{Command, Greeting, Handle, Hello, Reply};
 use rumormill_sim::search::{Exchange, SEARCH_VERSION};
 use serde::Serialize;
+use tempfile::TempDir;
 
 use crate::Invocation;
 use connection::Connection;
@@ -52,6 +55,8 @@ pub struct Host {
     timeout: Arc<AtomicU64>,
     /// The child processes. A child is idle if this list holds the only reference to it.
     pool: Mutex<Vec<Shared>>,
+    /// If the peers have processes of their own, what runs them, and the folder that the children may change.
+    supervisors: Option<(hosted::Supervisors, TempDir)>,
 }
 
 impl Host {
@@ -60,6 +65,23 @@ impl Host {
     /// # Errors
     /// When the program cannot start, exits, or does not speak the protocol. The error includes its last output.
     pub fn start(invocation: Invocation, timeout: Duration) -> Result<Arc<Self>, String> {
+        Self::open(invocation, timeout).map(Arc::new)
+    }
+
+    /// Like [`Host::start`], for a [Python program](crate::python::invocation) whose hosts get processes of their own.
+    ///
+    /// # Errors
+    /// Also when the program has no hosts.
+    pub fn start_isolated(mut invocation: Invocation, timeout: Duration, snapshot_memory: usize) -> Result<Arc<Self>, String> {
+        let scratch = TempDir::new().map_err(|error| format!("cannot create a temporary folder: {error}"))?;
+        invocation.command.push(scratch.path().display().to_string());
+        let host = Self::open(invocation, timeout)?;
+        let program = host.extensions.hosted.as_ref().ok_or("the program has no hosts")?;
+        let supervisors = Some((hosted::Supervisors::new(program, timeout, snapshot_memory), scratch));
+        Ok(Arc::new(Self { supervisors, ..host }))
+    }
+
+    fn open(invocation: Invocation, timeout: Duration) -> Result<Self, String> {
         let timeout = Arc::new(AtomicU64::new(timeout.as_millis().max(1) as u64));
         let (connection, Greeting { hello, warnings, reports_evidence, searches, .. }, extensions) =
             Connection::open(&invocation, Arc::clone(&timeout))?;
@@ -67,7 +89,7 @@ impl Host {
             hello.workload.as_deref().map(str::parse).transpose().map_err(|why| format!("workload: {why}"))?;
         let pool = Mutex::new(vec![Arc::new(Mutex::new(connection))]);
         let (searches, finished_jobs) = (searches.as_deref() == Some(SEARCH_VERSION), AtomicUsize::new(0));
-        Ok(Arc::new(Self {
+        Ok(Self {
             invocation,
             hello,
             extensions,
@@ -78,7 +100,8 @@ impl Host {
             workload,
             timeout,
             pool,
-        }))
+            supervisors: None,
+        })
     }
 
     /// Returns the program's warnings about its own source.
@@ -91,6 +114,18 @@ impl Host {
     #[must_use]
     pub fn has_machines(&self) -> bool {
         self.extensions.machines
+    }
+
+    /// Whether each life of each peer is a process of its own.
+    #[must_use]
+    pub fn is_isolated(&self) -> bool {
+        self.supervisors.is_some()
+    }
+
+    /// Says which of those processes have had to run again, because a snapshot was impossible, and why.
+    #[must_use]
+    pub fn snapshot_obstacles(&self) -> Vec<String> {
+        self.supervisors.iter().flat_map(|(supervisors, _)| supervisors.snapshot_obstacles()).collect()
     }
 
     /// Whether the program has said that it handles the calls of clients.

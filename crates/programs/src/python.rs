@@ -35,14 +35,22 @@ const EXHAUSTIVE_MODULES: [(&str, &str); 6] = [
 
 /// The package for asyncio programs, which only their children load. It has an environment variable of its own, since
 /// one holds at most 128 KiB.
-const ASYNCIO_MODULES: [(&str, &str); 7] = [
+const ASYNCIO_MODULES: [(&str, &str); 15] = [
     ("rumormill.asyncio", include_str!("../python/asyncio/__init__.py")),
     ("rumormill.asyncio._child", include_str!("../python/asyncio/_child.py")),
+    ("rumormill.asyncio._classes", include_str!("../python/asyncio/_classes.py")),
+    ("rumormill.asyncio._confine", include_str!("../python/asyncio/_confine.py")),
     ("rumormill.asyncio._files", include_str!("../python/asyncio/_files.py")),
+    ("rumormill.asyncio._harness", include_str!("../python/asyncio/_harness.py")),
+    ("rumormill.asyncio._imports", include_str!("../python/asyncio/_imports.py")),
+    ("rumormill.asyncio._isolated", include_str!("../python/asyncio/_isolated.py")),
     ("rumormill.asyncio._loop", include_str!("../python/asyncio/_loop.py")),
     ("rumormill.asyncio._machine", include_str!("../python/asyncio/_machine.py")),
+    ("rumormill.asyncio._observer", include_str!("../python/asyncio/_observer.py")),
     ("rumormill.asyncio._patches", include_str!("../python/asyncio/_patches.py")),
+    ("rumormill.asyncio._process", include_str!("../python/asyncio/_process.py")),
     ("rumormill.asyncio._sockets", include_str!("../python/asyncio/_sockets.py")),
+    ("rumormill.asyncio._states", include_str!("../python/asyncio/_states.py")),
 ];
 
 const BOOTSTRAP: &str = "\
@@ -61,9 +69,11 @@ class Embedded:
     def exec_module(self, module):
         exec(compile(sources[module.__name__], '<' + module.__name__ + '>', 'exec'), vars(module))
 sys.meta_path.insert(0, Embedded())
-import rumormill._child, rumormill.testing
-rumormill._child.main(sys.argv[1])
 ";
+
+/// What follows the bootstrap in a lock-step child, and in the process of a host.
+const CHILD: &str = "import rumormill._child, rumormill.testing\nrumormill._child.main(*sys.argv[1:])";
+const HOST: &str = "import rumormill.asyncio._process\nrumormill.asyncio._process.main(sys.argv[1])";
 
 /// A script that prints the Python version and, inside a virtual environment, the interpreter's path.
 const PROBE: &str = "\
@@ -158,6 +168,16 @@ impl Interpreter {
 /// `$RUMORMILL_PYTHON`, the activated virtual environment, this binary's own environment, and `python3` on `PATH`.
 #[must_use]
 pub fn invocation(target: &str, folder: &Path) -> Invocation {
+    script(interpreter(), CHILD, target, folder)
+}
+
+/// Returns the command of hosts with processes of their own, whose child has named this interpreter and target.
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub(crate) fn of_hosts(interpreter: String, target: &str) -> Invocation {
+    script(interpreter, HOST, target, Path::new("/"))
+}
+
+fn script(interpreter: String, main: &str, target: &str, folder: &Path) -> Invocation {
     let environment = [
         ("PYTHONHASHSEED", "0".into()),
         ("RUMORMILL_SDK_EXHAUSTIVE", serde_json::json!(EXHAUSTIVE_MODULES).to_string()),
@@ -165,7 +185,7 @@ pub fn invocation(target: &str, folder: &Path) -> Invocation {
         ("RUMORMILL_SDK_ASYNCIO", serde_json::json!(ASYNCIO_MODULES).to_string()),
     ];
     Invocation {
-        command: vec![interpreter(), "-c".into(), BOOTSTRAP.into(), target.into()],
+        command: vec![interpreter, "-c".into(), format!("{BOOTSTRAP}{main}"), target.into()],
         folder: folder.into(),
         environment: environment.map(|(name, value)| (name.into(), value)).into(),
     }

@@ -12,6 +12,8 @@ mod cores;
 mod environment;
 mod etc;
 mod guest;
+mod harness;
+mod hosted;
 mod lives;
 mod machine;
 mod machines;
@@ -23,15 +25,16 @@ mod runner;
 mod shared_start;
 mod snapshot_cache;
 mod tape;
+mod template;
 mod tracees;
 mod watchdog;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use environment::Environment;
-pub use memo::SNAPSHOT_BYTES;
-pub(crate) use peer::Timer;
-pub use peer::{Config, Message, Supervised};
+pub use harness::Request;
+pub use hosted::{Code, Reaction, Stimulus};
+pub use peer::{Config, Message, Supervised, Timer};
 pub use programs::Programs;
 pub use shared_start::share_start;
 

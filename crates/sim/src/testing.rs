@@ -110,6 +110,9 @@ pub struct Summary {
     /// The number of runs that satisfied each `sometimes` and `reachable` assertion.
     #[serde(deserialize_with = "crate::search::remote::counts")]
     pub assertions: Vec<(&'static str, u64)>,
+    /// What limits the verdict or the speed of a test.
+    #[serde(skip)]
+    pub warnings: Vec<String>,
 }
 
 impl Summary {
@@ -170,7 +173,8 @@ impl fmt::Display for Summary {
              {faults_applied} of {faults_planned} planned faults applied; properties checked: {}\n{}",
             labels(properties),
             self.exercised()
-        )
+        )?;
+        self.warnings.iter().try_for_each(|warning| write!(f, "\nwarning: {warning}"))
     }
 }
 

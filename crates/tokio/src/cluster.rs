@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::ops::RangeInclusive;
-use std::pin::{Pin, pin};
+use std::pin::pin;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,6 +17,7 @@ use serde::de::DeserializeOwned;
 use tracing_core::LevelFilter;
 
 use crate::guest::{self, Service, ask};
+use crate::runtime::{self, Tasks};
 use crate::{Host, Result, Setup};
 
 /// The maximum number of hosts and clients.
@@ -31,7 +32,7 @@ pub type Published<S> = BTreeMap<String, S>;
 /// and its name resolves to the first.
 #[non_exhaustive]
 pub struct Cluster {
-    /// The seeds that [`check`](crate::check) tries. The default is `1..=100`.
+    /// The seeds that [`explore`](crate::explore) tries. The default is `1..=100`.
     pub seeds: RangeInclusive<u64>,
     /// Ends the search after this much wall time, even if seeds are left.
     pub time_budget: Option<Duration>,
@@ -55,8 +56,8 @@ pub struct Cluster {
     pub file_system: FileSystemModel,
     /// Whether the nemesis makes writes fail with `ENOSPC`, and reads and `fsync` with `EIO`. The default is false.
     pub disk_errors: bool,
-    /// The `tracing` events that become notes. The default is `INFO`. With `OFF`, a host can install its own
-    /// subscriber.
+    /// The `tracing` events that become notes, except in a [`Cluster::process`]. The default is `INFO`. With `OFF`,
+    /// events go to the subscriber that a host installs.
     pub log_level: LevelFilter,
     /// The CPU time after which a thread that makes no system call is in an endless loop. The default is 5 s.
     pub loop_timeout: Duration,
@@ -71,6 +72,8 @@ pub(crate) struct Program {
     pub name: String,
     role: Role,
     pub main: Box<dyn Fn() -> Result + Send + Sync>,
+    pub arguments: Vec<String>,
+    pub variables: Vec<(String, String)>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -92,17 +95,6 @@ pub(crate) struct Layout {
 pub(crate) struct Calls {
     pub draw: fn(&mut Rng, u64) -> Option<String>,
     pub is_call: fn(&str) -> bool,
-}
-
-/// Runs `main` on a current-thread runtime, which then goes on with the tasks that are left.
-/// It is not generic, so that a test does not compile tokio's scheduler again for each host.
-fn run_async(main: Pin<&mut dyn Future<Output = Result>>) -> Result {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    tokio::task::LocalSet::new().block_on(&runtime, async {
-        main.await.unwrap_or_else(|error| guest::fail(&*error));
-        ask(Service::Done);
-        std::future::pending().await
-    })
 }
 
 impl Cluster {
@@ -147,20 +139,22 @@ impl Cluster {
             "two hosts are named {name:?}; rename one"
         );
         assert!(self.hosts.len() < HOSTS_MAX, "a cluster has at most {HOSTS_MAX} hosts and clients; use fewer");
-        self.hosts.push(Program { name: name.into(), role, main: Box::new(main) });
+        let (arguments, variables) = Default::default();
+        self.hosts.push(Program { name: name.into(), role, main: Box::new(main), arguments, variables });
         self.hosts.len() as u32
     }
 
-    /// Adds a host that runs `main` on a current-thread runtime, again after each crash. Returns its number.
+    /// Adds a host that runs `main` on a multi-threaded runtime, again after each crash. Returns its number.
     ///
     /// # Panics
     /// When the name is invalid or taken, as in the other methods that add hosts.
     #[track_caller]
     pub fn host(&mut self, name: &str, main: impl AsyncFn() -> Result + Send + Sync + 'static) -> u32 {
-        self.add(name, Role::Server, move || run_async(pin!(main())))
+        self.add(name, Role::Server, move || runtime::run(Tasks::UnderTest, pin!(main())))
     }
 
     /// Like [`Cluster::host`], for a `main` that builds its own runtime, as `#[tokio::main]` does, or needs none.
+    /// The process exits when it returns.
     #[track_caller]
     pub fn process(&mut self, name: &str, main: impl Fn() -> Result + Send + Sync + 'static) -> u32 {
         self.add(name, Role::Server, main)
@@ -169,7 +163,7 @@ impl Cluster {
     /// Adds a host that never crashes, and whose `main` must return before the run can pass. Returns its number.
     #[track_caller]
     pub fn client(&mut self, name: &str, main: impl AsyncFn() -> Result + Send + Sync + 'static) -> u32 {
-        self.add(name, Role::Script, move || run_async(pin!(main())))
+        self.add(name, Role::Script, move || runtime::run(Tasks::UnderTest, pin!(main())))
     }
 
     /// Adds the hosts `client1` and so on, which perform random operations of the workload `W`. Each calls `connect`
@@ -198,8 +192,38 @@ impl Cluster {
                 }
                 Ok(())
             };
-            self.add(&format!("client{number}"), Role::Caller, move || run_async(pin!(serve())));
+            self.add(&format!("client{number}"), Role::Caller, move || runtime::run(Tasks::OfWorkload, pin!(serve())));
         }
+    }
+
+    /// Adds arguments that `std::env::args` returns in the host with this number, after its name.
+    ///
+    /// # Panics
+    /// When there is no such host, or a word has a zero byte.
+    #[track_caller]
+    pub fn args(&mut self, host: u32, words: impl IntoIterator<Item = impl Into<String>>) {
+        for word in words.into_iter().map(Into::into) {
+            assert!(!word.contains('\0'), "the argument {word:?} has a zero byte; remove it");
+            self.program(host).arguments.push(word);
+        }
+    }
+
+    /// Sets an environment variable of the host with this number.
+    ///
+    /// # Panics
+    /// When there is no such host, or no variable can have this name or value.
+    #[track_caller]
+    pub fn env(&mut self, host: u32, name: &str, value: impl Into<String>) {
+        let value = value.into();
+        let is_valid = !name.is_empty() && !name.contains(['=', '\0']) && !value.contains('\0');
+        assert!(is_valid, "{name:?} cannot be set to {value:?}; use a name without '=', and no zero bytes");
+        self.program(host).variables.push((name.into(), value));
+    }
+
+    #[track_caller]
+    fn program(&mut self, number: u32) -> &mut Program {
+        let program = (number as usize).checked_sub(1).and_then(|index| self.hosts.get_mut(index));
+        program.unwrap_or_else(|| panic!("no host has the number {number}; pass what Cluster::process has returned"))
     }
 
     /// Checks the published states whenever one changes. `check` may keep a history in the values that it captures:
@@ -242,6 +266,12 @@ impl Cluster {
 
     pub(crate) fn properties(&self) -> Vec<Property<Host>> {
         [Host::properties(), self.properties.clone()].concat()
+    }
+
+    /// A script must return, which is evidence even if that takes no time.
+    pub(crate) fn allowed(&self) -> Vec<Gap> {
+        let has_script = self.hosts.iter().any(|host| host.role == Role::Script);
+        self.allow.iter().copied().chain(has_script.then_some(Gap::Idle)).collect()
     }
 
     pub(crate) fn layout(&self) -> Layout {

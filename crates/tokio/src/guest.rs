@@ -10,10 +10,10 @@ use rumormill_kernel::net::address_of;
 use serde::Serialize;
 use tracing_core::{Dispatch, Field, Level, LevelFilter, Metadata, span};
 
-use crate::Cluster;
 use crate::sys::{self, Request};
+use crate::{Cluster, hosted};
 
-/// The cluster, in a zygote and its forks.
+/// The cluster, in a process that runs hosts.
 pub(crate) static CLUSTER: OnceLock<Cluster> = OnceLock::new();
 
 /// A request that is no system call. It borrows, so that memory is freed on the heap that it came from.
@@ -34,7 +34,7 @@ pub(crate) enum Service<'a> {
 }
 
 pub(crate) fn ask(service: Service<'_>) -> i64 {
-    sys::request(Request::Service(service)).unwrap_or(0)
+    if hosted::is_host() { hosted::ask(service) } else { sys::request(Request::Service(service)).unwrap_or(0) }
 }
 
 /// The main thread of the host with this index.
@@ -51,6 +51,9 @@ pub(crate) fn fail(error: &dyn std::error::Error) {
 
 /// Waits for the text of a client's next call.
 pub(crate) fn next_call() -> String {
+    if hosted::is_host() {
+        return hosted::next_order();
+    }
     let mut text = Vec::new();
     loop {
         let (capacity, length) = (text.len(), ask(Service::NextCall(&mut text)) as usize);
@@ -76,7 +79,7 @@ pub(crate) fn resolve(name: &str, is_v6: bool) -> Option<IpAddr> {
 /// # Panics
 /// When the state has no JSON form.
 pub fn publish(state: &impl Serialize) {
-    if sys::is_guest() {
+    if hosted::is_host() || sys::is_guest() {
         let json = serde_json::to_string(state).unwrap_or_else(|error| panic!("cannot publish the state: {error}"));
         ask(Service::Publish(&json));
     }
@@ -91,8 +94,8 @@ pub fn choose<T>(items: &[T]) -> &T {
     &items[RandomState::new().hash_one(()) as usize % items.len()]
 }
 
-/// Routes panics, assertions and `tracing` events to the simulator.
-pub(crate) fn install_hooks(level: LevelFilter) {
+/// Routes panics and assertions to the simulator.
+pub(crate) fn install_hooks() {
     let previous = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         let location = panic.location().map(ToString::to_string).unwrap_or_default();
@@ -106,9 +109,12 @@ pub(crate) fn install_hooks(level: LevelFilter) {
             Event::FaultPoint(name) => ask(Service::FaultPoint(name)),
         }
     });
-    if level != LevelFilter::OFF {
-        _ = tracing_core::dispatcher::set_global_default(Dispatch::new(Notes(level)));
-    }
+}
+
+/// Returns the subscriber that makes notes, unless the cluster wants none.
+pub(crate) fn subscriber() -> Option<Dispatch> {
+    let level = CLUSTER.get()?.log_level;
+    (level != LevelFilter::OFF).then(|| Dispatch::new(Notes(level)))
 }
 
 /// Turns `tracing` events into notes, and ignores spans.

@@ -4,7 +4,7 @@
 //! use tokio::io::{AsyncReadExt, AsyncWriteExt};
 //! use tokio::net::{TcpListener, TcpStream};
 //!
-//! rumormill_tokio::check(|cluster| {
+//! rumormill_tokio::explore(|cluster| {
 //!     cluster.host("server", async || {
 //!         let listener = TcpListener::bind("0.0.0.0:80").await?;
 //!         loop {
@@ -30,10 +30,14 @@ compile_error!(
 
 mod cluster;
 mod guest;
+mod hosted;
 mod machines;
 mod peer;
+mod progress;
 mod runs;
+mod runtime;
 mod search;
+mod switch_points;
 #[allow(unsafe_code, reason = "switching stacks and trapping system calls have no safe form")]
 mod sys;
 
@@ -45,7 +49,8 @@ pub use rumormill_check::workload;
 pub use rumormill_core::plan;
 pub use rumormill_core::property::Gap;
 pub use rumormill_sim::testing::{Failure, Summary};
-pub use search::{check, replay, run};
+#[allow(deprecated)]
+pub use search::{check, explore, explore_seed, replay, run};
 pub use tracing_core::LevelFilter;
 
 /// The result of a host's or a client's code. An error fails the run.

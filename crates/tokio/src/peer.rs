@@ -1,6 +1,7 @@
-//! A host as the simulator sees it: a peer that forwards its inputs to the process of its run.
+//! A host as the simulator sees it: a peer that forwards its inputs to the process that runs it.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use rumormill_assert::Site;
 use rumormill_core::coverage::Coverage;
@@ -9,6 +10,7 @@ use rumormill_core::trace::{CLIENT, GAVE_UP};
 use rumormill_core::{Context, Init, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Rng};
 use rumormill_kernel::driver::{Driver, Input};
 use rumormill_kernel::net::Packet;
+use rumormill_programs::supervised::{self, Reaction, Stimulus, Supervised, Timer};
 use rumormill_sim::lock_step::wire::REFUSED;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
@@ -20,8 +22,11 @@ use crate::runs::Run;
 /// A simulated host, as the protocol type of a [`Cluster`](crate::Cluster)'s properties.
 pub struct Host {
     number: u32,
+    supervised: Supervised,
+    /// These serve a host that shares its process.
     rng: Rng,
     driver: Driver,
+    is_stopping: bool,
     pub(crate) published: Option<Value>,
     /// Whether the last activation has published.
     pub(crate) has_published: bool,
@@ -32,7 +37,15 @@ pub struct Host {
 /// The configuration of one run.
 pub struct Config {
     pub(crate) layout: Arc<Layout>,
-    pub(crate) run: Run,
+    pub(crate) processes: Processes,
+    /// Whether a host of any run in this process has published its state.
+    pub(crate) has_published: Arc<AtomicBool>,
+}
+
+/// Where the hosts of a run are.
+pub(crate) enum Processes {
+    Own(supervised::Config),
+    Shared(Run),
 }
 
 fn sites() -> impl Iterator<Item = &'static Site> {
@@ -40,99 +53,133 @@ fn sites() -> impl Iterator<Item = &'static Site> {
 }
 
 impl Host {
-    fn activate(&mut self, cx: &mut Context<'_, Self>, cause: Cause, timer: Option<u64>) {
-        let config = cx.config;
-        let activation = Activation { host: self.number, clocks: self.driver.clocks(cx, timer), cause };
-        let name = &config.layout.hosts[self.number as usize - 1].0;
+    fn identity<'a>(&self, config: &'a Config) -> &'a (String, Role) {
+        &config.layout.hosts[self.number as usize - 1]
+    }
+
+    fn activate(&mut self, cx: &mut Context<'_, Self>, stimulus: Stimulus) {
         self.has_published = false;
-        for effect in config.run.activate(activation, &mut |point| cx.fault_point(point)) {
-            match effect {
-                Effect::Kernel(effects) => self.driver.apply(cx, effects, |packet| packet, Deadline),
-                Effect::LongestStep(_) => {}
-                Effect::Note(text) => cx.note(text),
-                Effect::Reach(name) => {
-                    sites().find(|site| site.name == name).into_iter().for_each(|it| cx.reach(it.name))
-                }
-                Effect::Publish(json) => {
-                    (self.published, self.has_published) = (serde_json::from_str(&json).ok(), true)
-                }
-                Effect::Complete(id, reply) => cx.complete(id, &reply),
-                Effect::GiveUp(id, why) => {
-                    cx.publish(GAVE_UP, id, format_args!("the outcome of #{id} is unknown: {why}"))
-                }
-                Effect::Done => cx.done(),
-                Effect::Violate(why) => self.violation = Some(format!("{name}: {why}")),
-                Effect::Fail(why) => {
-                    cx.note(&why);
-                    self.error = self.violation.is_none().then(|| format!("{name} {why}"));
-                }
-                Effect::Refuse(why) => std::panic::resume_unwind(Box::new(format!("{REFUSED}{name} {why}"))),
-            }
+        match &cx.config.processes {
+            Processes::Own(config) => self.activate_own(cx, config, stimulus),
+            Processes::Shared(run) => self.activate_shared(cx, run, stimulus),
         }
     }
-}
 
-/// A timer, with its monotonic time.
-#[derive(Clone)]
-pub struct Deadline(u64);
-
-impl std::fmt::Debug for Deadline {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        // Explanations do not show the payload of a timer that has none.
-        ().fmt(f)
+    fn activate_own(&mut self, cx: &mut Context<'_, Self>, config: &supervised::Config, stimulus: Stimulus) {
+        let Reaction { reports, error, has_ended } = self.supervised.react(cx, config, stimulus, |it| it, |it| it);
+        let mut has_returned = false;
+        for effect in reports.iter().filter_map(|report| serde_json::from_str(report).ok()) {
+            has_returned |= matches!(effect, Effect::Done);
+            self.apply(cx, effect);
+        }
+        self.error = error.filter(|_| self.violation.is_none());
+        if has_ended && !self.is_stopping {
+            cx.done();
+        } else if has_returned && self.is_stopping {
+            // A real process would exit with its `main`.
+            self.activate_own(cx, config, Stimulus::Timer(Timer::StopTimeout));
+        }
     }
-}
 
-impl Protocol for Host {
-    type Config = Config;
-    type Message = Packet;
-    type Timer = Deadline;
-    type Request = String;
-    type Indication = Never;
+    fn activate_shared(&mut self, cx: &mut Context<'_, Self>, run: &Run, stimulus: Stimulus) {
+        let timer = if let Stimulus::Timer(Timer::Kernel(time)) = stimulus { Some(time) } else { None };
+        let cause = match stimulus {
+            Stimulus::Start(name) => {
+                cx.show_name(name);
+                self.announce_role(cx);
+                let mut rng = self.rng.clone();
+                Cause::Boot(self.driver.boot(cx, rng.next_u64(), rng))
+            }
+            Stimulus::Order(call) => Cause::Call(call),
+            Stimulus::Packet(from, packet) => Cause::Input(Input::Packet(from.0 as u32, packet)),
+            Stimulus::Timer(_) => Cause::Input(Input::Time),
+            Stimulus::Stop => Cause::Input(Input::Kill),
+        };
+        let activation = Activation { host: self.number, clocks: self.driver.clocks(cx, timer), cause };
+        for effect in run.activate(activation, &mut |point| cx.fault_point(point)) {
+            self.apply(cx, effect);
+        }
+    }
 
-    fn on_start(&mut self, cx: &mut Context<'_, Self>) {
-        let (name, role) = &cx.config.layout.hosts[self.number as usize - 1];
-        cx.show_name(name);
+    fn announce_role(&self, cx: &mut Context<'_, Self>) {
+        let (name, role) = self.identity(cx.config);
         if *role != Role::Script {
             cx.done();
         }
         if *role == Role::Caller && cx.situation().file_system.is_some() {
             cx.publish(CLIENT, 0, format_args!("{name}"));
         }
-        let mut rng = self.rng.clone();
-        let boot = self.driver.boot(cx, rng.next_u64(), rng);
-        self.activate(cx, Cause::Boot(boot), None);
+    }
+
+    fn apply(&mut self, cx: &mut Context<'_, Self>, effect: Effect) {
+        let (name, _) = self.identity(cx.config);
+        match effect {
+            Effect::Kernel(effects) => self.driver.apply(cx, effects, |packet| packet, Timer::Kernel),
+            Effect::LongestStep(_) => {}
+            Effect::Note(text) => cx.note(text),
+            Effect::Reach(name) => sites().find(|site| site.name == name).into_iter().for_each(|it| cx.reach(it.name)),
+            Effect::Publish(json) => {
+                (self.published, self.has_published) = (serde_json::from_str(&json).ok(), true);
+                cx.config.has_published.store(true, Relaxed);
+            }
+            Effect::Complete(id, reply) => cx.complete(id, &reply),
+            Effect::GiveUp(id, why) => cx.publish(GAVE_UP, id, format_args!("the outcome of #{id} is unknown: {why}")),
+            Effect::Done => cx.done(),
+            Effect::Violate(why) => self.violation = Some(format!("{name}: {why}")),
+            Effect::Fail(why) => {
+                cx.note(&why);
+                self.error = self.violation.is_none().then(|| format!("{name} {why}"));
+            }
+            Effect::Refuse(why) => std::panic::resume_unwind(Box::new(format!("{REFUSED}{name} {why}"))),
+        }
+    }
+}
+
+impl Protocol for Host {
+    type Config = Config;
+    type Message = Packet;
+    type Timer = Timer;
+    type Request = String;
+    type Indication = Never;
+
+    fn on_start(&mut self, cx: &mut Context<'_, Self>) {
+        if matches!(cx.config.processes, Processes::Own(_)) {
+            self.announce_role(cx);
+        }
+        self.activate(cx, Stimulus::Start(self.identity(cx.config).0.clone()));
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, packet: Packet) {
-        self.activate(cx, Cause::Input(Input::Packet(from.0 as u32, packet)), None);
+        self.activate(cx, Stimulus::Packet(from, packet));
     }
 
-    fn on_timer(&mut self, cx: &mut Context<'_, Self>, Deadline(time): Deadline) {
-        self.activate(cx, Cause::Input(Input::Time), Some(time));
+    fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
+        self.activate(cx, Stimulus::Timer(timer));
     }
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, text: String) {
-        self.activate(cx, Cause::Call(text), None);
+        self.activate(cx, Stimulus::Order(text));
     }
 
     /// Ends the process while the machine is still up. In release 0.1.2, a host went down without a word.
     fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
+        self.is_stopping = true;
         if cx.situation().file_system.is_some() {
-            self.activate(cx, Cause::Input(Input::Kill), None);
+            self.activate(cx, Stimulus::Stop);
         }
     }
 }
 
 impl Launch for Host {
     fn config(_: &Parameters) -> Result<Config, ParameterError> {
-        let why = "hosts need their cluster; use rumormill_tokio::check, run or replay".into();
+        let why = "hosts need their cluster; use rumormill_tokio::explore".into();
         Err(ParameterError::Range { name: "peers".into(), why })
     }
 
     fn init(_: &Config, Init { seat, rng, .. }: Init) -> Self {
-        let (driver, published, has_published, error, violation) = Default::default();
-        Self { number: seat.peerid, rng, driver, published, has_published, error, violation }
+        let (number, supervised) = (seat.peerid, Supervised::new(seat.peerid, rng.clone()));
+        let (driver, is_stopping, published, has_published, error, violation) = Default::default();
+        Self { number, supervised, rng, driver, is_stopping, published, has_published, error, violation }
     }
 
     fn request_with(config: &Config, text: &str) -> Option<String> {

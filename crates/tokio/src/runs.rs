@@ -6,7 +6,6 @@
 use std::cell::RefCell;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::os::unix::net::UnixStream;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -15,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::guest::{self, CLUSTER};
 use crate::machines::{Activation, Effect, Machines};
+use crate::peer::Processes;
 use crate::sys::{self, TICK, Zygote};
 use crate::{Cluster, Setup};
 
@@ -62,14 +62,12 @@ pub(crate) struct Runs {
     zygote: Zygote,
     /// After an endless loop this is lowered, because shrinking meets the same loop many times.
     loop_timeout: Mutex<Duration>,
-    /// Whether a host has published its state to a simulator in this process.
-    pub has_published: AtomicBool,
 }
 
 impl Runs {
     pub fn start(setup: Setup, loop_timeout: Duration) -> io::Result<Arc<Self>> {
         let zygote = Zygote::start(setup)?;
-        Ok(Arc::new(Self { zygote, loop_timeout: Mutex::new(loop_timeout), has_published: false.into() }))
+        Ok(Arc::new(Self { zygote, loop_timeout: Mutex::new(loop_timeout) }))
     }
 
     fn loop_timeout(&self, limit: Duration) -> Duration {
@@ -123,10 +121,8 @@ impl Run {
             vec![Effect::Refuse(format!("lost the process of its run ({error}). Is the machine out of memory?"))]
         });
         for effect in &effects {
-            match effect {
-                Effect::LongestStep(longest) => _ = runs.loop_timeout(*longest * 4),
-                Effect::Publish(_) => runs.has_published.store(true, Relaxed),
-                _ => {}
+            if let Effect::LongestStep(longest) = effect {
+                runs.loop_timeout(*longest * 4);
             }
         }
         effects
@@ -135,7 +131,9 @@ impl Run {
 
 /// Makes this process the zygote of a cluster.
 pub(crate) fn prepare(setup: Setup) -> Result<(), String> {
-    guest::install_hooks(CLUSTER.get_or_init(|| Cluster::of(setup)).log_level);
+    CLUSTER.get_or_init(|| Cluster::of(setup));
+    guest::install_hooks();
+    _ = guest::subscriber().map(tracing_core::dispatcher::set_global_default);
     sys::confine()
 }
 
@@ -150,7 +148,7 @@ pub(crate) fn serve(socket: UnixStream, problem: Option<&str>) -> Option<()> {
             }
             (ToRun::Job(request), None) => {
                 let cluster = CLUSTER.get()?;
-                let subject = crate::search::subject(cluster, cluster.properties(), || Run::InThisProcess);
+                let subject = crate::search::subject(cluster, cluster.properties(), &Arc::default(), || Ok(Processes::Shared(Run::InThisProcess)));
                 let output = subject.run_job(&request, sys::fork)?;
                 let socket = channel.0.get_mut();
                 return socket.write_all(&output).and(socket.shutdown(std::net::Shutdown::Write)).ok();

@@ -1,19 +1,21 @@
 //! The functions that a test calls.
 
 use std::path::Path;
-use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 
 use rumormill_core::coverage::Coverage;
-use rumormill_core::property::Property;
-use rumormill_core::{Launch, ParameterError};
-use rumormill_sim::Report;
-use rumormill_sim::search::{Search, Subject};
+use rumormill_core::property::{Gap, Property};
+use rumormill_core::{Launch, ParameterError, Parameters, Value};
+use rumormill_programs::supervised::{self, Programs};
+use rumormill_sim::search::{Case, Search, Subject};
 use rumormill_sim::testing::{Failure, Summary, replay_with};
+use rumormill_sim::{Report, Settings};
 
-use crate::peer::Config;
+use crate::peer::{Config, Processes};
+use crate::progress::Reporter;
 use crate::runs::{Run, Runs};
-use crate::{Cluster, Host, Setup};
+use crate::{Cluster, Host, Setup, hosted};
 
 /// The coverage item that shows whether the properties of published states had anything to check.
 const PUBLISHES: &str = "a host publishes its state";
@@ -21,93 +23,212 @@ const PUBLISHES: &str = "a host publishes its state";
 const NOTHING_PUBLISHED: &str =
     "no host has called publish, so Cluster::always and Cluster::eventually checked nothing";
 
+const SHARES_GLOBALS: &str = "the hosts share their globals, and a crash does not reset them, so this verdict can be wrong; \
+                              call rumormill_tokio::explore instead of check";
+
+const IDLE: &str = "the hosts only started: no packet, timer or call followed. Add Cluster::client or Cluster::clients.\n\
+                    If that is intended, say so: cluster.allow.push(Gap::Idle).";
+
+const NO_SYMBOLS: &str = "the executable is stripped, so threads switch only at system calls; set strip = false in its profile";
+
+/// The parameter by which a saved failure says that its hosts had processes of their own.
+const ISOLATE: &str = "isolate";
+
 /// Searches a cluster's seeds for a failure. A failure is shrunk, explained, and saved for the lab and for [`replay`].
+/// Each start of each host is a new process. A long search prints its progress.
 ///
 /// # Errors
 /// When a run fails, is nondeterministic or uses something that is not simulated, or when the runs exercise too little.
-pub fn check(setup: Setup) -> Result<Summary, Failure> {
-    let cluster = Cluster::of(setup);
-    let subject = isolated(&cluster, &start(&cluster, setup), cluster.properties());
-    let search = Search::of(subject, cluster.seeds.clone(), |seed| cluster.settings(seed));
-    // Every host is needed, so shrinking removes none.
-    let search = search.smaller(|_| Vec::new()).guided(cluster.guided).time_budget(cluster.time_budget);
-    let search = cluster.allow.iter().copied().fold(search, Search::allow);
-    let result = if let Some(threads) = cluster.threads { search.threads(threads).check() } else { search.check() };
-    let summary = result.map_err(|failure| with_names(&cluster, failure))?;
-    if summary.never_reached().contains(&PUBLISHES) {
-        return Err(Failure::Seed { seed: *cluster.seeds.start(), reason: NOTHING_PUBLISHED.into() });
-    }
-    Ok(summary)
+pub fn explore(setup: Setup) -> Result<Summary, Failure> {
+    Test::new(setup, Mode::Isolated).search()
 }
 
-/// Runs one seed, and returns its report, which has its digest.
+/// Runs one seed as [`explore`] does, and returns its report, which has its digest.
 ///
 /// # Errors
 /// When the run fails, or its clients have too little success for a verdict. It is explained, but not shrunk.
-pub fn run(seed: u64, setup: Setup) -> Result<Report, Failure> {
-    let cluster = Cluster::of(setup);
-    let runs = start(&cluster, setup);
-    let result = isolated(&cluster, &runs, cluster.properties()).run_and_assess(&cluster.settings(seed));
-    let result = result.and_then(|assessed| require_published(&cluster, &runs).map(|()| assessed));
-    let (report, assessment) = result.map_err(|reason| with_names(&cluster, Failure::Seed { seed, reason }))?;
-    assessment.inconclusive(&cluster.allow).map_or(Ok(report), |why| Err(Failure::Inconclusive(why.clone())))
+pub fn explore_seed(seed: u64, setup: Setup) -> Result<Report, Failure> {
+    Test::new(setup, Mode::Isolated).run(seed)
 }
 
-/// Replays a failure that [`check`] has saved. Under `cargo test`, paths are relative to the crate's folder.
+/// Replays a failure that [`explore`] has saved, or one of [`check`] with the globals shared again. Under `cargo test`,
+/// paths are relative to the crate's folder.
 ///
 /// # Errors
 /// When the run still fails, or the file is not a failure of this cluster.
 pub fn replay(file: impl AsRef<Path>, setup: Setup) -> Result<Report, Failure> {
-    let cluster = Cluster::of(setup);
-    let (file, runs) = (file.as_ref(), start(&cluster, setup));
-    let result = replay_with(file, cluster.properties(), |properties| isolated(&cluster, &runs, properties));
-    let report = result.map_err(|failure| with_names(&cluster, failure))?;
-    require_published(&cluster, &runs).map(|()| report).map_err(|reason| Failure::Replay { file: file.into(), reason })
+    let file = file.as_ref();
+    let is_isolated = Case::read(file).is_ok_and(|case| case.settings().parameters.flag(ISOLATE) == Ok(true));
+    let test = Test::new(setup, if is_isolated { Mode::Isolated } else { Mode::Shared });
+    let result = replay_with(file, test.cluster.properties(), |properties| test.subject(properties));
+    let report = result.map_err(|failure| test.in_own_terms(failure))?;
+    test.require_published().map(|()| report).map_err(|reason| Failure::Replay { file: file.into(), reason })
 }
 
-fn require_published(cluster: &Cluster, runs: &Runs) -> Result<(), String> {
-    if cluster.reads_published && !runs.has_published.load(Relaxed) { Err(NOTHING_PUBLISHED.into()) } else { Ok(()) }
+/// Like [`explore`], but all hosts of a run are in one process, and [`Cluster::host`] has a current-thread runtime.
+///
+/// # Errors
+/// Those of [`explore`].
+#[deprecated(note = "hosts share their globals, which gives wrong verdicts; use `explore`")]
+pub fn check(setup: Setup) -> Result<Summary, Failure> {
+    Test::new(setup, Mode::Shared).search()
 }
 
-fn start(cluster: &Cluster, setup: Setup) -> Arc<Runs> {
-    let runs = Runs::start(setup, cluster.loop_timeout);
-    runs.unwrap_or_else(|error| panic!("cannot start /proc/self/exe, from which runs are forked: {error}"))
+/// Runs one seed as [`check`] does.
+///
+/// # Errors
+/// Those of [`explore_seed`].
+#[deprecated(note = "hosts share their globals, which gives wrong verdicts; use `explore_seed`")]
+pub fn run(seed: u64, setup: Setup) -> Result<Report, Failure> {
+    Test::new(setup, Mode::Shared).run(seed)
 }
 
-fn isolated(cluster: &Cluster, runs: &Arc<Runs>, properties: Vec<Property<Host>>) -> Subject {
-    let [runs, for_jobs] = [runs, runs].map(Arc::clone);
-    let subject = subject(cluster, properties, move || Run::Elsewhere(Arc::clone(&runs), Mutex::new(None)));
-    subject.isolated_by(move |request, is_over| for_jobs.run_job(request, is_over))
+enum Mode {
+    Isolated,
+    Shared,
+}
+
+/// What starts the processes of a test's runs.
+enum Starter {
+    Supervisors(Arc<Programs>),
+    Zygote(Arc<Runs>),
+}
+
+struct Test {
+    cluster: Cluster,
+    starter: Starter,
+    has_published: Arc<AtomicBool>,
+}
+
+impl Test {
+    fn new(setup: Setup, mode: Mode) -> Self {
+        let cluster = Cluster::of(setup);
+        let starter = match mode {
+            Mode::Isolated => Starter::Supervisors(Programs::hosting(hosted::code(&cluster, setup)).into()),
+            Mode::Shared => {
+                let is_plain = cluster.hosts.iter().all(|it| it.arguments.is_empty() && it.variables.is_empty());
+                assert!(is_plain, "Cluster::args and Cluster::env need a process for each host; call explore");
+                let runs = Runs::start(setup, cluster.loop_timeout);
+                Starter::Zygote(runs.unwrap_or_else(|error| panic!("cannot start /proc/self/exe: {error}")))
+            }
+        };
+        Self { cluster, starter, has_published: Arc::default() }
+    }
+
+    fn settings(&self, seed: u64) -> Settings {
+        let mut settings = self.cluster.settings(seed);
+        if matches!(self.starter, Starter::Supervisors(_)) {
+            settings.parameters.0.insert(ISOLATE.into(), Value::Flag(true));
+        }
+        settings
+    }
+
+    fn search(&self) -> Result<Summary, Failure> {
+        let cluster = &self.cluster;
+        let (reporter, is_cancelled) = (Reporter::new(&cluster.seeds), AtomicBool::new(false));
+        let search = Search::of(self.subject(cluster.properties()), cluster.seeds.clone(), |seed| self.settings(seed));
+        let search = search.smaller(|_| Vec::new()).guided(cluster.guided).time_budget(cluster.time_budget);
+        let search = search.watch(|progress| reporter.show(progress), &is_cancelled);
+        let search = cluster.allowed().into_iter().fold(search, Search::allow);
+        let result = if let Some(threads) = cluster.threads { search.threads(threads).check() } else { search.check() };
+        let mut summary = result.map_err(|failure| self.in_own_terms(failure))?;
+        if summary.never_reached().contains(&PUBLISHES) {
+            return Err(Failure::Seed { seed: *cluster.seeds.start(), reason: NOTHING_PUBLISHED.into() });
+        }
+        summary.warnings = self.warnings();
+        Ok(summary)
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        let Starter::Supervisors(programs) = &self.starter else { return vec![SHARES_GLOBALS.into()] };
+        let no_symbols = hosted::switch_points().is_none().then(|| NO_SYMBOLS.into());
+        no_symbols.into_iter().chain(programs.snapshot_obstacles()).collect()
+    }
+
+    fn run(&self, seed: u64) -> Result<Report, Failure> {
+        let result = self.subject(self.cluster.properties()).run_and_assess(&self.settings(seed));
+        let result = result.and_then(|assessed| self.require_published().map(|()| assessed));
+        let (report, assessment) = result.map_err(|reason| self.in_own_terms(Failure::Seed { seed, reason }))?;
+        let gap = assessment.inconclusive(&self.cluster.allowed()).cloned();
+        gap.map_or(Ok(report), |why| Err(self.in_own_terms(Failure::Inconclusive(why))))
+    }
+
+    fn require_published(&self) -> Result<(), String> {
+        let is_vacuous = self.cluster.reads_published && !self.has_published.load(Relaxed);
+        if is_vacuous { Err(NOTHING_PUBLISHED.into()) } else { Ok(()) }
+    }
+
+    fn subject(&self, properties: Vec<Property<Host>>) -> Subject {
+        let cluster = &self.cluster;
+        match &self.starter {
+            Starter::Supervisors(programs) => {
+                let names: Vec<String> = cluster.hosts.iter().map(|host| host.name.clone()).collect();
+                let (programs, has_disk_errors) = (Arc::clone(programs), cluster.disk_errors);
+                let cold = move || programs.config_of(&names, has_disk_errors);
+                let warm = cold.clone();
+                let warm = move || warm().map(supervised::Config::reusing).map(Processes::Own);
+                let subject = subject(cluster, properties, &self.has_published, warm);
+                subject.audited_by::<Host>(configure(cluster, &self.has_published, move || cold().map(Processes::Own)))
+                    .with_cost_of_processes()
+            }
+            Starter::Zygote(runs) => {
+                let [runs, for_jobs] = [runs, runs].map(Arc::clone);
+                let processes = move || Ok(Processes::Shared(Run::Elsewhere(Arc::clone(&runs), Mutex::new(None))));
+                let subject = subject(cluster, properties, &self.has_published, processes);
+                subject.isolated_by(move |request, is_over| for_jobs.run_job(request, is_over))
+            }
+        }
+    }
+
+    /// Adds the hosts' names to an explanation, which refers to peers by number, and gives advice that a test can follow.
+    fn in_own_terms(&self, mut failure: Failure) -> Failure {
+        if let Failure::Inconclusive(why) = &mut failure {
+            let text = if why.gap == Gap::Idle { IDLE } else { &why.text };
+            why.text = text.replace("Search::allow(", "cluster.allow.push(");
+        }
+        if let Failure::Seed { reason, .. } | Failure::Replay { reason, .. } = &mut failure
+            && reason.contains('\n')
+        {
+            let hosts = (1..).zip(&self.cluster.hosts);
+            let names: Vec<_> = hosts.map(|(number, host)| format!("{number} is {}", host.name)).collect();
+            let end = reason.find("\nTo open it").unwrap_or(reason.len());
+            reason.insert_str(end, &format!("\nPeer {}.", names.join(", ")));
+        }
+        failure
+    }
+}
+
+/// Returns the processes of a new run.
+pub(crate) trait NewProcesses: Fn() -> Result<Processes, ParameterError> + Send + Sync + 'static {}
+
+impl<Function: Fn() -> Result<Processes, ParameterError> + Send + Sync + 'static> NewProcesses for Function {}
+
+fn configure<New: NewProcesses>(
+    cluster: &Cluster,
+    has_published: &Arc<AtomicBool>,
+    processes: New,
+) -> impl Fn(&Parameters) -> Result<Config, ParameterError> + Send + Sync + use<New> {
+    let (layout, has_published) = (Arc::new(cluster.layout()), Arc::clone(has_published));
+    move |parameters| match (parameters.peers()?, layout.hosts.len()) {
+        (peers, hosts) if peers as usize == hosts => {
+            Ok(Config { layout: Arc::clone(&layout), processes: processes()?, has_published: Arc::clone(&has_published) })
+        }
+        (peers, hosts) => {
+            let why = format!("the run has {peers}, but the cluster has {hosts} hosts and clients; search again");
+            Err(ParameterError::Range { name: "peers".into(), why })
+        }
+    }
 }
 
 pub(crate) fn subject(
     cluster: &Cluster,
     properties: Vec<Property<Host>>,
-    run: impl Fn() -> Run + Send + Sync + 'static,
+    has_published: &Arc<AtomicBool>,
+    processes: impl NewProcesses,
 ) -> Subject {
-    let layout = Arc::new(cluster.layout());
-    let configure = move |parameters: &rumormill_core::Parameters| match (parameters.peers()?, layout.hosts.len()) {
-        (peers, hosts) if peers as usize == hosts => Ok(Config { layout: Arc::clone(&layout), run: run() }),
-        (peers, hosts) => {
-            let why = format!("the run has {peers}, but the cluster has {hosts} hosts and clients; search again");
-            Err(ParameterError::Range { name: "peers".into(), why })
-        }
-    };
-    let subject = Subject::new(properties).configured_by(configure, &cluster.properties());
+    let subject = Subject::new(properties);
+    let subject = subject.configured_by(configure(cluster, has_published, processes), &cluster.properties());
     let publishes = Coverage::<Host>::sometimes(PUBLISHES, |world| world.all().any(|host| host.state.has_published));
     let coverage = Host::coverage().into_iter().chain(cluster.reads_published.then_some(publishes)).collect();
     subject.with_coverage(coverage).with_serialized_states::<Host>().hiding_idle_steps()
-}
-
-/// Adds the hosts' names to a failure that has an explanation, since that refers to peers by number.
-fn with_names(cluster: &Cluster, mut failure: Failure) -> Failure {
-    if let Failure::Seed { reason, .. } | Failure::Replay { reason, .. } = &mut failure
-        && reason.contains('\n')
-    {
-        let names: Vec<_> =
-            (1..).zip(&cluster.hosts).map(|(number, host)| format!("{number} is {}", host.name)).collect();
-        let end = reason.find("\nTo open it").unwrap_or(reason.len());
-        reason.insert_str(end, &format!("\nPeer {}.", names.join(", ")));
-    }
-    failure
 }

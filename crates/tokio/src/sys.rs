@@ -1,10 +1,13 @@
 //! All of the crate's `unsafe` code. It moves control and bytes; what a system call means is in `rumormill-kernel`.
 //!
-//! A run has its own process, with one real thread. The program's threads are coroutines with the stacks and the
+//! `process` starts a supervised host. All else serves the deprecated mode in which hosts share their globals. There,
+//! a run has its own process, with one real thread. The program's threads are coroutines with the stacks and the
 //! thread-local storage that glibc made for them. A seccomp filter turns each of their system calls into a switch to
 //! the simulated kernel, and the most frequent ones get there faster, by replacing libc's functions.
 
+mod entry;
 mod overrides;
+mod process;
 mod threads;
 mod traps;
 mod zygote;
@@ -14,6 +17,8 @@ use std::arch::{asm, naked_asm};
 use rumormill_kernel::Errno;
 use rumormill_kernel::linux::Call;
 
+pub use entry::{HOST_MARK, offset_of};
+pub use process::{Orders, Start, write_request};
 pub use threads::{Request, Thread, is_guest, request};
 pub use traps::{TICK, confine, limit_steps, longest_step};
 pub use zygote::{Zygote, fork};

@@ -1,19 +1,16 @@
 """Runs unmodified asyncio programs as peers, each on a simulated Linux host (docs/asyncio.md).
 
-Subclass `Host`, and name the file in an experiment: `protocol = python("mine.py")`.
+Subclass `Host`, and name the file in an experiment: `protocol = python("mine.py", isolate = True)`.
 """
 
 from __future__ import annotations
 
-import importlib
-import sys
 from collections.abc import Mapping
 from types import ModuleType
 from typing import Any, ClassVar
 
 from rumormill import Context, Protocol, eventually_each
-from rumormill.asyncio._loop import unretrieved
-from rumormill.asyncio._machine import MACHINES
+from rumormill.asyncio._classes import PLACES
 
 __all__ = ["Host"]
 
@@ -40,34 +37,25 @@ class Host(Protocol):
     @property
     def me(self) -> int:
         """This peer's number, from 1."""
-        return MACHINES[id(self)].peer.number
+        return PLACES[id(self)].peer.number
 
     @property
     def config(self) -> Mapping[str, Any]:
         """The experiment's parameters."""
-        return MACHINES[id(self)].peer.config
+        return PLACES[id(self)].peer.config
 
     @property
     def cx(self) -> Context:
         """The context for notes, roles, points and fault points. Do not keep it across an `await`."""
-        return MACHINES[id(self)].cx
+        return PLACES[id(self)].cx
 
     def import_module(self, name: str) -> ModuleType:
-        """Imports a package again, so that this host has its own global variables until it crashes."""
-
-        def names() -> list[str]:
-            return [key for key in sys.modules if f"{key}.".startswith(f"{name.partition('.')[0]}.")]
-
-        modules = MACHINES[id(self)].modules
-        for key in set(names()) - set(modules):
-            del sys.modules[key]
-        module = importlib.import_module(name)
-        modules.update({key: sys.modules[key] for key in names()})
-        return module
+        """Deprecated: with `isolate = True`, a plain `import` gives each host its own global variables."""
+        return PLACES[id(self)].import_module(name)
 
     @eventually_each
     def no_task_has_failed(self) -> bool:
         """No task has ended with an exception that nothing retrieved."""
-        if failure := unretrieved(MACHINES[id(self)]):
+        if failure := PLACES[id(self)].failed_task():
             raise AssertionError(failure)
         return True

@@ -1,4 +1,7 @@
-"""The lock-step child of a program that has hosts. Each run gets a fork, so that it starts from the same state."""
+"""The lock-step child of hosts that share one process, which is deprecated.
+
+Each run gets a fork, so that it starts from the same state.
+"""
 
 from __future__ import annotations
 
@@ -11,58 +14,44 @@ import signal
 import sys
 from typing import Any
 
-from rumormill import Call, Context, Protocol, _printable
+from rumormill import Context, Protocol, _printable
 from rumormill._child import Channel, Child, parse_call
-from rumormill._lint import HANDLERS, Refusal
-from rumormill._loader import overrides, roles_of
+from rumormill._codec import encode
+from rumormill._lint import Refusal
+from rumormill._loader import class_of
 from rumormill._reason import describe
 from rumormill.asyncio import Host, _machine, _patches
-from rumormill.asyncio._loop import NETWORK_ERRORS
+from rumormill.asyncio._classes import PLACES, announce, perform, takes_calls
 from rumormill.asyncio._machine import MACHINES, Machine, outside, running, to_main
 
 CONFIGURE = '{"configure"'
+
+SHARES_GLOBALS = (
+    "the hosts share their globals, and a crash does not reset them, so a verdict can be wrong; "
+    'write python("FILE", isolate = True) in the experiment'
+)
+
+LEFT_SIMULATION = (
+    "invalid program: an extension module was stopped before it used the real network or changed a real file. "
+    'To simulate it, write python("FILE", isolate = True) in the experiment'
+)
 
 if sys.platform != "linux" or os.uname().machine != "x86_64":
     raise Refusal("rumormill.asyncio needs Linux on x86-64")
 _patches.install()
 
 
-def has_hosts(protocol: type[Protocol]) -> bool:
-    """Returns whether the peers are hosts, after checking them."""
-    classes = roles_of(protocol) or [protocol]
-    hosts = [it for it in classes if issubclass(it, Host)]
-    for it in classes if hosts else ():
-        if not issubclass(it, Host):
-            raise Refusal(f"{it.__name__} must be a subclass of Host, as the other roles are")
-        if handler := next((name for name in HANDLERS if overrides(it, name)), None):
-            raise Refusal(f"{it.__name__}.{handler} would never be called; a host has main and call")
-        if it.main is Host.main and it.call is Host.call:
-            raise Refusal(f"{it.__name__} has no program; define async def main(self)")
-        if not inspect.iscoroutinefunction(it.call):
-            raise Refusal(f"{it.__name__}.call must be an async def")
-    return bool(hosts)
-
-
 def run_host(host: Host) -> None:
     """The main thread of a host."""
     loop, machine = asyncio.new_event_loop(), running()
-    expected: tuple[type[BaseException], ...] = (OSError, *NETWORK_ERRORS, *host.call_errors)
 
-    async def perform(call: Call) -> None:
-        try:
-            result = await host.call(call.f, call.value)
-        except expected as error:
-            why = f"the outcome of #{call.id} is unknown: {type(error).__name__}"
-            host.cx._publish("gave up", call.id or 0, why)
-        except Exception as error:
-            machine.fail(outside(describe, error))
-        else:
-            host.cx.complete(call, result)
+    def fail(error: BaseException) -> None:
+        machine.fail(outside(describe, error))
 
     def forward_calls() -> None:
         while True:
             while machine.calls:
-                loop.call_soon_threadsafe(loop.create_task, perform(machine.calls.popleft()))
+                loop.call_soon_threadsafe(loop.create_task, perform(host, machine.calls.popleft(), fail))
             machine.step("parked")
 
     if type(host).call is not Host.call:
@@ -80,10 +69,8 @@ class HostsChild(Child):
 
     def __init__(self, protocol: type[Protocol], channel: Channel) -> None:
         super().__init__(protocol, channel)
-        classes: list[Any] = list(self.roles or [protocol])
-        self.accepts_calls = any(it.call is not Host.call for it in classes)
-        # If some role takes no calls, it is the service, and the roles that take them are its clients.
-        self.has_clients = any(it.call is Host.call for it in classes)
+        self.accepts_calls = any(map(takes_calls, self.roles or [protocol]))
+        self.warnings.append(SHARES_GLOBALS)
         # The machine whose state the `random` module has.
         self.last: Machine | None = None
         # In a fork, the pipe through which it returns the commands of the next run.
@@ -119,6 +106,10 @@ class HostsChild(Child):
             with open(reader, "rb") as pipe:
                 self.channel.unread = pipe.read()
             code = os.waitstatus_to_exitcode(os.waitpid(fork, 0)[1])
+            if code == -signal.SIGSYS:
+                self.channel.unsent[:] = [encode({"error": LEFT_SIMULATION})]
+                self.channel.flush()
+                sys.exit(LEFT_SIMULATION)
             if not self.channel.unread:
                 sys.exit(f"the process of the run ended with {'signal' if code < 0 else 'code'} {abs(code)}")
             lines = super().receive()
@@ -131,15 +122,10 @@ class HostsChild(Child):
 
     def start(self, fields: list[Any]) -> str:
         peer = self.peer(fields[0])
-        host: Any = self.class_of(peer)()
+        host: Any = class_of(self.protocol, peer)()
         peer.state, cx = host, Context(peer, fields[1], fields[2])
-        MACHINES[id(host)] = Machine(peer, self.channel, cx, lambda: run_host(host))
-        if self.roles:
-            cx.show_role(type(host).__name__)
-        if self.has_clients and type(host).call is not Host.call:
-            cx._publish("client", 0, f"n{peer.number}")
-        if not host.must_return:
-            cx.done()
+        PLACES[id(host)] = MACHINES[id(host)] = Machine(peer, self.channel, cx, lambda: run_host(host))
+        announce(cx, host, self.roles)
         return self.ignore(fields, "")
 
     def request(self, fields: list[Any]) -> str:

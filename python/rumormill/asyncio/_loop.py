@@ -8,10 +8,8 @@ from typing import Any
 
 from rumormill._display import opaque
 from rumormill._reason import describe
-from rumormill.asyncio._machine import Machine, outside, running
-
-# What faults cause in correct programs. A task that ends with one of these is only noted.
-NETWORK_ERRORS = (ConnectionError, TimeoutError, asyncio.TimeoutError, asyncio.IncompleteReadError)
+from rumormill.asyncio._classes import NETWORK_ERRORS, is_unretrieved
+from rumormill.asyncio._machine import outside, running
 
 
 class Future(asyncio.Future[Any]):
@@ -36,17 +34,6 @@ class Task(asyncio.Task[Any]):
 def remember_failure(task: asyncio.Task[Any]) -> None:
     if is_unretrieved(task):
         running().failed_tasks.append(weakref.ref(task))
-
-
-def is_unretrieved(task: object) -> bool:
-    """asyncio has no public way to ask this, and `exception()` would change the answer."""
-    return getattr(task, "_log_traceback", False)
-
-
-def unretrieved(machine: Machine) -> str | None:
-    """Describes a failed task that asyncio has not reported, because something still refers to it."""
-    errors = [task._exception for reference in machine.failed_tasks if is_unretrieved(task := reference())]
-    return next((describe(error) for error in errors if not isinstance(error, NETWORK_ERRORS)), None)
 
 
 class Loop(asyncio.SelectorEventLoop):

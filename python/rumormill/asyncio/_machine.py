@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import _thread
+import importlib
 import os
 import struct
 import sys
@@ -13,11 +14,14 @@ from itertools import count
 from math import ceil
 from queue import SimpleQueue
 from random import Random
+from types import ModuleType
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from rumormill import Call, Context, _Peer
 from rumormill._codec import encode, parse
 from rumormill._reason import HIDDEN_FILES, describe
+from rumormill.asyncio._classes import failure_of
+from rumormill.asyncio._confine import confine_thread
 
 if TYPE_CHECKING:
     from rumormill._child import Channel
@@ -63,6 +67,21 @@ class Machine:
         self.threads: list[tuple[int, SimpleQueue[list[Any]]]] = []
         self.thread = self.add_thread(main)
 
+    def import_module(self, name: str) -> ModuleType:
+        """Imports a package again, so that this host has its own global variables until it crashes."""
+
+        def names() -> list[str]:
+            return [key for key in sys.modules if f"{key}.".startswith(f"{name.partition('.')[0]}.")]
+
+        for key in set(names()) - set(self.modules):
+            del sys.modules[key]
+        module = importlib.import_module(name)
+        self.modules.update({key: sys.modules[key] for key in names()})
+        return module
+
+    def failed_task(self) -> str | None:
+        return failure_of(reference() for reference in self.failed_tasks)
+
     def add_thread(self, function: Callable[[], object]) -> int:
         """Starts a real thread. It never ends, because its finalizers would then run out of turn."""
         turns: SimpleQueue[list[Any]] = SimpleQueue()
@@ -70,6 +89,7 @@ class Machine:
         def run(function: Callable[[], object]) -> None:
             turns.get()
             try:
+                outside(confine_thread, self.channel.connection.fileno())
                 function()
             except SystemExit as stop:
                 if self.thread == 1:

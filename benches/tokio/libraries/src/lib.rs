@@ -22,9 +22,9 @@ pub fn main(clusters: &[(&str, Setup)]) -> ExitCode {
     let setup = clusters.iter().find(|(name, _)| arguments.first().is_some_and(|first| first == name));
     let result = match (setup, arguments.get(1).map(String::as_str)) {
         (Some(&(_, setup)), Some("digests")) => {
-            (1..=100).try_for_each(|seed| rumormill_tokio::run(seed, setup).map(|report| println!("{}", report.digest)))
+            (1..=100).try_for_each(|seed| rumormill_tokio::explore_seed(seed, setup).map(|report| println!("{}", report.digest)))
         }
-        (Some(&(_, setup)), Some("search")) => rumormill_tokio::check(setup).map(|summary| println!("{summary}")),
+        (Some(&(_, setup)), Some("search")) => rumormill_tokio::explore(setup).map(|summary| println!("{summary}")),
         _ => {
             eprintln!("give one of {:?}, and then digests or search", Vec::from_iter(clusters.iter().map(|it| it.0)));
             return ExitCode::from(2);

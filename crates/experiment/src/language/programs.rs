@@ -12,14 +12,17 @@ use crate::{Program, ProgramKind};
 
 #[starlark_module]
 pub(super) fn functions(builder: &mut GlobalsBuilder) {
-    /// A protocol class written with the Python SDK: `file.py` or `file.py:Class`.
+    /// A protocol class written with the Python SDK: `file.py` or `file.py:Class`. With `isolate`, each
+    /// asyncio host is a process of its own.
     fn python(
         file: &str,
         #[starlark(require = named)] folder: Option<&str>,
         #[starlark(require = named)] name: Option<&str>,
         #[starlark(require = named)] timeout: Option<&str>,
+        #[starlark(require = named, default = false)] isolate: bool,
     ) -> anyhow::Result<Data> {
-        new(ProgramKind::Python, vec![file.into()], [folder, name, timeout])
+        let arguments = isolate.then(|| (Program::ISOLATE.to_string(), Value::new_bool(true))).into_iter().collect();
+        with_arguments(new(ProgramKind::Python, vec![file.into()], [folder, name, timeout])?, arguments)
     }
 
     /// A program that speaks the lock-step protocol.

@@ -5,6 +5,7 @@
 //! last `fsync` (Pillai et al., "All File Systems Are Not Created Equal", OSDI 2014).
 //!
 //! The default model draws the same numbers, and then corrects the changes of directories: see [`surviving_entries`].
+//! There a file also grows only into blocks that the disk has: see [`BLOCK`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,6 +18,10 @@ use super::image::{Change, Image};
 
 /// The unit that a disk writes atomically.
 const SECTOR: usize = 512;
+
+/// The unit in which a file gets space. ext4, xfs and btrfs record a greater length only after they have written a new
+/// block, so a tail of zeros can only fill up a block that the file has (`ext4_da_do_write_end`).
+const BLOCK: usize = 4096;
 
 /// Returns the indices of the changes of directories that survive. `is_drawn` says so for the strict model.
 ///
@@ -75,18 +80,27 @@ pub(super) fn apply(image: &mut Image, changes: &[Unsynced], model: FileSystemMo
                 }
             }
             Change::Resize(file, _) | Change::Write(file, ..) => {
-                // The durable length, and whether a resize was lost. Later writes then went to other blocks.
+                // The durable length, the end of the blocks on the disk, and whether a resize was lost. Later writes then
+                // went to other blocks.
                 let before = image.get(*file).map_or(0, |inode| inode.contents.size());
-                let (length, is_detached) = lengths.entry(*file).or_insert((before, false));
+                let (length, blocks_end, is_detached) =
+                    lengths.entry(*file).or_insert((before, before.next_multiple_of(BLOCK), false));
                 match (change, has_reached(index, *file, None)) {
                     (Change::Resize(_, new), true) => {
                         image.apply(change, *time);
-                        (*length, kept) = (*new, true);
+                        (*length, *blocks_end, kept) = (*new, new.next_multiple_of(BLOCK), true);
                     }
                     (Change::Write(_, offset, data), is_extended) if !*is_detached => {
                         let end = offset + data.len();
-                        *length = if is_extended { end.max(*length) } else { *length };
-                        for sector in offset / SECTOR..end.div_ceil(SECTOR) {
+                        let sectors = offset / SECTOR..end.div_ceil(SECTOR);
+                        if let Some(last) = sectors.clone().rfind(|sector| has_reached(index, *file, Some(*sector))) {
+                            *blocks_end = ((last + 1) * SECTOR).next_multiple_of(BLOCK).max(*blocks_end);
+                        }
+                        if is_extended {
+                            let limit = if model == FileSystemModel::Default { *blocks_end } else { end };
+                            *length = end.min(limit).max(*length);
+                        }
+                        for sector in sectors {
                             let part = (sector * SECTOR).max(*offset)..((sector + 1) * SECTOR).min(end);
                             let is_written = has_reached(index, *file, Some(sector));
                             if is_written {
@@ -103,7 +117,7 @@ pub(super) fn apply(image: &mut Image, changes: &[Unsynced], model: FileSystemMo
         }
         losses.extend((!kept || lost).then(|| format!("the power cut {}: {text}", if kept { "tore" } else { "lost" })));
     }
-    for (file, (length, _)) in lengths {
+    for (file, (length, ..)) in lengths {
         image.update(file, |inode| inode.contents.resize(length));
     }
     losses

@@ -6,7 +6,7 @@ use rumormill_core::Rng;
 
 use super::prelude::*;
 use super::process::{Process, Thread};
-use super::scheduler::Scheduler;
+use super::scheduler::{Jitter, Scheduler};
 use super::{Guest, NewThread};
 use crate::driver::{Boot, Clocks};
 use crate::fs::{FileSystem, Owner, ROOT, Record};
@@ -44,6 +44,8 @@ pub enum Tenant {
         files: Vec<(String, String)>,
         /// Whether the command runs as root, and not as the ordinary user 1000.
         is_root: bool,
+        /// Whether threads are sometimes late, as on a busy machine, and epoll lists ready files in any order.
+        has_jitter: bool,
     },
     /// Threads in a real process that all hosts share. They have no children, signal handlers or mapped files.
     Threads {
@@ -129,6 +131,9 @@ impl Kernel {
             exits: Vec::new(),
             refusal: remains.refusal,
         };
+        if let Tenant::Programs { has_jitter: true, .. } = kernel.machine.tenant {
+            kernel.scheduler.jitter = Some(Jitter::draw(&mut rng));
+        }
         if let Tenant::Threads { main, first_descriptor, .. } = kernel.machine.tenant {
             // The range of descriptors tells the hosts and their lives apart, so it serves for the process id too.
             let pid = first_descriptor.cast_unsigned() / super::file::DESCRIPTORS_PER_HOST;
@@ -151,13 +156,17 @@ impl Kernel {
         command: &[String],
         environment: &[String],
     ) -> Result<(), Errno> {
-        let home = self.files.lookup(ROOT, HOME.as_bytes()).unwrap_or(ROOT);
-        self.add_first_process(pid, NewThread { id: pid, exit_word: 0 }, home);
+        self.add_command_process(pid);
         let bytes = |words: &[String]| words.iter().map(|word| word.as_bytes().to_vec()).collect::<Vec<_>>();
         let mut cx = Context::new(self, guest, pid, pid);
         let path = command.first().ok_or(ENOENT)?.as_bytes();
         let place = cx.find(Fd::HERE, path, AtFlags::empty());
         place.and_then(|place| cx.exec(place, path, bytes(command), bytes(environment))).map_err(Error::errno)
+    }
+
+    pub(super) fn add_command_process(&mut self, pid: Pid) {
+        let home = self.files.lookup(ROOT, HOME.as_bytes()).unwrap_or(ROOT);
+        self.add_first_process(pid, NewThread { id: pid, exit_word: 0 }, home);
     }
 
     fn add_first_process(&mut self, pid: Pid, main: NewThread, directory: Node) {

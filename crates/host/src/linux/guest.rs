@@ -104,6 +104,9 @@ pub trait Tracer {
     /// Returns `/proc/PID/auxv`.
     fn auxiliary_vector(&self, process: Pid) -> Vec<u8>;
 
+    /// Removes the breakpoint of a thread's [`Step::SwitchPoint`] from its process.
+    fn remove_switch_point(&mut self, thread: Tid);
+
     /// Ends a thread that is not the last of its process.
     fn end_thread(&mut self, thread: Tid);
 
@@ -239,6 +242,11 @@ pub enum Step {
     },
     /// It is in a loop that only another thread or a signal can end.
     Spinning,
+    /// It is about to use memory that other threads may share, at a place where the tracer has a breakpoint.
+    SwitchPoint {
+        /// How often its process has come here.
+        passes: u32,
+    },
     /// It waits for [`Input::Unpark`](crate::driver::Input::Unpark).
     Parked,
     /// The program cannot go on.

@@ -6,6 +6,7 @@ pub mod credentials;
 pub mod exec;
 pub mod exit;
 pub mod groups;
+mod heritage;
 pub mod limits;
 pub mod prctl;
 pub mod priority;
@@ -20,6 +21,7 @@ use super::wait::{State, Unfinished};
 use crate::fs::{Owner, ROOT};
 use credentials::Credentials;
 pub use exit::Exit;
+pub use heritage::Heritage;
 use limits::Limits;
 
 /// The id of a process, which is that of its first thread.

@@ -1,5 +1,6 @@
 //! Draws the next thread after each system call, and decides when a host's work takes virtual time.
 
+mod jitter;
 mod readings;
 
 use rumormill_core::Rng;
@@ -7,6 +8,7 @@ use rumormill_core::Rng;
 use super::prelude::*;
 use super::wait::{State, Then, Unfinished, Wait};
 use super::{Call, Completion, Guest, Step, Stop, calls};
+pub use jitter::Jitter;
 
 /// The probabilities that a thread keeps running after a call. Each start draws one, since some races need many
 /// switches and others a long undisturbed run.
@@ -42,6 +44,7 @@ const POLL_DELAY_MAX: u64 = 10 * MILLISECOND;
 pub struct Scheduler {
     pub rng: Rng,
     stickiness: f64,
+    pub jitter: Option<Jitter>,
     /// The thread that has just run, unless it has given up its turn.
     last: Option<Tid>,
     /// The monotonic time until which the host stands still, and the last such time for being busy.
@@ -67,6 +70,7 @@ impl Scheduler {
         Self {
             rng: own_rng,
             stickiness: if is_preemptive { stickiness } else { 1.0 },
+            jitter: None,
             last: None,
             busy_until: 0,
             busy_time: 0,
@@ -216,6 +220,12 @@ impl Kernel {
     }
 
     fn step(&mut self, guest: &mut dyn Guest, tid: Tid) -> Result<(), Stop> {
+        // More events can arrive while a thread is late from its poll.
+        let has_polled = self.threads[tid].unfinished.is_some_and(|it| calls::is_poll(it.call));
+        if has_polled && let Some(late) = self.draw_delay(Then::Retry) {
+            self.threads[tid].state = late;
+            return Ok(());
+        }
         let thread = &mut self.threads[tid];
         let (pid, unfinished) = (thread.process, thread.unfinished.take());
         let completion = if let State::Ready(completion) = thread.state { Some(completion) } else { None };
@@ -270,6 +280,7 @@ impl Context<'_> {
             }
             Step::Fault { signal, code } => self.handle_fault(signal, code)?,
             Step::Spinning => self.spin(),
+            Step::SwitchPoint { passes } => self.pass_switch_point(passes),
             Step::Parked => {
                 let then = Then::Complete(Completion::Return(0));
                 self.set_state(State::Waiting(Wait { channels: vec![Channel::Parked], deadline: None, then }));

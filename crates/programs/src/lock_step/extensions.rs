@@ -1,5 +1,7 @@
 //! Optional messages of the lock-step protocol. The host sends one only to a child that has opted in to it.
 
+use std::collections::BTreeMap;
+
 use rumormill_sim::lock_step::wire::{Check, Handle};
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +23,17 @@ pub(super) struct Extensions {
     pub(super) machines: bool,
     /// Whether the child answers [`ExtraCommand::Key`].
     pub(super) keys: bool,
+    /// The program of the peers, if each is a [process of its own](super::hosted).
+    pub(super) hosted: Option<HostedProgram>,
+}
+
+/// What the process of a Python host needs to import the user's file.
+#[derive(PartialEq, Deserialize)]
+pub(super) struct HostedProgram {
+    pub(super) interpreter: String,
+    pub(super) target: String,
+    pub(super) variables: BTreeMap<String, String>,
+    pub(super) greeting: String,
 }
 
 /// The reply to [`ExtraCommand::Key`].

@@ -1,4 +1,4 @@
-//! Runs a peer of a lock-step child as a process on a simulated Linux machine.
+//! Runs a peer of a lock-step child on a simulated Linux machine, in the deprecated mode whose hosts share the child.
 //!
 //! The kernel is here, and the threads are in the child. In an activation the host resumes one thread at a time, and
 //! the child replies with that thread's next system call.
@@ -21,7 +21,7 @@ use super::{Message, Object, Remote, Timer};
 const FIRST_DESCRIPTOR: i32 = 1 << 20;
 
 /// The maximum number of hosts.
-const HOSTS_MAX: u32 = 250;
+pub(super) const HOSTS_MAX: u32 = 250;
 
 /// The value of `EFAULT`.
 const BAD_ADDRESS: Errno = 14;
@@ -101,8 +101,8 @@ impl Machine {
             Input::Message(from, message) if let Some(packet) = packet_of(message) => {
                 driver::Input::Packet(from, packet)
             }
-            Input::Request => driver::Input::Unpark,
-            Input::Kill => driver::Input::Kill,
+            Input::Request(_) => driver::Input::Unpark,
+            Input::Stop => driver::Input::Kill,
             Input::Start | Input::Timer(_) | Input::Message(..) => driver::Input::Time,
         };
         let mut threads = Threads { cx, object, clocks: self.kernel.shown_clocks(), buffers: &mut self.buffers };
@@ -118,7 +118,7 @@ impl Machine {
     }
 }
 
-fn packet_of(message: &Message) -> Option<Packet> {
+pub(super) fn packet_of(message: &Message) -> Option<Packet> {
     let Octets(bytes) = serde_json::from_str(message.body().get()).ok()?;
     Packet::decode(&bytes).ok()
 }
@@ -128,7 +128,7 @@ fn timer(time: u64) -> Timer {
     Timer { body: to_raw_value(&time).expect("a number is JSON"), text: Some("()".into()) }
 }
 
-fn message(packet: Packet) -> Message {
+pub(super) fn message(packet: Packet) -> Message {
     let (Measure { bytes, hash }, mut encoded) = (packet.measure(), Vec::new());
     packet.encode(&mut encoded);
     let body = to_raw_value(&Octets(encoded)).expect("a string is JSON");

@@ -19,6 +19,7 @@ use serde_json::Value;
 
 use super::connection::Inquiry;
 use super::extensions::Keyed;
+use super::hosted::{Hosts, Process};
 use super::machine::Machine;
 use super::values::{Message, Text, Timer, intern};
 use super::{Host, Object, interleave, lock};
@@ -31,6 +32,8 @@ pub struct Config {
     pub(super) peers: u32,
     /// Whether the disks of simulated machines can fail.
     pub(super) has_disk_errors: bool,
+    /// The processes of the peers, if they have their own.
+    hosts: Option<Hosts>,
 }
 
 impl Host {
@@ -45,7 +48,7 @@ impl Host {
         lock(&object.child).may_watch = true;
         let batches = may_batch && self.hello.batches && !interleave::is_active();
         let (peers, has_disk_errors) = (parameters.peers().unwrap_or(0), parameters.flag("disk_errors") == Ok(true));
-        Config { host: Arc::clone(self), object, batches, peers, has_disk_errors }.load(parameters)
+        Config { host: Arc::clone(self), object, batches, peers, has_disk_errors, hosts: None }.load(parameters)
     }
 }
 
@@ -58,7 +61,15 @@ impl Config {
         self
     }
 
-    fn load(self, parameters: &Parameters) -> Result<Self, ParameterError> {
+    /// Lets peers that are processes reuse the activations and snapshots of other runs that do.
+    #[must_use]
+    pub fn reusing(self) -> Self {
+        Self { hosts: self.hosts.map(Hosts::reusing), ..self }
+    }
+
+    fn load(mut self, parameters: &Parameters) -> Result<Self, ParameterError> {
+        let supervisors = self.host.supervisors.as_ref();
+        self.hosts = supervisors.map(|(it, _)| it.hosts(parameters, self.has_disk_errors)).transpose()?;
         let Err(text) = self.object.call(&Command::Configure(self.object.handle, Cow::Borrowed(parameters))) else {
             return Ok(self);
         };
@@ -79,6 +90,7 @@ pub struct Remote {
     number: u32,
     /// A program that has machines refuses to copy its peers, so a clone never uses this.
     machine: Option<Arc<Mutex<Machine>>>,
+    process: Option<Arc<Mutex<Process>>>,
 }
 
 /// What starts an activation of a machine.
@@ -86,9 +98,9 @@ pub(super) enum Input<'a> {
     Start,
     Message(u32, &'a Message),
     Timer(&'a Timer),
-    Request,
+    Request(&'a str),
     /// Ends the process, which closes its connections.
-    Kill,
+    Stop,
 }
 
 /// Unwinds like a panic, but without reporting a source location in this crate.
@@ -151,8 +163,13 @@ impl Remote {
 
     /// Runs the peer's machine, and returns whether it has one.
     fn run_machine(&self, cx: &mut Context<'_, Self>, input: Input<'_>) -> bool {
-        let reply = self.machine.as_ref().map(|machine| lock(machine).activate(cx, &self.object, input));
-        reply.map(|reply| apply_reply(cx, reply)).is_some()
+        let reply = match (&self.machine, self.process.as_ref().zip(cx.config.hosts.as_ref())) {
+            (Some(machine), _) => lock(machine).activate(cx, &self.object, input),
+            (_, Some((process, hosts))) => lock(process).activate(cx, hosts, &self.object, input),
+            _ => return false,
+        };
+        apply_reply(cx, reply);
+        true
     }
 }
 
@@ -214,7 +231,7 @@ pub(super) fn answer(cx: &Context<'_, Remote>, inquiry: Inquiry) -> Vec<Octets> 
     answer.map(Octets).into_iter().collect()
 }
 
-fn apply(cx: &mut Context<'_, Remote>, effect: Effect) -> Result<(), String> {
+pub(super) fn apply(cx: &mut Context<'_, Remote>, effect: Effect) -> Result<(), String> {
     match effect {
         Effect::Send { to, kind, body, description } => {
             let message = Message::new(&kind, body, description)?;
@@ -263,10 +280,12 @@ impl Protocol for Remote {
         let entries = if cx.config.host.hello.batches { entries(cx, &[]) } else { Vec::new() };
         let disk = Disk { entries, rolled_back: cx.is_rolled_back() };
         self.activate(cx, |peer, now, rng| Command::Start(peer, now, rng, disk));
-        if cx.config.host.has_machines() {
+        if cx.config.hosts.is_some() {
+            self.process = Some(Arc::new(Process::new(cx, self.number).into()));
+        } else if cx.config.host.has_machines() {
             self.machine = Some(Arc::new(Machine::boot(cx, self.number).unwrap_or_else(|why| fail(why)).into()));
-            self.run_machine(cx, Input::Start);
         }
+        self.run_machine(cx, Input::Start);
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
@@ -283,8 +302,8 @@ impl Protocol for Remote {
     }
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Text) {
-        self.activate(cx, |peer, now, rng| Command::Request(peer, now, rng, request.0.into()));
-        self.run_machine(cx, Input::Request);
+        self.activate(cx, |peer, now, rng| Command::Request(peer, now, rng, request.0.as_str().into()));
+        self.run_machine(cx, Input::Request(&request.0));
     }
 
     fn on_link(&mut self, cx: &mut Context<'_, Self>, other: PeerId, link: Link) {
@@ -294,7 +313,7 @@ impl Protocol for Remote {
 
     fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
         // In release 0.1.2, a machine went down without a word.
-        if cx.situation().file_system.is_none() || !self.run_machine(cx, Input::Kill) {
+        if cx.situation().file_system.is_none() || !self.run_machine(cx, Input::Stop) {
             self.activate(cx, Command::Stop);
         }
     }
@@ -306,14 +325,14 @@ impl Launch for Remote {
     }
 
     fn config_after(old: &Config, parameters: &Parameters) -> Result<Config, ParameterError> {
-        Config { host: Arc::clone(&old.host), object: Object::new(&old.object.child), ..*old }.load(parameters)
+        Config { host: Arc::clone(&old.host), object: Object::new(&old.object.child), hosts: None, ..*old }.load(parameters)
     }
 
     fn init(config: &Config, init: Init) -> Self {
         let object = Object::new(&config.object.child);
         let (peer, number) = (object.handle, init.seat.peerid);
         object.push(&Command::New { peer, config: config.object.handle, number, random: init.rng });
-        Self { object, environment: (0, 0), announced: None, number, machine: None }
+        Self { object, environment: (0, 0), announced: None, number, machine: None, process: None }
     }
 
     fn request_with(config: &Config, text: &str) -> Option<Text> {

@@ -27,6 +27,8 @@ pub(super) enum Cause {
     /// Starts the command again, on a machine that has stayed up.
     Restart(Pid),
     Input(Input),
+    /// A line for a [hosted](super::hosted) program.
+    Order(String),
     /// Ends a [shared start](super::shared_start).
     Reseed(u64),
     /// The host has gone down, and its next life needs the remains.
@@ -41,6 +43,8 @@ pub(super) struct Birth {
     pub pid: Pid,
     /// Set for a restart that takes only the programs' entropy from `boot`, and all else from this seed.
     pub own_seed: Option<u64>,
+    /// The first order of a hosted program.
+    pub order: Option<String>,
 }
 
 impl Hash for Cause {
@@ -48,9 +52,9 @@ impl Hash for Cause {
         discriminant(self).hash(state);
         match self {
             Self::Boot(birth) => {
-                let Birth { host, boot: Boot { journal, situation, power_cut_seed, rng }, remains, pid, own_seed } =
+                let Birth { host, boot: Boot { journal, situation, power_cut_seed, rng }, remains, pid, own_seed, order } =
                     &**birth;
-                (host, journal, situation, power_cut_seed, rng.clone().next_u64(), remains, pid, own_seed).hash(state);
+                (host, journal, situation, power_cut_seed, rng.clone().next_u64(), remains, pid, own_seed, order).hash(state);
             }
             Self::Restart(pid) => pid.hash(state),
             Self::Input(input) => {
@@ -65,6 +69,7 @@ impl Hash for Cause {
                     Input::Time | Input::Unpark | Input::Terminate | Input::Kill => {}
                 }
             }
+            Self::Order(order) => order.hash(state),
             Self::Reseed(seed) => seed.hash(state),
             Self::End => {}
         }
@@ -84,7 +89,7 @@ pub(super) struct Task {
 #[derive(Clone, Default)]
 pub(super) struct Outcome {
     pub effects: Effects,
-    /// The lines of the standard output (1) and error (2).
+    /// The lines of the standard output (1) and error (2), and the [reports](super::harness::REPORTS).
     pub lines: Vec<(u8, String)>,
     /// A hash of the host's system calls and output so far.
     pub calls: u64,

@@ -5,6 +5,7 @@ use rumormill_core::coverage::hash;
 use rumormill_kernel::Errno;
 use rumormill_kernel::linux::{ClockPage, Completion, Guest, Pid, Step, Stop, Tid, Tracer};
 
+use super::harness::Harness;
 use super::tape::Processes;
 use super::tracees::Time;
 
@@ -25,9 +26,26 @@ pub(super) struct Program {
     output_bytes: usize,
     /// Which limit its output has exceeded.
     pub excess: Option<String>,
+    pub harness: Option<Box<Harness>>,
 }
 
 impl Program {
+    pub fn of(harness: Option<Harness>) -> Self {
+        Self { harness: harness.map(Box::new), ..Self::default() }
+    }
+
+    fn count_output(&mut self, bytes: usize) {
+        self.output_bytes += bytes;
+        if self.output_bytes > OUTPUT_BYTES_MAX {
+            self.excess = Some(format!("printed more than {} MiB; lower its level of logging", OUTPUT_BYTES_MAX >> 20));
+        }
+    }
+
+    pub fn add_line(&mut self, stream: u8, line: String) {
+        self.count_output(line.len());
+        self.lines.extend(self.excess.is_none().then_some((stream, line)));
+    }
+
     fn end_line(&mut self, stream: u8) {
         let line = std::mem::take(&mut self.partial[usize::from(stream == 2)]);
         self.lines.push((stream, String::from_utf8_lossy(line.trim_ascii_end()).into()));
@@ -52,12 +70,13 @@ fn describe(step: &Step, place: u64) -> String {
     match step {
         Step::Call(call) => format!("{} {:x?} at {place:x}", call.name(), call.1),
         Step::Fault { signal, .. } => format!("a fault with the signal {signal} at {place:x}"),
+        Step::SwitchPoint { .. } => format!("the switch point at {place:x}"),
         _ => "no call".into(),
     }
 }
 
-impl Guest for Running<'_> {
-    fn resume(&mut self, thread: Tid, completion: Completion) -> Step {
+impl Running<'_> {
+    pub fn resume_process(&mut self, thread: Tid, completion: Completion) -> Step {
         let Program { time, calls, listing, .. } = &mut *self.program;
         let (step, place) = self.processes.resume(thread, completion, time).unwrap_or_else(|errno| {
             let what =
@@ -77,6 +96,15 @@ impl Guest for Running<'_> {
         ));
         listing.extend(call.is_some_and(|call| call.0 == libc::SYS_getdents64).then_some(thread));
         tracing::trace!("{thread} {completion:?}, then {}", describe(&step, place));
+        step
+    }
+}
+
+impl Guest for Running<'_> {
+    fn resume(&mut self, thread: Tid, completion: Completion) -> Step {
+        let Some(mut harness) = self.program.harness.take() else { return self.resume_process(thread, completion) };
+        let step = self.resume_hosted(&mut harness, thread, completion);
+        self.program.harness = Some(harness);
         step
     }
 
@@ -100,11 +128,7 @@ impl Guest for Running<'_> {
 
     fn output(&mut self, stream: u8, text: &[u8]) {
         let program = &mut *self.program;
-        program.output_bytes += text.len();
-        if program.output_bytes > OUTPUT_BYTES_MAX {
-            program.excess =
-                Some(format!("printed more than {} MiB; lower its level of logging", OUTPUT_BYTES_MAX >> 20));
-        }
+        program.count_output(text.len());
         for part in text.split_inclusive(|byte| *byte == b'\n') {
             let partial = &mut program.partial[usize::from(stream == 2)];
             if partial.len() + part.len() > LINE_BYTES_MAX {

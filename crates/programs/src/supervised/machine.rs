@@ -1,19 +1,23 @@
 //! One life of a host: its kernel and its processes. An activation goes in, and its outcome comes out.
 
 use std::rc::Rc;
+use std::sync::Arc;
 
 use nix::errno::Errno;
 use rumormill_core::coverage::hash;
 use rumormill_core::{Rng, Wire};
 use rumormill_kernel::driver::{Clocks, Effects, Input};
-use rumormill_kernel::linux::{self, Kernel, Stop, Tenant};
+use rumormill_kernel::linux::{Kernel, Stop};
 
 use super::activation::{Activation, Birth, Cause, Outcome};
 use super::guest::{Program, Running};
+use super::harness::{Harness, Role};
+use super::hosted::Code;
 use super::policy::{Fate, Restart};
 use super::programs::Host;
 use super::snapshot_cache::SnapshotCache;
 use super::tape::Processes;
+use super::template::Template;
 use super::tracees::{Image, Tracees};
 
 /// The maximum length of a program's unread input.
@@ -22,6 +26,8 @@ const INPUT_BYTES_MAX: usize = 256 << 20;
 pub(super) struct Machine {
     state: State,
     processes: Processes,
+    /// What the host's command is forked from, until it has started.
+    template: Option<Rc<Template>>,
 }
 
 pub(super) struct Snapshot {
@@ -47,7 +53,7 @@ impl Snapshot {
     }
 
     pub fn restore(&self) -> nix::Result<Machine> {
-        Ok(Machine { state: self.state.clone(), processes: Processes::new(self.image.thaw()?, None) })
+        Ok(Machine { state: self.state.clone(), processes: Processes::new(self.image.thaw()?, None), template: None })
     }
 }
 
@@ -60,19 +66,7 @@ impl Machine {
     ) -> Self {
         let is_of_0_1_2 = boot.situation.file_system.is_none();
         let is_first_life = boot.situation.incarnation == 0;
-        let mut files = host.files.clone();
-        if !is_of_0_1_2 {
-            files.extend(host.system_files.iter().cloned());
-        }
-        let machine = linux::Machine {
-            number: host.number,
-            hosts: host.hosts,
-            name: host.name.clone(),
-            disk_bytes: host.disk_bytes,
-            has_disk_errors: host.has_disk_errors,
-            tenant: Tenant::Programs { files, is_root: host.is_root },
-        };
-        let mut kernel = Kernel::boot(machine, boot, remains);
+        let mut kernel = Kernel::boot(host.machine(is_of_0_1_2), boot, remains);
         if let Some(seed) = own_seed {
             kernel.reseed_choices(&mut Rng::new(seed));
         }
@@ -84,7 +78,19 @@ impl Machine {
             is_first_life,
             is_of_0_1_2,
         };
-        Self { state, processes: Processes::new(tracees, tapes) }
+        Self { state, processes: Processes::new(tracees, tapes), template: None }
+    }
+
+    /// Like [`Machine::boot`], for hosted code.
+    pub fn boot_hosted(birth: Birth, tracees: Tracees, code: Arc<Code>, template: Option<Rc<Template>>) -> Self {
+        let mut harness = Harness::new(Arc::clone(&code), Role::Host);
+        if template.is_none() {
+            harness.orders.extend(code.greeting.bytes());
+        }
+        harness.add_order(birth.order.as_deref().unwrap_or_default());
+        let mut machine = Self { template, ..Self::boot(birth, tracees, None) };
+        machine.state.program = Program::of(Some(harness));
+        machine
     }
 
     pub fn name(&self) -> &str {
@@ -122,6 +128,11 @@ impl Machine {
                 self.set_clocks(activation.clocks);
                 input
             }
+            Cause::Order(order) => {
+                self.set_clocks(activation.clocks);
+                self.state.program.harness.iter_mut().for_each(|harness| harness.add_order(&order));
+                Input::Unpark
+            }
         };
         let mut outcome = Outcome::default();
         match self.run(input, fault_point, &mut outcome) {
@@ -134,11 +145,12 @@ impl Machine {
     }
 
     fn refusal(&self, what: &str) -> String {
+        let setting = self.state.program.harness.as_ref().map(|harness| harness.code.timeout_setting);
+        let setting = setting.unwrap_or("`timeout` in the experiment");
         match self.processes.real().take_stuck() {
             Some(timeout) => format!(
                 "has run for {timeout:?} without a system call, and is at the address {what}. Another thread gets its \
-                 turn only at a system call, or in a loop that changes nothing. If it is only slow, raise `timeout` \
-                 in the experiment"
+                 turn only at a system call, or in a loop that changes nothing. If it is only slow, raise {setting}"
             ),
             None => format!("used {what}, which is not simulated"),
         }
@@ -153,7 +165,7 @@ impl Machine {
     }
 
     fn end(&mut self) -> Outcome {
-        let Self { state: State { kernel, program, .. }, processes } = self;
+        let Self { state: State { kernel, program, .. }, processes, .. } = self;
         let remains = kernel.take_remains(&mut Running { program, processes, fault_point: &mut |_| false });
         Outcome { calls: hash(&remains), remains, ..Outcome::default() }
     }
@@ -166,12 +178,20 @@ impl Machine {
     }
 
     fn start(&mut self, pid: u32) -> Result<(), String> {
-        let Self { state: State { host, kernel, program, fate, .. }, processes } = self;
+        let Self { state: State { host, kernel, program, fate, .. }, processes, template } = self;
         let Host { command, environment, .. } = &**host;
         *fate = Fate::default();
-        processes.start(pid)?;
+        let template = template.take();
+        match &template {
+            Some(template) => *processes = Processes::new(template.fork(pid)?, None),
+            None => processes.start(pid)?,
+        }
         let mut guest = Running { program, processes, fault_point: &mut |_| false };
-        kernel.start_command(&mut guest, pid, command, environment).map_err(|errno| {
+        let started = match template {
+            Some(template) => kernel.start_child(&mut guest, pid, &command[0], &template.heritage),
+            None => kernel.start_command(&mut guest, pid, command, environment),
+        };
+        started.map_err(|errno| {
             let why = Errno::from_raw(errno).desc();
             format!("cannot execute {}: {why}. A script needs a first line such as #!/bin/sh", command[0])
         })
@@ -183,7 +203,7 @@ impl Machine {
         fault_point: &mut dyn FnMut(&str) -> bool,
         outcome: &mut Outcome,
     ) -> Result<(), Stop> {
-        let Self { state: State { host, kernel, program, fate, is_of_0_1_2, .. }, processes } = self;
+        let Self { state: State { host, kernel, program, fate, is_of_0_1_2, .. }, processes, .. } = self;
         let policy = host.policy;
         fate.is_stopping |= matches!(input, Input::Terminate | Input::Kill);
         if *is_of_0_1_2 && matches!(input, Input::Kill) {
@@ -191,6 +211,9 @@ impl Machine {
         }
         let mut guest = Running { program, processes, fault_point };
         kernel.run(&mut guest, input)?;
+        if !kernel.is_busy() && guest.program.harness.as_mut().is_some_and(|harness| harness.become_idle()) {
+            kernel.run(&mut guest, Input::Unpark)?;
+        }
         if *is_of_0_1_2 {
             let failed = kernel.take_exits().into_iter().find(|exit| exit.fails_the_command());
             return failed.map_or(Ok(()), |exit| Err(Stop::Failed(exit.to_string())));

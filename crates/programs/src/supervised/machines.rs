@@ -9,12 +9,15 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::activation::{Cause, Outcome, Task};
+use super::activation::{Birth, Cause, Outcome, Task};
 use super::cache::Key;
+use super::hosted::Code;
 use super::lock;
 use super::machine::{Machine, Snapshot};
 use super::memo::{Entry, Memo};
+use super::programs::Host;
 use super::snapshot_cache::{SnapshotCache, WORK_MIN};
+use super::template::Template;
 use super::tracees::{Tools, Tracees};
 
 /// Within a repetition, there is this many times as much work between two snapshots as before one at its end.
@@ -31,6 +34,10 @@ pub(super) struct Machines {
     running: BTreeMap<Ticket, Running>,
     snapshots: Rc<SnapshotCache>,
     tools: Rc<Tools>,
+    /// The code of all hosts, if they share it, and the host on which its template starts.
+    hosted: Option<(Arc<Code>, Host)>,
+    /// The templates, by whether they are for cold runs. So audits find one that is not deterministic.
+    templates: BTreeMap<bool, Option<Rc<Template>>>,
 }
 
 struct Running {
@@ -42,8 +49,9 @@ struct Running {
 }
 
 impl Machines {
-    pub fn new(memo: Arc<Memo>, tools: Tools) -> Self {
-        Self { running: BTreeMap::new(), snapshots: Rc::new(SnapshotCache::new(memo)), tools: Rc::new(tools) }
+    pub fn new(memo: Arc<Memo>, tools: Tools, hosted: Option<(Arc<Code>, Host)>) -> Self {
+        let snapshots = Rc::new(SnapshotCache::new(memo));
+        Self { running: BTreeMap::new(), snapshots, tools: Rc::new(tools), hosted, templates: BTreeMap::new() }
     }
 
     pub fn is_idle(&self) -> bool {
@@ -109,6 +117,19 @@ impl Machines {
         })
     }
 
+    fn boot(&mut self, birth: Birth, is_cold: bool) -> Machine {
+        let tracees = Tracees::new(Rc::clone(&self.tools));
+        let Some((code, host)) = &self.hosted else {
+            let tapes = (birth.own_seed.is_some() && !is_cold).then(|| Rc::clone(&self.snapshots));
+            return Machine::boot(birth, tracees, tapes);
+        };
+        let template = self.templates.entry(is_cold).or_insert_with(|| {
+            let template = Template::new(host, code, Rc::clone(&self.tools));
+            template.map(Rc::new).map_err(|why| note_obstacle(&self.snapshots, "the start that hosts share", why)).ok()
+        });
+        Machine::boot_hosted(birth, tracees, Arc::clone(code), template.clone())
+    }
+
     /// Performs a task, and compares it with earlier runs.
     fn activate(
         &mut self,
@@ -117,14 +138,13 @@ impl Machines {
         fault_point: &mut dyn FnMut(&str) -> bool,
     ) -> Result<Outcome, String> {
         let Task { mut activation, mut key, fires, .. } = task;
-        let began = Instant::now();
         if let Cause::Boot(birth) = activation.cause {
             activation.cause = Cause::Restart(birth.pid);
-            let tapes = (birth.own_seed.is_some() && !ticket.is_cold).then(|| Rc::clone(&self.snapshots));
-            let machine = Machine::boot(*birth, Tracees::new(Rc::clone(&self.tools)), tapes);
+            let machine = self.boot(*birth, ticket.is_cold);
             self.running
                 .insert(ticket, Running { machine, unsaved_work: Duration::ZERO, snapshot_cost: Duration::ZERO });
         }
+        let began = Instant::now();
         let running = self.running.get_mut(&ticket).ok_or("has lost its processes")?;
         let seconds = activation.clocks.monotonic as f64 / 1e9;
         tracing::trace!("activation of {} at {seconds:.9} s", running.machine.name());

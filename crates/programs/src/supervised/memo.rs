@@ -10,10 +10,7 @@ use super::cache::{Cache, Key};
 use super::lock;
 use super::tracees::Listings;
 
-/// The default memory for outcomes and snapshots together.
-pub const SNAPSHOT_BYTES: usize = 2 << 30;
-
-/// Outcomes get this part of it. Some are kept under any budget, since they also reveal nondeterminism.
+/// Outcomes get this part of the memory. Some are kept under any budget, since they also reveal nondeterminism.
 const OUTCOMES_SHARE: usize = 8;
 const OUTCOME_BYTES_MIN: usize = 16 << 20;
 

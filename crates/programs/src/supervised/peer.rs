@@ -19,6 +19,8 @@ use serde_json::Value;
 
 use super::activation::{Activation, Birth, Cause, Outcome};
 use super::client::Client;
+use super::harness::REPORTS;
+use super::hosted::Reaction;
 use super::lives::Lives;
 use super::lock;
 use super::policy::{Fate, restart_delay};
@@ -88,6 +90,8 @@ pub struct Supervised {
     starting: Option<Starting>,
     /// The calls that a client has yet to get.
     input: String,
+    /// What a hosted program has reported in this activation.
+    reports: Vec<String>,
 }
 
 /// A packet or a Maelstrom message. It has a hash of its sender's system calls, so that the digest covers them.
@@ -99,6 +103,18 @@ enum Body {
     Packet(Packet),
     /// The type and the line of a Maelstrom message.
     Json(String, String),
+}
+
+impl From<Packet> for Message {
+    fn from(packet: Packet) -> Self {
+        Self(Body::Packet(packet), 0)
+    }
+}
+
+impl Message {
+    pub(super) fn into_packet(self) -> Option<Packet> {
+        if let Body::Packet(packet) = self.0 { Some(packet) } else { None }
+    }
 }
 
 impl Wire for Message {
@@ -122,11 +138,12 @@ impl Debug for Message {
 }
 
 /// A timer of a host.
-#[derive(Clone)]
+#[derive(Clone, Serialize, Deserialize)]
 pub enum Timer {
     /// The kernel's, with its monotonic time.
     Kernel(u64),
     /// The harness's, for a Maelstrom node.
+    #[serde(skip)]
     Node(NodeTimer),
     /// The restart policy starts the command again.
     Restart,
@@ -161,6 +178,26 @@ fn parse_call(text: &str) -> Option<(u64, Value)> {
 }
 
 impl Supervised {
+    /// Creates the host with this number, before its start.
+    #[must_use]
+    pub fn new(number: u32, rng: Rng) -> Self {
+        Self {
+            number,
+            rng,
+            driver: Driver::default(),
+            calls: 0,
+            tail: VecDeque::new(),
+            error: None,
+            client: None,
+            node: None,
+            fate: Fate::default(),
+            started: (Instant::ZERO, Duration::ZERO),
+            starting: None,
+            input: String::new(),
+            reports: Vec::new(),
+        }
+    }
+
     fn host<'a>(&self, config: &'a Config) -> &'a Host {
         &config.hosts[self.number as usize - 1]
     }
@@ -190,6 +227,26 @@ impl Supervised {
         self.refuse(config, &format!("{why}. {remedy}{}", self.last_lines()))
     }
 
+    /// Starts the host. `order` is the first of a hosted program.
+    pub(super) fn boot(&mut self, cx: &mut Context<'_, Self>, order: Option<String>) {
+        cx.show_name(self.name(cx.config));
+        let birth = Birth { order, ..self.birth(cx) };
+        self.node = Node::start(cx, self.number);
+        if self.node.is_none() && birth.order.is_none() {
+            cx.done();
+        }
+        self.start(cx, Cause::Boot(birth.into()));
+    }
+
+    pub(super) fn order(&mut self, cx: &mut Context<'_, Self>, order: String) {
+        self.activate(cx, Some(Cause::Order(order)), None);
+    }
+
+    pub(super) fn take_reaction(&mut self) -> Reaction {
+        let reports = std::mem::take(&mut self.reports);
+        Reaction { reports, error: self.error.clone(), has_ended: self.fate.has_ended }
+    }
+
     /// Starts the host's command.
     fn start(&mut self, cx: &mut Context<'_, Self>, cause: Cause) {
         self.client = self.host(cx.config).is_client.then(Client::default);
@@ -201,7 +258,7 @@ impl Supervised {
 
     /// Tells the final reads that the host is a client, or the summary whether its program is still running.
     fn report_status(&self, cx: &mut Context<'_, Self>) {
-        if !is_of_0_1_2(cx) && !cx.config.programs.are_nodes() {
+        if !is_of_0_1_2(cx) && !cx.config.programs.are_nodes() && cx.config.programs.code.is_none() {
             let name = if self.client.is_some() { CLIENT } else { PROGRAM };
             cx.publish(name, (!self.fate.has_ended).into(), format_args!("{}", self.name(cx.config)));
         }
@@ -282,7 +339,7 @@ impl Supervised {
             boot.rng = shared_start::rng_of(start, self.number, boot.situation.incarnation);
         }
         let remains = lock(&cx.config.lives).renew(self.number).unwrap_or_else(|why| self.refuse(cx.config, &why));
-        Birth { host: self.host(cx.config).clone(), boot, remains, pid: self.next_pid(cx), own_seed }
+        Birth { host: self.host(cx.config).clone(), boot, remains, pid: self.next_pid(cx), own_seed, order: None }
     }
 
     /// Runs the program, and goes on while the harness has more input for it. `timer` is that of [`Driver::clocks`].
@@ -331,6 +388,10 @@ impl Supervised {
         let mut count = 0;
         for (stream, line) in lines.into_iter().filter(|(_, line)| !line.is_empty()) {
             match (stream, &mut self.node, &mut self.client) {
+                (REPORTS, ..) => {
+                    self.reports.push(line);
+                    continue;
+                }
                 (1, Some(_), _) => {
                     self.route(cx, line, false);
                     continue;
@@ -364,13 +425,7 @@ impl Protocol for Supervised {
     type Indication = Never;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
-        cx.show_name(self.name(cx.config));
-        let birth = self.birth(cx);
-        self.node = Node::start(cx, self.number);
-        if self.node.is_none() {
-            cx.done();
-        }
-        self.start(cx, Cause::Boot(birth.into()));
+        self.boot(cx, None);
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, Message(body, _): Message) {
@@ -425,20 +480,7 @@ impl Launch for Supervised {
     }
 
     fn init(_: &Config, Init { seat, rng, .. }: Init) -> Self {
-        Self {
-            number: seat.peerid,
-            rng,
-            driver: Driver::default(),
-            calls: 0,
-            tail: VecDeque::new(),
-            error: None,
-            client: None,
-            node: None,
-            fate: Fate::default(),
-            started: (Instant::ZERO, Duration::ZERO),
-            starting: None,
-            input: String::new(),
-        }
+        Self::new(seat.peerid, rng)
     }
 
     fn request_with(_: &Config, text: &str) -> Option<String> {

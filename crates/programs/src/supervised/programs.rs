@@ -10,14 +10,15 @@ use std::time::Duration;
 use rumormill_check::jepsen::Checker;
 use rumormill_core::coverage::hash;
 use rumormill_core::{ParameterError, Parameters, Value};
-use rumormill_kernel::linux::{DISK_BYTES, HOME};
+use rumormill_kernel::linux::{DISK_BYTES, HOME, Machine, Tenant};
 use rumormill_kernel::net::address_of;
 use serde::Deserialize;
 
-use super::memo::{Memo, SNAPSHOT_BYTES};
+use super::memo::Memo;
 use super::policy::{Policy, Restart};
 use super::runner::Runners;
-use super::{Config, Environment, accounts, etc, lock};
+use super::{Code, Config, Environment, accounts, etc, lock};
+use crate::SNAPSHOT_BYTES;
 use crate::maelstrom::simulated::Settings;
 
 const HOSTS_MAX: usize = 200;
@@ -38,6 +39,12 @@ const FIXED: [(&str, &str); 7] = [
     ("JAVA_TOOL_OPTIONS", "-XX:-UsePerfData"),
 ];
 
+/// The variables of hosted code are padded to this size. Their lengths would move its stack, whose address seeds some hashers.
+const ENVIRONMENT_BYTES: usize = 8 << 10;
+
+/// What a variable takes besides its name and value: a pointer, `=` and a zero.
+const VARIABLE_BYTES: usize = 10;
+
 /// Where a client finds the Python module `rumormill.client`.
 const PYTHON_FOLDER: &str = "/tmp/.python";
 const PYTHON_CLIENT: &str = include_str!("../../python/client.py");
@@ -49,6 +56,7 @@ pub struct Programs {
     inherited: Environment,
     pub(super) workload: Option<Checker>,
     pub(super) maelstrom: Option<Settings>,
+    pub(super) code: Option<Arc<Code>>,
     pub(super) has_power_cuts: bool,
     has_disk_errors: bool,
     /// The CPU time after which a thread that makes no system call is in an endless loop.
@@ -121,7 +129,25 @@ pub(super) struct Host {
     pub has_disk_errors: bool,
     pub is_root: bool,
     pub is_client: bool,
+    pub has_jitter: bool,
     pub policy: Policy,
+}
+
+impl Host {
+    pub fn machine(&self, is_of_0_1_2: bool) -> Machine {
+        let mut files = self.files.clone();
+        if !is_of_0_1_2 {
+            files.extend(self.system_files.iter().cloned());
+        }
+        Machine {
+            number: self.number,
+            hosts: self.hosts,
+            name: self.name.clone(),
+            disk_bytes: self.disk_bytes,
+            has_disk_errors: self.has_disk_errors,
+            tenant: Tenant::Programs { files, is_root: self.is_root, has_jitter: self.has_jitter },
+        }
+    }
 }
 
 impl Programs {
@@ -132,6 +158,7 @@ impl Programs {
             inherited: Environment::current(),
             workload: None,
             maelstrom: None,
+            code: None,
             has_power_cuts: false,
             has_disk_errors: false,
             timeout,
@@ -193,6 +220,30 @@ impl Programs {
             maelstrom: Some(settings),
             ..Self::new(vec![node], folder, timeout)
         }))
+    }
+
+    /// Returns the programs of a test whose hosts all run this code.
+    #[must_use]
+    pub fn hosting(code: Code) -> Self {
+        let host = Declared { command: code.command.clone(), environment: code.environment.clone(), ..Declared::default() };
+        let programs = Self::new(vec![host], Path::new("/"), code.timeout);
+        Self { has_power_cuts: true, code: Some(Arc::new(code)), ..programs }
+    }
+
+    /// Like [`Programs::config`], for hosted code on hosts with these names.
+    ///
+    /// # Errors
+    /// When the executable is gone.
+    pub fn config_of(self: &Arc<Self>, names: &[String], has_disk_errors: bool) -> Result<Config, ParameterError> {
+        let hosts = (0..names.len()).map(|index| self.host(names, index, &Parameters::default()));
+        let hosts = hosts.map(|host| host.map(|host| Host { has_disk_errors, ..host })).collect::<Result<_, _>>();
+        Ok(Config::new(Arc::clone(self), hosts.map_err(|why| ParameterError::Range { name: "protocol".into(), why })?))
+    }
+
+    /// Returns the host on which a template starts.
+    pub(super) fn template_host(&self) -> Option<Host> {
+        let host = self.code.as_ref().and_then(|_| self.host(&["template".into()], 0, &Parameters::default()).ok())?;
+        Some(Host { has_jitter: false, ..host })
     }
 
     /// Makes the programs inherit these variables instead of this process's.
@@ -259,7 +310,7 @@ impl Programs {
         let address = |index: usize| address_of(index as u32 + 1, false).to_string();
         let own = [("host", name.clone()), ("address", address(index)), ("folder", self.folder.display().to_string())];
         let values = parameters.0.iter().filter_map(|(name, value)| Some((&**name, text_of(value)?))).chain(own);
-        let values: Vec<_> = values.filter(|_| !self.are_nodes()).collect();
+        let values: Vec<_> = values.filter(|_| !self.are_nodes() && self.code.is_none()).collect();
         let fill = |text: &String| {
             values.iter().fold(text.clone(), |text, (name, it)| text.replace(&format!("{{{name}}}"), it))
         };
@@ -284,6 +335,10 @@ impl Programs {
         environment.extend(inherited.iter().map(|(name, value)| (&**name, value.clone())));
         environment.extend(python_path.reduce(|all, folder| format!("{all}:{folder}")).map(|it| ("PYTHONPATH", it)));
         environment.extend(declared.environment.iter().map(|(name, value)| (&**name, fill(value))));
+        if self.code.is_some() {
+            let used = environment.iter().map(|(name, value)| name.len() + value.len() + VARIABLE_BYTES).sum::<usize>();
+            environment.insert("RUMORMILL_PADDING", ".".repeat(used.next_multiple_of(ENVIRONMENT_BYTES) - used));
+        }
         Ok(Host {
             number: index as u32 + 1,
             hosts: names.len() as u32,
@@ -296,6 +351,7 @@ impl Programs {
             has_disk_errors: self.has_disk_errors,
             is_root: declared.user()? == accounts::ROOT,
             is_client: declared.client,
+            has_jitter: self.code.is_some(),
             policy: Policy {
                 restart: declared.restart,
                 may_die: declared.may_die,

@@ -69,8 +69,9 @@ impl Runner {
         let progress = Arc::new(Progress { timeout: programs.timeout, ..Progress::default() });
         let (memo, their_progress) = (Arc::clone(&programs.memo), Arc::clone(&progress));
         memo.supervisors.fetch_add(1, Relaxed);
+        let hosted = programs.code.clone().zip(programs.template_host());
         let supervise = move || match Tools::new(their_progress, Arc::clone(&memo.listings)) {
-            Ok(tools) => serve(Machines::new(memo, tools), &their_requests, &their_replies),
+            Ok(tools) => serve(Machines::new(memo, tools, hosted), &their_requests, &their_replies),
             Err(error) => {
                 _ = their_replies.send(Reply::Done(Err(format!("cannot get a page of shared memory: {error}"))))
             }

@@ -265,6 +265,10 @@ impl Tracer for Processes {
         self.real().auxiliary_vector(process)
     }
 
+    fn remove_switch_point(&mut self, id: Tid) {
+        self.real().remove_switch_point(id);
+    }
+
     fn end_thread(&mut self, id: Tid) {
         self.real().end_thread(id);
     }

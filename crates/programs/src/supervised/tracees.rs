@@ -13,6 +13,7 @@ mod regions;
 mod spin;
 mod start;
 mod stub;
+mod switch_points;
 mod sys;
 
 use std::collections::BTreeMap;
@@ -106,11 +107,12 @@ struct Process {
     /// Its only real descriptor besides that of the clock page, with the file's path. A loader maps each library several times in a row.
     open_file: Option<(Vec<u8>, u64)>,
     auxiliary_vector: Vec<u8>,
+    switch_points: switch_points::SwitchPoints,
 }
 
 impl Process {
     fn new(real: RealId) -> Self {
-        Self { real, borrows_memory: false, loader: 0, open_file: None, auxiliary_vector: Vec::new() }
+        Self { real, borrows_memory: false, loader: 0, open_file: None, auxiliary_vector: Vec::new(), switch_points: Default::default() }
     }
 
     /// If its first thread has been reaped, that id may be another process's by now.
@@ -181,9 +183,21 @@ impl Tracees {
         self.threads.get_mut(&id).ok_or(Errno::ESRCH)
     }
 
+    /// Returns the id of a thread's process, or 0.
+    pub fn process_id(&self, id: Tid) -> Pid {
+        self.threads.get(&id).map_or(0, |thread| thread.process)
+    }
+
     fn process_of(&mut self, id: Tid) -> nix::Result<&mut Process> {
         let pid = self.thread(id)?.process;
         self.processes.get_mut(&pid).ok_or(Errno::ESRCH)
+    }
+
+    /// Gives the only process, which has one thread, another id.
+    pub fn renumber(&mut self, pid: Pid) {
+        self.processes = std::mem::take(&mut self.processes).into_values().map(|it| (pid, it)).collect();
+        let threads = std::mem::take(&mut self.threads).into_values();
+        self.threads = threads.map(|thread| (pid, Thread { process: pid, ..thread })).collect();
     }
 
     /// Completes a thread's last step, and runs it until its next one. Also returns where that one is.
@@ -207,7 +221,7 @@ impl Tracees {
     fn run_to_step(&mut self, id: Tid, counter: &mut u64) -> nix::Result<Step> {
         let real = self.thread(id)?.real;
         let loader = self.process_of(id)?.loader;
-        let mut found = self.repeat_lap(id)?;
+        let mut found = self.leave_switch_point(id)?.map_or_else(|| self.repeat_lap(id), Ok)?;
         let mut probes = 0;
         let step = loop {
             let status = match std::mem::replace(&mut found, spin::Found::Nothing) {
@@ -227,6 +241,7 @@ impl Tracees {
                     found = self.look_for_spin(id, probes)?;
                     probes += 1;
                 }
+                WaitStatus::Stopped(_, Signal::SIGTRAP) if let Some(step) = self.arrive_at_switch_point(id)? => break step,
                 WaitStatus::Stopped(_, Signal::SIGSEGV) if self.processor.emulate(real, it, loader, counter)? => {}
                 WaitStatus::Stopped(_, signal) if FAULTS.contains(&signal) => {
                     break Step::Fault { signal: signal as i32, code: ptrace::getsiginfo(real)?.si_code };
@@ -332,6 +347,12 @@ impl Tracer for Tracees {
 
     fn auxiliary_vector(&self, process: Pid) -> Vec<u8> {
         self.processes.get(&process).map(|process| process.auxiliary_vector.clone()).unwrap_or_default()
+    }
+
+    fn remove_switch_point(&mut self, id: Tid) {
+        if let Err(errno) = self.clear_switch_point(id) {
+            self.shortage = Some(format!("code that could not be changed ({})", errno.desc()));
+        }
     }
 
     fn end_thread(&mut self, id: Tid) {

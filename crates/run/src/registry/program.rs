@@ -12,7 +12,7 @@ use rumormill_core::{Instant, Launch, ParameterError, Parameters, Rng, Value, Wi
 use rumormill_experiment::{Program, ProgramKind};
 use rumormill_net::{Assignment, PeerError};
 use rumormill_programs::lock_step::{Config, Host, Message, Remote, TIMEOUT};
-use rumormill_programs::{Invocation, python};
+use rumormill_programs::{Invocation, SNAPSHOT_BYTES, python};
 use rumormill_sim::search::Subject;
 use rumormill_sim::{Checks, Retrace, Settings, SettingsError, Simulation, catch_panic};
 
@@ -34,8 +34,13 @@ struct External {
     host: Option<Arc<Host>>,
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(unused_variables))]
+/// Leaves most of the memory to the runs themselves.
+fn default_snapshot_memory() -> u64 {
+    (crate::available_memory_bytes().unwrap_or(u64::MAX) / 4).min(SNAPSHOT_BYTES as u64)
+}
+
 pub(super) fn load(program: Program, snapshot_memory: Option<u64>) -> Result<Arc<dyn Runnable>, String> {
+    let snapshot_memory = snapshot_memory.unwrap_or_else(default_snapshot_memory) as usize;
     let Program { command, folder, timeout, .. } = program.clone();
     if !folder.is_dir() {
         return Err(format!("the folder {} does not exist; it is relative to the experiment file", folder.display()));
@@ -52,7 +57,12 @@ pub(super) fn load(program: Program, snapshot_memory: Option<u64>) -> Result<Arc
                 .into());
         }
     };
-    let host = invocation.map(|invocation| Host::start(invocation, timeout.unwrap_or(TIMEOUT))).transpose()?;
+    let timeout = timeout.unwrap_or(TIMEOUT);
+    let host = invocation.map(|invocation| match program.arguments.get(Program::ISOLATE) {
+        Some(_) => Host::start_isolated(invocation, timeout, snapshot_memory),
+        None => Host::start(invocation, timeout),
+    });
+    let host = host.transpose()?;
     Ok(Arc::new(External { program, host }))
 }
 
@@ -161,7 +171,7 @@ impl Runnable for External {
         let settings = self.settings(parameters, settings);
         match self.host.clone() {
             Some(host) if !self.copies_states(&settings)? => {
-                rerunning::<Remote>(move |parameters| host.config(parameters, false), settings)
+                rerunning::<Remote>(move |parameters| host.config(parameters, false).map(Config::reusing), settings)
             }
             _ => Ok(Box::new(Rewinder::<Remote>::new(self.config(parameters, false)?, settings)?)),
         }
@@ -217,13 +227,22 @@ impl Runnable for External {
         let may_batch = allow_batches(&chosen) && coverage.is_empty();
         let (has_machines, has_keys) = (host.has_machines(), host.has_keys());
         let [searcher, interleaver] = [Arc::clone(&host), Arc::clone(&host)];
-        let configure = move |parameters: &Parameters| host.config(parameters, may_batch);
+        let cold = host.is_isolated().then(|| Arc::clone(&host));
+        let configure = move |parameters: &Parameters| host.config(parameters, may_batch).map(Config::reusing);
         let subject = Subject::new(chosen).configured_by(configure, &own).sampling(&RUNTIME_PROPERTIES);
         let subject = subject.searched_through(move || searcher.search_channel());
         let subject = subject.interleaved_by(move |width, job| interleaver.interleave(width, job));
         let subject = if has_machines { subject.hiding_idle_steps() } else { subject };
         let subject = if has_keys { subject.identified_by::<Remote>(Remote::identify) } else { subject };
-        Some(subject.with_coverage(coverage).in_child_process(|state| state.downcast_ref().map(Remote::tree)))
+        let subject = subject.with_coverage(coverage).in_child_process(|state| state.downcast_ref().map(Remote::tree));
+        Some(match cold {
+            Some(host) => subject.audited_by::<Remote>(move |it| host.config(it, false)).with_cost_of_processes(),
+            None => subject,
+        })
+    }
+
+    fn snapshot_obstacles(&self) -> Vec<String> {
+        self.host.iter().flat_map(|host| host.snapshot_obstacles()).collect()
     }
 
     fn program(&self) -> Option<&Program> {

@@ -12,7 +12,7 @@ use rumormill_core::{Duration, ParameterError, Parameters, Wire};
 use rumormill_experiment::{Program, ProgramKind};
 use rumormill_net::{Assignment, PeerError};
 use rumormill_programs::lock_step::{TIMEOUT, intern};
-use rumormill_programs::supervised::{Config, Environment, Message, Programs, SNAPSHOT_BYTES, Supervised, share_start};
+use rumormill_programs::supervised::{Config, Environment, Message, Programs, Supervised, share_start};
 use rumormill_sim::search::{Subject, shell_word};
 use rumormill_sim::tree::Tree;
 use rumormill_sim::{Checks, Settings, SettingsError, Simulation};
@@ -39,12 +39,7 @@ struct Entry {
     warnings: Vec<String>,
 }
 
-/// Leaves most of the memory to the runs themselves.
-fn default_snapshot_memory() -> u64 {
-    (crate::available_memory_bytes().unwrap_or(u64::MAX) / 4).min(SNAPSHOT_BYTES as u64)
-}
-
-pub(super) fn load(mut program: Program, snapshot_memory: Option<u64>) -> Result<Arc<dyn Runnable>, String> {
+pub(super) fn load(mut program: Program, snapshot_memory: usize) -> Result<Arc<dyn Runnable>, String> {
     let saved_hashes = program.arguments.remove(HASHES).unwrap_or_default();
     let saved = program.arguments.remove(INHERITED).map(serde_json::from_value::<Environment>).transpose();
     let saved = saved.map_err(|error| format!("{INHERITED}: {error}"))?;
@@ -56,7 +51,7 @@ pub(super) fn load(mut program: Program, snapshot_memory: Option<u64>) -> Result
         }?;
         if let Some(programs) = Arc::get_mut(&mut programs) {
             programs.inherit(environment.clone());
-            programs.set_snapshot_memory(snapshot_memory.unwrap_or_else(default_snapshot_memory) as usize);
+            programs.set_snapshot_memory(snapshot_memory);
         }
         Ok::<_, String>(programs)
     };

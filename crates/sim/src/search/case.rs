@@ -79,7 +79,11 @@ impl Case {
         serde_json::to_string(self).unwrap_or_default().replace(r#"{"at":"#, "\n{\"at\":") + "\n"
     }
 
-    pub(crate) fn read(file: &Path) -> Result<Self, String> {
+    /// Reads a counterexample.
+    ///
+    /// # Errors
+    /// When the file cannot be read, or [parsed](Case::parse).
+    pub fn read(file: &Path) -> Result<Self, String> {
         Self::parse(&fs::read_to_string(file).map_err(|error| error.to_string())?)
     }
 

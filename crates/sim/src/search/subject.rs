@@ -186,8 +186,15 @@ impl Subject {
     #[doc(hidden)]
     #[must_use]
     pub fn in_own_processes(self, view: fn(&dyn Any) -> Option<Tree>) -> Self {
+        Self { view, ..self.with_cost_of_processes() }
+    }
+
+    /// Like [`Subject::in_own_processes`], for peers that keep their view.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_cost_of_processes(self) -> Self {
         let cost = |report: &Report| 1_000 + report.events + report.messages.bytes / 1_000;
-        Self { view, shrink_budget: SHRINK_BUDGET / 8, cost, ..self }
+        Self { shrink_budget: SHRINK_BUDGET / 8, cost, ..self }
     }
 
     /// Lets a search with a [period](super::Search::with_period) run in a child process, if `open` returns a channel.

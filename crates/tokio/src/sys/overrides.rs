@@ -1,6 +1,7 @@
 //! Replacements for libc's functions, which the linker prefers. Outside a host they do what the originals do.
 
 use std::ffi::{CStr, CString, c_char, c_void};
+use std::sync::OnceLock;
 
 use rumormill_kernel::linux::Call;
 
@@ -36,9 +37,30 @@ macro_rules! replace {
     )*};
 }
 
-// libc answers these without a system call, so the filter would not see them.
+type ReadClock = unsafe extern "C" fn(u64, u64) -> i64;
+
+/// libc's `clock_gettime`. Looking it up may allocate, and an allocator may read the clock, so that is done at the start.
+static READ_CLOCK: OnceLock<ReadClock> = OnceLock::new();
+
+/// Lets readings of the clock make no system call, each of which would stop a supervised host.
+pub(super) fn use_vdso() {
+    // SAFETY: the function takes two words, and its callers read only the lower half of its result.
+    READ_CLOCK.get_or_init(|| unsafe { original(c"clock_gettime") });
+}
+
+#[unsafe(no_mangle)]
+unsafe extern "C" fn clock_gettime(clock: u64, time: u64) -> i64 {
+    // SAFETY: the caller upholds the contract of libc's function, which is that of the system call.
+    unsafe {
+        match READ_CLOCK.get().filter(|_| !super::is_guest()) {
+            Some(original) => original(clock, time),
+            None => system_call(Call::new(libc::SYS_clock_gettime, &[clock, time])),
+        }
+    }
+}
+
+// libc also answers these without a system call, so the filter would not see them.
 replace! {
-    clock_gettime(clock time) = SYS_clock_gettime;
     gettimeofday(time zone) = SYS_gettimeofday;
     time(time) = SYS_time;
     getrandom(buffer length flags) = SYS_getrandom;
@@ -109,7 +131,7 @@ unsafe extern "C" fn getaddrinfo(
 /// Notices a panic even if the program has replaced the panic hook, since tokio would catch it.
 #[unsafe(no_mangle)]
 unsafe extern "C-unwind" fn _Unwind_RaiseException(exception: *mut c_void) -> i32 {
-    request(Request::Service(Service::Fail("panicked; its own panic hook took the message")));
+    guest::ask(Service::Fail("panicked; its own panic hook took the message"));
     // SAFETY: this is the type of the unwinder's function, and the argument is passed on.
     unsafe { original::<unsafe extern "C-unwind" fn(*mut c_void) -> i32>(c"_Unwind_RaiseException")(exception) }
 }

@@ -12,7 +12,7 @@ use rumormill_kernel::linux::{Call, NewThread};
 
 use crate::guest::Service;
 
-const MAIN_STACK_BYTES: usize = 8 << 20;
+pub(super) const MAIN_STACK_BYTES: usize = 8 << 20;
 
 /// The simulator's stack pointer while a thread of the program runs, and 0 at all other times.
 static SIMULATOR: AtomicU64 = AtomicU64::new(0);

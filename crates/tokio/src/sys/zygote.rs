@@ -1,7 +1,6 @@
 //! The zygote: the test's executable, started again and stopped before `main`. Each run is a fork of it, so that no
 //! run sees the statics, thread-locals or locks that another run or another test has left behind.
 
-use std::ffi::{CStr, c_char};
 use std::io::{self, Read, Write};
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
 use std::os::unix::net::UnixStream;
@@ -11,14 +10,9 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use rumormill_kernel::linux::Call;
 
-use super::overrides::original;
+use super::entry::{ZYGOTE_MARK, offset_of};
 use super::{exit, real, traps};
 use crate::Setup;
-
-/// The program name that makes the executable a zygote.
-const NAME: &str = "rumormill-zygote";
-
-type Main = unsafe extern "C" fn(i32, *const *const c_char) -> i32;
 
 /// A running zygote. It exits when its socket is closed.
 pub struct Zygote {
@@ -30,8 +24,7 @@ impl Zygote {
     pub fn start(setup: Setup) -> io::Result<Self> {
         let (socket, theirs) = UnixStream::pair()?;
         let mut command = Command::new("/proc/self/exe");
-        let offset = (setup as usize).wrapping_sub(main as Main as usize);
-        command.arg0(NAME).arg(offset.to_string()).stdin(OwnedFd::from(theirs)).stdout(Stdio::null());
+        command.args([ZYGOTE_MARK, &offset_of(setup)]).stdin(OwnedFd::from(theirs)).stdout(Stdio::null());
         // Some hashers seed themselves with addresses. Where this is refused, such programs repeat only in one search.
         // SAFETY: `personality` is async-signal-safe.
         unsafe { command.pre_exec(|| Ok(_ = libc::personality(libc::ADDR_NO_RANDOMIZE as u64))) };
@@ -92,12 +85,7 @@ pub fn fork(work: &mut dyn FnMut() -> Vec<u8>) -> Option<Vec<u8>> {
     (ours.read_to_end(&mut result).is_ok() & reap(0)).then_some(result)
 }
 
-unsafe extern "C" fn main(_: i32, arguments: *const *const c_char) -> i32 {
-    // SAFETY: `Zygote::start` passed the offset of a `Setup` in this executable.
-    let setup = unsafe {
-        let offset = CStr::from_ptr(*arguments.add(1)).to_string_lossy().parse().unwrap_or_else(|_| exit());
-        std::mem::transmute::<usize, Setup>((main as Main as usize).wrapping_add(offset))
-    };
+pub(super) fn main(setup: Setup) -> ! {
     let problem = crate::runs::prepare(setup).err();
     while let Ok(descriptor) = pass(libc::SYS_recvmsg, 0, -1) {
         // SAFETY: the descriptor has just been received.
@@ -111,23 +99,4 @@ unsafe extern "C" fn main(_: i32, arguments: *const *const c_char) -> i32 {
     }
     while reap(0) {}
     exit()
-}
-
-/// Replaces `main` in a zygote. Unlike a constructor, this runs after all constructors.
-#[unsafe(no_mangle)]
-unsafe extern "C" fn __libc_start_main(
-    theirs: Main,
-    count: i32,
-    words: *const *const c_char,
-    a: u64,
-    b: u64,
-    c: u64,
-    d: u64,
-) -> i32 {
-    type Original = unsafe extern "C" fn(Main, i32, *const *const c_char, u64, u64, u64, u64) -> i32;
-    // SAFETY: this is the function's type in the Linux Standard Base, and there are `count` words.
-    unsafe {
-        let is_zygote = count == 2 && CStr::from_ptr(*words).to_bytes() == NAME.as_bytes();
-        original::<Original>(c"__libc_start_main")(if is_zygote { main } else { theirs }, count, words, a, b, c, d)
-    }
 }

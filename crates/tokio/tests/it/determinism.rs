@@ -8,9 +8,9 @@ use std::time::{Instant, SystemTime};
 
 use futures_util::FutureExt;
 use rumormill_tokio::plan::Fault;
-use rumormill_tokio::{Cluster, Result, check, run};
+use rumormill_tokio::{Cluster, Result, explore, explore_seed};
 
-use crate::{fails, faults, ms, passes, peer};
+use crate::{fails, faults, ms, peer, shared};
 
 /// Sends a value to host 1, which makes it a part of the digest.
 fn reveal(value: impl std::fmt::Debug) -> Result {
@@ -56,7 +56,7 @@ fn a_seed_repeats_its_digest_in_another_process() {
     // A real runtime advances the process-wide counters with which tokio seeds itself.
     let digests = || {
         drop(tokio::runtime::Runtime::new().unwrap());
-        [1, 2].map(|seed| run(seed, source::<0>).unwrap().digest)
+        [1, 2].map(|seed| explore_seed(seed, source::<0>).unwrap().digest)
     };
     assert_eq!(digests(), digests());
 }
@@ -64,7 +64,7 @@ fn a_seed_repeats_its_digest_in_another_process() {
 #[test]
 fn select_hash_order_and_thread_order_vary_with_the_seed() {
     for setup in [source::<1>, source::<2>, source::<3>] {
-        let values = |seed| run(seed, setup).unwrap_err().to_string().split(['[', ']']).nth(1).unwrap().to_string();
+        let values = |seed| explore_seed(seed, setup).unwrap_err().to_string().split(['[', ']']).nth(1).unwrap().to_string();
         let orders: BTreeSet<_> = (1..=16).map(values).collect();
         assert!(orders.len() > 2, "{orders:?}");
     }
@@ -73,7 +73,7 @@ fn select_hash_order_and_thread_order_vary_with_the_seed() {
 #[test]
 fn each_run_and_each_branch_starts_from_fresh_statics() {
     static STARTS: AtomicU32 = AtomicU32::new(0);
-    let summary = check(|cluster| {
+    let setup = |cluster: &mut Cluster| {
         cluster.seeds = 1..=70;
         cluster.host("sink", async || Ok(()));
         cluster.client("counter", async || {
@@ -84,13 +84,15 @@ fn each_run_and_each_branch_starts_from_fresh_statics() {
             }
             Ok(())
         });
-    });
-    assert!(summary.unwrap().branches > 50);
+    };
+    for summary in [explore(setup), shared::check(setup)] {
+        assert!(summary.unwrap().branches > 50);
+    }
 }
 
 #[test]
 fn a_jump_of_the_clock_moves_the_system_time_but_not_instants() {
-    passes(|cluster| {
+    shared::passes(|cluster| {
         let jump =
             |seconds: i64, drift_ppm| Fault::Clock { peers: peer(1), offset_ns: seconds * 1_000_000_000, drift_ppm };
         faults(cluster, [(2500, jump(-2, 0)), (4500, jump(3600, 0)), (6500, jump(0, 100_000)), (7500, jump(0, 0))]);
@@ -132,7 +134,7 @@ fn threads_wait_for_each_other_in_virtual_time() {
         rumormill_tokio::publish(&true);
         Ok(())
     }
-    let summary = check(|cluster| {
+    let summary = shared::check(|cluster| {
         faults(cluster, []);
         cluster.seeds = 1..=5;
         cluster.process("threads", main);

@@ -13,7 +13,9 @@ use rumormill_core::Rng;
 use rumormill_tokio::Cluster;
 use socket2::{Domain, Socket, Type};
 
-use crate::{faults, ms, passes};
+// Only in this mode does the setup run on the real kernel.
+use crate::shared::passes;
+use crate::{faults, ms};
 
 const SEEDS: u64 = 150;
 const CALLS: usize = 60;

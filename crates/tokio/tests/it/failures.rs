@@ -4,7 +4,7 @@ use std::hint::black_box;
 
 use rumormill_tokio::{Cluster, Result};
 
-use crate::{fails, faults, ms};
+use crate::{fails, faults, ms, shared};
 
 /// Runs `main` on a host named `it`, one second after its start.
 fn later(cluster: &mut Cluster, main: fn() -> Result) {
@@ -29,22 +29,25 @@ fn forever(step: fn()) -> Result {
 
 #[test]
 fn a_panic_in_a_task_fails_the_run_even_with_another_panic_hook() {
-    fails(&["seed 7", "no_error", "at 1s", "it panicked at crates/tokio/tests/it/failures.rs:", ": lost"], |cluster| {
-        later(cluster, spawn_a_panic);
-    });
-    fails(&["no_error", "it panicked; its own panic hook", "note: hooked"], |cluster| {
-        later(cluster, || {
-            std::panic::set_hook(Box::new(|_| eprintln!("hooked")));
-            spawn_a_panic()
+    for fails in [fails, shared::fails] {
+        let parts = ["seed 7", "no_error", "at 1", "it panicked at crates/tokio/tests/it/failures.rs:", ": lost"];
+        fails(&parts, |cluster| later(cluster, spawn_a_panic));
+        fails(&["no_error", "it panicked; its own panic hook", "note: hooked"], |cluster| {
+            later(cluster, || {
+                std::panic::set_hook(Box::new(|_| eprintln!("hooked")));
+                spawn_a_panic()
+            });
         });
-    });
+    }
 }
 
 #[test]
 fn errors_aborts_and_exits_fail_the_run() {
-    fails(&["seed 7", "it returned the error: No such file"], |it| later(it, || Ok(_ = std::fs::read("/etc/passwd")?)));
-    fails(&["seed 7", "it aborted"], |it| later(it, || std::process::abort()));
-    fails(&["seed 7", "it exited with the code 3"], |it| later(it, || std::process::exit(3)));
+    for fails in [fails, shared::fails] {
+        fails(&["seed 7", "it returned the error: No such file"], |it| later(it, || Ok(_ = std::fs::read("/none")?)));
+        fails(&["seed 7", "it aborted"], |it| later(it, || std::process::abort()));
+        fails(&["seed 7", "it exited with the code 3"], |it| later(it, || std::process::exit(3)));
+    }
 }
 
 #[test]
@@ -52,25 +55,37 @@ fn endless_loops_and_recursion_fail_the_run() {
     fn recurse(depth: u64) -> u64 {
         if black_box(true) { black_box(recurse(depth + 1)) + 1 } else { depth }
     }
-    fails(&["seed 7", "it overflowed its stack"], |it| later(it, || Ok(_ = recurse(0))));
-    fails(&["seed 7", "it is in a loop that makes no system call"], |it| later(it, || forever(std::hint::spin_loop)));
-    fails(&["seed 7", "it is in a loop: it logged"], |it| later(it, || forever(|| tracing::info!(""))));
+    fails(&["seed 7", "no_error", "SIGSEGV"], |it| later(it, || Ok(_ = recurse(0))));
+    shared::fails(&["seed 7", "it overflowed its stack"], |it| later(it, || Ok(_ = recurse(0))));
+    let spins = |it: &mut Cluster| later(it, || forever(std::hint::spin_loop));
+    fails(&["seed 7", "no_error", "it has been in a loop that changes nothing for 500ms"], spins);
+    shared::fails(&["seed 7", "it is in a loop that makes no system call"], spins);
+    shared::fails(&["seed 7", "it is in a loop: it logged"], |it| later(it, || forever(|| tracing::info!(""))));
+}
+
+#[test]
+fn a_long_computation_gets_no_verdict_and_names_the_limit() {
+    let counts = |it: &mut Cluster| later(it, || Ok(_ = (0..u64::MAX).map(black_box).max()));
+    let text = fails(&["it has run for 500ms without a system call", "raise Cluster::loop_timeout"], counts);
+    assert!(!text.contains("violated"), "{text}");
 }
 
 #[test]
 fn what_is_not_simulated_is_refused_by_name() {
-    let text = fails(&["seed 7", "it used the system call chroot, which is not simulated"], |cluster| {
+    let text = shared::fails(&["seed 7", "it used the system call chroot, which is not simulated"], |cluster| {
         later(cluster, || Ok(_ = std::os::unix::fs::chroot("/tmp")));
     });
     assert!(!text.contains("violated"), "{text}");
-    fails(&["it used a child process"], |it| later(it, || Ok(_ = std::process::Command::new("/bin/true").status())));
+    shared::fails(&["it used a child process"], |it| {
+        later(it, || Ok(_ = std::process::Command::new("/bin/true").status()));
+    });
     fails(&["it used a pseudo-terminal"], |it| later(it, || Ok(_ = std::fs::File::open("/dev/ptmx"))));
 }
 
 #[test]
 fn a_host_reaches_neither_real_files_nor_real_sockets_nor_the_environment() {
     const ESCAPE: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/made-by-a-host");
-    crate::passes(|cluster| {
+    shared::passes(|cluster| {
         faults(cluster, []);
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
@@ -89,5 +104,5 @@ fn a_host_reaches_neither_real_files_nor_real_sockets_nor_the_environment() {
 #[test]
 #[should_panic = "two hosts are named \"A\"; rename one"]
 fn a_repeated_host_name_is_refused() {
-    _ = rumormill_tokio::check(|cluster| _ = ["a", "A"].map(|name| cluster.host(name, async || Ok(()))));
+    _ = rumormill_tokio::explore(|cluster| _ = ["a", "A"].map(|name| cluster.host(name, async || Ok(()))));
 }

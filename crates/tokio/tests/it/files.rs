@@ -1,7 +1,7 @@
 //! A counter that is stored in a file, with and without the classic mistakes.
 
 use rumormill_tokio::plan::FaultKind;
-use rumormill_tokio::{Cluster, Result, check};
+use rumormill_tokio::{Cluster, Result, explore};
 use tokio::fs::{self, File};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -87,7 +87,7 @@ fn an_ignored_error_of_fsync_is_caught() {
 
 #[test]
 fn the_correct_counter_survives_crashes_and_disk_errors() {
-    let summary = check(|cluster| {
+    let summary = explore(|cluster| {
         (cluster.disk_errors, cluster.seeds) = (true, 1..=40);
         counter(cluster, Mistake::None);
     });

@@ -6,13 +6,15 @@ mod determinism;
 mod differential;
 mod failures;
 mod files;
+mod isolation;
 mod network;
 mod properties;
+mod races;
 
 use std::time::Duration;
 
 use rumormill_tokio::plan::{Fault, Latency, Peers};
-use rumormill_tokio::{Cluster, Setup};
+use rumormill_tokio::{Cluster, Failure, Setup, Summary};
 
 const fn ms(milliseconds: u64) -> Duration {
     Duration::from_millis(milliseconds)
@@ -32,13 +34,38 @@ fn faults<const N: usize>(cluster: &mut Cluster, faults: [(u64, Fault); N]) {
 
 #[track_caller]
 fn passes(setup: Setup) {
-    rumormill_tokio::run(1, setup).unwrap();
+    rumormill_tokio::explore_seed(1, setup).unwrap();
 }
 
 /// Returns the text of the failure that a search finds, which must have these parts.
 #[track_caller]
 fn fails(parts: &[&str], setup: Setup) -> String {
-    let text = rumormill_tokio::check(setup).unwrap_err().to_string();
+    failure_with(parts, rumormill_tokio::explore(setup))
+}
+
+#[track_caller]
+fn failure_with(parts: &[&str], result: Result<Summary, Failure>) -> String {
+    let text = result.unwrap_err().to_string();
     assert!(parts.iter().all(|part| text.contains(part)), "expected {parts:?} in:\n{text}");
     text
+}
+
+/// The deprecated mode. Its work takes no time, so it also serves the tests of exact times.
+#[allow(deprecated)]
+mod shared {
+    use rumormill_tokio::{Failure, Setup, Summary};
+
+    pub fn check(setup: Setup) -> Result<Summary, Failure> {
+        rumormill_tokio::check(setup)
+    }
+
+    #[track_caller]
+    pub fn passes(setup: Setup) {
+        rumormill_tokio::run(1, setup).unwrap();
+    }
+
+    #[track_caller]
+    pub fn fails(parts: &[&str], setup: Setup) -> String {
+        crate::failure_with(parts, check(setup))
+    }
 }

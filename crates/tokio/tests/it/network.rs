@@ -3,12 +3,13 @@
 use std::io::ErrorKind::{ConnectionRefused, ConnectionReset, NetworkUnreachable, TimedOut};
 
 use rumormill_tokio::plan::{DiskFate, Fault, FaultKind, Nemesis};
-use rumormill_tokio::{Result, check};
+use rumormill_tokio::Result;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream, UdpSocket, lookup_host};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::{faults, ms, passes, peer};
+use crate::shared::{check, passes};
+use crate::{faults, ms, peer};
 
 async fn echo() -> Result {
     let listener = TcpListener::bind("[::]:7").await?;

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 
 use futures_util::FutureExt;
 use rumormill_tokio::workload::{Register, RegisterOp, linearizable};
-use rumormill_tokio::{Cluster, Published, always, check, fault_point, publish, replay, sometimes};
+use rumormill_tokio::{Cluster, Published, always, explore, fault_point, publish, replay, sometimes};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -38,7 +38,7 @@ fn a_fault_point_leads_to_a_failed_assertion_with_the_log_before_it() {
 
 #[test]
 fn the_summary_lists_what_was_never_reached() {
-    let summary = check(|cluster| {
+    let summary = explore(|cluster| {
         (cluster.seeds, cluster.guided) = (1..=3, false);
         cluster.client("it", async || {
             tokio::time::sleep(ms(10)).await;
@@ -83,7 +83,7 @@ fn published_states_are_checked_across_hosts_and_over_time() {
         cluster.always("vacuous", |_: &Published<u64>| true);
     };
     fails(&["no host has called publish"], silent);
-    assert!(rumormill_tokio::run(1, silent).unwrap_err().to_string().contains("no host has called publish"));
+    assert!(rumormill_tokio::explore_seed(1, silent).unwrap_err().to_string().contains("no host has called publish"));
     passes(|cluster| {
         uptimes(cluster);
         cluster.always("young", |states: &Published<u64>| states.values().all(|seconds| *seconds < 100));
@@ -130,7 +130,7 @@ fn a_lost_write_is_shrunk_to_that_write_and_the_read_that_misses_it() {
         replay(file, |cluster| [register, uptimes].iter().for_each(|add| add(cluster))).unwrap_err().to_string();
     assert!(error.contains("the run has 3, but the cluster has 5 hosts"), "{error}");
 
-    let summary = check(|cluster| {
+    let summary = explore(|cluster| {
         register(cluster);
         faults(cluster, []);
         cluster.seeds = 1..=3;

@@ -1,4 +1,4 @@
-//! Searches the program without faults, and prints the number of datagrams. Each run has its own process, its coverage
+//! Searches the program without faults, and prints the number of datagrams. Each host has its own process, coverage
 //! is recorded, and one in 16 runs twice.
 
 #[path = "../program.rs"]
@@ -14,7 +14,7 @@ async fn send_to(socket: &UdpSocket, data: &[u8], to: SocketAddr) -> std::io::Re
 }
 
 fn main() -> Result<(), rumormill_tokio::Failure> {
-    let summary = rumormill_tokio::check(|cluster| {
+    let summary = rumormill_tokio::explore(|cluster| {
         let [hosts, period, runs] = program::load();
         (cluster.nemesis, cluster.seeds, cluster.threads) = (None, 1..=runs, Some(1));
         (cluster.duration, cluster.plan.network.latency) = (program::DURATION, Latency::Constant(program::LATENCY));

@@ -71,7 +71,7 @@ fn some<const N: usize>(texts: [&str; N]) -> Vec<Option<String>> {
 #[test]
 fn a_replaced_file_is_safe_only_if_both_it_and_its_directory_were_synced() {
     let replace = |syncs_file: bool, syncs_directory: bool| {
-        outcomes("old", |files| {
+        under_both("old", |files| {
             let file = files.create(ROOT, b"new", false).unwrap();
             files.write(file, 0, b"n");
             syncs_file.then(|| files.sync(Some(file)));
@@ -79,10 +79,24 @@ fn a_replaced_file_is_safe_only_if_both_it_and_its_directory_were_synced() {
             syncs_directory.then(|| files.sync(Some(ROOT)));
         })
     };
-    assert_eq!(replace(false, false), some(["", "\0", "n", "o"]));
-    assert_eq!(replace(false, true), some(["", "\0", "n"]));
-    assert_eq!(replace(true, false), some(["n", "o"]));
-    assert_eq!(replace(true, true), some(["n"]));
+    assert_eq!(replace(false, false), [some(["", "n", "o"]), some(["", "\0", "n", "o"])]);
+    assert_eq!(replace(false, true), [some(["", "n"]), some(["", "\0", "n"])]);
+    assert_eq!(replace(true, false), [some(["n", "o"]), some(["n", "o"])]);
+    assert_eq!(replace(true, true), [some(["n"]), some(["n"])]);
+}
+
+#[test]
+fn under_the_default_model_a_tail_of_zeros_ends_with_a_block_that_the_file_had() {
+    let zeros_after_old = |files: &FileSystem| {
+        let contents = files.contents(files.lookup(ROOT, b"old").unwrap()).unwrap().read(1, usize::MAX);
+        if contents.iter().all(|byte| *byte == 0) { contents.len() } else { 0 }
+    };
+    let append = |files: &mut FileSystem| {
+        let file = files.lookup(ROOT, b"old").unwrap();
+        files.write(file, 1, &[b'a'; 4096]);
+    };
+    assert_eq!(seen(FileSystemModel::Default, zeros_after_old, append), [0, 4095]);
+    assert_eq!(seen(FileSystemModel::Strict, zeros_after_old, append), [0, 4096]);
 }
 
 #[test]

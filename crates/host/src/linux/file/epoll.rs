@@ -154,6 +154,7 @@ fn wait(
         }
     }
     cx.finish_poll(found.len(), &[Channel::File(epoll)], timeout)?;
+    cx.kernel.shuffle_ready(&mut found);
     cx.write_array(result, &found)?;
     Ok(found.len())
 }

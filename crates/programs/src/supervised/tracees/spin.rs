@@ -50,12 +50,21 @@ impl Tracees {
         if matches!(memory::array(real, registers.rip), Ok([0x0f, 0x05] | [0x9c, _])) {
             return Ok(ControlFlow::Break(Found::Nothing));
         }
+        Ok(match self.step_over_instruction(id)? {
+            ControlFlow::Continue(()) => ControlFlow::Continue(state_of(self.fetch_registers(id)?)),
+            ControlFlow::Break(found) => ControlFlow::Break(found),
+        })
+    }
+
+    /// Executes one instruction, unless that stops the thread.
+    pub(super) fn step_over_instruction(&mut self, id: Tid) -> nix::Result<ControlFlow<Found>> {
+        let real = self.thread(id)?.real;
         loop {
             ptrace::step(real, None)?;
             match self.wait(id)? {
                 WaitStatus::Stopped(_, PROBE) => {}
                 WaitStatus::Stopped(_, Signal::SIGTRAP) if ptrace::getsiginfo(real)?.si_code != libc::SI_KERNEL => {
-                    return Ok(ControlFlow::Continue(state_of(self.fetch_registers(id)?)));
+                    return Ok(ControlFlow::Continue(()));
                 }
                 status => return Ok(ControlFlow::Break(Found::Stop(status))),
             }

@@ -23,6 +23,6 @@ fn cluster(cluster: &mut Cluster) {
 
 #[test]
 fn the_register_is_linearizable() -> Result<(), Failure> {
-    println!("{}", rumormill_tokio::check(cluster)?);
+    println!("{}", rumormill_tokio::explore(cluster)?);
     Ok(())
 }

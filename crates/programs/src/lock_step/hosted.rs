@@ -1,0 +1,135 @@
+//! Runs a peer of a lock-step child as a supervised process. The child only checks the states that it reports.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use rumormill_core::{Context, ParameterError, Parameters, PeerId, Rng};
+use rumormill_sim::lock_step::wire::{Effect, Handle, REFUSED, Reply};
+use serde::{Deserialize, Serialize};
+use serde_json::value::to_raw_value;
+use serde_json::{Value, json};
+
+use super::extensions::HostedProgram;
+use super::machine::{HOSTS_MAX, message, packet_of};
+use super::remote::{Input, apply};
+use super::{Object, Remote, Timer};
+use crate::python;
+use crate::supervised::{self, Code, Environment, Programs, Reaction, Stimulus, Supervised};
+
+/// The supervisors of a program's hosts.
+pub(super) struct Supervisors(Arc<Programs>);
+
+/// The hosts of one run.
+pub(super) struct Hosts {
+    config: supervised::Config,
+    parameters: Parameters,
+}
+
+pub(super) struct Process {
+    supervised: Supervised,
+    number: u32,
+    is_stopping: bool,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Command {
+    /// The peer, its clock, and its state if that has changed.
+    Observed(Handle, u64, Option<Value>),
+}
+
+/// A report that is no effect.
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Report {
+    State(Value),
+    Returned,
+}
+
+impl Supervisors {
+    pub(super) fn new(program: &HostedProgram, timeout: Duration, snapshot_memory: usize) -> Self {
+        let invocation = python::of_hosts(program.interpreter.clone(), &program.target);
+        let mut programs = Programs::hosting(Code {
+            command: invocation.command,
+            environment: program.variables.clone().into_iter().chain(invocation.environment).collect(),
+            greeting: format!("{}\n", program.greeting),
+            switch_points: Vec::new(),
+            timeout,
+            timeout_setting: "`timeout` in the experiment",
+        });
+        // The child has named all that a host needs. Other variables would move its objects, and so reorder sets.
+        programs.inherit(Environment::default());
+        programs.set_snapshot_memory(snapshot_memory);
+        Self(programs.into())
+    }
+
+    pub(super) fn hosts(&self, parameters: &Parameters, has_disk_errors: bool) -> Result<Hosts, ParameterError> {
+        let peers = parameters.peers()?;
+        if peers > HOSTS_MAX {
+            let why = format!("a run has at most {HOSTS_MAX} simulated hosts");
+            return Err(ParameterError::Range { name: "peers".into(), why });
+        }
+        let names: Vec<String> = (1..=peers).map(|number| format!("n{number}")).collect();
+        Ok(Hosts { config: self.0.config_of(&names, has_disk_errors)?, parameters: parameters.clone() })
+    }
+
+    pub(super) fn snapshot_obstacles(&self) -> Vec<String> {
+        self.0.snapshot_obstacles()
+    }
+}
+
+impl Hosts {
+    pub(super) fn reusing(self) -> Self {
+        Self { config: self.config.reusing(), ..self }
+    }
+}
+
+fn timer(timer: supervised::Timer) -> Timer {
+    Timer { text: Some(format!("{timer:?}")), body: to_raw_value(&timer).expect("a host's timer is JSON") }
+}
+
+impl Process {
+    pub(super) fn new(cx: &mut Context<'_, Remote>, number: u32) -> Self {
+        Self { supervised: Supervised::new(number, Rng::new(cx.rng.next_u64())), number, is_stopping: false }
+    }
+
+    /// Runs the host, and returns the child's reply to what it has reported.
+    pub(super) fn activate(
+        &mut self,
+        cx: &mut Context<'_, Remote>,
+        hosts: &Hosts,
+        object: &Object,
+        input: Input<'_>,
+    ) -> Result<Reply, String> {
+        let foreign = || format!("{REFUSED}a host cannot use cx.send or cx.set_timer; use its sockets and its loop");
+        self.is_stopping |= matches!(input, Input::Stop);
+        let mut next = Some(match input {
+            Input::Start => {
+                let neighbors: Vec<u64> = cx.neighbors.iter().map(|peer| peer.0).collect();
+                Stimulus::Start(json!([self.number, neighbors, hosts.parameters]).to_string())
+            }
+            Input::Message(from, it) => Stimulus::Packet(PeerId(from.into()), packet_of(it).ok_or_else(foreign)?),
+            Input::Timer(it) => Stimulus::Timer(serde_json::from_str(it.body.get()).map_err(|_| foreign())?),
+            Input::Request(text) => Stimulus::Order(text.replace('\n', " ")),
+            Input::Stop => Stimulus::Stop,
+        });
+        let mut state = None;
+        while let Some(stimulus) = next.take() {
+            let Reaction { reports, error, has_ended } = self.supervised.react(cx, &hosts.config, stimulus, message, timer);
+            for report in reports {
+                match serde_json::from_str(&report) {
+                    Ok(Report::State(new)) => state = Some(new),
+                    // A real process would exit with its `main`.
+                    Ok(Report::Returned) => next = self.is_stopping.then_some(Stimulus::Timer(supervised::Timer::StopTimeout)),
+                    Err(_) => apply(cx, serde_json::from_str::<Effect>(&report).map_err(|error| error.to_string())?)?,
+                }
+            }
+            error.map_or(Ok(()), Err)?;
+            if has_ended && !self.is_stopping {
+                cx.done();
+            }
+        }
+        let command = Command::Observed(object.handle, cx.now.as_nanos(), state);
+        object.submit(&command).reply_to_single(object.handle, &|_| Vec::new())
+    }
+}

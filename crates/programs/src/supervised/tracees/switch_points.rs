@@ -1,0 +1,84 @@
+//! Breakpoints at which a thread can lose its turn, although it makes no system call.
+
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+use std::rc::Rc;
+
+use nix::errno::Errno;
+use nix::libc;
+use nix::sys::ptrace;
+use rumormill_kernel::linux::{Step, Tid};
+
+use super::spin::Found;
+use super::{RealId, Tracees};
+
+/// The instruction `int3`.
+const BREAKPOINT: u8 = 0xcc;
+
+/// The switch points of one process.
+#[derive(Clone, Default)]
+pub struct SwitchPoints {
+    /// The byte that each breakpoint has replaced, by its address.
+    originals: Rc<BTreeMap<u64, u8>>,
+    /// How often the process has come to each, or `None` if it is removed.
+    passes: BTreeMap<u64, Option<u32>>,
+}
+
+impl SwitchPoints {
+    fn original_at(&self, address: u64) -> Option<u8> {
+        self.originals.get(&address).copied().filter(|_| self.passes.get(&address) != Some(&None))
+    }
+}
+
+/// Replaces a byte of code, and returns the old one.
+fn swap(thread: RealId, address: u64, byte: u8) -> nix::Result<u8> {
+    let mut word = ptrace::read(thread, address as ptrace::AddressType)?.to_le_bytes();
+    let old = std::mem::replace(&mut word[0], byte);
+    ptrace::write(thread, address as ptrace::AddressType, i64::from_le_bytes(word)).map(|()| old)
+}
+
+impl Tracees {
+    /// Sets breakpoints in a thread's executable, at these distances from its entry point.
+    pub fn set_switch_points(&mut self, id: Tid, offsets: &[i64]) -> nix::Result<()> {
+        let process = self.process_of(id)?;
+        let (words, _) = process.auxiliary_vector.as_chunks();
+        let mut entries = words.chunks(2).map(|entry| [entry[0], entry[1]].map(u64::from_ne_bytes));
+        let [_, entry] = entries.find(|[kind, _]| *kind == libc::AT_ENTRY).ok_or(Errno::ENOEXEC)?;
+        let addresses = offsets.iter().map(|offset| entry.wrapping_add_signed(*offset));
+        let originals = addresses.map(|address| Ok((address, swap(process.real, address, BREAKPOINT)?)));
+        process.switch_points.originals = Rc::new(originals.collect::<nix::Result<_>>()?);
+        Ok(())
+    }
+
+    /// If a thread's `SIGTRAP` is that of a switch point, moves the thread back to it.
+    pub(super) fn arrive_at_switch_point(&mut self, id: Tid) -> nix::Result<Option<Step>> {
+        let address = self.thread(id)?.registers.rip.wrapping_sub(size_of_val(&BREAKPOINT) as u64);
+        let points = &mut self.process_of(id)?.switch_points;
+        // A child of `vfork` may have removed it from this memory, but no thread then comes to it.
+        if !points.originals.contains_key(&address) {
+            return Ok(None);
+        }
+        let passes = points.passes.get(&address).copied().flatten().unwrap_or(0) + 1;
+        points.passes.insert(address, Some(passes));
+        self.thread(id)?.registers.rip = address;
+        Ok(Some(Step::SwitchPoint { passes }))
+    }
+
+    /// If a thread stands at a switch point, lets it execute the original instruction.
+    pub(super) fn leave_switch_point(&mut self, id: Tid) -> nix::Result<Option<Found>> {
+        let (real, address) = self.thread(id).map(|thread| (thread.real, thread.registers.rip))?;
+        let Some(original) = self.process_of(id)?.switch_points.original_at(address) else { return Ok(None) };
+        swap(real, address, original)?;
+        let stepped = self.step_over_instruction(id)?;
+        swap(real, address, BREAKPOINT)?;
+        Ok(Some(if let ControlFlow::Break(found) = stepped { found } else { Found::Nothing }))
+    }
+
+    pub(super) fn clear_switch_point(&mut self, id: Tid) -> nix::Result<()> {
+        let (real, address) = self.thread(id).map(|thread| (thread.real, thread.registers.rip))?;
+        let points = &mut self.process_of(id)?.switch_points;
+        swap(real, address, points.original_at(address).ok_or(Errno::EINVAL)?)?;
+        points.passes.insert(address, None);
+        Ok(())
+    }
+}

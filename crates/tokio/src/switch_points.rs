@@ -1,0 +1,112 @@
+//! Finds the places in this executable at which a thread uses memory that others may share.
+//!
+//! A race such as a lost update needs a switch between two uses of a lock, where no system call occurs. As in CHESS
+//! (Musuvathi et al., OSDI 2008), switches just before synchronization suffice for code without data races. The points
+//! are in the callers, so that two uses of one lock differ, and tokio's own uses cost nothing.
+
+use std::collections::BTreeSet;
+
+use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, OpKind};
+use object::read::elf::ElfFile64;
+use object::{Object, ObjectSection, ObjectSymbol, SymbolKind};
+
+/// The modules whose functions synchronize.
+const SYNCHRONIZING: &[&str] = &[
+    "arc_swap::",
+    "async_channel::",
+    "async_lock::",
+    "core::sync::atomic::",
+    "crossbeam",
+    "dashmap::",
+    "flume::",
+    "futures_channel::",
+    "futures_util::lock::",
+    "kanal::",
+    "lock_api::",
+    "parking_lot",
+    "std::sync::",
+    "tokio::sync::",
+];
+
+/// Their functions that touch nothing shared, or only let go of it.
+const INERT: [&str; 9] =
+    ["::new", "::default", "::deref", "::deref_mut", "::drop", "::clone", "::fmt", "::from", "::into_future"];
+
+/// The crates whose own synchronization is not under test, by the start of their names.
+const TRUSTED: &[&str] = &[
+    "alloc::", "bytes::", "core::", "futures_", "generator::", "gimli::", "h2::", "hashbrown::", "hyper::", "hyper_util::",
+    "iced_x86::", "log::", "mio::", "object::", "once_cell::", "rumormill_", "serde", "sharded_slab::", "std::", "test::",
+    "thread_local::", "tokio::", "tokio_util::", "tracing", "want::",
+];
+
+/// An optimized build inlines a task's code into these.
+const POLLING: [&str; 2] = ["tokio::runtime::task::core::", "tokio::runtime::task::raw::poll"];
+
+#[derive(PartialEq, Eq)]
+enum Kind {
+    Synchronizes,
+    IsUnderTest,
+    Other,
+}
+
+fn kind_of(symbol: &str) -> Kind {
+    // Whatever is not Rust has the threads of its own library, which wait in system calls.
+    let Ok(name) = rustc_demangle::try_demangle(symbol) else { return Kind::Other };
+    let name = format!("{name:#}");
+    // A method of a trait is named as in `<Type as Trait>::method`.
+    let path = name.trim_start_matches(['<', '&']).trim_start_matches("mut ");
+    let is_in = |modules: &[&str]| modules.iter().any(|module| path.starts_with(module));
+    if is_in(SYNCHRONIZING) {
+        if INERT.iter().any(|end| name.ends_with(end)) { Kind::Other } else { Kind::Synchronizes }
+    } else if is_in(TRUSTED) && !is_in(&POLLING) {
+        Kind::Other
+    } else {
+        Kind::IsUnderTest
+    }
+}
+
+/// Whether this is what an optimized build has in place of a call. `lock inc` and `lock dec` are the counts of an `Arc`.
+fn is_atomic(instruction: &Instruction) -> bool {
+    match instruction.mnemonic() {
+        Mnemonic::Inc | Mnemonic::Dec => false,
+        Mnemonic::Xchg => instruction.op0_kind() == OpKind::Memory,
+        _ => instruction.has_lock_prefix(),
+    }
+}
+
+/// Returns the address that an instruction calls, or from which it loads one to call.
+fn target_of(instruction: &Instruction) -> Option<u64> {
+    match instruction.op0_kind() {
+        OpKind::NearBranch64 => Some(instruction.near_branch64()),
+        _ => instruction.is_ip_rel_memory_operand().then(|| instruction.ip_rel_memory_address()),
+    }
+}
+
+/// Returns the points as distances from the entry point, or `None` if the executable has no symbols.
+pub(crate) fn find(executable: &[u8]) -> Option<Vec<i64>> {
+    let file = ElfFile64::<object::LittleEndian>::parse(executable).ok()?;
+    file.symbol_table()?;
+    let text = file.section_by_name(".text")?;
+
+    let (mut targets, mut callers) = (BTreeSet::new(), BTreeSet::new());
+    for symbol in file.symbols().filter(|symbol| symbol.kind() == SymbolKind::Text && symbol.size() > 0) {
+        match symbol.name().map_or(Kind::Other, kind_of) {
+            Kind::Synchronizes => _ = targets.insert(symbol.address()),
+            Kind::IsUnderTest => _ = callers.insert((symbol.address(), symbol.size())),
+            Kind::Other => {}
+        }
+    }
+    // A function of another crate is called through its slot in the global offset table.
+    let slots = file.dynamic_relocations().into_iter().flatten();
+    let slots: Vec<u64> = slots.filter(|(_, it)| targets.contains(&it.addend().cast_unsigned())).map(|it| it.0).collect();
+    targets.extend(slots);
+
+    let mut points = BTreeSet::new();
+    for (address, size) in callers {
+        let Ok(Some(code)) = text.data_range(address, size) else { continue };
+        let instructions = Decoder::with_ip(u64::BITS, code, address, DecoderOptions::NONE).into_iter();
+        let is_point = |it: &Instruction| is_atomic(it) || target_of(it).is_some_and(|it| targets.contains(&it));
+        points.extend(instructions.take_while(|it| !it.is_invalid()).filter(is_point).map(|it| it.ip()));
+    }
+    Some(points.into_iter().map(|address| address.wrapping_sub(file.entry()).cast_signed()).collect())
+}

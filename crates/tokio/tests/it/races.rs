@@ -1,0 +1,100 @@
+//! Tasks run in each order that a multi-threaded runtime allows, and can lose their turn between two uses of a lock.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
+
+use rumormill_tokio::{Cluster, Result, explore};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::Mutex;
+use tokio::task::JoinSet;
+
+use crate::{fails, faults};
+
+/// Runs eight tasks that each call `increment`, and then expects `total` to be eight.
+async fn count<Counter: Default + Send + Sync + 'static, Increment: Future<Output = ()> + Send + 'static>(
+    increment: fn(Arc<Counter>) -> Increment,
+    total: fn(Counter) -> u64,
+) -> Result {
+    let counter = Arc::new(Counter::default());
+    JoinSet::from_iter((0..8).map(|_| increment(Arc::clone(&counter)))).join_all().await;
+    assert_eq!(Arc::into_inner(counter).map(total), Some(8), "an update was lost");
+    Ok(())
+}
+
+fn script(cluster: &mut Cluster, main: impl AsyncFn() -> Result + Send + Sync + 'static) {
+    faults(cluster, []);
+    cluster.seeds = 1..=20;
+    cluster.client("it", main);
+}
+
+#[test]
+fn a_lost_update_between_two_uses_of_a_lock_or_an_atomic_is_found() {
+    fails(&["an update was lost"], |cluster| {
+        let increment = async |counter: Arc<Mutex<u64>>| {
+            let old = *counter.lock().await;
+            *counter.lock().await = old + 1;
+        };
+        script(cluster, async move || count(increment, Mutex::into_inner).await);
+    });
+    fails(&["an update was lost"], |cluster| {
+        let increment = async |counter: Arc<std::sync::Mutex<u64>>| {
+            let old = *counter.lock().unwrap();
+            *counter.lock().unwrap() = old + 1;
+        };
+        script(cluster, async move || count(increment, |it| it.into_inner().unwrap()).await);
+    });
+    fails(&["an update was lost"], |cluster| {
+        let increment = async |counter: Arc<AtomicU64>| counter.store(counter.load(SeqCst) + 1, SeqCst);
+        script(cluster, async move || count(increment, AtomicU64::into_inner).await);
+    });
+}
+
+#[test]
+fn updates_under_a_lock_or_in_one_instruction_are_not_lost() {
+    let summary = explore(|cluster| {
+        script(cluster, async || {
+            count(async |counter: Arc<Mutex<u64>>| *counter.lock().await += 1, Mutex::into_inner).await?;
+            count(async |counter: Arc<AtomicU64>| _ = counter.fetch_add(1, SeqCst), AtomicU64::into_inner).await
+        });
+    });
+    assert_eq!(summary.unwrap().seeds, 20);
+}
+
+#[test]
+fn a_dependence_on_the_order_of_spawning_is_found() {
+    fails(&["out of order"], |cluster| {
+        script(cluster, async || {
+            let order = JoinSet::from_iter((0..8).map(async |index| index)).join_all().await;
+            assert!(order.is_sorted(), "out of order");
+            Ok(())
+        });
+    });
+}
+
+#[test]
+fn requests_that_arrive_at_different_times_can_meet_in_a_handler() {
+    fails(&["two clients got the same number"], |cluster| {
+        faults(cluster, []);
+        cluster.host("server", async || {
+            let (listener, last) = (TcpListener::bind("0.0.0.0:80").await?, Arc::new(Mutex::new(0)));
+            loop {
+                let (mut stream, last) = (listener.accept().await?.0, Arc::clone(&last));
+                tokio::spawn(async move {
+                    let number = *last.lock().await + 1;
+                    *last.lock().await = number;
+                    stream.write_u64(number).await
+                });
+            }
+        });
+        cluster.client("users", async || {
+            let ask = async |delay| {
+                tokio::time::sleep(crate::ms(100 + delay)).await;
+                TcpStream::connect("server:80").await?.read_u64().await
+            };
+            let (one, other) = tokio::try_join!(ask(0), ask(3))?;
+            assert_ne!(one, other, "two clients got the same number");
+            Ok(())
+        });
+    });
+}

@@ -1,0 +1,105 @@
+"""Keeps a user's code that runs outside the simulated Linux away from the real network and the user's files."""
+
+from __future__ import annotations
+
+import ctypes
+import os
+import socket
+import struct
+
+_libc = ctypes.CDLL(None, use_errno=True)
+
+# The numbers of system calls on x86-64.
+PRCTL, SOCKET, SENDTO, OPEN, OPENAT = 157, 41, 44, 2, 257
+LANDLOCK_CREATE_RULESET, LANDLOCK_ADD_RULE, LANDLOCK_RESTRICT_SELF = 444, 445, 446
+
+# connect, sendmsg, bind, listen, sendmmsg and io_uring_setup.
+NETWORK_CALLS = (42, 46, 49, 50, 307, 425)
+
+# execve, truncate, rename, mkdir, rmdir, creat, link, unlink, symlink, chmod, chown and mknod; then their variants.
+FILE_CALLS = (59, 76, 82, 83, 84, 85, 86, 87, 88, 90, 92, 133, 94, 258, 259, 260, 263, 264, 265, 266, 268, 316, 322, 437)
+
+WRITING_FLAGS = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
+
+# The operations and results of a filter: see seccomp(2).
+LOAD, SKIP_UNLESS_EQUAL, SKIP_UNLESS_ANY_BIT, RETURN = 0x20, 0x15, 0x45, 0x06
+ALLOW, KILL_PROCESS, PERMISSION_DENIED = 0x7FFF_0000, 0x8000_0000, 0x5_0000 | 13
+PR_SET_SECCOMP, PR_SET_NO_NEW_PRIVS, SECCOMP_MODE_FILTER = 22, 38, 2
+
+# The rights of landlock(7): WRITE_FILE, those from REMOVE_DIR to MAKE_SYM, and those that later versions have added.
+WRITE_FILE, CHANGE_NAMES, REFER, TRUNCATE = 1 << 1, 0x1FF0, 1 << 13, 1 << 14
+
+
+def _call(number: int, *arguments: int | bytes) -> int:
+    words = [it if isinstance(it, bytes) else ctypes.c_long(it) for it in arguments]
+    if (result := int(_libc.syscall(ctypes.c_long(number), *words))) < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return result
+
+
+def _instruction(code: int, operand: int, skipped: int = 0) -> bytes:
+    return struct.pack("HBBI", code, 0, skipped, operand)
+
+
+def _always(call: int, result: int) -> bytes:
+    return _instruction(SKIP_UNLESS_EQUAL, call, 1) + _instruction(RETURN, result)
+
+
+def _by_argument(call: int, index: int, test: int, operand: int, if_so: int, if_not: int) -> bytes:
+    """In `seccomp_data`, the arguments start at byte 16."""
+    return (
+        _instruction(SKIP_UNLESS_EQUAL, call, 4)
+        + _instruction(LOAD, 16 + 8 * index)
+        + _instruction(test, operand, 1)
+        + _instruction(RETURN, if_so)
+        + _instruction(RETURN, if_not)
+    )
+
+
+def _network_rules(channel: int, result: int) -> list[bytes]:
+    return [
+        _by_argument(SENDTO, 0, SKIP_UNLESS_EQUAL, channel, ALLOW, result),
+        *(_always(call, result) for call in NETWORK_CALLS),
+    ]
+
+
+def _install(rules: list[bytes]) -> None:
+    """Filters the calling thread, and those that it starts."""
+    code = ctypes.create_string_buffer(b"".join([_instruction(LOAD, 0), *rules, _instruction(RETURN, ALLOW)]))
+    _call(PRCTL, PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
+    _call(PRCTL, PR_SET_SECCOMP, SECCOMP_MODE_FILTER, struct.pack("HP", len(code) // 8, ctypes.addressof(code)))
+
+
+def confine_thread(channel: int) -> None:
+    """Ends the process with SIGSYS when this thread would change a real file or use a real socket but `channel`.
+
+    An error would not do: the program could ignore it and pass, or be blamed for it.
+    """
+    _install(
+        [
+            *_network_rules(channel, KILL_PROCESS),
+            _by_argument(SOCKET, 0, SKIP_UNLESS_EQUAL, socket.AF_UNIX, ALLOW, KILL_PROCESS),
+            _by_argument(OPEN, 1, SKIP_UNLESS_ANY_BIT, WRITING_FLAGS, KILL_PROCESS, ALLOW),
+            _by_argument(OPENAT, 2, SKIP_UNLESS_ANY_BIT, WRITING_FLAGS, KILL_PROCESS, ALLOW),
+            *(_always(call, KILL_PROCESS) for call in FILE_CALLS),
+        ]
+    )
+
+
+def confine_process(channel: int, folder: str) -> bool:
+    """Denies the network, and changes outside `folder`. Returns whether this Linux can do the latter."""
+    _install(_network_rules(channel, PERMISSION_DENIED))
+    try:
+        version = _call(LANDLOCK_CREATE_RULESET, 0, 0, 1)
+    except OSError:
+        return False
+    of_files = WRITE_FILE | TRUNCATE * (version >= 3)
+    rights = of_files | CHANGE_NAMES | REFER * (version >= 2)
+    ruleset = _call(LANDLOCK_CREATE_RULESET, struct.pack("Q", rights), 8, 0)
+    for path, allowed in ((folder, rights), (os.devnull, of_files)):
+        place = os.open(path, os.O_PATH)
+        _call(LANDLOCK_ADD_RULE, ruleset, 1, struct.pack("=Qi", allowed, place), 0)
+        os.close(place)
+    _call(LANDLOCK_RESTRICT_SELF, ruleset, 0)
+    os.close(ruleset)
+    return True
