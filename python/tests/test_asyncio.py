@@ -26,7 +26,9 @@ def experiment(tmp_path, monkeypatch):
 
 
 def test_globals_belong_to_one_life_of_one_host_and_a_module_runs_again_at_each_start(experiment, tmp_path):
-    (tmp_path / "node.py").write_text("import socket, uuid\nstarts, NAME, ID = [], socket.gethostname(), uuid.uuid4()\n")
+    (tmp_path / "node.py").write_text(
+        "import socket, uuid\nstarts, NAME, ID = [], socket.gethostname(), uuid.uuid4()\n"
+    )
     source = """
 import node
 with open("starts", "a") as file:
@@ -62,12 +64,14 @@ class Node(Host):
     async def main(self):
         assert plain.MODE == "set before the import"
         self.importer, self.id = plain.PROCESS, indirect.ID
+        await asyncio.sleep(1)
 
     @eventually
     def only_the_plain_one_is_shared(hosts):
         assert hosts[1].importer == hosts[2].importer and hosts[1].id != hosts[2].id
 """
-    assert run(experiment(source, RESTART, 2))["outcome"] == "completed"
+    with pytest.warns(UserWarning, match="each start of a host imports drawing again"):
+        assert run(experiment(source, RESTART, 2))["outcome"] == "completed"
 
 
 def test_sqlite_tls_child_processes_and_signals_work_and_nothing_real_is_reached(experiment, tmp_path, monkeypatch):
@@ -133,8 +137,11 @@ def test_a_store_that_syncs_passes_and_a_missing_fsync_is_explained_and_saved(ex
         ("asyncio.create_task(asyncio.sleep('x'))\nawait asyncio.sleep(1)", "(?s)never retrieved.*TypeError"),
         ("self.kept = asyncio.create_task(asyncio.sleep('x'))\nawait asyncio.sleep(1)", "(?s)no_task_has_failed.*Type"),
         ("threading.Thread(target=int, args=['x']).start()\nawait asyncio.sleep(1)", "ValueError"),
-        ("async def late():\n    asyncio.get_running_loop().call_soon(int, 'x')\n    await asyncio.sleep(1)\n"
-         "await asyncio.to_thread(asyncio.run, late())", "(?s)in callback.*ValueError"),
+        (
+            "async def late():\n    asyncio.get_running_loop().call_soon(int, 'x')\n    await asyncio.sleep(1)\n"
+            "await asyncio.to_thread(asyncio.run, late())",
+            "(?s)in callback.*ValueError",
+        ),
         ("sys.exit(3)", "exited with the code 3"),
     ],
 )
@@ -153,7 +160,7 @@ class Node(Host):
         raise ValueError("the shutdown is broken")
 """
     with pytest.raises(AssertionError, match="the shutdown is broken"):
-        run(experiment(source, 'at("1s", shutdown(1)), at("2s", restart(1))'))
+        run(experiment(source, 'at("1s", shutdown(1)), at("2s", restart(1)), at("3s", wait())'))
 
 
 COUNTER = """
@@ -225,4 +232,4 @@ def test_an_example_passes_and_repeats_its_digests_in_fresh_processes(tmp_path, 
     with ThreadPoolExecutor(2) as pool:
         reports = list(pool.map(lambda seed: run(EXAMPLES / example, seed=seed), [2, 2]))
     assert reports[0]["digest"] == reports[1]["digest"]
-    assert checked in explore(EXAMPLES / example, range(3, 4))["checked"]
+    assert checked in reports[0]["checked"]

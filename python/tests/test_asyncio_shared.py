@@ -204,7 +204,7 @@ def test_an_extension_module_is_stopped_at_the_real_disk_and_network(experiment,
         real.bind(("127.0.0.1", 0))
         real.setblocking(False)
         address = b"\2\0" + real.getsockname()[1].to_bytes(2, "big") + socket.inet_aton("127.0.0.1") + bytes(8)
-        imports = f"import ctypes\nlibc, ADDRESS = ctypes.CDLL(None), {address}\nlibc.open, libc.mkdir, libc.socket, libc.sendto\n"
+        imports = f"import ctypes\nlibc, ADDRESS = ctypes.CDLL(None), {address}\n"
         with pytest.raises(RuntimeError, match=r"an extension module was stopped.*isolate = True"):
             explore(experiment(imports + script(call)))
         with pytest.raises(BlockingIOError):

@@ -8,7 +8,7 @@ import random
 from itertools import count
 from typing import Any
 
-import raftos
+import raftos  # type: ignore[import-not-found]
 
 from rumormill import incremental
 from rumormill.asyncio import Host

@@ -10,14 +10,42 @@ import struct
 _libc = ctypes.CDLL(None, use_errno=True)
 
 # The numbers of system calls on x86-64.
-PRCTL, SOCKET, SENDTO, OPEN, OPENAT = 157, 41, 44, 2, 257
+PRCTL, SOCKET, SENDTO, BIND, OPEN, OPENAT = 157, 41, 44, 49, 2, 257
 LANDLOCK_CREATE_RULESET, LANDLOCK_ADD_RULE, LANDLOCK_RESTRICT_SELF = 444, 445, 446
 
-# connect, sendmsg, bind, listen, sendmmsg and io_uring_setup.
-NETWORK_CALLS = (42, 46, 49, 50, 307, 425)
+# connect, sendmsg, listen, sendmmsg and io_uring_setup.
+NETWORK_CALLS = (42, 46, 50, 307, 425)
+
+# The C library lists the interfaces through netlink, whose addresses are too short for IP.
+NETLINK_ADDRESS_BYTES = 12
 
 # execve, truncate, rename, mkdir, rmdir, creat, link, unlink, symlink, chmod, chown and mknod; then their variants.
-FILE_CALLS = (59, 76, 82, 83, 84, 85, 86, 87, 88, 90, 92, 133, 94, 258, 259, 260, 263, 264, 265, 266, 268, 316, 322, 437)
+FILE_CALLS = (
+    59,
+    76,
+    82,
+    83,
+    84,
+    85,
+    86,
+    87,
+    88,
+    90,
+    92,
+    133,
+    94,
+    258,
+    259,
+    260,
+    263,
+    264,
+    265,
+    266,
+    268,
+    316,
+    322,
+    437,
+)
 
 WRITING_FLAGS = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 
@@ -45,21 +73,23 @@ def _always(call: int, result: int) -> bytes:
     return _instruction(SKIP_UNLESS_EQUAL, call, 1) + _instruction(RETURN, result)
 
 
-def _by_argument(call: int, index: int, test: int, operand: int, if_so: int, if_not: int) -> bytes:
-    """In `seccomp_data`, the arguments start at byte 16."""
+def _if_argument(call: int, index: int, test: int, operand: int, result: int) -> bytes:
+    """In `seccomp_data`, the number of the call is at byte 0, and the arguments start at byte 16."""
     return (
         _instruction(SKIP_UNLESS_EQUAL, call, 4)
         + _instruction(LOAD, 16 + 8 * index)
         + _instruction(test, operand, 1)
-        + _instruction(RETURN, if_so)
-        + _instruction(RETURN, if_not)
+        + _instruction(RETURN, result)
+        + _instruction(LOAD, 0)
     )
 
 
 def _network_rules(channel: int, result: int) -> list[bytes]:
     return [
-        _by_argument(SENDTO, 0, SKIP_UNLESS_EQUAL, channel, ALLOW, result),
-        *(_always(call, result) for call in NETWORK_CALLS),
+        _if_argument(SENDTO, 0, SKIP_UNLESS_EQUAL, channel, ALLOW),
+        _if_argument(SENDTO, 5, SKIP_UNLESS_EQUAL, NETLINK_ADDRESS_BYTES, ALLOW),
+        _if_argument(BIND, 2, SKIP_UNLESS_EQUAL, NETLINK_ADDRESS_BYTES, ALLOW),
+        *(_always(call, result) for call in (SENDTO, BIND, *NETWORK_CALLS)),
     ]
 
 
@@ -78,9 +108,10 @@ def confine_thread(channel: int) -> None:
     _install(
         [
             *_network_rules(channel, KILL_PROCESS),
-            _by_argument(SOCKET, 0, SKIP_UNLESS_EQUAL, socket.AF_UNIX, ALLOW, KILL_PROCESS),
-            _by_argument(OPEN, 1, SKIP_UNLESS_ANY_BIT, WRITING_FLAGS, KILL_PROCESS, ALLOW),
-            _by_argument(OPENAT, 2, SKIP_UNLESS_ANY_BIT, WRITING_FLAGS, KILL_PROCESS, ALLOW),
+            # The C library asks a daemon for accounts, and does without it.
+            _if_argument(SOCKET, 0, SKIP_UNLESS_EQUAL, socket.AF_UNIX, PERMISSION_DENIED),
+            _if_argument(OPEN, 1, SKIP_UNLESS_ANY_BIT, WRITING_FLAGS, KILL_PROCESS),
+            _if_argument(OPENAT, 2, SKIP_UNLESS_ANY_BIT, WRITING_FLAGS, KILL_PROCESS),
             *(_always(call, KILL_PROCESS) for call in FILE_CALLS),
         ]
     )

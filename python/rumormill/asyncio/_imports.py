@@ -16,7 +16,7 @@ import socket
 import sys
 import sysconfig
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import cache
 from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec, SourceFileLoader
@@ -26,7 +26,10 @@ from types import CodeType, FrameType
 from typing import Any, NamedTuple
 
 # The calls whose results differ between hosts. `secrets` has its own reference to `os.urandom`.
-OF_ONE_HOST = ((os, "urandom"), (random, "_urandom"), (socket, "gethostname"), (os, "getpid"))
+OF_ONE_HOST = ((os, "urandom"), (random, "_urandom"), (socket, "gethostname"))
+
+# This one draws the keys of its context variables, which never leave the process. FastAPI has some.
+HARMLESS_DRAWS = {"opentelemetry"}
 
 # The variables that the simulated machine sets itself.
 OF_MACHINE = {"HOME", "LANG", "PATH", "PWD", "PYTHONPATH", "TMPDIR", "TZ"}
@@ -60,7 +63,7 @@ def package_of(name: str) -> str:
 
 
 def is_standard(package: str) -> bool:
-    return package in sys.stdlib_module_names and not is_own(package) or package == "rumormill"
+    return (package in sys.stdlib_module_names and not is_own(package)) or package == "rumormill"
 
 
 def is_own(name: str) -> bool:
@@ -79,12 +82,11 @@ def variables_named_in(files: Sequence[str]) -> set[str]:
     return {word for file in files for word in QUOTED_WORD.findall(Path(file).read_text(errors="replace"))} - OF_MACHINE
 
 
-def importing_package() -> str:
-    """Returns the innermost package outside the standard library whose top level is running."""
+def importing_package(ignored: Container[str] = ()) -> str:
+    """Returns the innermost package whose top level is running, unless it is a standard one or has called `ignored`."""
     frame: FrameType | None = sys._getframe()
-    while frame:
+    while frame and (package := package_of(frame.f_globals.get("__name__", ""))) not in ignored:
         if frame.f_code.co_name == "<module>":
-            package = package_of(frame.f_globals.get("__name__", ""))
             return "" if is_standard(package) else package
         frame = frame.f_back
     return ""
@@ -115,7 +117,7 @@ class Recorder:
 
     def watch_call(self, function: Callable[..., Any]) -> Callable[..., Any]:
         def call(*arguments: Any, **options: Any) -> Any:
-            self.individual.add(importing_package())
+            self.individual.add(importing_package(HARMLESS_DRAWS))
             return function(*arguments, **options)
 
         # A class may store it, where a plain function would become a method.
@@ -134,6 +136,11 @@ class Recorder:
             return module
 
         return call
+
+    def warnings(self) -> list[str]:
+        names = sorted(it for it in self.individual if it and not is_own(it))
+        why = "draws random numbers or reads the host's name while it is imported"
+        return [f"each start of a host imports {name} again, because it {why}" for name in names]
 
     def shared_imports(self) -> list[Import]:
         """Returns the imports of shared packages that the others make."""
@@ -184,7 +191,9 @@ class OwnFinder:
         stem = os.path.join(self.folder, name.rpartition(".")[2])
         for file in (f"{stem}/__init__.py", *(stem + suffix for suffix in EXTENSION_SUFFIXES), f"{stem}.py"):
             if os.path.isfile(file):
-                return spec_from_file_location(name, file, loader=OwnLoader(name, file) if file.endswith(".py") else None)
+                return spec_from_file_location(
+                    name, file, loader=OwnLoader(name, file) if file.endswith(".py") else None
+                )
         if not os.path.isdir(stem):
             return None
         namespace = ModuleSpec(name, None)

@@ -32,7 +32,9 @@ IMPORT_ADVICE = (
     "with all other files read-only. Name a file by `Path(__file__).parent`, or move this into `main`"
 )
 
-NO_LANDLOCK = "this Linux has no Landlock, so the top level of your modules can change real files by their absolute paths"
+NO_LANDLOCK = (
+    "this Linux has no Landlock, so the top level of your modules can change real files by their absolute paths"
+)
 
 
 @dataclass
@@ -149,5 +151,5 @@ def load_child(target: str, channel: Channel, scratch: str) -> Child:
         "greeting": json.dumps({"path": path, "files": files, "imports": recorder.shared_imports()}),
     }
     child = IsolatedChild(protocol, channel, program)
-    child.warnings += [] if has_landlock else [NO_LANDLOCK]
+    child.warnings += recorder.warnings() + ([] if has_landlock else [NO_LANDLOCK])
     return child

@@ -50,7 +50,10 @@ def getaddrinfo(host: Any, port: Any, family: int = 0, type: int = 0, proto: int
     if host is not None and not flags & socket.AI_NUMERICHOST:
         host = resolve(host, family)
     flags = flags & ~socket.AI_ADDRCONFIG | socket.AI_NUMERICHOST
-    return outside(real_getaddrinfo, host, port, family, type, proto, flags)
+    # To order the addresses of both families, glibc would open real sockets. This is its usual order.
+    both = [socket.AF_INET, socket.AF_INET6] if flags & socket.AI_PASSIVE else [socket.AF_INET6, socket.AF_INET]
+    families: list[int] = [*both] if host is None and not family else [family]
+    return [it for each in families for it in outside(real_getaddrinfo, host, port, each, type, proto, flags)]
 
 
 def pack_address(address: tuple[Any, ...], family: int) -> tuple[bytes, int]:
