@@ -72,7 +72,11 @@ impl Host {
     ///
     /// # Errors
     /// Also when the program has no hosts.
-    pub fn start_isolated(mut invocation: Invocation, timeout: Duration, snapshot_memory: usize) -> Result<Arc<Self>, String> {
+    pub fn start_isolated(
+        mut invocation: Invocation,
+        timeout: Duration,
+        snapshot_memory: usize,
+    ) -> Result<Arc<Self>, String> {
         let scratch = TempDir::new().map_err(|error| format!("cannot create a temporary folder: {error}"))?;
         invocation.command.push(scratch.path().display().to_string());
         let host = Self::open(invocation, timeout)?;

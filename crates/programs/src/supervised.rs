@@ -33,7 +33,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use environment::Environment;
 pub use harness::Request;
-pub use hosted::{Code, Reaction, Stimulus};
+pub use hosted::{Code, Reaction, Stimulus, SwitchPoint};
 pub use peer::{Config, Message, Supervised, Timer};
 pub use programs::Programs;
 pub use shared_start::share_start;

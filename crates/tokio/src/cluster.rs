@@ -91,6 +91,17 @@ pub(crate) struct Layout {
     pub workload: Option<Calls>,
 }
 
+impl Layout {
+    /// Whether a run can have just this many of the hosts. Shrinking removes the last clients of a workload but one.
+    pub fn allows(&self, peers: u32) -> bool {
+        let is_caller = |(_, role): &(String, Role)| *role == Role::Caller;
+        let split = self.hosts.split_at_checked(peers as usize);
+        split.is_some_and(|(kept, removed)| {
+            removed.is_empty() || removed.iter().all(is_caller) && kept.iter().any(is_caller)
+        })
+    }
+}
+
 #[derive(Clone, Copy)]
 pub(crate) struct Calls {
     pub draw: fn(&mut Rng, u64) -> Option<String>,

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::ffi::CStr;
 use std::io::{BufRead, BufReader, Read, Write};
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, OnceLock};
 
 use rumormill_kernel::linux::HOME;
-use rumormill_programs::supervised::{Code, Request};
+use rumormill_programs::supervised::{Code, Request, SwitchPoint};
 
 use crate::guest::{self, CLUSTER, Service};
 use crate::machines::Effect;
@@ -28,9 +28,9 @@ pub(crate) fn is_host() -> bool {
 }
 
 /// Returns this executable's switch points, unless it is stripped.
-pub(crate) fn switch_points() -> Option<&'static [i64]> {
-    static POINTS: OnceLock<Option<Vec<i64>>> = OnceLock::new();
-    POINTS.get_or_init(|| switch_points::find(&std::fs::read("/proc/self/exe").ok()?)).as_deref()
+pub(crate) fn switch_points() -> Option<Arc<[SwitchPoint]>> {
+    static POINTS: OnceLock<Option<Arc<[SwitchPoint]>>> = OnceLock::new();
+    POINTS.get_or_init(|| switch_points::find(&std::fs::read("/proc/self/exe").ok()?)).clone()
 }
 
 pub(crate) fn code(cluster: &Cluster, setup: Setup) -> Code {
@@ -43,7 +43,7 @@ pub(crate) fn code(cluster: &Cluster, setup: Setup) -> Code {
         command: words.into_iter().chain(vec![String::new(); places]).collect(),
         environment: BTreeMap::new(),
         greeting: format!("{}\0{}{GREETING_END}", text(std::env::current_dir()), variables.collect::<String>()),
-        switch_points: switch_points().unwrap_or_default().into(),
+        switch_points: switch_points().unwrap_or_default(),
         timeout: cluster.loop_timeout,
         timeout_setting: "Cluster::loop_timeout",
     }

@@ -41,7 +41,10 @@ impl Reporter {
         let text = match progress {
             Progress::Shrinking { tries, settings, report } => {
                 let left = settings.plan.faults.iter().filter(|timed| !timed.fault.is_scaffolding()).count();
-                let why = report.violations.first().map_or("does not complete".into(), |it| format!("violates {}", it.property));
+                let why = report
+                    .violations
+                    .first()
+                    .map_or("does not complete".into(), |it| format!("violates {}", it.property));
                 format!("seed {} {why}; shrunk to {left} faults and operations in {tries} runs so far", settings.seed)
             }
             _ => format!("{} of {} seeds tried", state.tried, self.seeds),

@@ -148,7 +148,9 @@ pub(crate) fn serve(socket: UnixStream, problem: Option<&str>) -> Option<()> {
             }
             (ToRun::Job(request), None) => {
                 let cluster = CLUSTER.get()?;
-                let subject = crate::search::subject(cluster, cluster.properties(), &Arc::default(), || Ok(Processes::Shared(Run::InThisProcess)));
+                let subject = crate::search::subject(cluster, cluster.properties(), &Arc::default(), || {
+                    Ok(Processes::Shared(Run::InThisProcess))
+                });
                 let output = subject.run_job(&request, sys::fork)?;
                 let socket = channel.0.get_mut();
                 return socket.write_all(&output).and(socket.shutdown(std::net::Shutdown::Write)).ok();

@@ -29,7 +29,8 @@ const SHARES_GLOBALS: &str = "the hosts share their globals, and a crash does no
 const IDLE: &str = "the hosts only started: no packet, timer or call followed. Add Cluster::client or Cluster::clients.\n\
                     If that is intended, say so: cluster.allow.push(Gap::Idle).";
 
-const NO_SYMBOLS: &str = "the executable is stripped, so threads switch only at system calls; set strip = false in its profile";
+const NO_SYMBOLS: &str =
+    "the executable is stripped, so threads switch only at system calls; set strip = false in its profile";
 
 /// The parameter by which a saved failure says that its hosts had processes of their own.
 const ISOLATE: &str = "isolate";
@@ -127,7 +128,10 @@ impl Test {
         let cluster = &self.cluster;
         let (reporter, is_cancelled) = (Reporter::new(&cluster.seeds), AtomicBool::new(false));
         let search = Search::of(self.subject(cluster.properties()), cluster.seeds.clone(), |seed| self.settings(seed));
-        let search = search.smaller(|_| Vec::new()).guided(cluster.guided).time_budget(cluster.time_budget);
+        let search = search
+            .smaller(|settings| self.without_last_client(settings))
+            .guided(cluster.guided)
+            .time_budget(cluster.time_budget);
         let search = search.watch(|progress| reporter.show(progress), &is_cancelled);
         let search = cluster.allowed().into_iter().fold(search, Search::allow);
         let result = if let Some(threads) = cluster.threads { search.threads(threads).check() } else { search.check() };
@@ -137,6 +141,14 @@ impl Test {
         }
         summary.warnings = self.warnings();
         Ok(summary)
+    }
+
+    fn without_last_client(&self, settings: &Settings) -> Vec<Settings> {
+        let mut smaller = Settings { peers: settings.peers - 1, ..settings.clone() };
+        smaller.parameters.0.remove("peers");
+        let is_possible =
+            matches!(self.starter, Starter::Supervisors(_)) && self.cluster.layout().allows(smaller.peers);
+        is_possible.then_some(smaller).into_iter().collect()
     }
 
     fn warnings(&self) -> Vec<String> {
@@ -168,7 +180,8 @@ impl Test {
                 let warm = cold.clone();
                 let warm = move || warm().map(supervised::Config::reusing).map(Processes::Own);
                 let subject = subject(cluster, properties, &self.has_published, warm);
-                subject.audited_by::<Host>(configure(cluster, &self.has_published, move || cold().map(Processes::Own)))
+                subject
+                    .audited_by::<Host>(configure(cluster, &self.has_published, move || cold().map(Processes::Own)))
                     .with_cost_of_processes()
             }
             Starter::Zygote(runs) => {
@@ -189,7 +202,8 @@ impl Test {
         if let Failure::Seed { reason, .. } | Failure::Replay { reason, .. } = &mut failure
             && reason.contains('\n')
         {
-            let hosts = (1..).zip(&self.cluster.hosts);
+            let shrunk = reason.split_once("Shrunk to ").and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
+            let hosts = (1..=shrunk.unwrap_or(u32::MAX)).zip(&self.cluster.hosts);
             let names: Vec<_> = hosts.map(|(number, host)| format!("{number} is {}", host.name)).collect();
             let end = reason.find("\nTo open it").unwrap_or(reason.len());
             reason.insert_str(end, &format!("\nPeer {}.", names.join(", ")));
@@ -210,9 +224,11 @@ fn configure<New: NewProcesses>(
 ) -> impl Fn(&Parameters) -> Result<Config, ParameterError> + Send + Sync + use<New> {
     let (layout, has_published) = (Arc::new(cluster.layout()), Arc::clone(has_published));
     move |parameters| match (parameters.peers()?, layout.hosts.len()) {
-        (peers, hosts) if peers as usize == hosts => {
-            Ok(Config { layout: Arc::clone(&layout), processes: processes()?, has_published: Arc::clone(&has_published) })
-        }
+        (peers, _) if layout.allows(peers) => Ok(Config {
+            layout: Arc::clone(&layout),
+            processes: processes()?,
+            has_published: Arc::clone(&has_published),
+        }),
         (peers, hosts) => {
             let why = format!("the run has {peers}, but the cluster has {hosts} hosts and clients; search again");
             Err(ParameterError::Range { name: "peers".into(), why })

@@ -4,11 +4,13 @@
 //! (Musuvathi et al., OSDI 2008), switches just before synchronization suffice for code without data races. The points
 //! are in the callers, so that two uses of one lock differ, and tokio's own uses cost nothing.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, OpKind};
 use object::read::elf::ElfFile64;
 use object::{Object, ObjectSection, ObjectSymbol, SymbolKind};
+use rumormill_programs::supervised::SwitchPoint;
 
 /// The modules whose functions synchronize.
 const SYNCHRONIZING: &[&str] = &[
@@ -34,22 +36,63 @@ const INERT: [&str; 9] =
 
 /// The crates whose own synchronization is not under test, by the start of their names.
 const TRUSTED: &[&str] = &[
-    "alloc::", "bytes::", "core::", "futures_", "generator::", "gimli::", "h2::", "hashbrown::", "hyper::", "hyper_util::",
-    "iced_x86::", "log::", "mio::", "object::", "once_cell::", "rumormill_", "serde", "sharded_slab::", "std::", "test::",
-    "thread_local::", "tokio::", "tokio_util::", "tracing", "want::",
+    "alloc::",
+    "axum",
+    "bytes::",
+    "core::",
+    "futures_",
+    "generator::",
+    "gimli::",
+    "h2::",
+    "hashbrown::",
+    "http::",
+    "httparse::",
+    "hyper::",
+    "hyper_util::",
+    "iced_x86::",
+    "log::",
+    "mio::",
+    "object::",
+    "once_cell::",
+    "rumormill_",
+    "serde",
+    "sharded_slab::",
+    "std::",
+    "test::",
+    "thread_local::",
+    "tokio::",
+    "tokio_util::",
+    "tower",
+    "tracing",
+    "want::",
 ];
 
 /// An optimized build inlines a task's code into these.
 const POLLING: [&str; 2] = ["tokio::runtime::task::core::", "tokio::runtime::task::raw::poll"];
 
-#[derive(PartialEq, Eq)]
 enum Kind {
     Synchronizes,
-    IsUnderTest,
+    /// With its name for a note.
+    IsUnderTest(Arc<str>),
     Other,
 }
 
+/// Recognizes most symbols, such as `_ZN4core3ptr..` and `_ZN70_$LT$alloc..vec..`, without the cost of demangling.
+fn is_plainly_trusted(symbol: &str) -> bool {
+    let is_length = |it: char| it.is_ascii_digit();
+    let Some(path) = symbol.strip_prefix("_ZN").map(|it| it.trim_start_matches(is_length)) else { return false };
+    let path = path.strip_prefix("_$LT$").unwrap_or(path);
+    let rest = ["core", "alloc", "serde_json", "rumormill_kernel", "rumormill_sim"]
+        .iter()
+        .find_map(|it| path.strip_prefix(it));
+    let module = rest.filter(|it| it.starts_with(is_length) || it.starts_with(".."));
+    module.is_some_and(|it| !it.starts_with("4sync") && !it.starts_with("..sync"))
+}
+
 fn kind_of(symbol: &str) -> Kind {
+    if is_plainly_trusted(symbol) {
+        return Kind::Other;
+    }
     // Whatever is not Rust has the threads of its own library, which wait in system calls.
     let Ok(name) = rustc_demangle::try_demangle(symbol) else { return Kind::Other };
     let name = format!("{name:#}");
@@ -58,10 +101,12 @@ fn kind_of(symbol: &str) -> Kind {
     let is_in = |modules: &[&str]| modules.iter().any(|module| path.starts_with(module));
     if is_in(SYNCHRONIZING) {
         if INERT.iter().any(|end| name.ends_with(end)) { Kind::Other } else { Kind::Synchronizes }
-    } else if is_in(TRUSTED) && !is_in(&POLLING) {
+    } else if is_in(&POLLING) {
+        Kind::IsUnderTest("the code of a task".into())
+    } else if is_in(TRUSTED) {
         Kind::Other
     } else {
-        Kind::IsUnderTest
+        Kind::IsUnderTest(name.replace("::{{closure}}", "").into())
     }
 }
 
@@ -82,31 +127,35 @@ fn target_of(instruction: &Instruction) -> Option<u64> {
     }
 }
 
-/// Returns the points as distances from the entry point, or `None` if the executable has no symbols.
-pub(crate) fn find(executable: &[u8]) -> Option<Vec<i64>> {
+/// Returns the points, or `None` if the executable has no symbols.
+pub(crate) fn find(executable: &[u8]) -> Option<Arc<[SwitchPoint]>> {
     let file = ElfFile64::<object::LittleEndian>::parse(executable).ok()?;
     file.symbol_table()?;
     let text = file.section_by_name(".text")?;
 
-    let (mut targets, mut callers) = (BTreeSet::new(), BTreeSet::new());
+    let (mut targets, mut callers) = (BTreeSet::new(), BTreeMap::new());
     for symbol in file.symbols().filter(|symbol| symbol.kind() == SymbolKind::Text && symbol.size() > 0) {
         match symbol.name().map_or(Kind::Other, kind_of) {
             Kind::Synchronizes => _ = targets.insert(symbol.address()),
-            Kind::IsUnderTest => _ = callers.insert((symbol.address(), symbol.size())),
+            Kind::IsUnderTest(name) => _ = callers.insert(symbol.address(), (symbol.size(), name)),
             Kind::Other => {}
         }
     }
     // A function of another crate is called through its slot in the global offset table.
     let slots = file.dynamic_relocations().into_iter().flatten();
-    let slots: Vec<u64> = slots.filter(|(_, it)| targets.contains(&it.addend().cast_unsigned())).map(|it| it.0).collect();
+    let slots: Vec<u64> =
+        slots.filter(|(_, it)| targets.contains(&it.addend().cast_unsigned())).map(|it| it.0).collect();
     targets.extend(slots);
 
-    let mut points = BTreeSet::new();
-    for (address, size) in callers {
+    let mut points = BTreeMap::new();
+    for (address, (size, name)) in callers {
         let Ok(Some(code)) = text.data_range(address, size) else { continue };
         let instructions = Decoder::with_ip(u64::BITS, code, address, DecoderOptions::NONE).into_iter();
         let is_point = |it: &Instruction| is_atomic(it) || target_of(it).is_some_and(|it| targets.contains(&it));
-        points.extend(instructions.take_while(|it| !it.is_invalid()).filter(is_point).map(|it| it.ip()));
+        points.extend(
+            instructions.take_while(|it| !it.is_invalid()).filter(is_point).map(|it| (it.ip(), Arc::clone(&name))),
+        );
     }
-    Some(points.into_iter().map(|address| address.wrapping_sub(file.entry()).cast_signed()).collect())
+    let offset = |address: u64| address.wrapping_sub(file.entry()).cast_signed();
+    Some(points.into_iter().map(|(address, function)| SwitchPoint { offset: offset(address), function }).collect())
 }

@@ -244,6 +244,8 @@ pub enum Step {
     Spinning,
     /// It is about to use memory that other threads may share, at a place where the tracer has a breakpoint.
     SwitchPoint {
+        /// Which of the tracer's points it is.
+        index: usize,
         /// How often its process has come here.
         passes: u32,
     },

@@ -280,7 +280,7 @@ impl Context<'_> {
             }
             Step::Fault { signal, code } => self.handle_fault(signal, code)?,
             Step::Spinning => self.spin(),
-            Step::SwitchPoint { passes } => self.pass_switch_point(passes),
+            Step::SwitchPoint { passes, .. } => self.pass_switch_point(passes),
             Step::Parked => {
                 let then = Then::Complete(Completion::Return(0));
                 self.set_state(State::Waiting(Wait { channels: vec![Channel::Parked], deadline: None, then }));

@@ -53,7 +53,7 @@ impl Supervisors {
             command: invocation.command,
             environment: program.variables.clone().into_iter().chain(invocation.environment).collect(),
             greeting: format!("{}\n", program.greeting),
-            switch_points: Vec::new(),
+            switch_points: Arc::default(),
             timeout,
             timeout_setting: "`timeout` in the experiment",
         });
@@ -115,12 +115,15 @@ impl Process {
         });
         let mut state = None;
         while let Some(stimulus) = next.take() {
-            let Reaction { reports, error, has_ended } = self.supervised.react(cx, &hosts.config, stimulus, message, timer);
+            let Reaction { reports, error, has_ended } =
+                self.supervised.react(cx, &hosts.config, stimulus, message, timer);
             for report in reports {
                 match serde_json::from_str(&report) {
                     Ok(Report::State(new)) => state = Some(new),
                     // A real process would exit with its `main`.
-                    Ok(Report::Returned) => next = self.is_stopping.then_some(Stimulus::Timer(supervised::Timer::StopTimeout)),
+                    Ok(Report::Returned) => {
+                        next = self.is_stopping.then_some(Stimulus::Timer(supervised::Timer::StopTimeout))
+                    }
                     Err(_) => apply(cx, serde_json::from_str::<Effect>(&report).map_err(|error| error.to_string())?)?,
                 }
             }

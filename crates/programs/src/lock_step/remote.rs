@@ -325,7 +325,8 @@ impl Launch for Remote {
     }
 
     fn config_after(old: &Config, parameters: &Parameters) -> Result<Config, ParameterError> {
-        Config { host: Arc::clone(&old.host), object: Object::new(&old.object.child), hosts: None, ..*old }.load(parameters)
+        Config { host: Arc::clone(&old.host), object: Object::new(&old.object.child), hosts: None, ..*old }
+            .load(parameters)
     }
 
     fn init(config: &Config, init: Init) -> Self {

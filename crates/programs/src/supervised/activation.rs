@@ -52,9 +52,16 @@ impl Hash for Cause {
         discriminant(self).hash(state);
         match self {
             Self::Boot(birth) => {
-                let Birth { host, boot: Boot { journal, situation, power_cut_seed, rng }, remains, pid, own_seed, order } =
-                    &**birth;
-                (host, journal, situation, power_cut_seed, rng.clone().next_u64(), remains, pid, own_seed, order).hash(state);
+                let Birth {
+                    host,
+                    boot: Boot { journal, situation, power_cut_seed, rng },
+                    remains,
+                    pid,
+                    own_seed,
+                    order,
+                } = &**birth;
+                (host, journal, situation, power_cut_seed, rng.clone().next_u64(), remains, pid, own_seed, order)
+                    .hash(state);
             }
             Self::Restart(pid) => pid.hash(state),
             Self::Input(input) => {
@@ -89,7 +96,7 @@ pub(super) struct Task {
 #[derive(Clone, Default)]
 pub(super) struct Outcome {
     pub effects: Effects,
-    /// The lines of the standard output (1) and error (2), and the [reports](super::harness::REPORTS).
+    /// The lines of the standard output (1) and error (2), and the streams of the [harness](super::harness).
     pub lines: Vec<(u8, String)>,
     /// A hash of the host's system calls and output so far.
     pub calls: u64,

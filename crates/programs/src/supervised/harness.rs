@@ -15,6 +15,9 @@ use super::hosted::Code;
 /// The stream of a program's lines that are [reports](Request::Report).
 pub(super) const REPORTS: u8 = 3;
 
+/// The stream of the supervisor's own notes.
+pub(super) const REMARKS: u8 = 4;
+
 /// The longest text of a request.
 const TEXT_BYTES_MAX: u64 = 16 << 20;
 
@@ -68,6 +71,8 @@ pub(super) struct Harness {
     is_idle: bool,
     /// The threads that spin, each with the monotonic time since which it does.
     spinning: Vec<(Tid, u64)>,
+    /// The threads that stand at a switch point, each with its index.
+    interrupted: Vec<(Tid, usize)>,
 }
 
 #[derive(Clone, Copy)]
@@ -80,8 +85,8 @@ pub(super) enum Role {
 
 impl Harness {
     pub fn new(code: Arc<Code>, role: Role) -> Self {
-        let (orders, reader, has_worked, is_idle, spinning) = Default::default();
-        Self { code, role, orders, reader, has_worked, is_idle, spinning }
+        let (orders, reader, has_worked, is_idle, spinning, interrupted) = Default::default();
+        Self { code, role, orders, reader, has_worked, is_idle, spinning, interrupted }
     }
 
     pub fn add_order(&mut self, line: &str) {
@@ -93,6 +98,18 @@ impl Harness {
         let is_wanted = self.reader.is_some_and(|(_, call)| Request::of(call) == Some(Request::OrderOrIdle));
         self.is_idle = is_wanted && self.has_worked;
         self.is_idle
+    }
+
+    /// Describes a step with which a thread meets another in one function, since that is how a race shows.
+    fn note_overlap(&mut self, thread: Tid, step: &Step) -> Option<String> {
+        self.interrupted.retain(|(other, _)| *other != thread);
+        let &Step::SwitchPoint { index, .. } = step else { return None };
+        let function = |index: usize| &self.code.switch_points[index].function;
+        let is_met = self.interrupted.iter().any(|(_, other)| function(*other) == function(index));
+        let note =
+            is_met.then(|| format!("two threads are in {} at once, between its locks or atomics", function(index)));
+        self.interrupted.push((thread, index));
+        note
     }
 
     /// Returns the step that the kernel gets in place of one that is no request.
@@ -129,7 +146,13 @@ impl Running<'_> {
             let step = waiting.take().unwrap_or_else(|| self.resume_process(thread, completion));
             let (call, request) = match step {
                 Step::Call(call) if let Some(request) = Request::of(call) => (call, request),
-                step => return harness.inspect(thread, step, self.program.time.page.monotonic),
+                step => {
+                    let is_new = |note: &String| self.program.lines.iter().all(|(_, line)| line != note);
+                    if let Some(note) = harness.note_overlap(thread, &step).filter(is_new) {
+                        self.program.add_line(REMARKS, note);
+                    }
+                    return harness.inspect(thread, step, self.program.time.page.monotonic);
+                }
             };
             match self.answer(harness, thread, request, call) {
                 Ok(result) => completion = Completion::Return(result),
@@ -156,7 +179,8 @@ impl Running<'_> {
             Request::Fail => Err(failed(self.text(process, address, length)?)),
             Request::Refuse => Err(unsupported(self.text(process, address, length)?)),
             Request::Prepared => {
-                let is_set = self.processes.real().set_switch_points(thread, &harness.code.switch_points);
+                let offsets = harness.code.switch_points.iter().map(|point| point.offset);
+                let is_set = self.processes.real().set_switch_points(thread, offsets);
                 is_set.map_err(|errno| unsupported(format!("code that could not be changed ({})", errno.desc())))?;
                 let is_template = matches!(harness.role, Role::Template);
                 if is_template {

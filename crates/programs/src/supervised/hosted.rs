@@ -4,6 +4,7 @@
 //! and talks to that protocol through [requests](super::harness).
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use rumormill_core::{Context, PeerId, Protocol};
@@ -19,12 +20,20 @@ pub struct Code {
     pub environment: BTreeMap<String, String>,
     /// The lines that it reads before it is [prepared](super::Request::Prepared).
     pub greeting: String,
-    /// The instructions before which a thread can lose its turn, as distances from the executable's entry point.
-    pub switch_points: Vec<i64>,
+    /// Where a thread can lose its turn between two system calls.
+    pub switch_points: Arc<[SwitchPoint]>,
     /// The CPU time after which a thread that makes no system call is in an endless loop.
     pub timeout: Duration,
     /// Where a user sets that.
     pub timeout_setting: &'static str,
+}
+
+/// An instruction that uses memory which other threads may share.
+pub struct SwitchPoint {
+    /// Its distance from the executable's entry point.
+    pub offset: i64,
+    /// The name of its function.
+    pub function: Arc<str>,
 }
 
 /// Why a hosted program runs.

@@ -19,7 +19,7 @@ use serde_json::Value;
 
 use super::activation::{Activation, Birth, Cause, Outcome};
 use super::client::Client;
-use super::harness::REPORTS;
+use super::harness::{REMARKS, REPORTS};
 use super::hosted::Reaction;
 use super::lives::Lives;
 use super::lock;
@@ -390,6 +390,10 @@ impl Supervised {
             match (stream, &mut self.node, &mut self.client) {
                 (REPORTS, ..) => {
                     self.reports.push(line);
+                    continue;
+                }
+                (REMARKS, ..) => {
+                    cx.note(line);
                     continue;
                 }
                 (1, Some(_), _) => {

@@ -225,7 +225,8 @@ impl Programs {
     /// Returns the programs of a test whose hosts all run this code.
     #[must_use]
     pub fn hosting(code: Code) -> Self {
-        let host = Declared { command: code.command.clone(), environment: code.environment.clone(), ..Declared::default() };
+        let host =
+            Declared { command: code.command.clone(), environment: code.environment.clone(), ..Declared::default() };
         let programs = Self::new(vec![host], Path::new("/"), code.timeout);
         Self { has_power_cuts: true, code: Some(Arc::new(code)), ..programs }
     }

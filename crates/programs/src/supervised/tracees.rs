@@ -112,7 +112,14 @@ struct Process {
 
 impl Process {
     fn new(real: RealId) -> Self {
-        Self { real, borrows_memory: false, loader: 0, open_file: None, auxiliary_vector: Vec::new(), switch_points: Default::default() }
+        Self {
+            real,
+            borrows_memory: false,
+            loader: 0,
+            open_file: None,
+            auxiliary_vector: Vec::new(),
+            switch_points: Default::default(),
+        }
     }
 
     /// If its first thread has been reaped, that id may be another process's by now.
@@ -241,7 +248,9 @@ impl Tracees {
                     found = self.look_for_spin(id, probes)?;
                     probes += 1;
                 }
-                WaitStatus::Stopped(_, Signal::SIGTRAP) if let Some(step) = self.arrive_at_switch_point(id)? => break step,
+                WaitStatus::Stopped(_, Signal::SIGTRAP) if let Some(step) = self.arrive_at_switch_point(id)? => {
+                    break step;
+                }
                 WaitStatus::Stopped(_, Signal::SIGSEGV) if self.processor.emulate(real, it, loader, counter)? => {}
                 WaitStatus::Stopped(_, signal) if FAULTS.contains(&signal) => {
                     break Step::Fault { signal: signal as i32, code: ptrace::getsiginfo(real)?.si_code };

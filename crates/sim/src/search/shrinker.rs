@@ -3,6 +3,8 @@
 //! A candidate is accepted only if it fails in the same way, recovers from every fault that the original recovers from,
 //! and is still live without faults. This ensures that the shrunk run passes once the protocol is fixed.
 
+mod calls;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -182,21 +184,31 @@ impl Shrinker<'_> {
             self.purpose = Purpose::Audit;
         }
         self.needs_liveness = self.is_live_without_faults(&original);
-        self.retry_smaller(search_events.clamp(RETRY_EVENTS.0, RETRY_EVENTS.1));
-        self.retry_earlier();
+        if !(self.search.subject.reuses_work() && self.retry_with_few_calls()) {
+            self.retry_smaller(search_events.clamp(RETRY_EVENTS.0, RETRY_EVENTS.1));
+            self.retry_earlier();
+        }
         // Remove peers first: the failure is most likely to persist while all faults are still present.
         self.reduce_size();
         self.repeat_steps();
         self.budget = self.search.subject.shrink_budget;
         self.itemize(None);
         self.repeat_steps();
-        if let Latency::Uniform { min, .. } = self.best.plan.network.latency {
+        // Without random conditions this succeeds only if no delay is left, which runs of processes are too dear to try.
+        let is_promising = has_rates(&self.best.plan) || !self.search.subject.reuses_work();
+        if let Latency::Uniform { min, .. } = self.best.plan.network.latency
+            && is_promising
+        {
             self.itemize(Some(min));
         }
     }
 
     fn repeat_steps(&mut self) {
-        while self.remove_faults() | self.reduce_size() | self.simplify_network() | self.weaken_faults()
+        while self.remove_faults()
+            | self.narrow_final_reads()
+            | self.reduce_size()
+            | self.simplify_network()
+            | self.weaken_faults()
             || !self.is_liveness && self.shorten_gaps()
         {}
     }
@@ -365,8 +377,9 @@ impl Shrinker<'_> {
                 return false;
             }
             let mut candidate = Settings { plan: self.best.plan.clone(), ..smaller };
+            let moved = self.with_calls_moved(&candidate);
             restrict(&mut candidate);
-            self.attempt(candidate)
+            self.attempt(candidate) || moved.is_some_and(|moved| self.attempt(moved))
         }) {
             has_shrunk = true;
         }
@@ -429,7 +442,6 @@ impl Shrinker<'_> {
         let (best, report, reason) = (self.best.clone(), self.report.clone(), self.reason.clone());
         let run = self.run(&best, Instant::MAX, |run| run.shards[0].itemized = Some((Vec::new(), latency)));
         let (items, _) = run.and_then(|mut run| run.shards[0].itemized.take()).unwrap_or_default();
-        let is_rate = |timed: &Timed| matches!(timed.fault, Fault::Link { .. } | Fault::Conditions(_));
         let is_itemized = (1..=ITEMIZED_MAX).contains(&items.len())
             && self.attempt_plan(|plan| {
                 plan.network.conditions = Conditions::default();
@@ -445,13 +457,19 @@ impl Shrinker<'_> {
             }
             // Keep a few delays if the plan still had random conditions. Some of their effects, such as a duplicate
             // that overtakes its original, can be reproduced only with fixed latencies.
-            let had_rates =
-                best.plan.network.conditions != Conditions::default() || best.plan.faults.iter().any(is_rate);
-            if latency.is_some() && added(self) > if had_rates { DELAYS_MAX / 5 } else { 0 } {
+            if latency.is_some() && added(self) > if has_rates(&best.plan) { DELAYS_MAX / 5 } else { 0 } {
                 (self.best, self.report, self.reason) = (best, report, reason);
             }
         }
     }
+}
+
+fn is_rate(timed: &Timed) -> bool {
+    matches!(timed.fault, Fault::Link { .. } | Fault::Conditions(_))
+}
+
+fn has_rates(plan: &Plan) -> bool {
+    plan.network.conditions != Conditions::default() || plan.faults.iter().any(is_rate)
 }
 
 fn nemeses(plan: &Plan) -> impl Iterator<Item = &Fault> {

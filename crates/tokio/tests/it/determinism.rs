@@ -64,7 +64,8 @@ fn a_seed_repeats_its_digest_in_another_process() {
 #[test]
 fn select_hash_order_and_thread_order_vary_with_the_seed() {
     for setup in [source::<1>, source::<2>, source::<3>] {
-        let values = |seed| explore_seed(seed, setup).unwrap_err().to_string().split(['[', ']']).nth(1).unwrap().to_string();
+        let values =
+            |seed| explore_seed(seed, setup).unwrap_err().to_string().split(['[', ']']).nth(1).unwrap().to_string();
         let orders: BTreeSet<_> = (1..=16).map(values).collect();
         assert!(orders.len() > 2, "{orders:?}");
     }

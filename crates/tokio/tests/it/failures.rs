@@ -45,9 +45,10 @@ fn a_panic_in_a_task_fails_the_run_even_with_another_panic_hook() {
 fn errors_aborts_and_exits_fail_the_run() {
     for fails in [fails, shared::fails] {
         fails(&["seed 7", "it returned the error: No such file"], |it| later(it, || Ok(_ = std::fs::read("/none")?)));
-        fails(&["seed 7", "it aborted"], |it| later(it, || std::process::abort()));
         fails(&["seed 7", "it exited with the code 3"], |it| later(it, || std::process::exit(3)));
     }
+    fails(&["seed 7", "it was killed by signal 6 (SIGABRT)"], |it| later(it, || std::process::abort()));
+    shared::fails(&["seed 7", "it aborted"], |it| later(it, || std::process::abort()));
 }
 
 #[test]

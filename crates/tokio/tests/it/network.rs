@@ -2,8 +2,8 @@
 
 use std::io::ErrorKind::{ConnectionRefused, ConnectionReset, NetworkUnreachable, TimedOut};
 
-use rumormill_tokio::plan::{DiskFate, Fault, FaultKind, Nemesis};
 use rumormill_tokio::Result;
+use rumormill_tokio::plan::{DiskFate, Fault, FaultKind, Nemesis};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream, UdpSocket, lookup_host};
 use tokio::time::{Instant, sleep, timeout};

@@ -120,6 +120,7 @@ fn register(cluster: &mut Cluster) {
 #[test]
 fn a_lost_write_is_shrunk_to_that_write_and_the_read_that_misses_it() {
     let text = fails(&["linearizable", "peer 1 restarts"], register);
+    assert!(text.contains("Shrunk to 2 peers") && text.contains("Peer 1 is register, 2 is client1.\n"), "{text}");
     // The read can be a client's or a final one.
     let (before, after) = text.split_once("peer 1 restarts").unwrap();
     assert!(before.matches("is asked").count() == 1 && before.contains(r#"{"write":"#), "{text}");
@@ -128,7 +129,7 @@ fn a_lost_write_is_shrunk_to_that_write_and_the_read_that_misses_it() {
     assert!(replay(file, register).unwrap_err().to_string().contains("property linearizable was violated"));
     let error =
         replay(file, |cluster| [register, uptimes].iter().for_each(|add| add(cluster))).unwrap_err().to_string();
-    assert!(error.contains("the run has 3, but the cluster has 5 hosts"), "{error}");
+    assert!(error.contains("the run has 2, but the cluster has 5 hosts"), "{error}");
 
     let summary = explore(|cluster| {
         register(cluster);
@@ -136,4 +137,23 @@ fn a_lost_write_is_shrunk_to_that_write_and_the_read_that_misses_it() {
         cluster.seeds = 1..=3;
     });
     assert!(summary.unwrap().properties.contains(&"linearizable"));
+}
+
+#[test]
+fn a_failure_that_needs_no_fault_is_shrunk_to_a_few_calls() {
+    let text = fails(&["linearizable"], |cluster| {
+        // Each client has a register of its own.
+        cluster.clients::<Register, _>(3, std::cell::Cell::default, async |value, operation| {
+            if let RegisterOp::Write(new) = operation {
+                value.set(Some(new));
+            }
+            Ok(value.get())
+        });
+        cluster.host("idle", async || Ok(()));
+        cluster.property(linearizable::<_, Register>());
+    });
+    let file = text.split("rumormill run ").nth(1).unwrap().split(" --watch").next().unwrap().trim_matches('\'');
+    let saved: serde_json::Value = serde_json::from_str(&std::fs::read_to_string(file).unwrap()).unwrap();
+    let faults = saved["plan"]["faults"].to_string();
+    assert!(faults.matches("request").count() <= 2 && !faults.contains("crash"), "{faults}");
 }

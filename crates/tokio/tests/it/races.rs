@@ -13,7 +13,7 @@ use crate::{fails, faults};
 
 /// Runs eight tasks that each call `increment`, and then expects `total` to be eight.
 async fn count<Counter: Default + Send + Sync + 'static, Increment: Future<Output = ()> + Send + 'static>(
-    increment: fn(Arc<Counter>) -> Increment,
+    increment: impl Fn(Arc<Counter>) -> Increment,
     total: fn(Counter) -> u64,
 ) -> Result {
     let counter = Arc::new(Counter::default());
@@ -74,7 +74,7 @@ fn a_dependence_on_the_order_of_spawning_is_found() {
 
 #[test]
 fn requests_that_arrive_at_different_times_can_meet_in_a_handler() {
-    fails(&["two clients got the same number"], |cluster| {
+    fails(&["two clients got the same number", "note: two threads are in "], |cluster| {
         faults(cluster, []);
         cluster.host("server", async || {
             let (listener, last) = (TcpListener::bind("0.0.0.0:80").await?, Arc::new(Mutex::new(0)));
@@ -88,7 +88,7 @@ fn requests_that_arrive_at_different_times_can_meet_in_a_handler() {
             }
         });
         cluster.client("users", async || {
-            let ask = async |delay| {
+            let ask = async |delay: u64| {
                 tokio::time::sleep(crate::ms(100 + delay)).await;
                 TcpStream::connect("server:80").await?.read_u64().await
             };

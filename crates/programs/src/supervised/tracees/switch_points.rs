@@ -18,15 +18,15 @@ const BREAKPOINT: u8 = 0xcc;
 /// The switch points of one process.
 #[derive(Clone, Default)]
 pub struct SwitchPoints {
-    /// The byte that each breakpoint has replaced, by its address.
-    originals: Rc<BTreeMap<u64, u8>>,
+    /// The index of each, and the byte that its breakpoint has replaced, by its address.
+    originals: Rc<BTreeMap<u64, (usize, u8)>>,
     /// How often the process has come to each, or `None` if it is removed.
     passes: BTreeMap<u64, Option<u32>>,
 }
 
 impl SwitchPoints {
     fn original_at(&self, address: u64) -> Option<u8> {
-        self.originals.get(&address).copied().filter(|_| self.passes.get(&address) != Some(&None))
+        self.originals.get(&address).map(|(_, byte)| *byte).filter(|_| self.passes.get(&address) != Some(&None))
     }
 }
 
@@ -39,13 +39,14 @@ fn swap(thread: RealId, address: u64, byte: u8) -> nix::Result<u8> {
 
 impl Tracees {
     /// Sets breakpoints in a thread's executable, at these distances from its entry point.
-    pub fn set_switch_points(&mut self, id: Tid, offsets: &[i64]) -> nix::Result<()> {
+    pub fn set_switch_points(&mut self, id: Tid, offsets: impl Iterator<Item = i64>) -> nix::Result<()> {
         let process = self.process_of(id)?;
         let (words, _) = process.auxiliary_vector.as_chunks();
         let mut entries = words.chunks(2).map(|entry| [entry[0], entry[1]].map(u64::from_ne_bytes));
         let [_, entry] = entries.find(|[kind, _]| *kind == libc::AT_ENTRY).ok_or(Errno::ENOEXEC)?;
-        let addresses = offsets.iter().map(|offset| entry.wrapping_add_signed(*offset));
-        let originals = addresses.map(|address| Ok((address, swap(process.real, address, BREAKPOINT)?)));
+        let addresses = offsets.map(|offset| entry.wrapping_add_signed(offset)).enumerate();
+        let originals =
+            addresses.map(|(index, address)| Ok((address, (index, swap(process.real, address, BREAKPOINT)?))));
         process.switch_points.originals = Rc::new(originals.collect::<nix::Result<_>>()?);
         Ok(())
     }
@@ -54,14 +55,11 @@ impl Tracees {
     pub(super) fn arrive_at_switch_point(&mut self, id: Tid) -> nix::Result<Option<Step>> {
         let address = self.thread(id)?.registers.rip.wrapping_sub(size_of_val(&BREAKPOINT) as u64);
         let points = &mut self.process_of(id)?.switch_points;
-        // A child of `vfork` may have removed it from this memory, but no thread then comes to it.
-        if !points.originals.contains_key(&address) {
-            return Ok(None);
-        }
+        let Some(&(index, _)) = points.originals.get(&address) else { return Ok(None) };
         let passes = points.passes.get(&address).copied().flatten().unwrap_or(0) + 1;
         points.passes.insert(address, Some(passes));
         self.thread(id)?.registers.rip = address;
-        Ok(Some(Step::SwitchPoint { passes }))
+        Ok(Some(Step::SwitchPoint { index, passes }))
     }
 
     /// If a thread stands at a switch point, lets it execute the original instruction.
