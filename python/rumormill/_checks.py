@@ -67,6 +67,7 @@ class Check:
                 raise Refusal(f"{place(self.function)}{name} needs the parameters (self, memory)")
             self.scope, self.reads_peers = "incremental", takes(rule, 3)
         self.none_holds: bool | None = None
+        self.evaluate: Callable[..., bool | None] = rule.check
 
     def can_be_watched(self) -> bool:
         """The host repeats a watched check if a peer has crashed meanwhile, which would change a memory twice."""
@@ -93,7 +94,7 @@ class Check:
 
     def call(self, arguments: tuple[object, ...], states: Mapping[int, Protocol]) -> str | None:
         try:
-            holds = self.rule.check(*arguments)
+            holds = self.evaluate(*arguments)
         except AssertionError as error:
             if why := str(error).strip():
                 return why

@@ -9,7 +9,7 @@ import sys
 from collections import OrderedDict, deque
 from collections.abc import Collection, Mapping
 from itertools import count, islice
-from types import MemberDescriptorType, ModuleType
+from types import MemberDescriptorType, MethodType, ModuleType
 from typing import Any
 
 from rumormill import Context, _printable
@@ -93,6 +93,8 @@ def scalar(value: object) -> str | None:
         return json.dumps(value[:TEXT_MAX], ensure_ascii=False)
     if isinstance(value, float):
         return repr(float(f"{value:.15g}"))
+    if isinstance(value, MethodType):
+        return f"<method {value.__name__}>"
     kind: Any = type(value)
     is_standard = kind.__module__ in sys.stdlib_module_names and kind.__str__ is not object.__str__
     if value is None or is_standard or callable(value) or isinstance(value, (int, Context, ModuleType)):

@@ -194,12 +194,50 @@ def test_properties_see_one_host_all_hosts_and_the_past(experiment, check, messa
 
 @pytest.mark.parametrize(
     ("condition", "message"),
-    [("len(seen) < 3", "reads the global variable hosts.seen"), ("not hosts[1].task.done()", "uses a Task")],
+    [
+        ("len(seen) < 3", "reads the global variable hosts.seen"),
+        ("not hosts[1].task.done()", "holds gets no verdict: it uses a Task"),
+        ("not pathlib.Path('leader').exists()", "it calls stat"),
+        ("datetime.datetime.now().year > 0", "it calls datetime.now"),
+    ],
 )
 def test_a_property_of_several_hosts_gets_no_verdict_from_what_it_cannot_see(experiment, condition, message):
     source = f"{COUNTER}    @eventually\n    def holds(hosts): return {condition}"
     with pytest.raises(RuntimeError, match=message):
         explore(experiment(source, RESTART))
+
+
+def test_a_copy_keeps_markers_and_variables_of_classes_and_its_properties_see_the_time_of_the_run(experiment):
+    source = """
+UNSET = object()
+
+class Leases:
+    def __reduce__(self):
+        return Leases.checked, (threading.Lock(),)
+
+    @staticmethod
+    def checked(lock):
+        assert not lock.locked()
+
+class Registry:
+    holders = set()
+
+class Node(Host):
+    log = []
+
+    async def main(self):
+        self.value, self.registry, self.clock, self.unused = UNSET, Registry(), time.time, Leases()
+        await asyncio.sleep(1)
+        self.registry.holders.add(self.me)
+        self.log.append(time.time())
+
+    @eventually
+    def is_as_in_the_host(hosts):
+        host = hosts[1]
+        assert host.value is UNSET and host.registry.holders == {1}
+        assert 0.9 < host.clock() - host.log[0] < 1.1 and 0.9 < time.time() - host.log[0] < 1.1
+"""
+    assert run(experiment(source, 'at("2s", wait())'))["outcome"] == "completed"
 
 
 def test_the_order_of_ready_sockets_varies_but_that_of_callbacks_does_not(experiment):

@@ -22,10 +22,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use rumormill_check::jepsen::Checker;
+use rumormill_fs::process::Watchdog;
 use rumormill_sim::lock_step::wire::{Command, Greeting, Handle, Hello, Reply};
 use rumormill_sim::search::{Exchange, SEARCH_VERSION};
 use serde::Serialize;
-use tempfile::TempDir;
 
 use crate::Invocation;
 use connection::Connection;
@@ -55,8 +55,8 @@ pub struct Host {
     timeout: Arc<AtomicU64>,
     /// The child processes. A child is idle if this list holds the only reference to it.
     pool: Mutex<Vec<Shared>>,
-    /// If the peers have processes of their own, what runs them, and the folder that the children may change.
-    supervisors: Option<(hosted::Supervisors, TempDir)>,
+    /// If the peers have processes of their own, what runs them, and what removes the folder that the children may change.
+    supervisors: Option<(hosted::Supervisors, Watchdog)>,
 }
 
 impl Host {
@@ -77,8 +77,10 @@ impl Host {
         timeout: Duration,
         snapshot_memory: usize,
     ) -> Result<Arc<Self>, String> {
-        let scratch = TempDir::new().map_err(|error| format!("cannot create a temporary folder: {error}"))?;
-        invocation.command.push(scratch.path().display().to_string());
+        let folder = tempfile::tempdir().map_err(|error| format!("cannot create a temporary folder: {error}"))?;
+        let folder = folder.keep().display().to_string();
+        let scratch = Watchdog::new(&["rm", "-rf", "--", &folder]).map_err(|error| error.to_string())?;
+        invocation.command.push(folder);
         let host = Self::open(invocation, timeout)?;
         let program = host.extensions.hosted.as_ref().ok_or("the program has no hosts")?;
         let supervisors = Some((hosted::Supervisors::new(program, timeout, snapshot_memory), scratch));

@@ -35,7 +35,7 @@ const EXHAUSTIVE_MODULES: [(&str, &str); 6] = [
 
 /// The package for asyncio programs, which only their children load. It has an environment variable of its own, since
 /// one holds at most 128 KiB.
-const ASYNCIO_MODULES: [(&str, &str); 15] = [
+const ASYNCIO_MODULES: [(&str, &str); 16] = [
     ("rumormill.asyncio", include_str!("../python/asyncio/__init__.py")),
     ("rumormill.asyncio._child", include_str!("../python/asyncio/_child.py")),
     ("rumormill.asyncio._classes", include_str!("../python/asyncio/_classes.py")),
@@ -47,6 +47,7 @@ const ASYNCIO_MODULES: [(&str, &str); 15] = [
     ("rumormill.asyncio._loop", include_str!("../python/asyncio/_loop.py")),
     ("rumormill.asyncio._machine", include_str!("../python/asyncio/_machine.py")),
     ("rumormill.asyncio._observer", include_str!("../python/asyncio/_observer.py")),
+    ("rumormill.asyncio._outside", include_str!("../python/asyncio/_outside.py")),
     ("rumormill.asyncio._patches", include_str!("../python/asyncio/_patches.py")),
     ("rumormill.asyncio._process", include_str!("../python/asyncio/_process.py")),
     ("rumormill.asyncio._sockets", include_str!("../python/asyncio/_sockets.py")),

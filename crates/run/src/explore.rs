@@ -192,7 +192,9 @@ impl Prepared {
         folder: &Path,
         note: Option<fn(&str)>,
     ) -> Option<PathBuf> {
-        self.protocol.program().filter(|it| matches!(it.kind, ProgramKind::Servers | ProgramKind::Maelstrom))?;
+        let program = self.protocol.program()?;
+        let is_isolated = program.arguments.contains_key(rumormill_experiment::Program::ISOLATE);
+        (is_isolated || matches!(program.kind, ProgramKind::Servers | ProgramKind::Maelstrom)).then_some(())?;
         let (json, ends) = (self.subject().ok()?.case_of(settings, report), ending_of(report));
         let file = self.save_run(&Run { json: &json, ends: &ends, explanation: &[], is_unshrunk: true }, folder);
         let place = match &file {

@@ -10,6 +10,7 @@ import sys
 import tempfile
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from importlib import import_module
 from pathlib import Path
 from types import ModuleType
@@ -24,6 +25,7 @@ from rumormill._reason import describe
 from rumormill.asyncio import _confine, _imports, _states
 from rumormill.asyncio._classes import PLACES, has_hosts, takes_calls
 from rumormill.asyncio._observer import is_local
+from rumormill.asyncio._outside import Clocks, guarded
 
 REFUSED = "invalid program: "
 
@@ -58,10 +60,14 @@ class Copy:
 
 
 class IsolatedChild(Child):
-    def __init__(self, protocol: type[Protocol], channel: Channel, program: Mapping[str, object]) -> None:
+    def __init__(
+        self, protocol: type[Protocol], channel: Channel, program: Mapping[str, object], clocks: Clocks
+    ) -> None:
         super().__init__(protocol, channel)
         self.accepts_calls = any(map(takes_calls, self.roles or [protocol]))
-        self.program = program
+        self.program, self.clocks = program, clocks
+        for check in self.checks:
+            check.evaluate = partial(guarded, check.name, check.evaluate)
         self.copies: dict[int, Copy] = {}
 
     def hello(self) -> dict[str, object]:
@@ -91,7 +97,8 @@ class IsolatedChild(Child):
 
     def observed(self, fields: list[Any]) -> str:
         """Ends an activation, in which the host may have reported a new state."""
-        handle, nanos, report = fields
+        handle, nanos, monotonic, report = fields
+        self.clocks.shown = (nanos, monotonic)
         copy = self.copies[handle]
         if report:
             state, copy.verdicts = report
@@ -103,6 +110,11 @@ class IsolatedChild(Child):
                 raise Refusal(f"the attributes of n{copy.peer.number} cannot be copied:\n{describe(error)}") from None
             copy.peer.state = copy.host
         return self.effects(handle, Context(copy.peer, nanos, 0))
+
+    def check(self, fields: dict[str, Any]) -> str:
+        if self.checks[fields["property"]].rule.at_end:
+            self.clocks.shown = (fields["now"], fields["now"])
+        return super().check(fields)
 
     def violation(self, check: Check, peer: _Peer | None, world: World, memory: object) -> str | None:
         if not is_local(check):
@@ -131,7 +143,7 @@ def load_child(target: str, channel: Channel, scratch: str) -> Child:
     os.environ["HOME"] = os.environ["TMPDIR"] = tempfile.tempdir = folder
     has_landlock = _confine.confine_process(channel.connection.fileno(), folder)
 
-    recorder = _imports.Recorder()
+    recorder, clocks = _imports.Recorder(), Clocks()
     try:
         with recorder.recording():
             protocol = load(target)
@@ -150,6 +162,6 @@ def load_child(target: str, channel: Channel, scratch: str) -> Child:
         "variables": {name: value for name, value in variables.items() if name in wanted} | {"PATH": programs},
         "greeting": json.dumps({"path": path, "files": files, "imports": recorder.shared_imports()}),
     }
-    child = IsolatedChild(protocol, channel, program)
+    child = IsolatedChild(protocol, channel, program, clocks)
     child.warnings += recorder.warnings() + ([] if has_landlock else [NO_LANDLOCK])
     return child

@@ -36,6 +36,9 @@ def globals_of(function: object) -> dict[str, object]:
             for name, value in ((name, scope[name]) for name in names if name in scope):
                 if isinstance(value, FunctionType) and is_own(value.__module__) and value not in functions:
                     functions.append(value)
+                elif isinstance(value, type):
+                    data = _states.class_data(value)
+                    found |= {f"{value.__name__}.{it}": data[it] for it in names if it in data}
                 elif not callable(value) and not isinstance(value, ModuleType):
                     found[f"{scope['__name__']}.{name}"] = value
     return found
@@ -51,7 +54,7 @@ class Observer:
         self.last = ""
 
     def is_copied(self, kind: type) -> bool:
-        return self.copies_all or kind.__module__ in _states.PLAIN_MODULES or is_own(kind.__module__)
+        return self.copies_all or kind.__module__ in _states.PLAIN_MODULES or bool(_states.own_bases(kind))
 
     def dump_globals(self, check: Check) -> dict[str, bytes]:
         return {name: _states.dump(it, self.is_copied) for name, it in globals_of(check.function).items()}
@@ -75,6 +78,12 @@ class Observer:
         )
 
     def report(self) -> None:
+        try:
+            self.send_changes()
+        except Exception as error:
+            _harness.ask(_harness.REFUSE, f"a state whose copy for the properties fails with {error!r}")
+
+    def send_changes(self) -> None:
         host: Protocol | None = self.peer.state
         reasons = [(check.name, self.violation(check)) for check in self.local]
         reasons += [(check.name, self.changed_global(check)) for check in self.others]
@@ -82,7 +91,8 @@ class Observer:
         limit = sys.getrecursionlimit()
         sys.setrecursionlimit(max(limit, 10_000))
         try:
-            state = _states.dump(attributes(host), self.is_copied, host)
+            inherited = _states.class_data(type(host)) if self.copies_all else {}
+            state = _states.dump(inherited | attributes(host), self.is_copied, host)
         finally:
             sys.setrecursionlimit(limit)
         verdicts = {name: _printable(why) for name, why in reasons if why}

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import _thread
 import asyncio
+import atexit
 import gc
 import importlib
 import inspect
 import io
 import logging
 import os
+import signal
 import sys
 import threading
 import time
@@ -28,9 +30,7 @@ from rumormill._reason import describe
 from rumormill.asyncio import Host, _harness, _imports
 from rumormill.asyncio._classes import NETWORK_ERRORS, PLACES, announce, failure_of, perform, takes_calls
 from rumormill.asyncio._observer import Observer
-
-# What the wall clock shows at the start of a run, in nanoseconds.
-EPOCH = 1_735_689_600 * 10**9
+from rumormill.asyncio._outside import EPOCH
 
 RETURNED = '"returned"'
 
@@ -83,12 +83,12 @@ class Process:
         self.loop = loop
         if inspect.isawaitable(main):
             task = asyncio.ensure_future(main, loop=loop)
-            task.add_done_callback(lambda _: self.finish(host, task))
+            task.add_done_callback(lambda _: self.finish(host, task, observer))
         else:
-            self.finish(host, None)
+            self.finish(host, None, observer)
         loop.run_forever()
 
-    def finish(self, host: Host, main: asyncio.Future[Any] | None) -> None:
+    def finish(self, host: Host, main: asyncio.Future[Any] | None, observer: Observer) -> None:
         if main and main.cancelled():
             sys.exit("main was cancelled")
         if main and (error := main.exception()):
@@ -96,21 +96,21 @@ class Process:
             if isinstance(error, (SystemExit, KeyboardInterrupt)):
                 return
             fail_with(error)
+        # The run may end with this step, before the host is idle.
+        observer.report()
         if host.must_return:
             self.cx.done()
         _harness.ask(_harness.REPORT, RETURNED)
 
     def serve(self, host: Host, observer: Observer) -> None:
-        try:
-            while True:
-                if not (order := _harness.read_line(_harness.ORDER_OR_IDLE)):
-                    observer.report()
-                elif not takes_calls(type(host)):
-                    self.cx.note(f"the role {type(host).__name__} ignores requests")
-                elif not (loop := self.loop_for_calls()).is_closed():
-                    loop.call_soon_threadsafe(self.start_call, host, parse_call(order))
-        except Exception as error:
-            _harness.ask(_harness.REFUSE, f"a state whose copy for the properties fails with {error!r}")
+        signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
+        while True:
+            if not (order := _harness.read_line(_harness.ORDER_OR_IDLE)):
+                observer.report()
+            elif not takes_calls(type(host)):
+                self.cx.note(f"the role {type(host).__name__} ignores requests")
+            elif not (loop := self.loop_for_calls()).is_closed():
+                loop.call_soon_threadsafe(self.start_call, host, parse_call(order))
 
     def loop_for_calls(self) -> asyncio.AbstractEventLoop:
         """A plain `main` keeps the main thread for as long as it runs."""
@@ -201,7 +201,9 @@ def main(target: str) -> None:
         host.__init__()
         peer.state = host
         announce(process.cx, host, roles)
-        process.run(host, Observer(peer, checks, has_coverage))
+        observer = Observer(peer, checks, has_coverage)
+        atexit.register(observer.report)
+        process.run(host, observer)
     except Refusal as refusal:
         _harness.fail(f"cannot import its program:\n{refusal}")
     except Exception as error:

@@ -34,8 +34,8 @@ pub(super) struct Process {
 #[derive(Serialize)]
 #[serde(rename_all = "snake_case")]
 enum Command {
-    /// The peer, its clock, and its state if that has changed.
-    Observed(Handle, u64, Option<Value>),
+    /// The peer, its wall clock and monotonic clock, and its state if that has changed.
+    Observed(Handle, u64, u64, Option<Value>),
 }
 
 /// A report that is no effect.
@@ -132,7 +132,7 @@ impl Process {
                 cx.done();
             }
         }
-        let command = Command::Observed(object.handle, cx.now.as_nanos(), state);
+        let command = Command::Observed(object.handle, cx.now.as_nanos(), cx.monotonic().as_nanos(), state);
         object.submit(&command).reply_to_single(object.handle, &|_| Vec::new())
     }
 }

@@ -140,7 +140,9 @@ type Answer = Result<i64, Step>;
 impl Running<'_> {
     /// Lets a thread go on, and answers its requests, until it takes a step that concerns the kernel.
     pub(super) fn resume_hosted(&mut self, harness: &mut Harness, thread: Tid, mut completion: Completion) -> Step {
-        let mut waiting = harness.reader.take_if(|(reader, _)| *reader == thread).map(|(_, call)| Step::Call(call));
+        let reader = harness.reader.take_if(|(reader, _)| *reader == thread);
+        // If the kernel has sent the reader to a signal handler instead, its call has returned 0.
+        let mut waiting = reader.filter(|_| completion == Completion::Return(0)).map(|(_, call)| Step::Call(call));
         harness.has_worked |= waiting.is_none();
         for _ in 0..REQUESTS_MAX {
             let step = waiting.take().unwrap_or_else(|| self.resume_process(thread, completion));

@@ -29,7 +29,10 @@ impl io::Read for Orders {
         let arguments = [Request::Order as u64, buffer.as_mut_ptr() as u64, buffer.len() as u64];
         // SAFETY: the call writes only to the buffer.
         let result = unsafe { real(Call::new(libc::SYS_read, &arguments)) };
-        usize::try_from(result).map_err(|_| io::Error::from_raw_os_error(-result as i32))
+        match usize::try_from(result) {
+            Ok(0) => Err(io::ErrorKind::Interrupted.into()),
+            count => count.map_err(|_| io::Error::from_raw_os_error(-result as i32)),
+        }
     }
 }
 
