@@ -41,7 +41,8 @@ pub(crate) fn code(cluster: &Cluster, setup: Setup) -> Code {
     let variables = std::env::vars_os().map(|(name, value)| format!("{}={}\0", name.display(), value.display()));
     Code {
         command: words.into_iter().chain(vec![String::new(); places]).collect(),
-        environment: BTreeMap::new(),
+        // Loggers would put their colours into the notes.
+        environment: BTreeMap::from([("NO_COLOR".into(), "1".into())]),
         greeting: format!("{}\0{}{GREETING_END}", text(std::env::current_dir()), variables.collect::<String>()),
         switch_points: switch_points().unwrap_or_default(),
         timeout: cluster.loop_timeout,
