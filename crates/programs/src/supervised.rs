@@ -11,6 +11,7 @@ mod client;
 mod cores;
 mod environment;
 mod etc;
+mod events;
 mod guest;
 mod harness;
 mod hosted;
@@ -32,9 +33,10 @@ mod watchdog;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use environment::Environment;
+pub use events::{Message, Timer};
 pub use harness::Request;
 pub use hosted::{Code, Reaction, Stimulus, SwitchPoint};
-pub use peer::{Config, Message, Supervised, Timer};
+pub use peer::{Config, Supervised};
 pub use programs::Programs;
 pub use shared_start::share_start;
 

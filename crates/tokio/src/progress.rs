@@ -13,7 +13,8 @@ const INTERVAL: Duration = Duration::from_secs(5);
 pub(crate) struct Reporter {
     /// The name of the test, since several run at once.
     test: String,
-    seeds: u64,
+    /// The number of seeds, unless they have no end.
+    seeds: Option<u64>,
     state: Mutex<State>,
 }
 
@@ -26,7 +27,7 @@ impl Reporter {
     pub fn new(seeds: &RangeInclusive<u64>) -> Self {
         Self {
             test: std::thread::current().name().unwrap_or("search").into(),
-            seeds: seeds.end().saturating_sub(*seeds.start()).saturating_add(1),
+            seeds: seeds.end().checked_add(1).map(|end| end.saturating_sub(*seeds.start())),
             state: Mutex::new(State { tried: 0, due: Instant::now() + INTERVAL }),
         }
     }
@@ -47,7 +48,8 @@ impl Reporter {
                     .map_or("does not complete".into(), |it| format!("violates {}", it.property));
                 format!("seed {} {why}; shrunk to {left} faults and operations in {tries} runs so far", settings.seed)
             }
-            _ => format!("{} of {} seeds tried", state.tried, self.seeds),
+            _ if let Some(seeds) = self.seeds => format!("{} of {seeds} seeds tried", state.tried),
+            _ => format!("{} seeds tried", state.tried),
         };
         // `cargo test` would hold back what `eprintln!` prints until the test has ended.
         _ = writeln!(std::io::stderr(), "{}: {text}", self.test);

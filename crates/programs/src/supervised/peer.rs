@@ -1,7 +1,6 @@
 //! A host as the simulator sees it: a peer that forwards its inputs to the thread that traces its program.
 
 use std::collections::VecDeque;
-use std::fmt::{self, Debug};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
@@ -9,16 +8,15 @@ use rumormill_core::plan::{Ending, STOP_TIMEOUT};
 use rumormill_core::property::Property;
 use rumormill_core::trace::{CLIENT, PROGRAM};
 use rumormill_core::{
-    Context, Duration, Init, Instant, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Rng, Wire,
+    Context, Duration, Init, Instant, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Rng,
 };
 use rumormill_kernel::driver::{Clocks, Driver, Input};
-use rumormill_kernel::net::Packet;
 use rumormill_sim::lock_step::wire::REFUSED;
-use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::activation::{Activation, Birth, Cause, Outcome};
 use super::client::Client;
+use super::events::{Body, Message, Timer};
 use super::harness::{REMARKS, REPORTS};
 use super::hosted::Reaction;
 use super::lives::Lives;
@@ -26,8 +24,7 @@ use super::lock;
 use super::policy::{Fate, restart_delay};
 use super::programs::{Host, Programs};
 use super::shared_start::{self, Starting};
-use crate::lock_step::intern;
-use crate::maelstrom::simulated::{Cluster, Node, NodeTimer, describe};
+use crate::maelstrom::simulated::{Cluster, Node, describe};
 use crate::process::excerpt;
 
 /// Threads wake at multiples of this many nanoseconds, which saves the events of short sleeps.
@@ -92,78 +89,6 @@ pub struct Supervised {
     input: String,
     /// What a hosted program has reported in this activation.
     reports: Vec<String>,
-}
-
-/// A packet or a Maelstrom message. It has a hash of its sender's system calls, so that the digest covers them.
-#[derive(Clone, Serialize, Deserialize)]
-pub struct Message(Body, u64);
-
-#[derive(Clone, Serialize, Deserialize)]
-enum Body {
-    Packet(Packet),
-    /// The type and the line of a Maelstrom message.
-    Json(String, String),
-}
-
-impl From<Packet> for Message {
-    fn from(packet: Packet) -> Self {
-        Self(Body::Packet(packet), 0)
-    }
-}
-
-impl Message {
-    pub(super) fn into_packet(self) -> Option<Packet> {
-        if let Body::Packet(packet) = self.0 { Some(packet) } else { None }
-    }
-}
-
-impl Wire for Message {
-    const MAX_BYTES: usize = 17 << 20;
-
-    fn kind(&self) -> &'static str {
-        match &self.0 {
-            Body::Packet(packet) => packet.kind(),
-            Body::Json(kind, _) => intern(kind).unwrap_or("message"),
-        }
-    }
-}
-
-impl Debug for Message {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.0 {
-            Body::Packet(packet) => packet.fmt(f),
-            Body::Json(_, line) => f.write_str(describe(line).1),
-        }
-    }
-}
-
-/// A timer of a host.
-#[derive(Clone, Serialize, Deserialize)]
-pub enum Timer {
-    /// The kernel's, with its monotonic time.
-    Kernel(u64),
-    /// The harness's, for a Maelstrom node.
-    #[serde(skip)]
-    Node(NodeTimer),
-    /// The restart policy starts the command again.
-    Restart,
-    /// A graceful stop has taken too long.
-    StopTimeout,
-    /// A graceful stop is over. The host halts only now, so that the effects of its last step stand.
-    Stopped,
-}
-
-impl Debug for Timer {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            // Explanations do not show the payload of a timer that has none.
-            Self::Kernel(_) => ().fmt(f),
-            Self::Node(timer) => timer.fmt(f),
-            Self::Restart => f.write_str("restart"),
-            Self::StopTimeout => f.write_str("SIGKILL, since SIGTERM has not ended it"),
-            Self::Stopped => f.write_str("stopped"),
-        }
-    }
 }
 
 /// Whether the run was saved by release 0.1.2, and must keep its rules.

@@ -23,7 +23,8 @@ impl Kernel {
         let scheduler = &mut self.scheduler;
         let before_review = scheduler.next_review.saturating_sub(self.clocks.monotonic) / CLOCK_READ_MAX;
         let limit = (before_review + SLACK / CLOCK_READ_MAX).min(scheduler.steps_left.into());
-        if self.threads.values().filter(|thread| thread.can_run()).nth(1).is_none() {
+        // A test's own code has switch points, or Python's lock, so a switch at a reading would add nothing.
+        if scheduler.jitter.is_some() || self.threads.values().filter(|thread| thread.can_run()).nth(1).is_none() {
             return (limit, false);
         }
         let limit = limit.min(DRAWS_MAX);
