@@ -44,7 +44,7 @@ pub struct Config {
 
 /// Where the hosts of a run are.
 pub(crate) enum Processes {
-    Own(supervised::Config),
+    Own(Box<supervised::Config>),
     Shared(Run),
 }
 

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use rumormill_core::coverage::Coverage;
 use rumormill_core::property::{Gap, Property};
 use rumormill_core::{Launch, ParameterError, Parameters, Value};
-use rumormill_programs::supervised::{self, Programs};
+use rumormill_programs::supervised::Programs;
 use rumormill_sim::search::{Case, Search, Subject};
 use rumormill_sim::testing::{Failure, Summary, replay_with};
 use rumormill_sim::{Report, Settings};
@@ -178,10 +178,12 @@ impl Test {
                 let (programs, has_disk_errors) = (Arc::clone(programs), cluster.disk_errors);
                 let cold = move || programs.config_of(&names, has_disk_errors);
                 let warm = cold.clone();
-                let warm = move || warm().map(supervised::Config::reusing).map(Processes::Own);
+                let warm = move || warm().map(|it| Processes::Own(it.reusing().into()));
                 let subject = subject(cluster, properties, &self.has_published, warm);
                 subject
-                    .audited_by::<Host>(configure(cluster, &self.has_published, move || cold().map(Processes::Own)))
+                    .audited_by::<Host>(configure(cluster, &self.has_published, move || {
+                        cold().map(|it| Processes::Own(it.into()))
+                    }))
                     .with_cost_of_processes()
             }
             Starter::Zygote(runs) => {
