@@ -59,8 +59,8 @@ pub fn explore_seed(seed: u64, setup: Setup) -> Result<Report, Failure> {
 /// When the run still fails, or the file is not a failure of this cluster.
 pub fn replay(file: impl AsRef<Path>, setup: Setup) -> Result<Report, Failure> {
     let file = file.as_ref();
-    let is_isolated = Case::read(file).is_ok_and(|case| case.settings().parameters.flag(ISOLATE) == Ok(true));
-    let test = Test::new(setup, if is_isolated { Mode::Isolated } else { Mode::Shared });
+    let is_shared = Case::read(file).is_ok_and(|case| case.settings().parameters.flag(ISOLATE) != Ok(true));
+    let test = Test::new(setup, if is_shared { Mode::Shared } else { Mode::Isolated });
     let result = replay_with(file, test.cluster.properties(), |properties| test.subject(properties));
     let report = result.map_err(|failure| test.in_own_terms(failure))?;
     test.require_published().map(|()| report).map_err(|reason| Failure::Replay { file: file.into(), reason })
