@@ -270,4 +270,4 @@ def test_an_example_passes_and_repeats_its_digests_in_fresh_processes(tmp_path, 
     with ThreadPoolExecutor(2) as pool:
         reports = list(pool.map(lambda seed: run(EXAMPLES / example, seed=seed), [2, 2]))
     assert reports[0]["digest"] == reports[1]["digest"]
-    assert checked in reports[0]["checked"]
+    assert checked in reports[0]["checks"]

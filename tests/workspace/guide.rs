@@ -32,14 +32,13 @@ fn guide_index_lists_every_page() {
 #[test]
 fn excerpts_match_their_sources() {
     let words = |code: &str| code.split_whitespace().collect::<Vec<_>>().join(" ");
-    for (page, file) in
-        [("docs/wrapping.md", "benches/real-bugs/src/raft.rs"), ("docs/tokio.md", "tests/template-tokio/simulation.rs")]
-    {
-        let (page, source) = (text(Path::new(page)), text(Path::new(file)));
+    let of_tokio = ["tests/template-tokio/simulation.rs", "crates/tokio/tests/it/manual.rs"];
+    for (page, files) in [("docs/wrapping.md", &["benches/real-bugs/src/raft.rs"][..]), ("docs/tokio.md", &of_tokio)] {
+        let (page, source) = (text(Path::new(page)), files.iter().map(|it| text(Path::new(it))).collect::<String>());
         let excerpts: Vec<&str> = page.split("```rs\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
         assert!(!excerpts.is_empty());
         for excerpt in excerpts {
-            assert!(words(&source).contains(&words(excerpt)), "{file} no longer contains:\n{excerpt}");
+            assert!(words(&source).contains(&words(excerpt)), "{files:?} no longer contain:\n{excerpt}");
         }
     }
 }

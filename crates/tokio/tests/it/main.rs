@@ -7,6 +7,7 @@ mod differential;
 mod failures;
 mod files;
 mod isolation;
+mod manual;
 mod network;
 mod properties;
 mod races;

@@ -31,13 +31,6 @@ fn script(cluster: &mut Cluster, main: impl AsyncFn() -> Result + Send + Sync + 
 #[test]
 fn a_lost_update_between_two_uses_of_a_lock_or_an_atomic_is_found() {
     fails(&["an update was lost"], |cluster| {
-        let increment = async |counter: Arc<Mutex<u64>>| {
-            let old = *counter.lock().await;
-            *counter.lock().await = old + 1;
-        };
-        script(cluster, async move || count(increment, Mutex::into_inner).await);
-    });
-    fails(&["an update was lost"], |cluster| {
         let increment = async |counter: Arc<std::sync::Mutex<u64>>| {
             let old = *counter.lock().unwrap();
             *counter.lock().unwrap() = old + 1;

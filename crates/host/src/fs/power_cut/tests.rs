@@ -87,16 +87,18 @@ fn a_replaced_file_is_safe_only_if_both_it_and_its_directory_were_synced() {
 
 #[test]
 fn under_the_default_model_a_tail_of_zeros_ends_with_a_block_that_the_file_had() {
-    let zeros_after_old = |files: &FileSystem| {
-        let contents = files.contents(files.lookup(ROOT, b"old").unwrap()).unwrap().read(1, usize::MAX);
+    const SYNCED: usize = 4090;
+    let zeros_at_end = |files: &FileSystem| {
+        let contents = files.contents(files.lookup(ROOT, b"log").unwrap()).unwrap().read(SYNCED, usize::MAX);
         if contents.iter().all(|byte| *byte == 0) { contents.len() } else { 0 }
     };
     let append = |files: &mut FileSystem| {
-        let file = files.lookup(ROOT, b"old").unwrap();
-        files.write(file, 1, &[b'a'; 4096]);
+        let file = put(files, "log", &[b'o'; SYNCED]);
+        files.sync(None);
+        files.write(file, SYNCED as u64, &[b'a'; 10]);
     };
-    assert_eq!(seen(FileSystemModel::Default, zeros_after_old, append), [0, 4095]);
-    assert_eq!(seen(FileSystemModel::Strict, zeros_after_old, append), [0, 4096]);
+    assert_eq!(seen(FileSystemModel::Default, zeros_at_end, append), [0, 6]);
+    assert_eq!(seen(FileSystemModel::Strict, zeros_at_end, append), [0, 10]);
 }
 
 #[test]
