@@ -12,9 +12,9 @@ from measuring import ROOT, TARGET, measure, row, table
 
 # The name, the hosts, the milliseconds between heartbeats, and the runs of each simulator.
 LOADS = [
-    ("2 hosts, ping-pong", 2, 0, {"rumormill": 96, "madsim": 96, "turmoil": 16}),
-    ("5 hosts, heartbeats every 100 ms", 5, 100, {"rumormill": 96, "madsim": 96, "turmoil": 8}),
-    ("25 hosts, heartbeats every second", 25, 1000, {"rumormill": 32, "madsim": 32, "turmoil": 1}),
+    ("2 hosts, ping-pong", 2, 0, {"rumormill": 16, "madsim": 96, "turmoil": 16}),
+    ("5 hosts, heartbeats every 100 ms", 5, 100, {"rumormill": 16, "madsim": 96, "turmoil": 8}),
+    ("25 hosts, heartbeats every second", 25, 1000, {"rumormill": 4, "madsim": 32, "turmoil": 1}),
 ]
 
 
@@ -38,11 +38,11 @@ def main() -> None:
     for name, hosts, period, runs in LOADS:
         rounds = [[simulate(programs[it], hosts, period, runs[it]) for it in programs] for _ in range(3)]
         ours, *theirs = (statistics.median(count / cpu for count, cpu in it) for it in zip(*rounds, strict=True))
-        cells = [f"{speed:,.0f}" for speed in (ours, *theirs)] + [f"{ours / speed:.2f}" for speed in theirs]
+        cells = [f"{speed:,.0f}" for speed in (ours, *theirs)] + [f"{ours / speed:.2g}" for speed in theirs]
         row(name, *cells)
     for hosts in (2, 5, 25):
-        seconds = simulate(programs["rumormill"], hosts, 9000, 160)[1]
-        print(f"A run of {hosts} hosts with one heartbeat each costs {seconds / 160 * 1000:.1f} ms.")
+        seconds = simulate(programs["rumormill"], hosts, 9000, 16)[1]
+        print(f"A run of {hosts} hosts with one heartbeat each costs {seconds / 16 * 1000:.1f} ms.")
 
 
 if __name__ == "__main__":
