@@ -39,7 +39,7 @@ pub enum Request {
     /// Writes what the program has used that allows no verdict, and never returns.
     Refuse,
     /// Writes nothing, after the part of the start that all hosts have in common. If the result is 1, the process is the
-    /// [template](super::template) and must call `fork`, which returns in each host.
+    /// template of all hosts and must call `fork`, which returns in each host.
     Prepared,
     /// Reads from the lines that the protocol has for the program, and waits for one if necessary.
     Order,
