@@ -185,6 +185,7 @@ impl Test {
                         cold().map(|it| Processes::Own(it.into()))
                     }))
                     .with_cost_of_processes()
+                    .with_races()
             }
             Starter::Zygote(runs) => {
                 let [runs, for_jobs] = [runs, runs].map(Arc::clone);

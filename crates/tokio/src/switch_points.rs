@@ -37,6 +37,7 @@ const INERT: [&str; 9] =
 /// The crates whose own synchronization is not under test, by the start of their names.
 const TRUSTED: &[&str] = &[
     "alloc::",
+    "atomic_waker::",
     "axum",
     "bytes::",
     "core::",

@@ -53,6 +53,7 @@ pub struct Subject {
     pub(super) isolate: Option<Arc<Isolate>>,
     /// Whether explanations omit the timers and TCP control segments that have no visible effect.
     pub(super) hides_idle_steps: bool,
+    pub(super) has_races: bool,
 }
 
 type SearchChannel = dyn Fn() -> Option<Exchange<'static>> + Send + Sync;
@@ -105,6 +106,7 @@ impl Subject {
             interleave: None,
             isolate: None,
             hides_idle_steps: false,
+            has_races: false,
             unchecked,
             own,
             audit: Checks::new(checks.properties.clone()),
@@ -195,6 +197,13 @@ impl Subject {
     pub fn with_cost_of_processes(self) -> Self {
         let cost = |report: &Report| 1_000 + report.events + report.messages.bytes / 1_000;
         Self { shrink_budget: SHRINK_BUDGET / 8, cost, ..self }
+    }
+
+    /// Declares that the peers' tasks can race. Shrinking then always looks for a failure among short runs without faults.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_races(self) -> Self {
+        Self { has_races: true, ..self }
     }
 
     /// Lets a search with a [period](super::Search::with_period) run in a child process, if `open` returns a channel.

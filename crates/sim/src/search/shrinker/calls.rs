@@ -30,7 +30,10 @@ impl Shrinker<'_> {
         };
         let is_safety_violation = self.report.outcome == Outcome::Violated && !self.is_liveness;
         let calm = without_faults(&self.best);
-        if !is_safety_violation || calm != self.best && !self.attempt(calm) {
+        let is_calm = is_safety_violation && (calm == self.best || self.attempt(calm));
+        // Without the faults the same calls have another timing, so a race may need new ones to show again.
+        let may_be_race = is_safety_violation && self.search.subject.has_races;
+        if !is_calm && !may_be_race {
             return false;
         }
         let short = without_faults(&self.adaptive);
@@ -40,10 +43,10 @@ impl Shrinker<'_> {
                 .plan
                 .with_fault(start, Fault::Clients(Clients { duration: clients.duration / part, ..clients.clone() }));
             if (0..runs).any(|_| self.retry(&short)) {
-                break;
+                return true;
             }
         }
-        true
+        is_calm
     }
 
     /// Runs an adaptive plan with new random numbers, and accepts the run if it fails.
