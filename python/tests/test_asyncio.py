@@ -49,10 +49,22 @@ class Node(Host):
     assert not (tmp_path / "starts").exists()
 
 
-def test_libraries_are_imported_once_unless_they_draw_random_numbers(experiment, tmp_path, monkeypatch):
+@pytest.fixture
+def libraries(tmp_path, monkeypatch):
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", "venv"], check=True)
     monkeypatch.setenv("RUMORMILL_PYTHON", str(tmp_path / "venv/bin/python"))
-    (libraries,) = tmp_path.glob("venv/lib/*/site-packages")
+    return next(tmp_path.glob("venv/lib/*/site-packages"))
+
+
+def test_a_property_of_several_hosts_gets_no_verdict_from_the_globals_of_a_library(experiment, libraries):
+    (libraries / "election.py").write_text("leaders = []\ndef count(): return len(leaders)\n")
+    source = "import election\n" + script("election.leaders += [1, 2]")
+    source += "    @eventually\n    def one_leads(hosts): return election.count() <= 1"
+    with pytest.raises(RuntimeError, match=r"reads the global variable election\.leaders"):
+        explore(experiment(source))
+
+
+def test_libraries_are_imported_once_unless_they_draw_random_numbers(experiment, libraries):
     (libraries / "plain.py").write_text("import os\nMODE, PROCESS = os.environ['MODE'], os.readlink('/proc/self')\n")
     (libraries / "drawing.py").write_text("import plain, random\nID = random.random()\n")
     (libraries / "indirect.py").write_text("from drawing import ID\n")
@@ -135,7 +147,7 @@ def test_a_store_that_syncs_passes_and_a_missing_fsync_is_explained_and_saved(ex
     [
         ("1 / 0", r'(?s)hosts.py", line \d+, in main.*ZeroDivisionError'),
         ("asyncio.create_task(asyncio.sleep('x'))\nawait asyncio.sleep(1)", "(?s)never retrieved.*TypeError"),
-        ("self.kept = asyncio.create_task(asyncio.sleep('x'))\nawait asyncio.sleep(1)", "(?s)no_task_has_failed.*Type"),
+        ("self.kept = asyncio.create_task(asyncio.sleep('x'))\nawait asyncio.sleep(1)", "(?s)awaited for 30 s.*Type"),
         ("threading.Thread(target=int, args=['x']).start()\nawait asyncio.sleep(1)", "ValueError"),
         (
             "async def late():\n    asyncio.get_running_loop().call_soon(int, 'x')\n    await asyncio.sleep(1)\n"
@@ -148,6 +160,31 @@ def test_a_store_that_syncs_passes_and_a_missing_fsync_is_explained_and_saved(ex
 def test_a_failure_anywhere_fails_the_run(experiment, body, message):
     with pytest.raises(AssertionError, match=message):
         run(experiment(script(body)))
+
+
+WORKERS = """
+async def work():
+    raise ValueError("the job is bad")
+
+class Node(Host):
+    async def main(self):
+        self.next = asyncio.create_task(work())
+        while True:
+            await asyncio.sleep(5)
+            task, self.next = self.next, asyncio.create_task(work())
+            await asyncio.sleep(1)
+            await error_of(task)
+"""
+
+
+def test_a_run_waits_for_a_failed_task_to_be_awaited_even_if_there_always_is_one(experiment):
+    assert run(experiment(WORKERS, 'at("1s", wait())'))["outcome"] == "completed"
+
+
+def test_a_later_crash_does_not_hide_a_failed_task(experiment):
+    source = WORKERS.replace("while True", "while False")
+    with pytest.raises(AssertionError, match=r"(?s)awaited for 30 s.*the job is bad"):
+        run(experiment(source, 'at("40s", crash(1)), at("41s", wait())'))
 
 
 def test_a_shutdown_runs_the_handler_of_sigterm(experiment):
@@ -166,6 +203,9 @@ class Node(Host):
 COUNTER = """
 seen = []
 class Node(Host):
+    def values(self):
+        return seen
+
     async def main(self):
         self.count, self.task = 0, asyncio.current_task()
         while True:
@@ -196,6 +236,7 @@ def test_properties_see_one_host_all_hosts_and_the_past(experiment, check, messa
     ("condition", "message"),
     [
         ("len(seen) < 3", "reads the global variable hosts.seen"),
+        ("len(hosts[1].values()) < 3", "reads the global variable hosts.seen"),
         ("not hosts[1].task.done()", "holds gets no verdict: it uses a Task"),
         ("not pathlib.Path('leader').exists()", "it calls stat"),
         ("datetime.datetime.now().year > 0", "it calls datetime.now"),

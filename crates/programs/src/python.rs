@@ -35,7 +35,7 @@ const EXHAUSTIVE_MODULES: [(&str, &str); 6] = [
 
 /// The package for asyncio programs, which only their children load. It has an environment variable of its own, since
 /// one holds at most 128 KiB.
-const ASYNCIO_MODULES: [(&str, &str); 16] = [
+const ASYNCIO_MODULES: [(&str, &str); 18] = [
     ("rumormill.asyncio", include_str!("../python/asyncio/__init__.py")),
     ("rumormill.asyncio._child", include_str!("../python/asyncio/_child.py")),
     ("rumormill.asyncio._classes", include_str!("../python/asyncio/_classes.py")),
@@ -52,6 +52,8 @@ const ASYNCIO_MODULES: [(&str, &str); 16] = [
     ("rumormill.asyncio._process", include_str!("../python/asyncio/_process.py")),
     ("rumormill.asyncio._sockets", include_str!("../python/asyncio/_sockets.py")),
     ("rumormill.asyncio._states", include_str!("../python/asyncio/_states.py")),
+    ("rumormill.asyncio._tasks", include_str!("../python/asyncio/_tasks.py")),
+    ("rumormill.asyncio._variables", include_str!("../python/asyncio/_variables.py")),
 ];
 
 const BOOTSTRAP: &str = "\
@@ -104,7 +106,7 @@ fn of_own_environment() -> Option<String> {
     python.to_str().filter(|_| is_installed && !is_activated).map(String::from)
 }
 
-fn interpreter() -> String {
+pub(crate) fn interpreter() -> String {
     let selected = SELECTED.read().ok().and_then(|selected| selected.clone());
     let name = selected.or_else(configured).or_else(of_own_environment).unwrap_or_else(|| "python3".into());
     // Resolve a relative path against the user's working directory, not the experiment's folder.

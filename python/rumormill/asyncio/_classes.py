@@ -42,9 +42,12 @@ def is_unretrieved(task: object) -> bool:
     return getattr(task, "_log_traceback", False)
 
 
+def has_failed(task: Any) -> bool:
+    return is_unretrieved(task) and not isinstance(task._exception, NETWORK_ERRORS)
+
+
 def failure_of(tasks: Iterable[Any]) -> str | None:
-    errors = [task._exception for task in tasks if is_unretrieved(task)]
-    return next((describe(error) for error in errors if not isinstance(error, NETWORK_ERRORS)), None)
+    return next((describe(task._exception) for task in tasks if has_failed(task)), None)
 
 
 def takes_calls(kind: Any) -> bool:

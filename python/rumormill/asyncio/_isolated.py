@@ -66,8 +66,9 @@ class IsolatedChild(Child):
         super().__init__(protocol, channel)
         self.accepts_calls = any(map(takes_calls, self.roles or [protocol]))
         self.program, self.clocks = program, clocks
+        self.changed_globals: dict[str, dict[str, str]] = {check.name: {} for check in self.checks}
         for check in self.checks:
-            check.evaluate = partial(guarded, check.name, check.evaluate)
+            check.evaluate = partial(guarded, check.name, self.changed_globals[check.name], check.evaluate)
         self.copies: dict[int, Copy] = {}
 
     def hello(self) -> dict[str, object]:
@@ -101,7 +102,9 @@ class IsolatedChild(Child):
         self.clocks.shown = (nanos, monotonic)
         copy = self.copies[handle]
         if report:
-            state, copy.verdicts = report
+            state, copy.verdicts, changed = report
+            for name, variables in changed.items():
+                self.changed_globals[name].update(variables)
             if refusal := next((why for why in copy.verdicts.values() if why.startswith(REFUSED)), None):
                 raise Refusal(refusal.removeprefix(REFUSED))
             try:

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
+from functools import partial
 from types import FrameType
 from typing import Any
 
 from rumormill._lint import Refusal
+from rumormill.asyncio._variables import is_of_program
 
 # What the wall clock and the monotonic one show at the start of a run, in nanoseconds.
 EPOCH, UPTIME = 1_735_689_600 * 10**9, 86_400 * 10**9
@@ -36,7 +38,13 @@ class Clocks:
         setattr(time, name, staticmethod(lambda: convert(start + self.shown[index]) if self.shown else real()))
 
 
-def refuse_machine(frame: FrameType, event: str, function: Any) -> None:
+def refuse_unseen(changed: Mapping[str, str], frame: FrameType, event: str, function: Any) -> None:
+    if event == "call" and changed and is_of_program(frame.f_globals.get("__name__")):
+        for name in filter(changed.__contains__, frame.f_code.co_names):
+            raise Refusal(
+                f"it reads the global variable {changed[name]}.{name}, of which each host has its own; "
+                "read it through an attribute of the host"
+            )
     if event == "c_call" and function.__qualname__ in OF_MACHINE and "importlib" not in frame.f_code.co_filename:
         raise Refusal(
             f"it calls {function.__qualname__}, but runs outside the hosts, without their files or names; "
@@ -44,10 +52,10 @@ def refuse_machine(frame: FrameType, event: str, function: Any) -> None:
         )
 
 
-def guarded(name: str, function: Callable[..., Any], *arguments: object) -> Any:
-    """Calls the function of a property."""
+def guarded(name: str, changed: Mapping[str, str], function: Callable[..., Any], *arguments: object) -> Any:
+    """Calls the function of a property. `changed` has the owner of each global variable that a host has changed."""
     previous = sys.getprofile()
-    sys.setprofile(refuse_machine)
+    sys.setprofile(partial(refuse_unseen, changed))
     try:
         return function(*arguments)
     except Refusal as refusal:

@@ -15,7 +15,6 @@ import signal
 import sys
 import threading
 import time
-from collections.abc import Iterable
 from pathlib import Path
 from types import MappingProxyType, ModuleType
 from typing import Any
@@ -28,9 +27,10 @@ from rumormill._lint import Refusal
 from rumormill._loader import class_of, load, read, roles_of
 from rumormill._reason import describe
 from rumormill.asyncio import Host, _harness, _imports
-from rumormill.asyncio._classes import NETWORK_ERRORS, PLACES, announce, failure_of, perform, takes_calls
+from rumormill.asyncio._classes import NETWORK_ERRORS, PLACES, announce, perform, takes_calls
 from rumormill.asyncio._observer import Observer
 from rumormill.asyncio._outside import EPOCH
+from rumormill.asyncio._tasks import FailedTasks
 
 RETURNED = '"returned"'
 
@@ -65,12 +65,13 @@ class Process:
         self.loop: asyncio.AbstractEventLoop | None = None
         self.side_loop: asyncio.AbstractEventLoop | None = None
         self.calls: set[asyncio.Task[None]] = set()
+        self.failed_tasks = FailedTasks(self.cx)
 
     def import_module(self, name: str) -> ModuleType:
         return importlib.import_module(name)
 
     def failed_task(self) -> str | None:
-        return failure_of(all_tasks())
+        return self.failed_tasks.examine()
 
     def run(self, host: Host, observer: Observer) -> None:
         loop = new_loop()
@@ -125,14 +126,6 @@ class Process:
         task = asyncio.create_task(perform(host, call, fail_with))
         self.calls.add(task)
         task.add_done_callback(self.calls.discard)
-
-
-def all_tasks() -> Iterable[object]:
-    """Returns the tasks of all loops, also those that have ended. Python 3.14 has no list of them."""
-    module = vars(asyncio.tasks)
-    if sys.version_info >= (3, 14):
-        return [it for it in gc.get_objects() if isinstance(it, asyncio.Task)]
-    return list(module.get("_scheduled_tasks", module.get("_all_tasks", ())))
 
 
 def fail_with(error: BaseException) -> None:

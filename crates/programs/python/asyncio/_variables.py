@@ -1,0 +1,1 @@
+../../../../python/rumormill/asyncio/_variables.py
