@@ -13,6 +13,7 @@ mod keys;
 mod linear;
 mod log;
 mod order;
+mod queue;
 mod read;
 mod sets;
 mod syntax;
@@ -69,6 +70,8 @@ pub enum Model {
     Register,
     /// Linearizable transactions that read and write registers. Values may be written more than once.
     MultiRegister,
+    /// A queue with `enqueue` and `dequeue`, which delivers each element at least once, in any order.
+    Queue,
 }
 
 impl Model {
@@ -89,6 +92,7 @@ impl Model {
         ("list-append", Self::ListAppend),
         ("register", Self::Register),
         ("multi-register", Self::MultiRegister),
+        ("queue", Self::Queue),
     ];
 
     fn is_register(self) -> bool {

@@ -2,8 +2,8 @@
 
 use super::order::ByTime;
 use super::{
-    Analysis, BadInput, Consistency, Datum, Entry, History, Model, Operation, counter_and_bank, keys, linear, sets,
-    txn, vacuity,
+    Analysis, BadInput, Consistency, Datum, Entry, History, Model, Operation, counter_and_bank, keys, linear, queue,
+    sets, txn, vacuity,
 };
 
 /// A model and its options.
@@ -21,6 +21,13 @@ pub struct Checker {
     pub total: Option<i64>,
     /// For `bank`: whether balances may be negative.
     pub allows_negative_balances: bool,
+    /// For `bank` in a simulation: the number of accounts, and the greatest amount of a transfer.
+    pub(super) accounts: u32,
+    pub(super) max_transfer: u32,
+    /// For `queue`: whether no element may be delivered twice.
+    pub is_exactly_once: bool,
+    /// In a simulation: whether the clients also have operations of their own, which the model does not see.
+    pub has_other_operations: bool,
     /// The initial value of every register, string or counter. For transactions, it may be a map from key to value.
     pub initial: Datum,
     /// For `rw-register`: whether each key's versions follow real time (Elle's `linearizable-keys?`). Implied by strict
@@ -35,14 +42,22 @@ pub struct Checker {
     pub limit_scale: usize,
 }
 
-/// Parses a model's name, followed by consistency models: `list-append snapshot-isolation`.
+/// Parses a model's name, followed by consistency models and options: `list-append snapshot-isolation`, or
+/// `bank accounts=8 total=100`.
 impl std::str::FromStr for Checker {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
         let mut words = text.split_whitespace();
-        let checker = Self::new(words.next().unwrap_or_default().parse()?);
-        let consistency = words.map(str::parse).collect::<Result<Vec<_>, _>>()?;
+        let mut checker = Self::new(words.next().unwrap_or_default().parse()?);
+        let mut consistency = Vec::new();
+        for word in words {
+            match word.parse() {
+                Ok(model) => consistency.push(model),
+                Err(_) if matches!(checker.model, Model::Bank | Model::Queue) => checker.set_option(word)?,
+                Err(why) => return Err(why),
+            }
+        }
         Ok(if consistency.is_empty() { checker } else { Self { consistency, ..checker } })
     }
 }
@@ -57,12 +72,38 @@ impl Checker {
             is_independent: false,
             total: None,
             allows_negative_balances: false,
+            accounts: 4,
+            max_transfer: 5,
+            is_exactly_once: false,
+            has_other_operations: false,
             initial: Datum::Nil,
             has_linearizable_keys: false,
             has_sequential_keys: false,
             has_wfr_keys: true,
             limit_scale: 1,
         }
+    }
+
+    fn set_option(&mut self, word: &str) -> Result<(), String> {
+        let (name, value) = word.split_once('=').unwrap_or((word, ""));
+        let at_least = |least: u32| {
+            let number = value.parse().ok().filter(|number| *number >= least);
+            number.ok_or_else(|| format!("{word:?} needs a number from {least} to {}, as in {name}=8", u32::MAX))
+        };
+        match (self.model, name) {
+            (Model::Bank, "accounts") => self.accounts = at_least(2)?,
+            (Model::Bank, "max-transfer") => self.max_transfer = at_least(1)?,
+            (Model::Bank, "total") => self.total = Some(at_least(0)?.into()),
+            (Model::Bank, _) if word == "negative-balances" => self.allows_negative_balances = true,
+            (Model::Bank, _) => {
+                return Err(format!(
+                    "bank has no option {word:?}; choose accounts=N, total=N, max-transfer=N or negative-balances"
+                ));
+            }
+            _ if word == "exactly-once" => self.is_exactly_once = true,
+            _ => return Err(format!("queue has no option {word:?}; its only one is exactly-once")),
+        }
+        Ok(())
     }
 
     /// Checks a history.
@@ -112,6 +153,7 @@ impl Checker {
             }
             Model::Counter => counter_and_bank::counter(self, entries, analysis),
             Model::Bank => counter_and_bank::bank(self, entries, analysis),
+            Model::Queue => queue::check(self, entries, analysis),
             Model::Set | Model::SetFull => sets::check(self.model, entries, analysis),
             Model::RwRegister | Model::ListAppend => txn::check(self, entries, analysis),
         }

@@ -66,7 +66,7 @@ pub struct Operation {
 
 impl Operation {
     pub(super) fn is_read(&self) -> bool {
-        matches!(&*self.f, "read" | "get")
+        matches!(&*self.f, "read" | "get" | "dequeue" | "drain")
     }
 
     /// Returns the completion's event index if the operation succeeded.

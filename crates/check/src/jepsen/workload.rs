@@ -2,6 +2,8 @@
 
 #![allow(deprecated, reason = "implements the deprecated `Workload`")]
 
+use std::borrow::Cow;
+
 use rumormill_core::plan::words::REQUEST;
 use rumormill_core::property::{Evidence, Monitor, Property, REFUSED, UNDECIDED};
 use rumormill_core::trace::{COMPLETED, Event, Kind};
@@ -17,13 +19,40 @@ impl Model {
     /// `{"type":"fail"}`.
     #[must_use]
     pub fn draw(self, rng: &mut Rng, id: u64) -> String {
-        self.call(id, |bound| rng.below(bound))
+        Checker::new(self).draw(rng, id)
     }
 
     /// Returns every call that [`Model::draw`] can generate, unless there are more than 32. It serves
     /// [`Launch::all_operations`](rumormill_core::Launch::all_operations).
     #[must_use]
     pub fn all_calls(self, id: u64) -> Option<Vec<String>> {
+        Checker::new(self).all_calls(id)
+    }
+
+    /// Returns the `f` of each operation that the model has.
+    fn functions(self) -> &'static [&'static str] {
+        match self {
+            Self::Register | Self::CasRegister => &["read", "write", "cas"],
+            Self::Kv => &["get", "put", "append"],
+            Self::Mutex => &["acquire", "release"],
+            Self::Counter | Self::Set | Self::SetFull => &["read", "add"],
+            Self::Bank => &["read", "transfer"],
+            Self::RwRegister | Self::ListAppend | Self::MultiRegister => &["txn"],
+            Self::Queue => &["enqueue", "dequeue", "drain"],
+        }
+    }
+}
+
+impl Checker {
+    /// Like [`Model::draw`], with this checker's options.
+    #[must_use]
+    pub fn draw(&self, rng: &mut Rng, id: u64) -> String {
+        self.call(id, |bound| rng.below(bound))
+    }
+
+    /// Like [`Model::all_calls`], with this checker's options.
+    #[must_use]
+    pub fn all_calls(&self, id: u64) -> Option<Vec<String>> {
         const CALLS_MAX: usize = 32;
         // Each prefix of choices is continued with zeros, and every other continuation becomes a further prefix.
         let (mut calls, mut prefixes) = (Vec::new(), vec![Vec::new()]);
@@ -35,7 +64,7 @@ impl Model {
             calls.push(self.call(id, |bound| {
                 let given = prefix.get(chosen.len()).copied();
                 if given.is_none() {
-                    prefixes.extend((1..bound).map(|other| [&chosen[..], &[other]].concat()));
+                    prefixes.extend((1..bound).take(CALLS_MAX).map(|other| [&chosen[..], &[other]].concat()));
                 }
                 chosen.push(given.unwrap_or(0));
                 given.unwrap_or(0)
@@ -45,29 +74,29 @@ impl Model {
     }
 
     /// Builds a call. `choose` returns a number below its argument.
-    fn call(self, id: u64, mut choose: impl FnMut(u64) -> u64) -> String {
+    fn call(&self, id: u64, mut choose: impl FnMut(u64) -> u64) -> String {
         let mut below = |bound| choose(bound) as i64;
         let (unique, is_read) = (Datum::Int(id as i64), below(2) == 0);
-        let (f, value) = match self {
-            Self::Register if !is_read => ("write", unique),
-            Self::CasRegister if !is_read && below(2) == 0 => ("write", below(5).into()),
-            Self::CasRegister if !is_read => ("cas", Datum::list([below(5), below(5)])),
-            Self::Kv => {
+        let (f, value) = match self.model {
+            Model::Register if !is_read => ("write", unique),
+            Model::CasRegister if !is_read && below(2) == 0 => ("write", below(5).into()),
+            Model::CasRegister if !is_read => ("cas", Datum::list([below(5), below(5)])),
+            Model::Kv => {
                 let text = Datum::Text(format!("{id};").into());
                 let (f, value) =
                     if is_read { ("get", Datum::Nil) } else { (["put", "append"][below(2) as usize], text) };
                 (f, Datum::list([below(3).into(), value]))
             }
-            Self::Mutex => (if is_read { "acquire" } else { "release" }, Datum::Nil),
-            Self::MultiRegister => {
+            Model::Mutex => (if is_read { "acquire" } else { "release" }, Datum::Nil),
+            Model::MultiRegister => {
                 let steps = (0..=below(3)).map(|_| {
                     let (f, value) = if below(2) == 0 { ("read", Datum::Nil) } else { ("write", below(5).into()) };
                     Datum::list([f.into(), below(3).into(), value])
                 });
                 ("txn", Datum::list(steps))
             }
-            Self::RwRegister | Self::ListAppend => {
-                let write = if self == Self::ListAppend { "append" } else { "w" };
+            Model::RwRegister | Model::ListAppend => {
+                let write = if self.model == Model::ListAppend { "append" } else { "w" };
                 let steps = (0..=below(4)).map(|step| {
                     let key = Datum::Int(id as i64 / 16 + below(3));
                     let (f, value) =
@@ -76,20 +105,23 @@ impl Model {
                 });
                 ("txn", Datum::list(steps))
             }
+            // Most calls enqueue, so that faults find elements in the queue.
+            Model::Queue if is_read && below(2) == 0 => ("dequeue", Datum::Nil),
+            Model::Queue => ("enqueue", unique),
             _ if is_read => ("read", Datum::Nil),
-            Self::Counter => ("add", (1 + below(5)).into()),
-            Self::Bank => {
-                let (from, distance, amount) = (below(4), 1 + below(3), 1 + below(5));
-                let fields = [("from", from), ("to", (from + distance) % 4), ("amount", amount)];
+            Model::Counter => ("add", (1 + below(5)).into()),
+            Model::Bank => {
+                let accounts = u64::from(self.accounts);
+                let (from, distance) = (below(accounts), 1 + below(accounts - 1));
+                let amount = 1 + below(self.max_transfer.into());
+                let fields = [("from", from), ("to", (from + distance) % i64::from(self.accounts)), ("amount", amount)];
                 ("transfer", Datum::map(fields.map(|(name, value)| (name, value.into()))))
             }
             _ => ("add", unique),
         };
         format!("#{id} {}", serde_json::json!({ "f": f, "value": value }))
     }
-}
 
-impl Checker {
     /// Returns a property that checks the client history, named `linearizable` or `valid_history` to suit the model.
     #[must_use]
     pub fn property<P: Protocol>(&self) -> Property<P> {
@@ -125,7 +157,7 @@ impl Workload {
     /// See [`Model::draw`].
     #[must_use]
     pub fn draw(&self, rng: &mut Rng, id: u64) -> String {
-        self.0.model.draw(rng, id)
+        self.0.draw(rng, id)
     }
 
     /// See [`Checker::property`].
@@ -207,6 +239,16 @@ impl Analysis {
     }
 }
 
+impl Recorder {
+    fn of_model(&self) -> Cow<'_, History> {
+        let mut history = Cow::Borrowed(&self.history);
+        if self.checker.has_other_operations {
+            history.to_mut().operations.retain(|it| self.checker.model.functions().contains(&&*it.f));
+        }
+        history
+    }
+}
+
 impl Monitor for Recorder {
     fn event(&mut self, event: &Event) -> Result<(), String> {
         // Record an update's argument as its value, and ignore the value in the reply.
@@ -216,19 +258,22 @@ impl Monitor for Recorder {
     fn end(&mut self) -> Result<(), String> {
         let unreadable = |error: BadInput| {
             format!(
-                "{REFUSED}the checker cannot read a reply: {}. Reply as docs/servers.md shows for this workload",
+                "{REFUSED}the checker cannot read a reply: {}. Reply as docs/workloads.md shows for this workload",
                 error.text
             )
         };
-        let analysis = self.checker.check(&self.history).map_err(unreadable)?;
+        let history = self.of_model();
+        let analysis = self.checker.check(&history).map_err(unreadable)?;
+        let verdict = analysis.verdict(&history, matches!(self.checker.model, Model::Set | Model::SetFull));
         self.is_decided = analysis.undecided.is_none();
-        analysis.verdict(&self.history, matches!(self.checker.model, Model::Set | Model::SetFull))
+        verdict
     }
 
     fn evidence(&self) -> Evidence {
-        let successes = self.history.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
-        let observes = |f: &str| !["write", "put", "append", "add", "transfer"].contains(&f);
-        match Evidence::of_history(successes.map(|it| (observes(&it.f), !["read", "get"].contains(&&*it.f)))) {
+        let history = self.of_model();
+        let successes = history.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
+        let observes = |f: &str| !["write", "put", "append", "add", "transfer", "enqueue"].contains(&f);
+        match Evidence::of_history(successes.map(|it| (observes(&it.f), !it.is_read()))) {
             Evidence::Seen if !self.is_decided => Evidence::NeedsOperations("a successful read after its updates"),
             evidence => evidence,
         }
