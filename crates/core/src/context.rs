@@ -176,6 +176,13 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.host.situation()
     }
 
+    /// Returns the command line that the plan has [last set](crate::plan::Fault::SetCommand) for this host.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn planned_command(&self) -> Option<Vec<String>> {
+        self.host.planned_command()
+    }
+
     /// In `on_stop` of a graceful stop, keeps the peer running until it [halts](Context::halt).
     #[doc(hidden)]
     pub fn delay_stop(&mut self) {

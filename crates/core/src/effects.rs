@@ -165,6 +165,12 @@ pub trait Host {
         Situation::default()
     }
 
+    /// See [`Context::planned_command`](crate::Context::planned_command).
+    #[doc(hidden)]
+    fn planned_command(&self) -> Option<Vec<String>> {
+        None
+    }
+
     /// See [`Context::delay_stop`](crate::Context::delay_stop).
     #[doc(hidden)]
     fn delay_stop(&self) {}

@@ -244,6 +244,19 @@ pub enum Fault {
         /// How many seeds share one start.
         seeds: u32,
     },
+    /// Waits until these hosts are [ready](crate::trace::READY). If that is after this time, the entries from this time
+    /// on are delayed by the difference.
+    AwaitReady {
+        /// The hosts.
+        peers: Peers,
+    },
+    /// Replaces the command line with which hosts start from now on.
+    SetCommand {
+        /// The affected hosts.
+        peers: Peers,
+        /// The program and its arguments.
+        command: Vec<String>,
+    },
 }
 
 /// The default `timeout` of [`Fault::Sessions`].
@@ -290,7 +303,7 @@ impl Fault {
     pub fn is_simulator_only(&self) -> bool {
         use Fault::{Disk, DropInFlight, FaultPoint, Intercept, Nat, Reseed, Shutdown, Wait};
         matches!(self, Shutdown { .. } | Disk { .. } | Intercept { .. } | Nat { .. } | DropInFlight | Wait)
-            || matches!(self, FaultPoint { .. } | Reseed { .. })
+            || matches!(self, FaultPoint { .. } | Reseed { .. } | Self::AwaitReady { .. } | Self::SetCommand { .. })
             || self.is_setting()
             || self.needs_director()
     }
@@ -304,7 +317,7 @@ impl Fault {
     /// Returns whether this entry only sets up the run or decides when it ends. Shrinking keeps such entries.
     #[must_use]
     pub const fn is_scaffolding(&self) -> bool {
-        self.is_setting() || matches!(self, Self::Wait | Self::FinalReads(_))
+        self.is_setting() || matches!(self, Self::Wait | Self::FinalReads(_) | Self::AwaitReady { .. })
     }
 }
 

@@ -107,6 +107,14 @@ pub const GAVE_UP: &str = "gave up";
 /// host's name.
 pub const PROGRAM: &str = "program";
 
+/// The name of the note that continues its peer's previous note with more of a program's output. Its text has the rest
+/// of a truncated line, and further lines, each after a line feed.
+pub const OUTPUT: &str = "output";
+
+/// The name of the note whose value says whether a host that starts is ready (1) or not yet (0). Its text then says
+/// what is missing, as in `db does not listen at port 5432`. It is empty while the host only waits for others.
+pub const READY: &str = "ready";
+
 /// The name of the note whose text is a system call or a facility that the simulated Linux has ignored or declined.
 pub const OMITTED: &str = "omitted";
 

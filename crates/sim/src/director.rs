@@ -18,6 +18,7 @@ mod final_reads;
 mod ghosts;
 mod goals;
 mod nemesis;
+mod readiness;
 mod schedulers;
 mod swarm;
 
@@ -25,7 +26,9 @@ use clients::ActiveClients;
 use final_reads::ActiveFinalReads;
 pub(crate) use ghosts::GhostCommand;
 use nemesis::ActiveNemesis;
+pub(crate) use readiness::Readiness;
 
+use crate::Settings;
 use crate::shard::buffer::Observed;
 
 /// The director's read-only view of the run.
@@ -98,6 +101,13 @@ pub(crate) type Decided = Vec<(u64, Fault)>;
 pub(crate) struct Director {
     seed: u64,
     peers: u32,
+    has_sessions: bool,
+    /// The rest of the plan, until the hosts are ready.
+    readiness: Option<Readiness>,
+    /// The seed of the latest reseeding, and whether episodes have followed it. Delayed generators begin with these.
+    reseeding: (u64, bool),
+    /// The end of the plan's shared start, if it has one.
+    shared_until: Option<u64>,
     /// Faults that name a role, with their times.
     role_faults: Vec<(u64, Fault)>,
     triggers: Vec<Armed>,
@@ -140,10 +150,20 @@ impl Armed {
 }
 
 impl Director {
-    pub(crate) fn new(seed: u64, peers: u32, faults: &[&Timed], has_sessions: bool) -> Self {
+    pub(crate) fn new(
+        settings: &Settings,
+        faults: &[&Timed],
+        readiness: Option<Readiness>,
+        has_sessions: bool,
+    ) -> Self {
+        let Settings { seed, peers, ref plan, .. } = *settings;
         let mut director = Self {
             seed,
             peers,
+            has_sessions,
+            readiness,
+            reseeding: (seed, false),
+            shared_until: plan.shared_start(seed).map(|start| start.until),
             role_faults: Vec::new(),
             triggers: Vec::new(),
             nemeses: Vec::new(),
@@ -158,35 +178,67 @@ impl Director {
             calls: Vec::new(),
             failure: None,
         };
-        for Timed { at, fault } in faults {
-            // A planned fault at time zero applies before peers boot. Generated faults cannot, so they start at 1 ns.
-            let from = nanos(*at).max(1);
-            match fault.clone() {
-                Fault::Nemesis(mut nemesis) => {
-                    nemesis.kinds.retain(|&kind| !has_sessions || kind != FaultKind::Duplicate);
-                    director.nemeses.push(ActiveNemesis::new(nemesis, nanos(*at), seed, peers, has_sessions));
-                }
-                Fault::Clients(clients) => {
-                    let end = nanos(*at + clients.duration + clients.timeout);
-                    director.decided.push((end, Fault::Wait));
-                    director.clients.push(ActiveClients::new(&clients, from, seed, peers));
-                }
-                Fault::FinalReads(reads) => {
-                    let is_postponed = faults.iter().any(|timed| timed.fault.is_adaptive());
-                    director.final_reads = Some(ActiveFinalReads::new(reads, from, is_postponed, seed, peers));
-                }
-                Fault::When { trigger, peers, nth, faults } => {
-                    director.triggers.push(Armed { from: nanos(*at), trigger, peers, nth, remaining: nth, faults });
-                }
-                fault => director.role_faults.push((from, fault)),
+        for &timed in faults {
+            if let Fault::FinalReads(reads) = timed.fault.clone() {
+                let from = nanos(timed.at).max(1);
+                director.final_reads = Some(ActiveFinalReads::new(reads, from, plan.is_adaptive(), seed, peers));
+            } else {
+                director.add(timed.clone());
             }
         }
         director.reseed(seed, 1, None);
         director
     }
 
+    fn add(&mut self, Timed { at, fault }: Timed) {
+        let Self { seed, peers, has_sessions, .. } = *self;
+        // A planned fault at time zero applies before peers boot. Generated faults cannot, so they start at 1 ns.
+        let from = nanos(at).max(1);
+        match fault {
+            Fault::Nemesis(mut nemesis) => {
+                nemesis.kinds.retain(|&kind| !has_sessions || kind != FaultKind::Duplicate);
+                self.nemeses.push(ActiveNemesis::new(nemesis, nanos(at), seed, peers, has_sessions));
+            }
+            Fault::Clients(clients) => {
+                self.decided.push((nanos(at + clients.duration + clients.timeout), Fault::Wait));
+                self.clients.push(ActiveClients::new(&clients, from, seed, peers));
+            }
+            Fault::When { trigger, peers, nth, faults } => {
+                self.triggers.push(Armed { from: nanos(at), trigger, peers, nth, remaining: nth, faults });
+            }
+            fault if fault.is_adaptive() => self.role_faults.push((from, fault)),
+            fault => self.decided.push((from, fault)),
+        }
+    }
+
+    /// Lets the plan go on as if the last host had become ready at this time, unless it already does.
+    pub(crate) fn release(&mut self, time: u64) {
+        let Some(readiness) = self.readiness.take() else { return };
+        let delay = readiness.delay(time);
+        self.failure = readiness.overrun(delay);
+        self.shared_until = self.shared_until.map(|until| readiness.shared_until(until, delay));
+        self.final_reads.iter_mut().for_each(|final_reads| final_reads.postpone(nanos(delay), time + 1));
+        readiness.delayed_by(delay).for_each(|timed| self.add(timed));
+        let (seed, has_episodes) = self.reseeding;
+        self.reseed(seed, time + 1, None);
+        if has_episodes {
+            self.start_episodes(time + 1);
+        }
+    }
+
+    /// Returns the end of the shared start, which lasts at least until the hosts are ready.
+    pub(crate) fn shared_until(&self) -> Option<u64> {
+        self.shared_until.map(|until| if self.readiness.is_some() { u64::MAX } else { until })
+    }
+
+    /// Returns the entries that wait for the hosts.
+    pub(crate) fn held(&self) -> &[Timed] {
+        self.readiness.as_ref().map_or(&[], Readiness::held)
+    }
+
     /// Reseeds all random decisions from `time` on. If given, the nemesis's first faults favor the peer `focus`.
     pub(crate) fn reseed(&mut self, seed: u64, time: u64, focus: Option<u32>) {
+        self.reseeding = (seed, false);
         let mut streams = Rng::new(mix(seed ^ 0x6e65_6d65_7369_7321));
         self.nemeses.iter_mut().for_each(|nemesis| nemesis.reseed(streams.next_u64(), time, focus));
         self.clients.iter_mut().for_each(|clients| clients.reseed(streams.next_u64(), time));
@@ -194,6 +246,7 @@ impl Director {
 
     /// Makes every nemesis inject correlated faults until it is reseeded.
     pub(crate) fn start_episodes(&mut self, time: u64) {
+        self.reseeding.1 = true;
         self.nemeses.iter_mut().for_each(|nemesis| nemesis.start_episodes(time));
     }
 
@@ -207,9 +260,11 @@ impl Director {
         self.nemeses.iter().map(ActiveNemesis::window).reduce(|a, b| a.start.min(b.start)..a.end.max(b.end))
     }
 
-    /// Whether a nemesis or the final reads are still active, in which case the run must not complete.
+    /// Whether hosts are starting, or a nemesis or the final reads are active, in which case the run must not complete.
     pub(crate) fn is_busy(&self) -> bool {
-        self.nemeses.iter().any(ActiveNemesis::is_busy) || self.final_reads.iter().any(|it| it.due().is_some())
+        self.readiness.is_some()
+            || self.nemeses.iter().any(ActiveNemesis::is_busy)
+            || self.final_reads.iter().any(|it| it.due().is_some())
     }
 
     /// Whether the final reads have ended without an answer.
@@ -219,7 +274,11 @@ impl Director {
 
     /// Returns the next time at which [`Director::wake`] has work to do.
     pub(crate) fn due(&self) -> Option<u64> {
-        self.adaptive_due().chain(self.final_reads.as_ref().and_then(ActiveFinalReads::due)).min()
+        let other = match &self.readiness {
+            Some(readiness) => readiness.deadline,
+            None => self.final_reads.as_ref().and_then(ActiveFinalReads::due),
+        };
+        self.adaptive_due().chain(other).min()
     }
 
     /// Returns the next time of each generator and aimed fault.
@@ -262,7 +321,10 @@ impl Director {
                     Some("the plan has clients, but the protocol does not implement Launch::operation".into());
             }
         }
-        self.wake_final_reads(time, run_view);
+        match &mut self.readiness {
+            Some(readiness) => self.failure = self.failure.take().or(readiness.expire(time)),
+            None => self.wake_final_reads(time, run_view),
+        }
     }
 
     fn wake_final_reads(&mut self, time: u64, run_view: &dyn RunView) {
@@ -295,7 +357,7 @@ impl Director {
 
     /// Returns whether [`Director::noted`] can react to a note of this name.
     pub(crate) fn watches_note(&self, name: &str) -> bool {
-        name == COMPLETED || self.final_reads.is_some()
+        name == COMPLETED || self.final_reads.is_some() || self.readiness.is_some()
     }
 
     /// Reacts to a note, such as the reply to a call.
@@ -304,6 +366,9 @@ impl Director {
             self.clients.iter_mut().for_each(|clients| clients.completed(time, note.value));
         }
         self.final_reads.iter_mut().for_each(|final_reads| final_reads.noted(time, peer, note));
+        if self.readiness.as_mut().is_some_and(|readiness| readiness.noted(peer, note)) {
+            self.release(time);
+        }
     }
 
     /// Returns whether [`Director::signal`] can react to a sent message at this time.
@@ -368,9 +433,9 @@ impl Director {
         self.nemeses.iter_mut().flat_map(ActiveNemesis::take_ghost_commands)
     }
 
-    /// Returns the recoveries that the nemeses have scheduled but not yet applied.
+    /// Returns the entries that are not on the timeline yet, such as the nemeses' recoveries.
     pub(crate) fn outstanding(&self) -> impl Iterator<Item = Timed> {
-        let faults = self.nemeses.iter().flat_map(ActiveNemesis::outstanding);
+        let faults = self.decided.iter().cloned().chain(self.nemeses.iter().flat_map(ActiveNemesis::outstanding));
         faults.map(|(at, fault)| Timed { at: Duration::from_nanos(at), fault })
     }
 

@@ -13,7 +13,7 @@ use rumormill_core::trace::{Event as TraceEvent, EventId};
 use rumormill_core::{Instant, Outcome, Protocol};
 
 use crate::calendar::BUCKET_BITS;
-use crate::director::Director;
+use crate::director::{Director, Readiness};
 use crate::event::Layout;
 use crate::faults::ScheduledFault;
 use crate::inspection::Inspection;
@@ -58,14 +58,16 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
         let scheduled = |at: Duration, fault: &Fault| {
             Arc::new(ScheduledFault::new(rumormill_core::time::nanos(at), fault.clone(), seed, peers))
         };
-        let (adaptive, fixed): (Vec<&Timed>, _) =
-            engine.settings.plan.schedule().into_iter().partition(|timed| timed.fault.needs_director());
+        let mut schedule = engine.settings.plan.schedule();
+        let readiness = Readiness::take_from(&mut schedule, &engine.settings);
+        let (adaptive, fixed): (Vec<&Timed>, _) = schedule.into_iter().partition(|timed| timed.fault.needs_director());
         let timeline: Vec<Arc<ScheduledFault>> =
             fixed.into_iter().map(|timed| scheduled(timed.at, &timed.fault)).collect();
         engine.shards.iter_mut().for_each(|shard| shard.plan(&timeline));
-        if !adaptive.is_empty() {
+        if !adaptive.is_empty() || readiness.is_some() {
             let has_sessions = engine.shards[0].sessions.is_some();
-            engine.shards[0].director = Some(Box::new(Director::new(seed, peers, &adaptive, has_sessions)));
+            engine.shards[0].director =
+                Some(Box::new(Director::new(&engine.settings, &adaptive, readiness, has_sessions)));
             engine.shards[0].direct(|_, _| {});
         }
         engine

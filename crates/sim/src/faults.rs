@@ -1,6 +1,6 @@
 //! The fault timeline, with each fault's peers resolved once for all shards.
 
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use rumormill_core::plan::{Fault, Intercept, Peers};
 use rumormill_core::time::nanos;
@@ -88,6 +88,15 @@ impl ScheduledFault {
     pub(crate) fn names(&self, number: u32) -> bool {
         self.sets().all.first().is_some_and(|set| set.contains(number))
     }
+}
+
+/// Returns the command line that the applied entries of a timeline have last set for a peer.
+pub(crate) fn command_of(timeline: &[Arc<ScheduledFault>], happened: &[bool], peer: u32) -> Option<Vec<String>> {
+    let commands = timeline.iter().zip(happened).filter_map(|(it, &happened)| match &it.fault {
+        Fault::SetCommand { command, .. } if happened && it.names(peer) => Some((it.at, command)),
+        _ => None,
+    });
+    commands.max_by_key(|(at, _)| *at).map(|(_, command)| command.clone())
 }
 
 fn groups_of(sets: &[PeerSet], peers: u32) -> Vec<u16> {

@@ -29,7 +29,7 @@ const RETRANSMISSIONS_MAX: u64 = 5;
 pub(crate) struct Network {
     seed: u64,
     /// Has the seed of the earliest messages.
-    start: plan::SharedStart,
+    pub(crate) start: plan::SharedStart,
     model: Model,
     /// The default conditions, for links without an override.
     conditions: Conditions,

@@ -87,8 +87,11 @@ impl Fault {
     #[doc(hidden)]
     #[must_use]
     pub fn needs_director(&self) -> bool {
-        let calls_nobody = |peers: &Peers| matches!(peers, Peers::Numbers(numbers) if numbers.is_empty());
-        self.is_adaptive() || matches!(self, Self::FinalReads(it) if !calls_nobody(&it.peers))
+        let is_nobody = |peers: &Peers| matches!(peers, Peers::Numbers(numbers) if numbers.is_empty());
+        match self {
+            Self::FinalReads(super::FinalReads { peers, .. }) | Self::AwaitReady { peers } => !is_nobody(peers),
+            _ => self.is_adaptive(),
+        }
     }
 }
 
@@ -118,6 +121,8 @@ macro_rules! selections {
                 | Self::Nat { peers, .. }
                 | Self::FaultPoint { peers, .. }
                 | Self::Reseed { peers, .. }
+                | Self::AwaitReady { peers }
+                | Self::SetCommand { peers, .. }
                 | Self::FinalReads(super::FinalReads { peers, .. })
                 | Self::Clients(super::Clients { peers, .. }) => vec![peers],
                 Self::Nemesis(super::Nemesis { peers, lose_disks, .. }) => vec![peers, lose_disks],

@@ -111,6 +111,10 @@ impl ActiveFinalReads {
         self.due
     }
 
+    pub(super) fn postpone(&mut self, delay: u64, earliest: u64) {
+        self.due = self.due.map(|due| earliest.max(due + delay));
+    }
+
     pub(super) fn has_given_up(&self) -> bool {
         self.has_given_up
     }
@@ -133,7 +137,7 @@ impl ActiveFinalReads {
         match (note.name.as_str(), self.clients.get_mut(&peer)) {
             (name @ (COMPLETED | GAVE_UP), client) => {
                 client.into_iter().for_each(|it| (it.has_replied, it.silent_since) = (self.has_begun, None));
-                self.ended(time, peer, note.value, success_of(&note.text).filter(|_| name == COMPLETED));
+                self.ended(time, peer, note, success_of(&note.text).filter(|_| name == COMPLETED));
             }
             (CLIENT, None) if self.peers.contains(&peer) => {
                 self.clients.insert(peer, Client { name: note.text.clone(), ..Client::default() });
@@ -144,7 +148,8 @@ impl ActiveFinalReads {
     }
 
     /// Handles the end of a call: a success, a refusal, or `None` if its outcome is unknown.
-    fn ended(&mut self, time: u64, peer: u32, id: u64, is_success: Option<bool>) {
+    fn ended(&mut self, time: u64, peer: u32, note: &Observed, is_success: Option<bool>) {
+        let id = note.value;
         if is_success == Some(true) {
             self.answers.succeeded(id, peer);
             self.unanswered = None;
@@ -152,10 +157,15 @@ impl ActiveFinalReads {
         let Some(goals) = self.goals.as_mut().filter(|_| self.due.is_some()) else { return };
         let (is_own, was_awaited) = (self.attempt.calls.remove(&id), self.attempt.awaited.remove(&id));
         self.attempt.refusals += u32::from(is_own && is_success == Some(false));
-        let is_met = match goals.front() {
+        let is_met = match goals.front_mut() {
             Some(Goal::Reply(client)) => *client == peer,
             Some(Goal::Read { has_succeeded: false, .. }) if self.attempt.refusals >= REFUSALS_MAX => true,
-            _ => is_own && is_success == Some(true),
+            Some(goal) if is_own && is_success == Some(true) => {
+                let is_met = goal.is_met_by(&note.text);
+                self.attempt.pause = if goal.has_found_nothing() { REPLY_TIME } else { 0 };
+                is_met
+            }
+            _ => false,
         };
         if is_met {
             goals.pop_front();
@@ -215,7 +225,7 @@ impl ActiveFinalReads {
                 let is_able = || run_view.is_up(peer) && !run_view.has_active_faults(time);
                 self.answers.has_recovered(peer) || !must_recover || !is_able()
             }
-            Goal::Read { .. } | Goal::Other { .. } => false,
+            Goal::Read { .. } | Goal::Other { .. } | Goal::Drain { .. } => false,
         }
     }
 
@@ -224,6 +234,7 @@ impl ActiveFinalReads {
         let is_expected = || match goal {
             // A service that has never answered, although nothing has disturbed it, has nothing to recover from.
             Goal::Read { has_succeeded, .. } | Goal::Other { has_succeeded, .. } => *has_succeeded || self.is_disturbed,
+            Goal::Drain { .. } => self.is_disturbed,
             Goal::Server { .. } => true,
             Goal::Reply(_) => false,
         };

@@ -16,6 +16,12 @@ const KEYS_MAX: usize = 32;
 /// The number of operations that are drawn to learn what a workload has, or to find one of a kind.
 const SAMPLES: usize = 48;
 
+/// The call of the `queue` workload that takes an element.
+const DEQUEUE: &str = r#"{"f":"dequeue","value":null}"#;
+
+/// A queue can seem empty while a broker has yet to deliver, so it is drained after this many such answers in a row.
+const EMPTIES: u32 = 4;
+
 /// Something that must succeed. `has_succeeded` says whether it has earlier in the run.
 #[derive(Clone)]
 pub(super) enum Goal {
@@ -26,6 +32,8 @@ pub(super) enum Goal {
     /// Any operation at a peer that has served before. It is also offered a `read` that it has answered, since it may
     /// have only some of the keys.
     Server { peer: u32, read: Option<String> },
+    /// Dequeues until a queue has been empty this many more times, and at most `elements_left` elements.
+    Drain { empties_left: u32, elements_left: usize },
     /// This client ends any call in any way.
     Reply(u32),
 }
@@ -35,14 +43,32 @@ impl Goal {
     pub(super) const fn peer(&self) -> Option<u32> {
         match self {
             Self::Server { peer, .. } | Self::Reply(peer) => Some(*peer),
-            Self::Read { .. } | Self::Other { .. } => None,
+            Self::Read { .. } | Self::Other { .. } | Self::Drain { .. } => None,
         }
+    }
+
+    /// Takes in the reply to a call that has succeeded, and returns whether the goal is met.
+    pub(super) fn is_met_by(&mut self, reply: &str) -> bool {
+        let Self::Drain { empties_left, elements_left } = self else { return true };
+        if serde_json::from_str::<Value>(reply).is_ok_and(|reply| reply["value"].is_null()) {
+            *empties_left -= 1;
+        } else {
+            *empties_left = EMPTIES;
+            *elements_left -= 1;
+        }
+        *empties_left == 0 || *elements_left == 0
+    }
+
+    /// Whether it drains a queue whose last answer was that it is empty.
+    pub(super) const fn has_found_nothing(&self) -> bool {
+        matches!(self, Self::Drain { empties_left: ..EMPTIES, .. })
     }
 
     /// Returns the text of a call for this round, or `None` if the protocol has no operations.
     pub(super) fn text(&self, id: u64, round: usize, rng: &mut Rng, run_view: &dyn RunView) -> Option<String> {
         match self {
             Self::Read { operation, .. } => Some(format!("#{id} {operation}")),
+            Self::Drain { .. } => Some(format!("#{id} {DEQUEUE}")),
             Self::Server { read: Some(operation), .. } if round.is_multiple_of(2) => Some(format!("#{id} {operation}")),
             Self::Other { kinds, .. } if !kinds.is_empty() => {
                 let mut drawn = (0..SAMPLES).map_while(|_| run_view.operation(rng, id));
@@ -86,14 +112,17 @@ pub(super) fn plan(requests: &[&str], answers: &Answers, rng: &mut Rng, run_view
     let transaction = read_only_transaction(&calls);
     reads.extend(transaction.map(|operation| Goal::Read { operation, has_succeeded: !succeeded.is_empty() }));
 
-    let others = samples.iter().map(|text| operation_of(text)).filter(|operation| !is_read(operation));
+    // Each dequeue with an unknown outcome excuses one lost element, so other calls find out whether the queue is back.
+    let is_queue = samples.iter().any(|text| operation_of(text) == DEQUEUE);
+    let drain = is_queue.then_some(Goal::Drain { empties_left: EMPTIES, elements_left: 2 * (calls.len() + SAMPLES) });
+    let others = samples.iter().map(|text| operation_of(text)).filter(|it| !is_read(it) && *it != DEQUEUE);
     let kinds = Vec::from_iter(others.map(kind_of).collect::<BTreeSet<_>>());
     let has_succeeded = !succeeded.is_empty() && (calls.is_empty() || successes().any(|it| !is_read(it)));
     let other = (reads.is_empty() || !kinds.is_empty()).then_some(Goal::Other { kinds, has_succeeded });
     let read_at = |peer| calls.iter().find(|(id, it)| succeeded.get(id) == Some(&peer) && is_read(it));
     let server = |peer| Goal::Server { peer, read: read_at(peer).map(|(_, it)| it.to_string()) };
     let servers = answers.servers().into_iter().map(server);
-    reads.iter().cloned().chain(other).chain(servers).chain(reads.iter().cloned()).collect()
+    reads.iter().cloned().chain(other).chain(servers).chain(reads.iter().cloned()).chain(drain).collect()
 }
 
 /// Returns a transaction that reads the keys of calls such as `{"f":"txn","value":[["append",1,7]]}`.

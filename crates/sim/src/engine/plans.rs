@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rumormill_core::plan::{Fault, Peers, Plan, Timed};
+use rumormill_core::plan::{Fault, FinalReads, Peers, Plan, Timed};
 
 use super::Engine;
 use crate::event::Layout;
@@ -18,9 +18,20 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
     pub(super) fn plan_so_far(&self, has_final_calls: bool) -> Plan {
         let shard = &self.shards[0];
         let timeline = shard.timeline.iter().filter(|it| has_final_calls || !it.is_final).map(|it| timed(it));
-        let mut faults: Vec<Timed> = timeline.chain(shard.director.iter().flat_map(|it| it.outstanding())).collect();
+        // A run that ends before its hosts are ready gets the plan of one in which they are ready just then.
+        let mut released = shard.director.as_ref().filter(|director| !director.held().is_empty()).cloned();
+        released.iter_mut().for_each(|director| director.release(self.scheduler.now()));
+        let director = released.as_ref().or(shard.director.as_ref());
+        let mut faults: Vec<Timed> = timeline.chain(director.iter().flat_map(|it| it.outstanding())).collect();
         faults.sort_by_key(|timed| timed.at);
-        if let Some(mut reads) = shard.director.as_ref().and_then(|director| director.outstanding_final_reads()) {
+        for timed in &mut faults {
+            if let (Fault::SharedStart { until, .. }, Some(end)) =
+                (&mut timed.fault, director.and_then(|it| it.shared_until()))
+            {
+                *until = Duration::from_nanos(end);
+            }
+        }
+        if let Some(mut reads) = director.and_then(|director| director.outstanding_final_reads()) {
             if self.settings.plan.is_adaptive() {
                 let last = faults.last().map_or(Duration::ZERO, |last| last.at).min(self.settings.time_limit);
                 reads.at = reads.at.max(last + Duration::from_nanos(1));
@@ -34,8 +45,8 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
     pub(crate) fn scripted_plan(&self) -> Plan {
         let mut plan = self.plan_so_far(true);
         for timed in &mut plan.faults {
-            if let Fault::FinalReads(reads) = &mut timed.fault {
-                reads.peers = Peers::Numbers(Vec::new());
+            if let Fault::FinalReads(FinalReads { peers, .. }) | Fault::AwaitReady { peers } = &mut timed.fault {
+                *peers = Peers::Numbers(Vec::new());
             }
         }
         plan

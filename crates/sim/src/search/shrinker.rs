@@ -271,7 +271,13 @@ impl Shrinker<'_> {
         }
         let until = if candidate.peers < self.best.peers { Instant::MAX } else { self.horizon() };
         let run = self.run(&candidate, until, |_| {});
-        let Some((report, reason)) = run.map(|run| (run.report(), reason(&run))) else { return false };
+        let Some(run) = run else { return false };
+        let (report, reason) = (run.report(), reason(&run));
+        // Hosts that were ready later than before have delayed the entries.
+        if ready_at(&candidate.plan).is_some() {
+            candidate.plan = run.concrete_plan();
+        }
+        drop(run);
         let inputs = |settings: &Settings| settings.plan.faults.iter().filter(|timed| is_input(&timed.fault)).count();
         let has_other_input = inputs(&candidate) != inputs(&self.best) || candidate.parameters != self.best.parameters;
         let is_kept = self.fails(&report)
@@ -349,7 +355,9 @@ impl Shrinker<'_> {
     /// recoveries, starting from the end.
     fn remove_faults(&mut self) -> bool {
         let removable = |plan: &Plan, with_recoveries: bool| -> Vec<usize> {
-            let is_removable = |fault: &Fault| !fault.is_scaffolding() && (with_recoveries || !is_recovery(fault));
+            let is_removable = |fault: &Fault| {
+                !fault.is_scaffolding() && !is_command(fault) && (with_recoveries || !is_recovery(fault))
+            };
             (0..plan.faults.len()).filter(|&index| is_removable(&plan.faults[index].fault)).collect()
         };
         let (mut has_shrunk, mut chunk) = (false, removable(&self.best.plan, false).len().max(1));
@@ -411,8 +419,15 @@ impl Shrinker<'_> {
     /// Shortens the gaps between faults, except for the settling time before a wait. No fault moves before the original
     /// plan's first fault, which preserves the protocol's startup time.
     fn shorten_gaps(&mut self) -> bool {
+        // A command needs the time that the plan has given it.
+        if self.best.plan.faults.iter().any(|timed| is_command(&timed.fault)) {
+            return false;
+        }
         let planned = self.adaptive.plan.faults.iter().filter(|timed| !is_input(&timed.fault));
-        let earliest = planned.map(|timed| timed.at).min().unwrap_or_default();
+        let delay = ready_at(&self.best.plan)
+            .unwrap_or_default()
+            .saturating_sub(ready_at(&self.adaptive.plan).unwrap_or_default());
+        let earliest = planned.map(|timed| timed.at).min().unwrap_or_default() + delay;
         let (mut has_shrunk, mut index) = (false, 0);
         while let Some(timed) = self.best.plan.faults.get(index) {
             let previous =
@@ -464,6 +479,16 @@ impl Shrinker<'_> {
     }
 }
 
+/// Returns the time from which a plan waits for its hosts, if it does.
+fn ready_at(plan: &Plan) -> Option<Duration> {
+    plan.faults.iter().find(|timed| matches!(timed.fault, Fault::AwaitReady { .. })).map(|timed| timed.at)
+}
+
+/// Whether an entry runs a command on a host. Those stay: without its backup, even a correct server restores nothing.
+fn is_command(fault: &Fault) -> bool {
+    matches!(fault, Fault::Request { text, .. } if text.starts_with("run ["))
+}
+
 fn is_rate(timed: &Timed) -> bool {
     matches!(timed.fault, Fault::Link { .. } | Fault::Conditions(_))
 }
@@ -491,7 +516,8 @@ fn restrict(settings: &mut Settings) {
 /// Returns variants of a fault with one peer fewer, half its duration, or an intact disk.
 fn weaker(fault: &Fault, peers: u32) -> Vec<Fault> {
     let mut variants = Vec::new();
-    let is_fixed = matches!(fault, Fault::Partition { .. } | Fault::Link { .. } | Fault::FinalReads(_));
+    let is_fixed =
+        matches!(fault, Fault::Partition { .. } | Fault::Link { .. } | Fault::FinalReads(_) | Fault::AwaitReady { .. });
     for (place, selection) in fault.peers().into_iter().enumerate().filter(|_| !is_fixed && !is_recovery(fault)) {
         let numbers = match selection {
             Peers::Numbers(numbers) if numbers.len() > 1 => numbers.clone(),

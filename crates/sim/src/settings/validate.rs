@@ -42,6 +42,10 @@ impl Settings {
                     format!("{name}() applies to the whole run; give it once, at time 0")
                 }
                 Fault::FinalReads(_) if is_repeated() => format!("{name}() follows the last fault; give it once"),
+                Fault::AwaitReady { .. } if is_repeated() => format!("{name}() is about the first start; give it once"),
+                Fault::AwaitReady { .. } if self.plan.churn.is_some() => {
+                    "churn cannot wait until the hosts are ready; use a nemesis instead".into()
+                }
                 _ => continue,
             };
             return Err(SettingsError::Value { field: format!("plan.faults[{index}]"), why });
@@ -104,6 +108,10 @@ impl Settings {
             Fault::FinalReads(reads) => {
                 span(&format!("{field}.within"), reads.within)?;
                 self.peers(&format!("{field}.peers"), &reads.peers)
+            }
+            Fault::SetCommand { command, .. } if command.is_empty() => wrong("the command is empty"),
+            Fault::SetCommand { peers, .. } | Fault::AwaitReady { peers } => {
+                self.peers(&format!("{field}.peers"), peers)
             }
             Fault::When { nth: 0, .. } => wrong("occurrences are counted from 1"),
             Fault::When { peers, faults, .. } => {

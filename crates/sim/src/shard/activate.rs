@@ -1,6 +1,6 @@
 //! One activation: calls a handler, then applies its effects or holds them until its writes are durable.
 
-use rumormill_core::plan::Situation;
+use rumormill_core::plan::{SharedStart, Situation};
 use rumormill_core::trace::Kind;
 use rumormill_core::{Activation, Context, Instant, PeerId, Wire};
 
@@ -58,18 +58,25 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 peers: self.shared.peers,
                 fault_point: &|name| self.fault_points.reach(time, number, name, self.director.as_deref()),
                 clock_steps: &|| if is_skewed { clock::steps(&self.timeline, &self.happened, number) } else { 0 },
+                command: &|| crate::faults::command_of(&self.timeline, &self.happened, number),
                 has_read: false.into(),
                 situation: Situation {
                     file_system: self.shared.file_system,
                     ending,
                     incarnation,
-                    shared_start: self.shared.shared_start,
+                    shared_start: self
+                        .shared
+                        .shared_start
+                        .map(|it| SharedStart { until: self.network.start.until, ..it }),
                 },
                 delays_stop: &self.delays_stop,
             },
         };
         let wrote = if F::Recorder::ON {
-            let mut buffer = EffectBuffer::<P, true>::new(&mut self.effects, &mut self.targets, self.recorder.kinds());
+            // The error for a host that never gets ready quotes its notes.
+            let is_starting = self.director.as_ref().is_some_and(|director| !director.held().is_empty());
+            let kinds = if is_starting { Kinds::matching(|_| true) } else { self.recorder.kinds() };
+            let mut buffer = EffectBuffer::<P, true>::new(&mut self.effects, &mut self.targets, kinds);
             let handle = || run(&mut cell.state, &mut Context::new(parts, &mut buffer));
             if !self.catches_panics {
                 handle();

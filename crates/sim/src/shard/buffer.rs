@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use rumormill_core::plan::Situation;
 use rumormill_core::trace::{
-    CLIENT, COMPLETED, GAVE_UP, Kind, OMITTED, POSITION, PROGRAM, RANGES, REACHED, ranges_text, related_text,
+    CLIENT, COMPLETED, GAVE_UP, Kind, LABEL, OMITTED, POSITION, PROGRAM, RANGES, REACHED, READY, ranges_text,
+    related_text,
 };
 use rumormill_core::view::{FAILED, INVOKED, RETURNED};
 use rumormill_core::{Effects, Host, Observation, PeerId, Protocol, Signature};
@@ -152,7 +153,8 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
             Observation::Placed { .. } | Observation::Covers { .. } | Observation::Note(_) => Some(Kind::Note),
             // Never skip these notes, because they are the evidence of a run.
             Observation::Published {
-                name: INVOKED | RETURNED | FAILED | GAVE_UP | CLIENT | PROGRAM | OMITTED, ..
+                name: INVOKED | RETURNED | FAILED | GAVE_UP | CLIENT | PROGRAM | OMITTED | LABEL | READY,
+                ..
             } if RECORDING => None,
             Observation::Published { .. } => Some(Kind::Note),
             Observation::Measured { .. } => Some(Kind::Measured),
@@ -210,6 +212,7 @@ pub(crate) struct ShardHost<'a, W> {
     pub(crate) peers: u32,
     pub(crate) fault_point: &'a dyn Fn(&str) -> bool,
     pub(crate) clock_steps: &'a dyn Fn() -> i64,
+    pub(crate) command: &'a dyn Fn() -> Option<Vec<String>>,
     /// Whether the handler has read its disk.
     pub(crate) has_read: Cell<bool>,
     pub(crate) situation: Situation,
@@ -269,6 +272,10 @@ impl<W> Host for ShardHost<'_, W> {
 
     fn situation(&self) -> Situation {
         self.situation
+    }
+
+    fn planned_command(&self) -> Option<Vec<String>> {
+        (self.command)()
     }
 
     fn delay_stop(&self) {

@@ -114,6 +114,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             let scheduled = ScheduledFault::new(at, fault, self.shared.seed, self.shared.peers);
             self.add_fault(Arc::new(scheduled.of_final_reads()));
         }
+        if let Some(until) = director.shared_until() {
+            self.network.start.until = until;
+        }
         director.take_ghost_commands().for_each(|command| self.apply_ghost_command(command));
         if let Some(due) = director.due().filter(|due| self.director_due.is_none_or(|known| *due < known)) {
             self.director_due = Some(due);

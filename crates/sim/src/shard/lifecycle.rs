@@ -1,7 +1,7 @@
 //! Starts and restarts of peers, and the three ways to go down: a power cut, a kill and a graceful stop.
 
 use rumormill_core::Rng;
-use rumormill_core::plan::{DiskFate, DiskFault, Ending, Fault};
+use rumormill_core::plan::{DiskFate, DiskFault, Ending, Fault, Peers};
 use rumormill_core::rng::mix;
 use rumormill_core::trace::Kind;
 
@@ -36,7 +36,10 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Returns whether the peer joins late, because a `Join` fault in the plan defers its start.
     pub(crate) fn joins_later(&self, index: usize) -> bool {
         let number = self.first + index as u32;
+        let names_it = |peers: &Peers| peers.resolve(self.shared.seed, self.shared.peers).contains(&number);
+        let mut held = self.director.iter().flat_map(|director| director.held());
         self.timeline.iter().any(|scheduled| matches!(scheduled.fault, Fault::Join { .. }) && scheduled.names(number))
+            || held.any(|timed| matches!(&timed.fault, Fault::Join { peers } if names_it(peers)))
     }
 
     /// Boots a peer. It must be down, and its protocol state must be newly initialized.
