@@ -14,7 +14,10 @@ use crate::fs::Record;
 use crate::net::Packet;
 
 /// The most losses of one power cut that become notes.
-const LOSSES_MAX: usize = 200;
+const LOSSES_MAX: usize = 10_000;
+
+/// The key of the record which says that a host's set-up has ended. It is no part of the journal.
+const SET_UP: &[u8] = b"the set-up is complete";
 
 /// What a kernel starts from.
 #[derive(Clone, Serialize, Deserialize)]
@@ -85,10 +88,28 @@ impl Driver {
     pub fn boot<P: Protocol>(&mut self, cx: &Context<'_, P>, power_cut_seed: u64, rng: Rng) -> Boot {
         let mut journal = Vec::new();
         cx.scan(b"", |key, record| {
-            self.keys.push(key.into());
-            journal.push(record.into());
+            if key != SET_UP {
+                self.keys.push(key.into());
+                journal.push(record.into());
+            }
         });
         Boot { journal, situation: cx.situation(), power_cut_seed, rng }
+    }
+
+    /// Whether the host's disk has the result of a whole set-up.
+    pub fn is_set_up<P: Protocol>(cx: &Context<'_, P>) -> bool {
+        cx.stored(SET_UP).is_some()
+    }
+
+    /// Records that it has. The journal so far becomes durable first.
+    pub fn mark_set_up<P: Protocol>(cx: &mut Context<'_, P>) {
+        cx.persist(SET_UP, &[]);
+    }
+
+    /// Removes what earlier lives have left, so that a set-up that was interrupted begins anew.
+    pub fn erase<P: Protocol>(&mut self, cx: &mut Context<'_, P>, boot: &mut Boot) {
+        boot.journal.clear();
+        self.keys.drain(..).rev().for_each(|key| cx.forget(&key));
     }
 
     /// Begins an activation. `timer` is the time of the timer that has caused it, if one has.

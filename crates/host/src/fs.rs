@@ -13,6 +13,7 @@ mod extents;
 mod image;
 mod inode;
 mod journal;
+mod listing;
 mod overlay;
 mod paths;
 mod power_cut;
@@ -32,6 +33,7 @@ pub(crate) use inode::{Attributes, FileTime, Inode};
 pub use inode::{FileType, Owner};
 use journal::Event;
 pub use journal::Record;
+pub use listing::Listed;
 pub(crate) use overlay::NoLower;
 pub use overlay::{Lower, LowerFile};
 
@@ -89,16 +91,23 @@ impl FileSystem {
             now: 0,
             journal: Vec::new(),
         };
-        for (path, contents) in initial {
+        files.add_initial(initial.iter().map(|(path, contents)| (&**path, contents.as_bytes())));
+        files
+    }
+
+    /// Adds files with which a host starts. They are durable, and not in the journal.
+    pub(crate) fn add_initial<'a>(&mut self, files: impl Iterator<Item = (&'a str, &'a [u8])>) {
+        for (path, contents) in files {
             for (end, _) in path.match_indices('/') {
-                _ = files.create(ROOT, &path.as_bytes()[..end], true);
+                _ = self.create(ROOT, &path.as_bytes()[..end], true);
             }
-            if let Ok(file) = files.create(ROOT, path.as_bytes(), false) {
-                files.write(file, 0, contents.as_bytes());
+            if let Ok(file) = self.create(ROOT, path.as_bytes(), false) {
+                self.write(file, 0, contents);
             }
         }
-        files.apply(Event::Sync(None));
-        Self { position: 0, journal_bytes: 0, journal: Vec::new(), ..files }
+        self.apply(Event::Sync(None));
+        (self.position, self.journal_bytes) = (0, 0);
+        self.journal.clear();
     }
 
     /// Replays a journal on a file system that starts with these files, given by absolute paths and contents. A path

@@ -13,6 +13,7 @@ pub mod fs;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub mod linux;
 pub mod net;
+pub mod state;
 
 /// An error number, such as `libc::EAGAIN`.
 pub type Errno = i32;

@@ -12,12 +12,14 @@ mod calls;
 mod context;
 mod file;
 mod guest;
+mod inspect;
 mod memory;
 mod prelude;
 mod process;
 mod scheduler;
 mod signal;
 mod socket;
+mod strace;
 mod synthetic;
 mod system;
 mod table;
@@ -34,13 +36,14 @@ use rumormill_core::Rng;
 use crate::driver::{Clocks, Effects, Input};
 use crate::fs::{FileSystem, Node};
 use crate::net::Network;
-pub use boot::{DISK_BYTES, HOME, Machine, Remains, Tenant};
+pub use boot::{DISK_BYTES, HOME, InitialFile, JOB_STREAMS, Machine, Remains, Tenant};
 pub use file::DESCRIPTORS_PER_HOST;
 pub use guest::{
     Call, ClockPage, Completion, Executable, Guest, Handler, MapRequest, NewThread, SharedMemory, Source, Spawn, Step,
     Stop, Tracer,
 };
 pub use process::{Exit, Heritage, Pid, Tid};
+pub use strace::Names;
 use table::Table;
 pub use time::{CLOCK_READ_MAX, JIFFY};
 
@@ -82,6 +85,7 @@ pub struct Kernel {
     exits: Vec<Exit>,
     /// What the program has done that is not simulated, if no call of it was there to refuse.
     refusal: Option<&'static str>,
+    call_log: Option<Box<strace::CallLog>>,
 }
 
 impl Kernel {

@@ -7,6 +7,7 @@
 
 mod address;
 mod delivery;
+mod listing;
 mod options;
 mod packet;
 mod ports;

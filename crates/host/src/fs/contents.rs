@@ -90,7 +90,7 @@ impl Contents {
     }
 
     /// Returns the bytes that may differ from zero, with their offsets.
-    pub(crate) fn chunks(&self) -> impl Iterator<Item = (usize, &[u8])> {
+    pub fn chunks(&self) -> impl Iterator<Item = (usize, &[u8])> {
         self.pages.iter().filter(|(_, page)| !page.is_empty()).map(|(number, page)| (number * PAGE_BYTES, &**page))
     }
 

@@ -42,6 +42,10 @@ impl Disk {
         Self { durable, unsynced: Vec::new(), dirty_bytes: 0, has_doomed_data: false }
     }
 
+    pub fn unsynced(&self) -> &[Unsynced] {
+        &self.unsynced
+    }
+
     /// Whether a power cut would change nothing.
     pub fn is_clean(&self) -> bool {
         self.unsynced.is_empty() && !self.has_doomed_data

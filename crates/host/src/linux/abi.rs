@@ -5,6 +5,7 @@ mod structures;
 #[cfg(test)]
 mod tests;
 
+use std::any::TypeId;
 use std::marker::PhantomData;
 
 use bytemuck::Pod;
@@ -13,14 +14,31 @@ use super::prelude::*;
 pub use network::*;
 pub use structures::*;
 
+/// What kind of value an argument is.
+#[derive(Clone, Copy)]
+pub enum Shape {
+    /// An integer, with the function that reads it from a register.
+    Integer(fn(u64) -> i128),
+    Descriptor,
+    /// A pointer to this type.
+    Pointer(TypeId),
+    /// Flags, with the function that returns their names and the other bits.
+    Flags(fn(u32) -> (Vec<&'static str>, u32)),
+}
+
 /// A value that a register can carry to a handler.
 pub trait Argument: Sized {
+    /// How a log of calls shows it.
+    const SHAPE: Shape;
+
     fn decode(register: u64) -> Result<Self>;
 }
 
 macro_rules! integer_arguments {
     ($($integer:ty)*) => {$(
         impl Argument for $integer {
+            const SHAPE: Shape = Shape::Integer(|register| register as Self as i128);
+
             /// As in C, a narrower type ignores the upper bits.
             fn decode(register: u64) -> Result<Self> {
                 Ok(register as Self)
@@ -42,6 +60,8 @@ impl Fd {
 }
 
 impl Argument for Fd {
+    const SHAPE: Shape = Shape::Descriptor;
+
     fn decode(register: u64) -> Result<Self> {
         i32::decode(register).map(Self)
     }
@@ -79,7 +99,9 @@ impl<T> Pointer<T> {
     }
 }
 
-impl<T> Argument for Pointer<T> {
+impl<T: 'static> Argument for Pointer<T> {
+    const SHAPE: Shape = Shape::Pointer(TypeId::of::<T>());
+
     fn decode(register: u64) -> Result<Self> {
         Ok(Self::new(register))
     }
@@ -98,6 +120,11 @@ macro_rules! flags {
         }
 
         impl $crate::linux::abi::Argument for $name {
+            const SHAPE: $crate::linux::abi::Shape = $crate::linux::abi::Shape::Flags(|bits| {
+                let mut names = Self::from_bits_retain(bits).iter_names();
+                (names.by_ref().map(|(name, _)| name).collect(), names.remaining().bits())
+            });
+
             fn decode(register: u64) -> Result<Self> {
                 let flags = Self::from_bits_truncate(register as u32);
                 let errno: Option<Errno> = $errno;

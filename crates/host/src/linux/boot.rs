@@ -1,6 +1,7 @@
 //! Starts a kernel and its first process.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use rumormill_core::Rng;
 
@@ -17,6 +18,20 @@ pub const HOME: &str = "/host";
 
 /// The default size of a host's disk.
 pub const DISK_BYTES: u64 = 2 << 30;
+
+/// The streams with which a guest gets the standard output and error of a [job](Kernel::start_job).
+pub const JOB_STREAMS: [u8; 2] = [5, 6];
+
+/// A file of any contents with which a host starts.
+#[derive(Hash)]
+pub struct InitialFile {
+    /// Its absolute path. One that ends with a slash is a directory.
+    pub path: String,
+    /// Its bytes.
+    pub contents: Vec<u8>,
+    /// Its permissions.
+    pub mode: u32,
+}
 
 /// The identity of a host, and its differences from others.
 #[derive(Clone)]
@@ -42,6 +57,8 @@ pub enum Tenant {
     Programs {
         /// The absolute paths and the contents of the files with which the host starts.
         files: Vec<(String, String)>,
+        /// Further ones. They do not replace those of `files`.
+        copies: Arc<[InitialFile]>,
         /// Whether the command runs as root, and not as the ordinary user 1000.
         is_root: bool,
         /// Whether threads are sometimes late, as on a busy machine, and epoll lists ready files in any order.
@@ -80,10 +97,16 @@ impl Machine {
 
     fn initial_files(&self, boot: &Boot) -> FileSystem {
         let model = boot.situation.file_system;
-        let Tenant::Programs { files, .. } = &self.tenant else { return FileSystem::new(&[], self.owner(), model) };
+        let Tenant::Programs { files, copies, .. } = &self.tenant else {
+            return FileSystem::new(&[], self.owner(), model);
+        };
         // What a power cut tears depends on the numbers of nodes, so a run of release 0.1.2 gets no further ones.
         let tmpfs = model.map(|_| ("/run/shm/".into(), String::new()));
         let mut files = FileSystem::new(&[files, tmpfs.as_slice()].concat(), self.owner(), model);
+        files.add_initial(copies.iter().map(|copy| (&*copy.path, &*copy.contents)));
+        for copy in copies.iter() {
+            files.prepare(&copy.path, |inode| inode.attributes.mode = copy.mode);
+        }
         for path in ["/", "/etc", "/run", "/tmp"] {
             files.merge(path);
         }
@@ -130,6 +153,7 @@ impl Kernel {
             losses,
             exits: Vec::new(),
             refusal: remains.refusal,
+            call_log: None,
         };
         if let Tenant::Programs { has_jitter: true, .. } = kernel.machine.tenant {
             kernel.scheduler.jitter = Some(Jitter::draw(&mut rng));
@@ -145,7 +169,7 @@ impl Kernel {
         kernel
     }
 
-    /// Executes a command in the tracer's new process `pid`. The host must have no other process.
+    /// Executes a command in the tracer's new process `pid`.
     ///
     /// # Errors
     /// Those of execve(2).
@@ -157,6 +181,40 @@ impl Kernel {
         environment: &[String],
     ) -> Result<(), Errno> {
         self.add_command_process(pid);
+        self.execute(guest, pid, command, environment)
+    }
+
+    /// Returns an id for a new process, which is `least` if the host has had none.
+    #[must_use]
+    pub fn free_pid(&self, least: Pid) -> Pid {
+        least.max(self.last_id + 1)
+    }
+
+    /// Like [`Kernel::start_command`], for a job: a command that runs beside the host's own, without any input.
+    ///
+    /// # Errors
+    /// Those of execve(2). The process has then ended.
+    pub fn start_job(
+        &mut self,
+        guest: &mut dyn Guest,
+        pid: Pid,
+        command: &[String],
+        environment: &[String],
+    ) -> Result<(), Errno> {
+        self.add_process(pid, NewThread { id: pid, exit_word: 0 }, self.home());
+        // The id before its own may be that of one of the server's groups.
+        (self.processes[pid].group, self.processes[pid].session) = (pid, pid);
+        self.open_standard_streams(pid, false, JOB_STREAMS);
+        self.execute(guest, pid, command, environment).inspect_err(|_| _ = self.end_process(guest, pid, 0))
+    }
+
+    fn execute(
+        &mut self,
+        guest: &mut dyn Guest,
+        pid: Pid,
+        command: &[String],
+        environment: &[String],
+    ) -> Result<(), Errno> {
         let bytes = |words: &[String]| words.iter().map(|word| word.as_bytes().to_vec()).collect::<Vec<_>>();
         let mut cx = Context::new(self, guest, pid, pid);
         let path = command.first().ok_or(ENOENT)?.as_bytes();
@@ -164,13 +222,21 @@ impl Kernel {
         place.and_then(|place| cx.exec(place, path, bytes(command), bytes(environment))).map_err(Error::errno)
     }
 
+    fn home(&self) -> Node {
+        self.files.lookup(ROOT, HOME.as_bytes()).unwrap_or(ROOT)
+    }
+
     pub(super) fn add_command_process(&mut self, pid: Pid) {
-        let home = self.files.lookup(ROOT, HOME.as_bytes()).unwrap_or(ROOT);
-        self.add_first_process(pid, NewThread { id: pid, exit_word: 0 }, home);
+        self.add_first_process(pid, NewThread { id: pid, exit_word: 0 }, self.home());
     }
 
     fn add_first_process(&mut self, pid: Pid, main: NewThread, directory: Node) {
         self.first_pid = pid;
+        self.add_process(pid, main, directory);
+        self.open_standard_streams(pid, self.machine.runs_programs(), [1, 2]);
+    }
+
+    fn add_process(&mut self, pid: Pid, main: NewThread, directory: Node) {
         self.last_id = pid;
         let process = Process::first(pid, self.machine.owner(), directory, self.clocks.monotonic);
         for place in process.places() {
@@ -178,7 +244,6 @@ impl Kernel {
         }
         self.processes.insert(pid, process);
         self.threads.insert(main.id, Thread::new(pid, main.exit_word));
-        self.open_standard_streams(pid);
     }
 
     /// Draws the further choices of the scheduler and the network from another stream.

@@ -4,7 +4,7 @@ mod rows;
 #[cfg(test)]
 mod tests;
 
-use super::abi::Argument;
+use super::abi::{Argument, Shape};
 use super::prelude::*;
 use super::wait::State;
 use super::{Call, Completion};
@@ -13,7 +13,11 @@ use rows::ROWS;
 /// One more than the highest number in Linux 6.1.
 const NUMBERS: usize = 451;
 
-type Entry = fn(&mut Context<'_>, [u64; 6]) -> Result<State>;
+#[derive(Clone, Copy)]
+struct Entry {
+    perform: fn(&mut Context<'_>, [u64; 6]) -> Result<State>,
+    shapes: &'static [Shape],
+}
 
 struct Row {
     number: i64,
@@ -65,6 +69,14 @@ impl Call {
         self.row().map_or("a call that Linux 6.1 does not have", Row::name)
     }
 
+    /// Returns the shapes of the arguments that the call's handler reads, if it has one.
+    pub(super) fn shapes(self) -> Option<&'static [Shape]> {
+        match self.row()?.support {
+            Support::Whole(entry) | Support::Partial(entry, _) => Some(entry.shapes),
+            _ => None,
+        }
+    }
+
     /// Returns the numbers of the calls that a tracer leaves to the real kernel.
     pub fn native_numbers() -> impl Iterator<Item = i64> {
         ROWS.iter().filter(|row| matches!(row.support, Support::Native)).map(|row| row.number)
@@ -75,7 +87,7 @@ impl Call {
 pub fn dispatch(cx: &mut Context<'_>, call: Call) -> Result<State> {
     let Some(row) = call.row() else { return cx.decline(call.name(), ENOSYS) };
     match row.support {
-        Support::Whole(entry) | Support::Partial(entry, _) => entry(cx, call.1),
+        Support::Whole(entry) | Support::Partial(entry, _) => (entry.perform)(cx, call.1),
         // A guest without a tracer has no signal handlers, and so never needs their stack.
         Support::Native if call.0 == libc::SYS_sigaltstack => Ok(().into_state()),
         Support::Ignored(_) => {
@@ -129,7 +141,13 @@ integer_outcomes!(i32 u32 u64 usize);
 
 /// A function whose parameters after the context are a call's arguments.
 trait Handler<Arguments> {
+    const SHAPES: &'static [Shape];
+
     fn handle(self, cx: &mut Context<'_>, registers: [u64; 6]) -> Result<State>;
+}
+
+const fn shapes_of<Arguments, Function: Handler<Arguments>>(_: &Function) -> &'static [Shape] {
+    Function::SHAPES
 }
 
 macro_rules! handlers {
@@ -138,6 +156,8 @@ macro_rules! handlers {
         where
             Function: FnOnce(&mut Context<'_>, $($argument),*) -> Result<Output>,
         {
+            const SHAPES: &'static [Shape] = &[$($argument::SHAPE),*];
+
             fn handle(self, cx: &mut Context<'_>, _registers: [u64; 6]) -> Result<State> {
                 self(cx, $($argument::decode(_registers[$index])?),*).map(Output::into_state)
             }

@@ -39,6 +39,9 @@ pub trait Guest {
     /// Takes what the program has written to its standard output (1) or error (2).
     fn output(&mut self, stream: u8, text: &[u8]);
 
+    /// Learns that a process is about to end, while it still has its memory.
+    fn ending(&mut self, _: super::Exit) {}
+
     /// Returns the page from which the next thread reads the clocks without a call, if the guest has one.
     fn clock_page(&mut self) -> Option<&mut ClockPage> {
         None

@@ -261,10 +261,12 @@ pub fn failure(errno: Errno) -> Completion {
 
 impl Context<'_> {
     fn resume(&mut self, completion: Completion) -> Result<(), Stop> {
+        self.log_result(completion);
         let Some(completion) = self.handle_signals(completion)? else { return Ok(()) };
         self.thread_mut().state = State::Ready(Completion::Unchanged);
         match self.resume_with_clocks(completion) {
             Step::Call(call) => {
+                self.log_call(call);
                 self.kernel.charge(self.tid, CALL_CPU_TIME);
                 // A loop that yields may look at the clock too.
                 if ![libc::SYS_sched_yield, libc::SYS_clock_gettime, libc::SYS_gettimeofday].contains(&call.0) {
@@ -315,6 +317,9 @@ impl Context<'_> {
             }
             Err(Error::Stop(stop)) => return Err(stop),
         };
+        if let State::Ready(completion) = state {
+            self.log_result(completion);
+        }
         self.set_state(state);
         Ok(())
     }

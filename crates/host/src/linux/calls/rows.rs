@@ -5,7 +5,7 @@
 use libc::*;
 
 use super::Support::{self, Declined, Ignored, Native, Refused};
-use super::{Handler, Row};
+use super::{Entry, Handler, Row, shapes_of};
 use crate::linux::file::{
     aio, control, descriptors, directory, epoll, eventfd, inotify, io, locks, pidfd, pipe, poll, regular, signalfd,
     splice, sync, timerfd,
@@ -30,15 +30,21 @@ const OLDER: Support = Declined(ENOSYS, "`ENOSYS`, as on an older kernel");
 const GONE: Support = Declined(ENOSYS, "`ENOSYS`, as on every current kernel");
 const UNPRIVILEGED: Support = Declined(EPERM, "`EPERM`, as in a container");
 
+macro_rules! entry {
+    ($handler:path) => {
+        Entry { perform: |cx, registers| $handler.handle(cx, registers), shapes: shapes_of(&$handler) }
+    };
+}
+
 macro_rules! whole {
     ($handler:path) => {
-        Support::Whole(|cx, registers| $handler.handle(cx, registers))
+        Support::Whole(entry!($handler))
     };
 }
 
 macro_rules! partial {
     ($handler:path, $missing:literal) => {
-        Support::Partial(|cx, registers| $handler.handle(cx, registers), $missing)
+        Support::Partial(entry!($handler), $missing)
     };
 }
 

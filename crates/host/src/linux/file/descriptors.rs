@@ -65,14 +65,14 @@ impl Descriptors {
 }
 
 impl Kernel {
-    pub(in crate::linux) fn open_standard_streams(&mut self, pid: Pid) {
-        let input = if self.machine.runs_programs() {
+    pub(in crate::linux) fn open_standard_streams(&mut self, pid: Pid, has_input: bool, outputs: [u8; 2]) {
+        let input = if has_input {
             self.open_input()
         } else {
             self.create_file(Kind::Device(Device::Null), OpenFlags::O_RDWR, None)
         };
         let outputs =
-            [1, 2].map(|stream| self.create_file(Kind::Device(Device::Output(stream)), OpenFlags::O_WRONLY, None));
+            outputs.map(|stream| self.create_file(Kind::Device(Device::Output(stream)), OpenFlags::O_WRONLY, None));
         for (number, file) in (0..).zip([input].into_iter().chain(outputs)) {
             self.set_descriptor(pid, Fd(number), Some(Descriptor { file: file.id, closes_on_exec: false }));
         }

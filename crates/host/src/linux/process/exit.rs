@@ -39,6 +39,24 @@ pub struct Exit {
 }
 
 impl Exit {
+    /// Returns the id of the process.
+    #[must_use]
+    pub fn pid(self) -> Pid {
+        self.pid
+    }
+
+    /// Returns the signal that has killed it, if one has.
+    #[must_use]
+    pub fn signal(self) -> Option<i32> {
+        Some(WTERMSIG(self.status)).filter(|signal| *signal != 0)
+    }
+
+    /// Returns its exit code as a shell reports it: after a signal, 128 more than that.
+    #[must_use]
+    pub fn code(self) -> i32 {
+        self.signal().map_or(WEXITSTATUS(self.status), |signal| 128 + signal)
+    }
+
     /// Whether it is the process that the host started with, and has not exited with the code 0.
     #[must_use]
     pub fn fails_the_command(self) -> bool {
@@ -140,6 +158,8 @@ impl Kernel {
             libc::SIGABRT => return Err(Stop::Failed("aborted".into())),
             _ => return Err(Stop::Failed(exit.to_string())),
         }
+        guest.ending(exit);
+        self.log_end(exit);
         for tid in self.threads_of(pid) {
             Context::new(self, guest, pid, tid).release_robust_futexes();
             self.remove_thread(tid);
@@ -215,6 +235,16 @@ impl Kernel {
     pub(in crate::linux) fn kill_all(&mut self, guest: &mut dyn Guest) -> Result<(), Stop> {
         // The status is 0, because it is not the program that has failed.
         self.processes.keys_where(|_| true).into_iter().try_for_each(|pid| self.end_process(guest, pid, 0))
+    }
+
+    /// Sends a signal to the process of the host's command or, if that has ended, to the daemons that it has left.
+    pub fn signal_command(&mut self, signal: i32, is_job: impl Fn(Pid) -> bool) {
+        let mut receivers = self.processes.keys_where(|process| process.parent == INIT);
+        let has_first = receivers.contains(&self.first_pid);
+        receivers.retain(|pid| if has_first { *pid == self.first_pid } else { !is_job(*pid) });
+        for pid in receivers {
+            self.send_signal(Target::Process(pid), SignalInfo { signal, pid_or_timer: INIT, ..Zeroable::zeroed() });
+        }
     }
 
     /// Like systemd, this also continues the processes that are stopped.

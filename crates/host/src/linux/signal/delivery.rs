@@ -17,6 +17,7 @@ impl Context<'_> {
         loop {
             let deliverable = self.kernel.deliverable(self.tid).fold(SignalSet(0), SignalSet::with);
             let Some(info) = (deliverable.0 != 0).then(|| self.take_signal(deliverable)).flatten() else { break };
+            self.kernel.log_signal(self.tid, info.signal);
             match self.process().signals.disposition(info.signal) {
                 Disposition::Handle => {
                     self.enter_handler(completion, &info, false)?;
@@ -35,6 +36,7 @@ impl Context<'_> {
 
     /// A fault cannot wait, so without a handler that may run now it kills the process: see sigprocmask(2).
     pub fn handle_fault(&mut self, signal: i32, code: i32) -> Result<(), Stop> {
+        self.kernel.log_signal(self.tid, signal);
         let has_handler = self.process().signals.disposition(signal) == Disposition::Handle;
         if has_handler && !self.thread().signals.mask.contains(signal) {
             self.enter_handler(Completion::Unchanged, &SignalInfo { signal, code, ..Zeroable::zeroed() }, true)

@@ -1,0 +1,59 @@
+//! Looks at a kernel without changing it.
+
+use super::process::Life;
+use super::wait::{State, Then, Wait};
+use super::{Guest, Kernel, Pid, Tid};
+use crate::driver::Clocks;
+use crate::fs::FileSystem;
+use crate::state::{HostState, ProcessState, ThreadState};
+
+impl Kernel {
+    /// Returns the clocks as they were when it last ran.
+    #[must_use]
+    pub fn clocks(&self) -> Clocks {
+        self.clocks
+    }
+
+    /// Whether a program accepts connections or datagrams at this port.
+    #[must_use]
+    pub fn listens_at(&self, port: u16) -> bool {
+        self.network.listens_at(port)
+    }
+
+    /// Returns a copy of the files, with what the processes have stored in mapped ones.
+    pub fn files(&self, guest: &mut dyn Guest) -> FileSystem {
+        let mut copy = self.clone();
+        copy.write_back_all(guest);
+        copy.files
+    }
+
+    /// Returns the host's processes, sockets and files.
+    pub fn state(&self, guest: &mut dyn Guest) -> HostState {
+        let living = self.processes.keys_where(|process| process.life != Life::Zombie);
+        HostState {
+            is_up: true,
+            processes: living.into_iter().map(|pid| self.process_state(guest, pid)).collect(),
+            sockets: self.network.states(),
+            files: self.files(guest).states(),
+        }
+    }
+
+    fn process_state(&self, guest: &mut dyn Guest, pid: Pid) -> ProcessState {
+        let line = guest.tracer().map(|tracer| tracer.command_line(pid)).unwrap_or_default();
+        // A server that sets its title pads it.
+        let words = line.split(|byte| *byte == 0).map(<[u8]>::trim_ascii_end).filter(|word| !word.is_empty());
+        ProcessState {
+            pid,
+            parent: self.processes[pid].parent,
+            command: words.map(|word| String::from_utf8_lossy(word).into()).collect(),
+            threads: self.threads_of(pid).into_iter().map(|tid| self.thread_state(tid)).collect(),
+        }
+    }
+
+    fn thread_state(&self, tid: Tid) -> ThreadState {
+        let thread = &self.threads[tid];
+        let is_syncing = matches!(thread.state, State::Waiting(Wait { then: Then::Sync(..), .. }));
+        let call = thread.unfinished.map(|it| it.call.name()).or(is_syncing.then_some("a sync"));
+        ThreadState { tid, call: call.map(String::from) }
+    }
+}

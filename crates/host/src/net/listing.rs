@@ -1,0 +1,38 @@
+//! Lists a host's sockets.
+
+use super::{Kind, Network, Phase, Socket, SocketId};
+use crate::state::SocketState;
+
+impl Network {
+    /// Whether connections or datagrams are accepted at this port.
+    pub(crate) fn listens_at(&self, port: u16) -> bool {
+        let accepts = |socket: &&Socket| matches!(socket.kind, Kind::Listener { .. } | Kind::Datagram(_));
+        self.sockets.values().filter(accepts).any(|socket| socket.local.is_some_and(|local| local.port() == port))
+    }
+
+    pub(crate) fn states(&self) -> Vec<SocketState> {
+        self.sockets.iter().filter_map(|(id, socket)| self.state(*id, socket)).collect()
+    }
+
+    fn state(&self, id: SocketId, socket: &Socket) -> Option<SocketState> {
+        Some(SocketState {
+            protocol: if socket.is_datagram() { "udp" } else { "tcp" },
+            state: match self.phase(id) {
+                _ if socket.is_datagram() && socket.remote.is_some() => "ESTAB",
+                Phase::Established => "ESTAB",
+                Phase::SynSent => "SYN-SENT",
+                Phase::SynReceived => "SYN-RECV",
+                Phase::FinWait1 => "FIN-WAIT-1",
+                Phase::FinWait2 => "FIN-WAIT-2",
+                Phase::Closed => "UNCONN",
+                Phase::CloseWait => "CLOSE-WAIT",
+                Phase::LastAck => "LAST-ACK",
+                Phase::Listen => "LISTEN",
+            },
+            local: socket.local?.to_string(),
+            remote: socket.remote.map(|remote| remote.to_string()),
+            unread: self.unread(id).unwrap_or(0),
+            unacknowledged: self.unacknowledged(id),
+        })
+    }
+}
