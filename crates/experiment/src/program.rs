@@ -55,13 +55,20 @@ impl Program {
         Self { kind: ProgramKind::LockStep, name, command, folder, timeout: None, arguments: Map::new() }
     }
 
+    /// Returns the names of the hosts of `servers(..)`, in the order of their numbers.
+    #[must_use]
+    pub fn host_names(&self) -> Vec<String> {
+        let hosts = self.arguments.get("hosts").and_then(Value::as_array).into_iter().flatten();
+        hosts.map(|host| host["name"].as_str().unwrap_or_default().into()).collect()
+    }
+
     /// Whether this experiment source declares an external program.
     #[must_use]
     pub fn is_named_by(source: &str) -> bool {
         Self::named_by(source).is_some()
     }
 
-    fn named_by(source: &str) -> Option<Self> {
+    pub(crate) fn named_by(source: &str) -> Option<Self> {
         // Search for the function names first, because evaluating the file takes longer than most runs.
         ["python", "lock_step", "program", "servers", "maelstrom"]
             .iter()

@@ -4,13 +4,13 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use rumormill_core::plan::{
-    Churn, Conditions, DiskFate, DiskFault, Fault, Intercept, Latency, Messages, Peers, Plan, Timed, Trigger,
+    Churn, Conditions, DiskFate, DiskFault, Fault, Intercept, Latency, Messages, Peers, Timed, Trigger,
 };
 use rumormill_core::property::Gap;
 use rumormill_core::{Topology, Value};
 use serde_json::Value as Json;
 
-use super::{Experiment, Kind, Parameter, Setup, Values};
+use super::{Experiment, Kind, Parameter, Program, Setup, Values};
 
 /// The topic of every file that is written here.
 const SAVED_TOPIC: &str = "Saved runs";
@@ -71,9 +71,10 @@ impl Experiment {
         field("topology", &topology(setup.topology));
         let disk = setup.plan.disk;
         field("disk", &format!("disk({}, keeps_unsynced = {:?})", span(disk.latency), disk.keeps_unsynced));
-        field("faults", &list(faults(&setup.plan)));
+        let hosts = Program::named_by(&self.source).map(|program| program.host_names()).unwrap_or_default();
+        field("faults", &list(setup.plan.schedule().into_iter().map(|it| timed(it, &hosts))));
         if let Some(churn) = &setup.plan.churn {
-            field("churn", &self::churn(churn));
+            field("churn", &self::churn(churn, &hosts));
         }
         let limit = span(setup.stop.time_limit);
         field(
@@ -224,55 +225,52 @@ fn topology(topology: Topology) -> String {
     }
 }
 
-fn faults(plan: &Plan) -> impl Iterator<Item = String> {
-    plan.schedule().into_iter().map(timed)
+fn timed(timed: &Timed, hosts: &[String]) -> String {
+    format!("at({}, {})", span(timed.at), fault(&timed.fault, hosts))
 }
 
-fn timed(timed: &Timed) -> String {
-    format!("at({}, {})", span(timed.at), fault(&timed.fault))
-}
-
-fn fault(fault: &Fault) -> String {
+fn fault(fault: &Fault, hosts: &[String]) -> String {
+    let named = |selection| peers(selection, hosts);
     match fault {
         Fault::Partition { groups } => {
-            format!("partition({})", groups.iter().map(peers).collect::<Vec<_>>().join(", "))
+            format!("partition({})", groups.iter().map(named).collect::<Vec<_>>().join(", "))
         }
         Fault::Cut { from, to, both } => {
-            format!("cut({}, {}, both = {})", peers(from), peers(to), if *both { "True" } else { "False" })
+            format!("cut({}, {}, both = {})", named(from), named(to), if *both { "True" } else { "False" })
         }
-        Fault::Link { from, to, conditions: None } => format!("link({}, {}, None)", peers(from), peers(to)),
+        Fault::Link { from, to, conditions: None } => format!("link({}, {}, None)", named(from), named(to)),
         Fault::Link { from, to, conditions: Some(holds) } => {
-            format!("link({}, {}, {})", peers(from), peers(to), parts_or_no_loss(holds))
+            format!("link({}, {}, {})", named(from), named(to), parts_or_no_loss(holds))
         }
         Fault::Conditions(holds) => format!("conditions({})", parts_or_no_loss(holds)),
-        Fault::Crash { peers } | Fault::Kill { peers } => format!("{}({})", fault.name(), self::peers(peers)),
-        Fault::Restart { peers, disk } => format!("restart({}, disk = {})", self::peers(peers), fate(*disk)),
+        Fault::Crash { peers } | Fault::Kill { peers } => format!("{}({})", fault.name(), named(peers)),
+        Fault::Restart { peers, disk } => format!("restart({}, disk = {})", named(peers), fate(*disk)),
         Fault::Disk { peers, fault: DiskFault::RollBack { detected: false } } => {
-            format!("roll_back_disk({}, detected = False)", self::peers(peers))
+            format!("roll_back_disk({}, detected = False)", named(peers))
         }
         Fault::Disk { peers, fault: DiskFault::LoseTail { commits } } => {
-            format!("lose_tail({}, commits = {commits})", self::peers(peers))
+            format!("lose_tail({}, commits = {commits})", named(peers))
         }
         Fault::Disk { peers, fault: DiskFault::LosePending { writes } } => {
-            format!("lose_pending({}, writes = {writes})", self::peers(peers))
+            format!("lose_pending({}, writes = {writes})", named(peers))
         }
-        Fault::Reseed { peers, seed } => format!("reseed({}, {seed})", self::peers(peers)),
-        Fault::Shutdown { peers } | Fault::Disk { peers, .. } => format!("{}({})", fault.name(), self::peers(peers)),
-        Fault::Pause { peers } => format!("pause({})", self::peers(peers)),
-        Fault::Resume { peers } => format!("resume({})", self::peers(peers)),
-        Fault::Slow { peers, by } => format!("slow({}, {})", self::peers(peers), span(*by)),
+        Fault::Reseed { peers, seed } => format!("reseed({}, {seed})", named(peers)),
+        Fault::Shutdown { peers } | Fault::Disk { peers, .. } => format!("{}({})", fault.name(), named(peers)),
+        Fault::Pause { peers } => format!("pause({})", named(peers)),
+        Fault::Resume { peers } => format!("resume({})", named(peers)),
+        Fault::Slow { peers, by } => format!("slow({}, {})", named(peers), span(*by)),
         Fault::Clock { peers, offset_ns, drift_ppm } => {
             let sign = if *offset_ns < 0 { "-" } else { "" };
             let offset = humantime::format_duration(Duration::from_nanos(offset_ns.unsigned_abs()));
-            format!("clock({}, \"{sign}{offset}\", {drift_ppm})", self::peers(peers))
+            format!("clock({}, \"{sign}{offset}\", {drift_ppm})", named(peers))
         }
         Fault::Nat { peers, kind, timeout } => {
-            format!("nat({}, {}, timeout = {})", self::peers(peers), quote(kind.name()), span(*timeout))
+            format!("nat({}, {}, timeout = {})", named(peers), quote(kind.name()), span(*timeout))
         }
         Fault::Sessions { timeout } => format!("sessions(timeout = {})", span(*timeout)),
-        Fault::FaultPoint { peers, name } => format!("fault_point({}, {})", quote(name), self::peers(peers)),
-        Fault::Join { peers } => format!("join({})", self::peers(peers)),
-        Fault::Request { peers, text } => format!("request({}, {})", self::peers(peers), quote(text)),
+        Fault::FaultPoint { peers, name } => format!("fault_point({}, {})", quote(name), named(peers)),
+        Fault::Join { peers } => format!("join({})", named(peers)),
+        Fault::Request { peers, text } => format!("request({}, {})", named(peers), quote(text)),
         Fault::Set { parameters } => {
             let changes = parameters.0.iter().map(|(name, value)| format!("{name} = {}", change(value)));
             format!("set({})", changes.collect::<Vec<_>>().join(", "))
@@ -286,7 +284,7 @@ fn fault(fault: &Fault) -> String {
                 | Intercept::HoldFor(length) => format!(", {}", span(*length)),
                 _ => String::new(),
             };
-            format!("{}(messages({}, {}{kind}){length})", fault.name(), peers(from), peers(to))
+            format!("{}(messages({}, {}{kind}){length})", fault.name(), named(from), named(to))
         }
         Fault::When { trigger, peers, nth, faults } => {
             let trigger = match trigger {
@@ -295,28 +293,32 @@ fn fault(fault: &Fault) -> String {
                 Trigger::Entered(state) => format!("entered({})", quote(state)),
                 _ => "after_write()".into(),
             };
-            let faults: String = faults.iter().map(|timed| format!("{}, ", self::timed(timed))).collect();
-            format!("when({trigger}, {faults}peers = {}, nth = {nth})", self::peers(peers))
+            let faults: String = faults.iter().map(|timed| format!("{}, ", self::timed(timed, hosts))).collect();
+            format!("when({trigger}, {faults}peers = {}, nth = {nth})", named(peers))
         }
         Fault::Nemesis(nemesis) => format!(
             "nemesis({}, settle = {}, kinds = [{}], peers = {}{}, lose_disks = {}, requests = [{}])",
             span(nemesis.duration),
             span(nemesis.settle),
             nemesis.kinds.iter().map(|kind| quote(kind.name())).collect::<Vec<_>>().join(", "),
-            peers(&nemesis.peers),
+            named(&nemesis.peers),
             nemesis.down_max.map(|most| format!(", down_max = {most}")).unwrap_or_default(),
-            peers(&nemesis.lose_disks),
+            named(&nemesis.lose_disks),
             nemesis.requests.iter().map(|text| quote(text)).collect::<Vec<_>>().join(", "),
         ),
         Fault::Clients(clients) => {
             let (count, duration, timeout) = (clients.count, span(clients.duration), span(clients.timeout));
-            format!("clients({count}, {duration}, timeout = {timeout}, peers = {})", peers(&clients.peers))
+            format!("clients({count}, {duration}, timeout = {timeout}, peers = {})", named(&clients.peers))
         }
         Fault::FinalReads(reads) => {
-            format!("final_reads(within = {}, peers = {})", span(reads.within), peers(&reads.peers))
+            format!("final_reads(within = {}, peers = {})", span(reads.within), named(&reads.peers))
         }
         Fault::FileSystem(model) => format!("file_system({})", quote(model.name())),
         Fault::SharedStart { until, seeds } => format!("shared_start({}, seeds = {seeds})", span(*until)),
+        Fault::AwaitReady { peers } => format!("await_ready({})", named(peers)),
+        Fault::SetCommand { peers, command } => {
+            format!("set_command({}, {})", named(peers), crate::program::literal(&command.clone().into()))
+        }
         Fault::EventLimit { events } => format!("event_limit({events})"),
         _ => format!("{}()", fault.name()),
     }
@@ -338,11 +340,11 @@ fn change(value: &Value) -> String {
     }
 }
 
-fn churn(churn: &Churn) -> String {
+fn churn(churn: &Churn, hosts: &[String]) -> String {
     match churn {
         Churn::Exponential { mean_up, mean_down, peers, disk, until } => {
             let (up, down, until) = (span(*mean_up), span(*mean_down), span(*until));
-            let (peers, disk) = (self::peers(peers), fate(*disk));
+            let (peers, disk) = (self::peers(peers, hosts), fate(*disk));
             format!("churn(up = {up}, down = {down}, until = {until}, peers = {peers}, disk = {disk})")
         }
         Churn::Schedule { absences, disk } => {
@@ -362,10 +364,13 @@ fn fate(disk: DiskFate) -> &'static str {
     }
 }
 
-fn peers(peers: &Peers) -> String {
+/// Writes a selection, with the names of `hosts` for their numbers.
+fn peers(peers: &Peers, hosts: &[String]) -> String {
     match peers {
         Peers::Numbers(numbers) => {
-            format!("peers({})", numbers.iter().map(u32::to_string).collect::<Vec<_>>().join(", "))
+            let name =
+                |&number: &u32| hosts.get((number as usize).wrapping_sub(1)).map_or(number.to_string(), |it| quote(it));
+            format!("peers({})", numbers.iter().map(name).collect::<Vec<_>>().join(", "))
         }
         Peers::Share { from, to } => format!("share({from:?}, {to:?})"),
         Peers::Random { count, draw } => format!("random_peers({count}, {draw})"),

@@ -134,14 +134,12 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         };
         anyhow::ensure!(!faults.items.is_empty(), "when() needs a fault, such as crash(that_peer())");
         let timed = |value| match Data::from_value(value) {
-            Some(Data(Datum::Fault(Fault::When { .. }) | Datum::Timed(Timed { fault: Fault::When { .. }, .. }))) => {
-                anyhow::bail!("when() cannot be nested")
-            }
-            Some(Data(Datum::Fault(fault))) => Ok(Timed { at: Duration::ZERO, fault }),
+            Some(Data(Datum::Fault(faults))) => Ok(super::functions::timed(Duration::ZERO, faults)),
             Some(Data(Datum::Timed(timed))) => Ok(timed),
             _ => anyhow::bail!("expected a fault in when(), not {}", read::describe(value)),
         };
-        let faults = faults.items.into_iter().map(timed).collect::<anyhow::Result<_>>()?;
+        let faults: Vec<Timed> = faults.items.into_iter().map(timed).collect::<anyhow::Result<Vec<_>>>()?.concat();
+        anyhow::ensure!(!faults.iter().any(|it| matches!(it.fault, Fault::When { .. })), "when() cannot be nested");
         fault(Fault::When { trigger, peers: or_all(peers)?, nth, faults })
     }
 

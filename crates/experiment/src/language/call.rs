@@ -16,7 +16,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
     fn experiment<'v>(
         #[starlark(require = named)] title: &'v str,
         #[starlark(require = named)] protocol: Value<'v>,
-        #[starlark(require = named)] parameters: Value<'v>,
+        #[starlark(require = named)] parameters: Option<Value<'v>>,
         #[starlark(require = named, default = "")] about: &'v str,
         #[starlark(require = named, default = "")] topic: &'v str,
         #[starlark(require = named)] network: Option<Value<'v>>,
@@ -35,7 +35,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
         anyhow::ensure!(!title.is_empty(), "the experiment needs a title");
         anyhow::ensure!(eval.module().extra_value().is_none(), "a file can call experiment() only once");
         // Validate the arguments here, so that errors point at this call.
-        read::explore(explore, &read::parameters(Some(parameters))?)?;
+        read::explore(explore, &read::parameters(parameters, protocol)?)?;
         super::programs::protocol(protocol)?;
         read::seed(seed)?;
         read::allow(allow)?;
@@ -54,7 +54,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
             ("about", heap.alloc(about)),
             ("topic", heap.alloc(topic)),
             ("protocol", protocol),
-            ("parameters", parameters),
+            ("parameters", or_none(parameters)),
             ("network", or_none(network)),
             ("topology", or_none(topology)),
             ("disk", or_none(disk)),

@@ -22,8 +22,9 @@ pub(crate) enum Datum {
     Groups(Vec<Peers>),
     Messages(Messages),
     Trigger(Trigger),
-    Fault(Fault),
-    Timed(Timed),
+    /// Most functions give one entry of a plan.
+    Fault(Vec<Fault>),
+    Timed(Vec<Timed>),
     Churn(Churn),
     Disk(Disk),
     Stop(Stop),

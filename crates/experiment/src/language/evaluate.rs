@@ -15,7 +15,7 @@ use starlark_syntax::syntax::ast::{AstStmt, StmtP};
 
 use super::cache::Cache;
 use super::data::{Parts, Stop};
-use super::{adaptive, bounded_operations, call, durations, functions, precheck, programs, read, text};
+use super::{adaptive, bounded_operations, call, durations, functions, hosts, precheck, programs, read, text};
 use crate::{Parameter, Problem, foreign_operators};
 
 /// Maximum number of steps per file: operators, function calls and loop iterations. Checked every thousand steps.
@@ -69,7 +69,8 @@ fn read_definition(file: &str, source: &str) -> Result<(Definition, usize), Prob
     run(file, source, |_, fields, _| {
         let text = |name: &str| field(&fields, name).and_then(Value::unpack_str).unwrap_or_default().to_string();
         let list = |name: &str| read::strings(name, field(&fields, name));
-        let parameters = read::parameters(field(&fields, "parameters"))?;
+        let parameters =
+            read::parameters(field(&fields, "parameters"), field(&fields, "protocol").unwrap_or_default())?;
         let (protocol, program) = programs::protocol(field(&fields, "protocol").unwrap_or_default())?;
         Ok(Definition {
             seed: read::seed(field(&fields, "seed"))?,
@@ -120,12 +121,25 @@ fn read_scenario(file: &str, source: &str, values: &Parameters) -> Result<(Scena
             }
             Ok(Some(result).filter(|result| !result.is_none()))
         };
+        let names = programs::host_names(field(&fields, "protocol").unwrap_or_default());
+        let faults = |value| {
+            let mut faults = read::faults(value)?;
+            hosts::resolve_all(&mut faults, &names).map(|()| faults)
+        };
+        let churn = |value| {
+            let mut churn = read::churn(value)?;
+            if let Churn::Exponential { peers, .. } = &mut churn {
+                hosts::resolve(peers, &names)?;
+            }
+            Ok(churn)
+        };
         Ok(Scenario {
             network: read_as("network", of("network")?, read::network)?.unwrap_or_default(),
-            topology: read_as("topology", of("topology")?, read::topology)?,
+            topology: read_as("topology", of("topology")?, read::topology)?
+                .or((!names.is_empty()).then_some(Topology::Full)),
             disk: read_as("disk", of("disk")?, read::disk)?,
-            faults: read_as("faults", of("faults")?, read::faults)?.unwrap_or_default(),
-            churn: read_as("churn", of("churn")?, read::churn)?,
+            faults: read_as("faults", of("faults")?, faults)?.unwrap_or_default(),
+            churn: read_as("churn", of("churn")?, churn)?,
             stop: read_as("stop", of("stop")?, read::stop)?
                 .unwrap_or(Stop::TargetsMet(std::time::Duration::from_secs(60))),
             printed: text::PRINTED.take(),
@@ -199,6 +213,7 @@ fn globals() -> &'static Globals {
             .with(functions::faults)
             .with(adaptive::functions)
             .with(programs::functions)
+            .with(hosts::functions)
             .with(call::experiment_function)
             .build()
     })

@@ -204,10 +204,9 @@ pub(super) fn peers(builder: &mut GlobalsBuilder) {
         Ok(Data(Datum::Peers(Peers::All)))
     }
 
-    /// The peers with these 1-based numbers.
-    fn peers(#[starlark(args)] numbers: UnpackTuple<u32>) -> anyhow::Result<Data> {
-        anyhow::ensure!(numbers.items.iter().all(|&number| number > 0), "peers are numbered from 1");
-        Ok(Data(Datum::Peers(Peers::Numbers(numbers.items))))
+    /// The peers with these 1-based numbers, or the hosts with these names.
+    fn peers<'v>(#[starlark(args)] numbers: UnpackTuple<Value<'v>>) -> anyhow::Result<Data> {
+        Ok(Data(Datum::Peers(read::numbers(&numbers.items)?)))
     }
 
     /// The peers between two fractions of the peer list.
@@ -234,10 +233,10 @@ pub(super) fn peers(builder: &mut GlobalsBuilder) {
 pub(super) fn faults(builder: &mut GlobalsBuilder) {
     /// Schedules a fault at a time.
     fn at<'v>(time: &str, fault: Value<'v>) -> anyhow::Result<Data> {
-        let Some(Data(Datum::Fault(fault))) = Data::from_value(fault) else {
+        let Some(Data(Datum::Fault(faults))) = Data::from_value(fault) else {
             anyhow::bail!("at() takes a fault such as crash(1) or heal(), not {}", read::describe(fault));
         };
-        Ok(Data(Datum::Timed(Timed { at: self::time(time)?, fault })))
+        Ok(Data(Datum::Timed(timed(self::time(time)?, faults))))
     }
 
     /// Messages between different groups are lost.
@@ -276,9 +275,20 @@ pub(super) fn faults(builder: &mut GlobalsBuilder) {
         fault(Fault::Crash { peers: read::peers(peers)? })
     }
 
-    /// Crashed peers boot again.
-    fn restart<'v>(peers: Value<'v>, #[starlark(default = "kept")] disk: &str) -> anyhow::Result<Data> {
-        fault(Fault::Restart { peers: read::peers(peers)?, disk: fate(disk)? })
+    /// Crashed peers boot again. With another `command`, hosts that are up shut down first.
+    fn restart<'v>(
+        peers: Value<'v>,
+        #[starlark(default = "kept")] disk: &str,
+        #[starlark(require = named)] command: Option<Value<'v>>,
+    ) -> anyhow::Result<Data> {
+        let peers = read::peers(peers)?;
+        let restart = Fault::Restart { peers: peers.clone(), disk: fate(disk)? };
+        let Some(command) = command.map(super::hosts::words).transpose()? else { return fault(restart) };
+        Ok(Data(Datum::Fault(vec![
+            Fault::SetCommand { peers: peers.clone(), command },
+            Fault::Shutdown { peers },
+            restart,
+        ])))
     }
 
     /// The peers' processes are killed, and lose no write.
@@ -428,7 +438,7 @@ fn parameter(
     checked(Parameter { min, max, ..declared(kind, name, default, help) })
 }
 
-fn declared(kind: Kind, name: &str, default: Json, help: &str) -> Parameter {
+pub(super) fn declared(kind: Kind, name: &str, default: Json, help: &str) -> Parameter {
     let (name, help) = (name.to_string(), help.to_string());
     Parameter { name, kind, default, help, min: None, max: None, choices: Vec::new(), variables: Vec::new() }
 }
@@ -455,7 +465,11 @@ fn network(parts: Parts) -> Data {
 }
 
 pub(super) fn fault(fault: Fault) -> anyhow::Result<Data> {
-    Ok(Data(Datum::Fault(fault)))
+    Ok(Data(Datum::Fault(vec![fault])))
+}
+
+pub(super) fn timed(at: Duration, faults: Vec<Fault>) -> Vec<Timed> {
+    faults.into_iter().map(|fault| Timed { at, fault }).collect()
 }
 
 fn fate(disk: &str) -> anyhow::Result<DiskFate> {

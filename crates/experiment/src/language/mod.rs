@@ -12,6 +12,7 @@ mod data;
 mod durations;
 mod evaluate;
 mod functions;
+mod hosts;
 mod precheck;
 mod programs;
 mod read;

@@ -3,7 +3,7 @@
 use starlark::collections::SmallMap;
 use starlark::environment::GlobalsBuilder;
 use starlark::starlark_module;
-use starlark::values::Value;
+use starlark::values::{Heap, Value};
 
 use super::data::{Data, Datum};
 use super::functions::limit;
@@ -51,22 +51,16 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         #[starlark(require = named)] name: Option<&str>,
         #[starlark(require = named)] timeout: Option<&str>,
         #[starlark(kwargs)] mut arguments: SmallMap<String, Value<'v>>,
+        heap: Heap<'v>,
     ) -> anyhow::Result<Data> {
+        // The result of hosts() can stand in the list like one host.
+        let listed =
+            read::items(hosts).into_iter().flatten().flat_map(|it| read::items(it).unwrap_or_else(|| vec![it]));
+        let hosts = read::items(hosts).map_or(hosts, |_| heap.alloc(listed.collect::<Vec<_>>()));
         let first = hosts.to_json_value()?[0]["command"][0].as_str().map(String::from);
         let first = first.ok_or_else(|| anyhow::anyhow!("expected hosts, as in [host(\"db\", [\"redis-server\"])]"))?;
         arguments.insert("hosts".into(), hosts);
         with_arguments(new(ProgramKind::Servers, vec![first], [folder, name, timeout])?, arguments)
-    }
-
-    /// A host for `servers`.
-    fn host<'v>(
-        name: Value<'v>,
-        command: Value<'v>,
-        #[starlark(kwargs)] mut arguments: SmallMap<String, Value<'v>>,
-    ) -> anyhow::Result<SmallMap<String, Value<'v>>> {
-        read::strings("the command", Some(command))?;
-        arguments.extend([("name".into(), name), ("command".into(), command)]);
-        Ok(arguments)
     }
 
     /// A Maelstrom node in virtual time.
@@ -97,6 +91,11 @@ fn with_arguments(mut data: Data, arguments: SmallMap<String, Value<'_>>) -> any
         program.arguments = json.collect::<anyhow::Result<_>>()?;
     }
     Ok(data)
+}
+
+/// Returns the names of a protocol's hosts, if it is `servers(..)`.
+pub(super) fn host_names(value: Value<'_>) -> Vec<String> {
+    protocol(value).ok().and_then(|(_, program)| program).map(|program| program.host_names()).unwrap_or_default()
 }
 
 /// Returns the protocol's name and, for an external protocol, its program.

@@ -22,25 +22,26 @@ const COMBINATIONS_MAX: usize = 64;
 /// The alternative values to explore for each parameter.
 pub(crate) type Alternatives = Vec<(String, Vec<serde_json::Value>)>;
 
-/// Reads a peer selection: the result of a selection function, a peer number, or a list of numbers.
+/// Reads a peer selection: the result of a selection function, a peer's number, a host's name, or a list of those.
 pub(super) fn peers(value: Value<'_>) -> anyhow::Result<Peers> {
     if let Some(Data(Datum::Peers(peers))) = Data::from_value(value) {
         return Ok(peers);
     }
-    let numbers = match value.unpack_i32() {
-        Some(number) => vec![i64::from(number)],
-        None => match UnpackListOrTuple::<i64>::unpack_value(value) {
-            Ok(Some(numbers)) => numbers.items,
-            _ => {
-                anyhow::bail!("expected peers, as in 3, [1, 2], all_peers() or share(0, 0.5), not {}", describe(value))
-            }
-        },
+    let list = UnpackListOrTuple::<Value<'_>>::unpack_value(value).ok().flatten();
+    numbers(&list.map_or_else(|| vec![value], |list| list.items))
+}
+
+/// Reads the numbers of peers, and the names of hosts.
+pub(super) fn numbers(values: &[Value<'_>]) -> anyhow::Result<Peers> {
+    let number = |value: &Value<'_>| match (value.unpack_str(), i64::unpack_value(*value).ok().flatten()) {
+        (Some(name), _) => super::hosts::stand_in(name),
+        (_, Some(number)) => {
+            let number = u32::try_from(number).ok().filter(|&number| number > 0);
+            number.ok_or_else(|| anyhow::anyhow!("peers are numbered from 1"))
+        }
+        _ => anyhow::bail!("expected peers, as in 3, [1, 2], all_peers() or share(0, 0.5), not {}", describe(*value)),
     };
-    let number = |&number: &i64| {
-        let number = u32::try_from(number).ok().filter(|&number| number > 0);
-        number.ok_or_else(|| anyhow::anyhow!("peers are numbered from 1"))
-    };
-    Ok(Peers::Numbers(numbers.iter().map(number).collect::<anyhow::Result<_>>()?))
+    Ok(Peers::Numbers(values.iter().map(number).collect::<anyhow::Result<_>>()?))
 }
 
 /// Reads the groups of a partition: peer selections, or the result of `halves()`.
@@ -142,7 +143,7 @@ pub(super) fn faults(value: Value<'_>) -> anyhow::Result<Vec<Timed>> {
         Some(Data(Datum::Timed(timed))) => Ok(timed),
         _ => anyhow::bail!("expected at(\"3s\", ...) in the list of faults, not {}", describe(value)),
     });
-    let mut faults: Vec<Timed> = timed.collect::<anyhow::Result<_>>()?;
+    let mut faults = timed.collect::<anyhow::Result<Vec<_>>>()?.concat();
     faults.retain(|timed| !matches!(&timed.fault, Fault::Nemesis(nemesis) if nemesis.duration.is_zero()));
     Ok(faults)
 }
@@ -197,10 +198,11 @@ pub(super) fn stop(value: Value<'_>) -> anyhow::Result<Stop> {
     }
 }
 
-/// Reads the parameter declarations, which must include `peers`.
-pub(super) fn parameters(value: Option<Value<'_>>) -> anyhow::Result<Vec<Parameter>> {
+/// Reads the parameter declarations. They must include `peers`, unless that follows from the protocol's hosts.
+pub(super) fn parameters(value: Option<Value<'_>>, protocol: Value<'_>) -> anyhow::Result<Vec<Parameter>> {
     let value = value.unwrap_or_else(Value::new_none);
-    let list = items(value).ok_or_else(|| anyhow::anyhow!("parameters must be a list, not {}", describe(value)))?;
+    let list = if value.is_none() { Some(Vec::new()) } else { items(value) };
+    let list = list.ok_or_else(|| anyhow::anyhow!("parameters must be a list, not {}", describe(value)))?;
     let mut parameters: Vec<Parameter> = Vec::new();
     for value in list {
         let Some(Data(Datum::Parameter(parameter))) = Data::from_value(value) else {
@@ -209,6 +211,11 @@ pub(super) fn parameters(value: Option<Value<'_>>) -> anyhow::Result<Vec<Paramet
         let twice = parameters.iter().any(|known| known.name == parameter.name);
         anyhow::ensure!(!twice, "the parameter {} is declared twice", parameter.name);
         parameters.push(parameter);
+    }
+    let hosts = super::programs::host_names(protocol).len();
+    if hosts > 0 && parameters.iter().all(|one| one.name != "peers") {
+        let peers = super::functions::declared(Kind::Count, "peers", hosts.into(), "The number of hosts");
+        parameters.insert(0, Parameter { min: Some(hosts as f64), max: Some(hosts as f64), ..peers });
     }
     let counted = parameters.iter().any(|one| one.name == "peers" && one.kind == Kind::Count);
     anyhow::ensure!(counted, "an experiment needs the parameter count(\"peers\", 10, min = 1)");
@@ -224,7 +231,7 @@ pub(super) fn strings(name: &str, value: Option<Value<'_>>) -> anyhow::Result<Ve
     list.into_iter().map(text).collect::<Option<_>>().ok_or_else(|| anyhow::anyhow!("{name} must be a list of strings"))
 }
 
-fn items<'v>(value: Value<'v>) -> Option<Vec<Value<'v>>> {
+pub(super) fn items<'v>(value: Value<'v>) -> Option<Vec<Value<'v>>> {
     let list = UnpackListOrTuple::<Value<'v>>::unpack_value(value).ok().flatten()?;
     (list.items.len() <= ENTRIES_MAX).then_some(list.items)
 }
