@@ -9,6 +9,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod emitter;
+pub mod inquiry;
 pub mod lock_step;
 pub mod maelstrom;
 mod process;
@@ -17,7 +18,9 @@ pub mod reporter;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub mod supervised;
 
+pub use inquiry::host_state;
 pub use process::Invocation;
+pub use rumormill_kernel::state::{FileState, HostState, ProcessState, SocketState};
 
 /// The default memory for what runs of supervised programs leave to later ones: outcomes and snapshots.
 pub const SNAPSHOT_BYTES: usize = 2 << 30;

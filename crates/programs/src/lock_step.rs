@@ -11,7 +11,7 @@ mod extensions;
 mod hosted;
 mod interleave;
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), path = "lock_step/no_machine.rs")]
-mod machine;
+pub(crate) mod machine;
 mod properties;
 mod remote;
 mod values;

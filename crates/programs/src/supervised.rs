@@ -8,37 +8,48 @@ mod accounts;
 mod activation;
 mod cache;
 mod client;
+mod copies;
 mod cores;
+mod declared;
 mod environment;
 mod etc;
 mod events;
 mod guest;
 mod harness;
 mod hosted;
+mod inspect;
+mod job;
 mod lives;
+mod log;
 mod machine;
 mod machines;
 mod memo;
 mod peer;
+mod placeholders;
 mod policy;
 mod programs;
 mod runner;
 mod shared_start;
 mod snapshot_cache;
+mod tail;
 mod tape;
 mod template;
 mod tracees;
+mod waits;
 mod watchdog;
+mod workload;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use environment::Environment;
-pub use events::{Message, Timer};
+pub use events::{Message, Timer, decode_packet};
 pub use harness::Request;
 pub use hosted::{Code, Reaction, Stimulus, SwitchPoint};
+pub use inspect::inquire;
 pub use peer::{Config, Supervised};
 pub use programs::Programs;
 pub use shared_start::share_start;
+pub use waits::{await_last_entry, await_ready};
 
 /// A refusal unwinds, and leaves the data valid.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

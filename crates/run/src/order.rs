@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::{PropertyLine, Runnable};
-use rumormill_core::plan::Plan;
+use rumormill_core::plan::{Fault, Plan};
 use rumormill_core::property::Gap;
 use rumormill_sim::StopRule;
 use rumormill_trace::RunFile;
@@ -13,7 +13,7 @@ use super::branch::Branched;
 use super::{Mode, limits};
 use crate::Registry;
 use crate::checks;
-use rumormill_experiment::{Experiment, Gallery, Problem, Problems, ProgramKind, Setup, Values};
+use rumormill_experiment::{Experiment, Gallery, Problem, Problems, Program, ProgramKind, Setup, Values};
 
 /// A run request: the experiment to run and the user's settings for it.
 #[doc(alias = "RunRequest")]
@@ -164,6 +164,12 @@ impl Resolved {
         if setup.plan.file_system().is_some() && !protocol.may_have_machines() {
             let message = "file_system() is for servers, Maelstrom nodes, and tokio and asyncio hosts";
             return Err(Problem::field("experiment", message).next("a protocol's disk is set with disk(..)").into());
+        }
+        let is_for_servers = |fault: &Fault| matches!(fault, Fault::SetCommand { .. } | Fault::AwaitReady { .. });
+        let is_whole = |it: &Program| matches!(it.kind, ProgramKind::Servers | ProgramKind::Maelstrom);
+        if setup.plan.faults.iter().any(|it| is_for_servers(&it.fault)) && !protocol.program().is_some_and(is_whole) {
+            let message = "only the hosts of servers(..) have a command line, or get ready";
+            return Err(Problem::field("experiment", message).next("remove `command` and await_ready()").into());
         }
         let resolved = Self { order, experiment, setup };
         if protocol.program().is_some_and(|program| program.kind == ProgramKind::Reporter) {

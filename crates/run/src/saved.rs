@@ -2,11 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-use rumormill_experiment::{Experiment, Problem, Program, Setup, Stop};
+use rumormill_experiment::{Experiment, Problem, Problems, Program, Setup, Stop};
 use rumormill_sim::StopRule;
 use rumormill_sim::search::{Case, shell_word};
+use rumormill_trace::RunFile;
 
-use super::{Resolved, Workbench};
+use super::{Order, Resolved, Workbench};
 
 /// The maximum number of saved files whose names differ only in a numeric suffix.
 const NAME_SUFFIX_MAX: u32 = 1_000;
@@ -34,6 +35,17 @@ pub(super) struct Run<'a> {
 }
 
 impl Workbench {
+    /// Describes the run of a saved failure, or of another experiment with its defaults, without simulating it.
+    ///
+    /// # Errors
+    /// When the experiment is unknown or invalid.
+    pub fn describe_run_of(&self, experiment: &str) -> Result<RunFile, Problems> {
+        let mut resolved = self.resolve(Order::new(experiment))?;
+        resolved.order.seed = resolved.experiment.seed().unwrap_or(resolved.order.seed);
+        let checks = resolved.checks(&self.protocol_of(&resolved.experiment)?.properties())?;
+        Ok(RunFile { checks, ..resolved.run_file() })
+    }
+
     /// If the experiment is a saved failure, describes how its executables, its environment and our version differ from
     /// those that it was saved with.
     #[must_use]

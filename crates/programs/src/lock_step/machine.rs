@@ -118,7 +118,7 @@ impl Machine {
     }
 }
 
-pub(super) fn packet_of(message: &Message) -> Option<Packet> {
+pub(crate) fn packet_of(message: &Message) -> Option<Packet> {
     let Octets(bytes) = serde_json::from_str(message.body().get()).ok()?;
     Packet::decode(&bytes).ok()
 }

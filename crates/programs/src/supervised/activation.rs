@@ -3,13 +3,17 @@
 
 use std::hash::{Hash, Hasher};
 use std::mem::discriminant;
+use std::sync::Arc;
 
+use nix::sys::signal::Signal;
 use rumormill_core::Wire;
 use rumormill_kernel::driver::{Boot, Clocks, Effects, Input};
 use rumormill_kernel::fs::Record;
 use rumormill_kernel::linux::{Pid, Remains};
 
 use super::cache::Key;
+use super::inspect::Watch;
+use super::job::{Job, JobEnd};
 use super::policy::Fate;
 use super::programs::Host;
 
@@ -24,9 +28,14 @@ pub(super) struct Activation {
 
 pub(super) enum Cause {
     Boot(Box<Birth>),
-    /// Starts the command again, on a machine that has stayed up.
+    /// Starts the command, on a machine that is up.
     Restart(Pid),
     Input(Input),
+    Job(Job),
+    /// Ends what the set-up has left running, and makes its files durable.
+    EndSetup,
+    /// For the process of the host's command.
+    Signal(Signal),
     /// A line for a [hosted](super::hosted) program.
     Order(String),
     /// Ends a [shared start](super::shared_start).
@@ -45,6 +54,10 @@ pub(super) struct Birth {
     pub own_seed: Option<u64>,
     /// The first order of a hosted program.
     pub order: Option<String>,
+    /// Whether the command starts only later.
+    pub is_idle: bool,
+    /// What a debugger wants to know, on which no outcome depends.
+    pub watch: Option<Arc<Watch>>,
 }
 
 impl Hash for Cause {
@@ -59,8 +72,21 @@ impl Hash for Cause {
                     pid,
                     own_seed,
                     order,
+                    is_idle,
+                    watch: _,
                 } = &**birth;
-                (host, journal, situation, power_cut_seed, rng.clone().next_u64(), remains, pid, own_seed, order)
+                (
+                    host,
+                    journal,
+                    situation,
+                    power_cut_seed,
+                    rng.clone().next_u64(),
+                    remains,
+                    pid,
+                    own_seed,
+                    order,
+                    is_idle,
+                )
                     .hash(state);
             }
             Self::Restart(pid) => pid.hash(state),
@@ -78,7 +104,9 @@ impl Hash for Cause {
             }
             Self::Order(order) => order.hash(state),
             Self::Reseed(seed) => seed.hash(state),
-            Self::End => {}
+            Self::Job(job) => job.hash(state),
+            Self::Signal(signal) => signal.hash(state),
+            Self::EndSetup | Self::End => {}
         }
     }
 }
@@ -105,6 +133,9 @@ pub(super) struct Outcome {
     pub accepted: Vec<String>,
     /// Whether the host has been a server in this life.
     pub has_served: bool,
+    /// Whether it listens at the port that shows that it is ready.
+    pub is_listening: bool,
+    pub ended_jobs: Vec<(Job, JobEnd)>,
     /// Whether it will go on working without any input.
     pub is_busy: bool,
     /// Whether [`Cause::End`] could find anything, and what it has found.

@@ -71,7 +71,9 @@ impl Client {
             }
             (Some("invoke"), Some(_)) => return wrong("lacks a text \"f\", or has the id of an operation in flight"),
             (Some(outcome @ ("ok" | "fail" | "info")), Some(id)) => match self.pending.remove(&id) {
-                Some(Pending { f: Some(f), .. }) if let ("ok", Some(flaw)) = (outcome, flaw_of(&f, &report)) => {
+                Some(Pending { f: Some(f), .. })
+                    if let ("ok", Some(flaw)) = (outcome, flaw_of(&f, &report).filter(|_| cx.config.has_model())) =>
+                {
                     return wrong(flaw);
                 }
                 Some(Pending { id, .. }) => {

@@ -1,13 +1,18 @@
 //! A host's processes as its kernel sees them, with their output and the hash that reveals nondeterminism.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
 use nix::libc;
 use rumormill_core::coverage::hash;
 use rumormill_kernel::Errno;
-use rumormill_kernel::linux::{ClockPage, Completion, Guest, Pid, Step, Stop, Tid, Tracer};
+use rumormill_kernel::linux::{ClockPage, Completion, Exit, Guest, JOB_STREAMS, Pid, Step, Stop, Tid, Tracer};
 
 use super::harness::Harness;
+use super::inspect::Watch;
 use super::tape::Processes;
 use super::tracees::Time;
+use crate::inquiry::Output;
 
 /// The maximum length of a line of output, and of all output in one life of a host.
 const LINE_BYTES_MAX: usize = 16 << 20;
@@ -21,12 +26,16 @@ pub(super) struct Program {
     /// The threads that have stopped at a call which lists a directory.
     listing: Vec<Tid>,
     /// The incomplete last line of each stream.
-    partial: [Vec<u8>; 2],
+    partial: BTreeMap<u8, Vec<u8>>,
     pub lines: Vec<(u8, String)>,
     output_bytes: usize,
     /// Which limit its output has exceeded.
     pub excess: Option<String>,
     pub harness: Option<Box<Harness>>,
+    pub watch: Option<Arc<Watch>>,
+    /// Takes the output of jobs in place of `lines`.
+    pub job_output: Option<Output>,
+    pub last_thread: Tid,
 }
 
 impl Program {
@@ -47,14 +56,13 @@ impl Program {
     }
 
     fn end_line(&mut self, stream: u8) {
-        let line = std::mem::take(&mut self.partial[usize::from(stream == 2)]);
+        let line = self.partial.remove(&stream).unwrap_or_default();
         self.lines.push((stream, String::from_utf8_lossy(line.trim_ascii_end()).into()));
     }
 
     /// Takes what the processes have printed without a line break before they ended.
-    pub fn end_lines(&mut self) {
-        self.end_line(1);
-        self.end_line(2);
+    pub fn end_lines(&mut self, streams: [u8; 2]) {
+        streams.into_iter().for_each(|stream| self.end_line(stream));
     }
 }
 
@@ -77,6 +85,7 @@ fn describe(step: &Step, place: u64) -> String {
 
 impl Running<'_> {
     pub fn resume_process(&mut self, thread: Tid, completion: Completion) -> Step {
+        self.program.last_thread = thread;
         let Program { time, calls, listing, .. } = &mut *self.program;
         let (step, place) = self.processes.resume(thread, completion, time).unwrap_or_else(|errno| {
             let what =
@@ -128,9 +137,12 @@ impl Guest for Running<'_> {
 
     fn output(&mut self, stream: u8, text: &[u8]) {
         let program = &mut *self.program;
+        if let Some(output) = program.job_output.filter(|_| JOB_STREAMS.contains(&stream)) {
+            return output(stream == JOB_STREAMS[1], text);
+        }
         program.count_output(text.len());
         for part in text.split_inclusive(|byte| *byte == b'\n') {
-            let partial = &mut program.partial[usize::from(stream == 2)];
+            let partial = program.partial.entry(stream).or_default();
             if partial.len() + part.len() > LINE_BYTES_MAX {
                 program.excess = Some(format!("printed a line of more than {} MiB", LINE_BYTES_MAX >> 20));
             }
@@ -141,6 +153,12 @@ impl Guest for Running<'_> {
             if part.ends_with(b"\n") {
                 program.end_line(stream);
             }
+        }
+    }
+
+    fn ending(&mut self, exit: Exit) {
+        if let Some(watch) = &self.program.watch {
+            watch.ending(exit, &self.processes.real(), self.program.last_thread);
         }
     }
 

@@ -9,6 +9,7 @@ use rumormill_kernel::linux::{Pid, Remains};
 
 use super::activation::{Activation, Cause, Outcome, Task};
 use super::cache::Key;
+use super::machine::Machine;
 use super::memo::{Entry, Memo};
 use super::programs::Programs;
 use super::runner::Lease;
@@ -27,7 +28,6 @@ pub(super) struct Lives {
 
 #[derive(Default)]
 struct HostState {
-    /// None after a failure.
     life: Option<Life>,
     /// How often the host has started its command.
     starts: u32,
@@ -41,6 +41,8 @@ struct Life {
     backlog: Vec<Task>,
     processes: Option<Lease>,
     may_leave_remains: bool,
+    /// After a failure it gets no further activation, and stays only to be looked at.
+    has_failed: bool,
 }
 
 impl Lives {
@@ -80,7 +82,7 @@ impl Lives {
         fault_point: &dyn Fn(&str) -> bool,
     ) -> Result<Outcome, String> {
         let state = self.hosts.entry(host).or_default();
-        let Some(life) = &mut state.life else { return Ok(Outcome::default()) };
+        let Some(life) = state.life.as_mut().filter(|life| !life.has_failed) else { return Ok(Outcome::default()) };
         let mut task = Task { before: life.key, key: life.key.then(&activation), activation, fires: Vec::new() };
         life.key = task.key;
         let may_recall = !self.is_cold && life.processes.is_none();
@@ -92,10 +94,21 @@ impl Lives {
         };
         life.may_leave_remains = outcome.may_leave_remains;
         state.has_served |= outcome.has_served;
-        if outcome.failure.is_some() {
-            state.life = None;
-        }
+        life.has_failed = outcome.failure.is_some();
         Ok(outcome)
+    }
+
+    /// Calls a function with the machine of a host's latest life.
+    pub fn visit<T: Send + 'static>(
+        &mut self,
+        host: u32,
+        visit: impl FnOnce(&mut Machine) -> T + Send + 'static,
+    ) -> Result<T, String> {
+        let life = self.hosts.get_mut(&host).and_then(|it| it.life.as_mut()).ok_or("has not started yet")?;
+        if !life.backlog.is_empty() {
+            life.catch_up(&self.programs, self.is_cold, &|_| false)?;
+        }
+        Ok(life.processes.as_ref().and_then(|processes| processes.visit(visit)).ok_or("has lost its processes")?)
     }
 }
 

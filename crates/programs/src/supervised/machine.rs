@@ -1,5 +1,8 @@
 //! One life of a host: its kernel and its processes. An activation goes in, and its outcome comes out.
 
+mod inspect;
+
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -7,12 +10,14 @@ use nix::errno::Errno;
 use rumormill_core::coverage::hash;
 use rumormill_core::{Rng, Wire};
 use rumormill_kernel::driver::{Clocks, Effects, Input};
-use rumormill_kernel::linux::{Kernel, Stop};
+use rumormill_kernel::linux::{JOB_STREAMS, Kernel, Pid, Stop};
 
 use super::activation::{Activation, Birth, Cause, Outcome};
+use super::declared::Ready;
 use super::guest::{Program, Running};
 use super::harness::{Harness, Role};
 use super::hosted::Code;
+use super::job::{ENDING_SIGNALS, Job, JobEnd};
 use super::policy::{Fate, Restart};
 use super::programs::Host;
 use super::snapshot_cache::SnapshotCache;
@@ -42,9 +47,16 @@ struct State {
     kernel: Kernel,
     program: Program,
     fate: Fate,
+    /// The id of its first process.
+    first_pid: Pid,
+    jobs: BTreeMap<Pid, Job>,
     is_first_life: bool,
     /// In a run of release 0.1.2, only the first process is judged, and a kill syncs.
     is_of_0_1_2: bool,
+}
+
+fn interrupt(jobs: &mut BTreeMap<Pid, Job>) -> impl Iterator<Item = (Job, JobEnd)> {
+    std::mem::take(jobs).into_values().map(|job| (job, JobEnd::Interrupted))
 }
 
 impl Snapshot {
@@ -60,7 +72,7 @@ impl Snapshot {
 impl Machine {
     /// Boots a kernel, whose command has yet to be started.
     pub fn boot(
-        Birth { host, boot, remains, own_seed, .. }: Birth,
+        Birth { host, boot, remains, own_seed, pid, watch, .. }: Birth,
         tracees: Tracees,
         tapes: Option<Rc<SnapshotCache>>,
     ) -> Self {
@@ -70,10 +82,15 @@ impl Machine {
         if let Some(seed) = own_seed {
             kernel.reseed_choices(&mut Rng::new(seed));
         }
+        watch.iter().for_each(|watch| watch.begin(&mut kernel));
+        let mut program = Program::default();
+        program.watch = watch;
         let state = State {
             host: host.into(),
             kernel,
-            program: Program::default(),
+            program,
+            first_pid: pid,
+            jobs: BTreeMap::new(),
             fate: Fate::default(),
             is_first_life,
             is_of_0_1_2,
@@ -115,33 +132,60 @@ impl Machine {
         activation: Activation,
         fault_point: &mut dyn FnMut(&str) -> bool,
     ) -> Result<Outcome, String> {
-        let input = match activation.cause {
+        let mut outcome = Outcome::default();
+        match activation.cause {
             Cause::Reseed(seed) => return Ok(self.reseed(seed)),
             Cause::End => return Ok(self.end()),
-            Cause::Boot(_) => unreachable!("the caller turns it into a machine and a start"),
-            Cause::Restart(pid) => {
-                self.set_clocks(activation.clocks);
-                self.start(pid)?;
-                Input::Time
-            }
-            Cause::Input(input) => {
-                self.set_clocks(activation.clocks);
-                input
-            }
-            Cause::Order(order) => {
-                self.set_clocks(activation.clocks);
-                self.state.program.harness.iter_mut().for_each(|harness| harness.add_order(&order));
-                Input::Unpark
-            }
-        };
-        let mut outcome = Outcome::default();
-        match self.run(input, fault_point, &mut outcome) {
+            _ => self.set_clocks(activation.clocks),
+        }
+        let ends_setup = matches!(activation.cause, Cause::EndSetup);
+        let input = self.prepare(activation.cause, &mut outcome)?;
+        let result = self.run(input, fault_point, &mut outcome);
+        let State { kernel, program, .. } = &mut self.state;
+        if ends_setup {
+            kernel.sync();
+        }
+        program.watch.iter().for_each(|watch| watch.pass_on_calls(kernel, activation.clocks));
+        match result {
             Err(Stop::Unsupported(what)) => return Err(self.refusal(&what)),
             Err(Stop::Failed(why)) => outcome.failure = Some(why),
             Ok(()) => {}
         }
         self.collect(&mut outcome)?;
         Ok(outcome)
+    }
+
+    /// Does what a cause asks for, and returns the input with which the kernel then runs.
+    fn prepare(&mut self, cause: Cause, outcome: &mut Outcome) -> Result<Input, String> {
+        let State { kernel, program, fate, jobs, .. } = &mut self.state;
+        match cause {
+            Cause::Boot(_) | Cause::Reseed(_) | Cause::End => unreachable!("these run no thread"),
+            Cause::Input(input) => return Ok(input),
+            Cause::EndSetup => return Ok(Input::Kill),
+            Cause::Order(order) => {
+                program.harness.iter_mut().for_each(|harness| harness.add_order(&order));
+                return Ok(Input::Unpark);
+            }
+            Cause::Restart(pid) => self.start(pid)?,
+            Cause::Job(job) => self.start_job(job, outcome)?,
+            Cause::Signal(signal) => {
+                fate.is_signalled |= ENDING_SIGNALS.contains(&signal);
+                kernel.signal_command(signal as i32, |pid| jobs.contains_key(&pid));
+            }
+        }
+        Ok(Input::Time)
+    }
+
+    fn start_job(&mut self, job: Job, outcome: &mut Outcome) -> Result<(), String> {
+        let Self { state: State { host, kernel, program, first_pid, jobs, .. }, processes, .. } = self;
+        let pid = kernel.free_pid(*first_pid);
+        processes.start(pid)?;
+        let mut guest = Running { program, processes, fault_point: &mut |_| false };
+        match kernel.start_job(&mut guest, pid, &job.command, &host.environment) {
+            Ok(()) => _ = jobs.insert(pid, job),
+            Err(errno) => outcome.ended_jobs.push((job, JobEnd::NotStarted(Errno::from_raw(errno).desc()))),
+        }
+        Ok(())
     }
 
     fn refusal(&self, what: &str) -> String {
@@ -203,9 +247,12 @@ impl Machine {
         fault_point: &mut dyn FnMut(&str) -> bool,
         outcome: &mut Outcome,
     ) -> Result<(), Stop> {
-        let Self { state: State { host, kernel, program, fate, is_of_0_1_2, .. }, processes, .. } = self;
+        let Self { state: State { host, kernel, program, fate, is_of_0_1_2, jobs, .. }, processes, .. } = self;
         let policy = host.policy;
         fate.is_stopping |= matches!(input, Input::Terminate | Input::Kill);
+        if matches!(input, Input::Terminate | Input::Kill) {
+            outcome.ended_jobs.extend(interrupt(jobs));
+        }
         if *is_of_0_1_2 && matches!(input, Input::Kill) {
             kernel.sync();
         }
@@ -219,14 +266,20 @@ impl Machine {
             return failed.map_or(Ok(()), |exit| Err(Stop::Failed(exit.to_string())));
         }
         for exit in kernel.take_exits() {
+            if let Some(job) = jobs.remove(&exit.pid()) {
+                guest.program.end_lines(JOB_STREAMS);
+                outcome.ended_jobs.push((job, JobEnd::Exited(exit.code())));
+                continue;
+            }
             let has_failed = exit.crash_signal().is_some() || exit.fails_the_command() && !fate.is_stopping;
             fate.has_failed |= has_failed;
-            match policy.failure(exit, fate.is_stopping) {
+            match policy.failure(exit, fate.is_stopping || fate.is_signalled) {
                 Some(why) => _ = outcome.failure.get_or_insert(why),
                 None => outcome.accepted.extend(has_failed.then(|| exit.to_string())),
             }
             // As under systemd, the other processes of a service do not outlive the failure of its main one.
-            if exit.fails_the_command() && !fate.is_stopping && policy.restart != Restart::No {
+            if exit.fails_the_command() && !fate.is_stopping && (policy.restart != Restart::No || fate.is_signalled) {
+                outcome.ended_jobs.extend(interrupt(jobs));
                 kernel.run(&mut guest, Input::Kill)?;
             }
         }
@@ -235,17 +288,19 @@ impl Machine {
 
     /// Adds what the host has done, unless that exceeds a limit.
     fn collect(&mut self, outcome: &mut Outcome) -> Result<(), String> {
-        let State { kernel, program, fate, .. } = &mut self.state;
+        let State { host, kernel, program, fate, .. } = &mut self.state;
         program.excess.take().map_or(Ok(()), Err)?;
         if kernel.unread_input() > INPUT_BYTES_MAX {
             return Err(format!("has left {} MiB of its input unread", INPUT_BYTES_MAX >> 20));
         }
-        fate.has_ended = kernel.has_exited();
+        // A later job does not bring the command back.
+        fate.has_ended |= kernel.has_exited();
         if fate.has_ended && !fate.is_stopping {
-            program.end_lines();
+            program.end_lines([1, 2]);
         }
         outcome.fate = *fate;
         outcome.has_served = kernel.has_served();
+        outcome.is_listening = matches!(host.ready, Some(Ready::Port(port)) if kernel.listens_at(port.get()));
         outcome.is_busy = kernel.is_busy();
         outcome.may_leave_remains = kernel.may_leave_remains();
         outcome.effects = kernel.take_effects();

@@ -9,6 +9,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use rumormill_kernel::driver::Input;
+
 use super::activation::{Birth, Cause, Outcome, Task};
 use super::cache::Key;
 use super::hosted::Code;
@@ -56,6 +58,10 @@ impl Machines {
 
     pub fn is_idle(&self) -> bool {
         self.running.is_empty()
+    }
+
+    pub fn get(&mut self, ticket: Ticket) -> Option<&mut Machine> {
+        self.running.get_mut(&ticket).map(|running| &mut running.machine)
     }
 
     pub fn remove(&mut self, ticket: Ticket) {
@@ -139,7 +145,7 @@ impl Machines {
     ) -> Result<Outcome, String> {
         let Task { mut activation, mut key, fires, .. } = task;
         if let Cause::Boot(birth) = activation.cause {
-            activation.cause = Cause::Restart(birth.pid);
+            activation.cause = if birth.is_idle { Cause::Input(Input::Time) } else { Cause::Restart(birth.pid) };
             let machine = self.boot(*birth, ticket.is_cold);
             self.running
                 .insert(ticket, Running { machine, unsaved_work: Duration::ZERO, snapshot_cost: Duration::ZERO });

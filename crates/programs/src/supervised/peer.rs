@@ -1,8 +1,10 @@
 //! A host as the simulator sees it: a peer that forwards its inputs to the thread that traces its program.
 
-use std::collections::VecDeque;
+mod actions;
+mod startup;
+
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, Weak};
 
 use rumormill_core::plan::{Ending, STOP_TIMEOUT};
 use rumormill_core::property::Property;
@@ -16,32 +18,39 @@ use serde_json::Value;
 
 use super::activation::{Activation, Birth, Cause, Outcome};
 use super::client::Client;
+use super::declared::Ready;
 use super::events::{Body, Message, Timer};
 use super::harness::{REMARKS, REPORTS};
 use super::hosted::Reaction;
+use super::inspect::Watch;
+use super::job::{Action, Job, JobEnd, Purpose};
 use super::lives::Lives;
 use super::lock;
+use super::log::Log;
+use super::machine::Machine;
 use super::policy::{Fate, restart_delay};
 use super::programs::{Host, Programs};
 use super::shared_start::{self, Starting};
+use super::tail::Tail;
+use crate::HostState;
 use crate::maelstrom::simulated::{Cluster, Node, describe};
 use crate::process::excerpt;
 
 /// Threads wake at multiples of this many nanoseconds, which saves the events of short sleeps.
 const TIMER_SLACK: u64 = 500_000;
 
-/// The maximum number of notes of one activation, and of characters in one.
+/// The most exits of one activation that become notes.
 const NOTES_MAX: usize = 200;
-const NOTE_CHARS_MAX: usize = 1_000;
-
-/// The number of last lines that are shown with a failure.
-const TAIL_LINES: usize = 6;
 
 /// The configuration of one run, with its processes.
 pub struct Config {
-    programs: Arc<Programs>,
-    hosts: Vec<Host>,
-    lives: Mutex<Lives>,
+    pub(super) programs: Arc<Programs>,
+    pub(super) hosts: Vec<Host>,
+    lives: Arc<Mutex<Lives>>,
+    /// For each host, whether those that start after it must still wait.
+    is_starting: Mutex<Vec<bool>>,
+    /// The host that is being debugged.
+    pub(super) watch: Option<(u32, Arc<Watch>)>,
     last_id: AtomicU64,
     /// What Maelstrom nodes share.
     pub(crate) cluster: Option<Cluster>,
@@ -53,8 +62,9 @@ impl Config {
             .maelstrom
             .as_ref()
             .map(|it| Cluster::new(it, hosts.iter().map(|host| host.name.clone()).collect()));
-        let lives = Mutex::new(Lives::new(Arc::clone(&programs)));
-        Self { programs, hosts, lives, last_id: AtomicU64::new(0), cluster }
+        let lives = Arc::new(Mutex::new(Lives::new(Arc::clone(&programs))));
+        let is_starting = Mutex::new(vec![false; hosts.len()]);
+        Self { programs, hosts, lives, is_starting, watch: None, last_id: AtomicU64::new(0), cluster }
     }
 
     /// Lets the run reuse the activations and snapshots of others that do. The programs' real files must not change.
@@ -62,6 +72,11 @@ impl Config {
     pub fn reusing(self) -> Self {
         lock(&self.lives).is_cold = self.programs.memo.budget == 0;
         self
+    }
+
+    /// Whether one of our models judges the replies.
+    pub(super) fn has_model(&self) -> bool {
+        self.programs.workload.as_ref().is_some_and(|workload| workload.checker.is_some())
     }
 
     /// Returns a number that no other host of the run gets.
@@ -77,7 +92,7 @@ pub struct Supervised {
     driver: Driver,
     /// A hash of its system calls.
     calls: u64,
-    tail: VecDeque<String>,
+    tail: Tail,
     error: Option<String>,
     client: Option<Client>,
     node: Option<Node>,
@@ -85,6 +100,10 @@ pub struct Supervised {
     /// The monotonic time at which the command was last started, and the delay before that.
     started: (Instant, Duration),
     starting: Option<Starting>,
+    startup: startup::Startup,
+    commands: actions::Commands,
+    /// Where its machine is, once it has started.
+    lives: Weak<Mutex<Lives>>,
     /// The calls that a client has yet to get.
     input: String,
     /// What a hosted program has reported in this activation.
@@ -111,16 +130,38 @@ impl Supervised {
             rng,
             driver: Driver::default(),
             calls: 0,
-            tail: VecDeque::new(),
+            tail: Tail::default(),
             error: None,
             client: None,
             node: None,
             fate: Fate::default(),
             started: (Instant::ZERO, Duration::ZERO),
             starting: None,
+            startup: Default::default(),
+            commands: Default::default(),
+            lives: Weak::new(),
             input: String::new(),
             reports: Vec::new(),
         }
+    }
+
+    /// Calls a function with the host's machine, also after the host has failed or gone down.
+    pub(super) fn visit<T: Send + 'static>(
+        &self,
+        visit: impl FnOnce(&mut Machine) -> T + Send + 'static,
+    ) -> Result<T, String> {
+        lock(&*self.lives.upgrade().ok_or("has not started yet")?).visit(self.number, visit)
+    }
+
+    pub(crate) fn state(&self) -> Result<HostState, String> {
+        if self.lives.strong_count() == 0 {
+            return Ok(HostState::default());
+        }
+        self.visit(Machine::state).map_err(|why| format!("the host {why}"))
+    }
+
+    pub(super) fn has_failed(&self) -> bool {
+        self.error.is_some() || self.fate.has_failed
     }
 
     fn host<'a>(&self, config: &'a Config) -> &'a Host {
@@ -136,31 +177,31 @@ impl Supervised {
         std::panic::resume_unwind(Box::new(format!("{REFUSED}{} {why}", self.name(config))))
     }
 
-    fn last_lines(&self) -> String {
-        let tail: String = self.tail.iter().map(|line| format!("\n    {line}")).collect();
-        if tail.is_empty() { tail } else { format!(". Its last lines:{tail}") }
-    }
-
     fn fail(&mut self, config: &Config, why: &str) {
-        let text = format!("{} {why}{}", self.name(config), self.last_lines());
+        let text = format!("{} {why}{}", self.name(config), self.tail.describe());
         self.error.get_or_insert(text);
     }
 
     /// Ends the search for a client that is gone, which says nothing about the servers.
     fn refuse_client(&self, config: &Config, why: &str) -> ! {
         let remedy = "A client must go on until its input ends, and reply \"info\" to a call that goes wrong";
-        self.refuse(config, &format!("{why}. {remedy}{}", self.last_lines()))
+        self.refuse(config, &format!("{why}. {remedy}{}", self.tail.describe()))
     }
 
     /// Starts the host. `order` is the first of a hosted program.
     pub(super) fn boot(&mut self, cx: &mut Context<'_, Self>, order: Option<String>) {
         cx.show_name(self.name(cx.config));
+        self.lives = Arc::downgrade(&cx.config.lives);
+        self.begin_startup(cx);
         let birth = Birth { order, ..self.birth(cx) };
         self.node = Node::start(cx, self.number);
-        if self.node.is_none() && birth.order.is_none() {
+        if self.node.is_none() && birth.order.is_none() && !self.startup.is_awaited() {
             cx.done();
         }
-        self.start(cx, Cause::Boot(birth.into()));
+        if !birth.is_idle {
+            self.begin_command(cx);
+        }
+        self.activate(cx, Some(Cause::Boot(birth.into())), None);
     }
 
     pub(super) fn order(&mut self, cx: &mut Context<'_, Self>, order: String) {
@@ -172,13 +213,12 @@ impl Supervised {
         Reaction { reports, error: self.error.clone(), has_ended: self.fate.has_ended }
     }
 
-    /// Starts the host's command.
-    fn start(&mut self, cx: &mut Context<'_, Self>, cause: Cause) {
+    /// Prepares for a start of the host's command.
+    fn begin_command(&mut self, cx: &mut Context<'_, Self>) {
         self.client = self.host(cx.config).is_client.then(Client::default);
         (self.fate, self.started.0) = (Fate::default(), cx.monotonic());
         self.input.clear();
         self.report_status(cx);
-        self.activate(cx, Some(cause), None);
     }
 
     /// Tells the final reads that the host is a client, or the summary whether its program is still running.
@@ -191,6 +231,10 @@ impl Supervised {
 
     /// Reacts to the failure of a process, and to the end of the last one.
     fn judge(&mut self, cx: &mut Context<'_, Self>, failure: Option<String>, fate: Fate) {
+        failure.iter().for_each(|why| self.refuse_unready(cx, why));
+        if !self.startup.has_started_command() {
+            return;
+        }
         let (config, had_ended) = (cx.config, std::mem::replace(&mut self.fate, fate).has_ended);
         let (policy, unanswered) = (self.host(config).policy, self.client.as_ref().and_then(Client::unanswered));
         match failure {
@@ -217,6 +261,8 @@ impl Supervised {
             cx.set_timer(self.started.1, Timer::Restart);
         } else if fate.is_stopping {
             cx.set_timer(Duration::ZERO, Timer::Stopped);
+        } else if self.startup.is_awaited() && !matches!(self.host(config).ready, Some(Ready::Command(_))) {
+            self.refuse_unready(cx, "has no process left");
         } else if has_served && config.programs.workload.is_some() && self.client.is_none() && !policy.may_die {
             cx.note("its last process ends");
             self.fail(config, "is a server, and has no process left");
@@ -245,7 +291,7 @@ impl Supervised {
     }
 
     /// Ends the previous life, and returns what the next begins with.
-    fn birth(&mut self, cx: &Context<'_, Self>) -> Birth {
+    fn birth(&mut self, cx: &mut Context<'_, Self>) -> Birth {
         let mut rng = self.rng.clone();
         let power_cut_seed = cx.config.programs.has_power_cuts.then(|| rng.next_u64());
         // Release 0.1.2 drew a number here, and its saved failures need those that follow.
@@ -255,36 +301,51 @@ impl Supervised {
             boot.situation.ending = Ending::Kill;
         }
         let mut own_seed = None;
-        if let Some(start) = boot.situation.shared_start {
-            self.starting = Some(Starting::new(start, boot.rng.next_u64(), cx.monotonic().as_nanos()));
+        // Its end may be unknown yet, and must not keep runs from sharing their outcomes.
+        if let Some(start) = boot.situation.shared_start.take() {
+            self.starting = Some(Starting::new(boot.rng.next_u64(), cx.monotonic().as_nanos()));
             match boot.situation.incarnation {
                 0 => boot.power_cut_seed = 0,
                 _ => own_seed = Some(boot.rng.next_u64()),
             }
             boot.rng = shared_start::rng_of(start, self.number, boot.situation.incarnation);
         }
-        let remains = lock(&cx.config.lives).renew(self.number).unwrap_or_else(|why| self.refuse(cx.config, &why));
-        Birth { host: self.host(cx.config).clone(), boot, remains, pid: self.next_pid(cx), own_seed, order: None }
+        let mut remains = lock(&cx.config.lives).renew(self.number).unwrap_or_else(|why| self.refuse(cx.config, &why));
+        if self.needs_setup(cx) {
+            self.driver.erase(cx, &mut boot);
+            remains = Default::default();
+        }
+        let mut host = self.host(cx.config).clone();
+        if let Some(words) = cx.planned_command() {
+            host.command = self.resolve(cx.config, &words);
+        }
+        let watch = cx.config.watch.clone().and_then(|(number, watch)| (number == self.number).then_some(watch));
+        let is_idle = !self.startup.has_started_command();
+        Birth { host, boot, remains, pid: self.next_pid(cx), own_seed, order: None, is_idle, watch }
     }
 
     /// Runs the program, and goes on while the harness has more input for it. `timer` is that of [`Driver::clocks`].
     fn activate(&mut self, cx: &mut Context<'_, Self>, mut cause: Option<Cause>, timer: Option<u64>) {
         let config = cx.config;
         let clocks = self.driver.clocks(cx, timer);
-        while let Some(cause) = cause.take().or_else(|| self.take_input(clocks)) {
+        while let Some(cause) =
+            cause.take().or_else(|| self.continue_startup(cx, clocks.monotonic)).or_else(|| self.take_input(clocks))
+        {
             if let Some(Starting { own_seed, .. }) =
-                self.starting.take_if(|starting| starting.is_over(clocks.monotonic))
+                self.starting.take_if(|starting| starting.is_over(clocks.monotonic, cx.situation().shared_start))
             {
                 self.outcome_of(cx, Activation { clocks: Clocks::default(), cause: Cause::Reseed(own_seed) });
             }
-            let Outcome { mut effects, lines, calls, fate, accepted, failure, is_busy, .. } =
-                self.outcome_of(cx, Activation { clocks, cause });
+            let outcome = self.outcome_of(cx, Activation { clocks, cause });
+            self.watch_startup(cx, &outcome);
+            let Outcome { mut effects, lines, calls, fate, accepted, failure, is_busy, ended_jobs, .. } = outcome;
             if let Some(starting) = &mut self.starting {
                 starting.is_busy = is_busy;
             }
             self.calls = calls;
-            // The simulator's disk would lose the latest records in a crash.
-            let is_lossless = !config.programs.has_power_cuts && !is_of_0_1_2(cx);
+            // The simulator's disk would lose the latest records in a crash, without the kernel's account of each loss.
+            // That of hosted code has a latency, for which its packets must not wait.
+            let is_lossless = config.programs.code.is_none() && !is_of_0_1_2(cx);
             for record in &mut effects.journal {
                 record.is_awaited |= is_lossless;
             }
@@ -297,6 +358,15 @@ impl Supervised {
             if has_failed {
                 return;
             }
+            ended_jobs.iter().for_each(|(job, end)| self.end_job(cx, job, end));
+        }
+    }
+
+    fn end_job(&mut self, cx: &mut Context<'_, Self>, job: &Job, end: &JobEnd) {
+        match job.purpose {
+            Purpose::Setup => self.end_setup(cx, job, end),
+            Purpose::Probe => self.end_probe(cx, job, end),
+            Purpose::Planned(on_failure) => self.end_command(cx, job, end, on_failure),
         }
     }
 
@@ -310,7 +380,7 @@ impl Supervised {
     }
 
     fn read_lines(&mut self, cx: &mut Context<'_, Self>, lines: Vec<(u8, String)>) {
-        let mut count = 0;
+        let mut log = Log::default();
         for (stream, line) in lines.into_iter().filter(|(_, line)| !line.is_empty()) {
             match (stream, &mut self.node, &mut self.client) {
                 (REPORTS, ..) => {
@@ -332,17 +402,10 @@ impl Supervised {
                 },
                 _ => {}
             }
-            let line: String = line.chars().take(NOTE_CHARS_MAX).collect();
-            count += 1;
-            if count <= NOTES_MAX {
-                cx.note(&line);
-            }
-            self.tail.drain(..self.tail.len().saturating_sub(TAIL_LINES - 1));
-            self.tail.push_back(line);
+            log.add(cx, &line);
+            self.tail.push(&line);
         }
-        if count > NOTES_MAX {
-            cx.note(format_args!("({} more lines are cut: one step keeps {NOTES_MAX})", count - NOTES_MAX));
-        }
+        log.finish(cx);
     }
 }
 
@@ -374,14 +437,23 @@ impl Protocol for Supervised {
                 Some(Err(why)) => self.fail(cx.config, &why),
                 _ => self.run(cx, None),
             },
-            Timer::Restart => self.start(cx, Cause::Restart(self.next_pid(cx))),
+            Timer::Restart => {
+                self.begin_command(cx);
+                self.activate(cx, Some(Cause::Restart(self.next_pid(cx))), None);
+            }
             Timer::StopTimeout => self.run(cx, Some(Input::Kill)),
             Timer::Stopped => cx.halt("shut down by the plan"),
         }
     }
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, text: String) {
+        if let Some(Ok(action)) = Action::parse(&text) {
+            return self.act(cx, action);
+        }
         match (parse_call(&text), &mut self.node, &mut self.client) {
+            (Some((_, call)), ..) if call["f"] == REFUSED => {
+                self.refuse(cx.config, &format!("gets no call: {}", call["value"].as_str().unwrap_or_default()))
+            }
             (Some((id, call)), Some(node), _) => node.call(cx, id, call),
             (Some((id, call)), _, Some(client)) => self.input += &client.call(id, call),
             _ => return cx.note("this host is not a client, and ignores calls"),
@@ -392,7 +464,9 @@ impl Protocol for Supervised {
     /// Ends the processes while the machine is still up, so that their connections close and their files survive.
     fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
         self.node = None;
-        if cx.situation().ending == Ending::Kill || is_of_0_1_2(cx) || self.fate.has_ended {
+        self.fate.is_stopping = true;
+        let has_command = self.startup.has_started_command() && !self.fate.has_ended;
+        if cx.situation().ending == Ending::Kill || is_of_0_1_2(cx) || !has_command {
             return self.run(cx, Some(Input::Kill));
         }
         self.run(cx, Some(Input::Terminate));
@@ -413,13 +487,13 @@ impl Launch for Supervised {
     }
 
     fn request_with(_: &Config, text: &str) -> Option<String> {
-        parse_call(text).map(|_| text.into())
+        (parse_call(text).is_some() || matches!(Action::parse(text), Some(Ok(_)))).then(|| text.into())
     }
 
     fn operation(config: &Config, rng: &mut Rng, id: u64) -> Option<String> {
         match &config.cluster {
             Some(cluster) => Some(cluster.draw(rng, id)),
-            None => Some(config.programs.workload.as_ref()?.model.draw(rng, id)),
+            None => Some(config.programs.workload.as_ref()?.draw(rng, id)),
         }
     }
 
@@ -439,7 +513,7 @@ impl Programs {
         let about = "no process crashes, and no program exits with an error or breaks its protocol";
         let no_error = Property::<Supervised>::never_each("no_error", about, |host| host.state.error.clone());
         let history =
-            self.maelstrom.as_ref().map(|it| it.property()).or(self.workload.as_ref().map(|it| it.property()));
+            self.maelstrom.iter().map(|it| it.property()).chain(self.workload.iter().flat_map(|it| it.properties()));
         [no_error].into_iter().chain(history).collect()
     }
 }

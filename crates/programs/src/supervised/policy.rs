@@ -32,6 +32,8 @@ pub(super) struct Policy {
 #[derive(Clone, Copy, Default)]
 pub(super) struct Fate {
     pub is_stopping: bool,
+    /// Whether the plan has sent it a signal that asks it to end.
+    pub is_signalled: bool,
     pub has_failed: bool,
     /// Whether no process is left.
     pub has_ended: bool,
@@ -50,7 +52,8 @@ impl Policy {
 
     /// Returns whether a host without processes starts its command again.
     pub fn restarts(self, fate: Fate) -> bool {
-        !fate.is_stopping && (self.restart == Restart::Always || self.restart == Restart::OnFailure && fate.has_failed)
+        let is_policy = self.restart == Restart::Always || self.restart == Restart::OnFailure && fate.has_failed;
+        !fate.is_stopping && (is_policy || fate.is_signalled)
     }
 }
 

@@ -7,24 +7,20 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use rumormill_check::jepsen::Checker;
 use rumormill_core::coverage::hash;
-use rumormill_core::{ParameterError, Parameters, Value};
-use rumormill_kernel::linux::{DISK_BYTES, HOME, Machine, Tenant};
-use rumormill_kernel::net::address_of;
-use serde::Deserialize;
+use rumormill_core::{ParameterError, Parameters};
+use rumormill_kernel::linux::{HOME, Machine, Tenant};
 
+use super::copies::Copies;
+use super::declared::{Declared, File, Ready, Servers};
 use super::memo::Memo;
-use super::policy::{Policy, Restart};
+use super::placeholders::Placeholders;
+use super::policy::Policy;
 use super::runner::Runners;
+use super::workload::Workload;
 use super::{Code, Config, Environment, accounts, etc, lock};
 use crate::SNAPSHOT_BYTES;
 use crate::maelstrom::simulated::Settings;
-
-const HOSTS_MAX: usize = 200;
-
-/// The sizes that a disk can have. The simulator keeps what is on it in memory.
-const DISK_SIZES: std::ops::RangeInclusive<u64> = 1 << 20..=1 << 40;
 
 /// The variables of every program. With several processors, Go's runtime can spin, and count its laps, until another
 /// thread acts. Java's performance counters would wake a thread twenty times a second.
@@ -54,7 +50,7 @@ pub struct Programs {
     declared: Vec<Declared>,
     folder: PathBuf,
     inherited: Environment,
-    pub(super) workload: Option<Checker>,
+    pub(super) workload: Option<Workload>,
     pub(super) maelstrom: Option<Settings>,
     pub(super) code: Option<Arc<Code>>,
     pub(super) has_power_cuts: bool,
@@ -63,53 +59,8 @@ pub struct Programs {
     pub(super) timeout: Duration,
     pub(super) memo: Arc<Memo>,
     pub(super) runners: Runners,
-}
-
-/// The arguments of `servers(..)`.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Servers {
-    hosts: Vec<Declared>,
-    workload: Option<String>,
-    power_cuts: Option<bool>,
-    #[serde(default)]
-    disk_errors: bool,
-}
-
-/// The arguments of `host(..)`.
-#[derive(Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-struct Declared {
-    name: String,
-    command: Vec<String>,
-    files: BTreeMap<String, String>,
-    environment: BTreeMap<String, String>,
-    client: bool,
-    restart: Restart,
-    may_die: bool,
-    user: Option<String>,
-    disk_size: Option<String>,
-}
-
-impl Declared {
-    fn user(&self) -> Result<&str, String> {
-        let user = self.user.as_deref().unwrap_or(accounts::USER);
-        let is_plain = user.starts_with(|it: char| it.is_ascii_alphabetic() || it == '_')
-            && user.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
-        let advice = "write \"root\", or a name of up to 32 letters, digits and '-' for the ordinary user";
-        if is_plain && user.len() <= 32 {
-            Ok(user)
-        } else {
-            Err(format!("the user {user:?} of {} is no name; {advice}", self.name))
-        }
-    }
-
-    fn disk_bytes(&self) -> Result<u64, String> {
-        let Some(text) = &self.disk_size else { return Ok(DISK_BYTES) };
-        let bytes =
-            text.parse().ok().map(|size: bytesize::ByteSize| size.as_u64()).filter(|it| DISK_SIZES.contains(it));
-        bytes.ok_or_else(|| format!("the disk_size {text:?} of {} must be from \"1MiB\" to \"1TiB\"", self.name))
-    }
+    /// Whether its supervisor leaves the cores to others.
+    pub(super) is_mostly_idle: bool,
 }
 
 /// A host of a run.
@@ -120,11 +71,17 @@ pub(super) struct Host {
     pub hosts: u32,
     pub name: String,
     pub command: Vec<String>,
+    pub setup: Option<Vec<String>>,
+    pub ready: Option<Ready>,
+    /// The hosts that must be ready before its first start.
+    pub after: Vec<u32>,
+    pub placeholders: Placeholders,
     pub environment: Vec<String>,
     /// The paths and the contents of the files with which it starts.
     pub files: Vec<(String, String)>,
     /// Further ones, which a run of release 0.1.2 does not get.
     pub system_files: Vec<(String, String)>,
+    pub copies: Copies,
     pub disk_bytes: u64,
     pub has_disk_errors: bool,
     pub is_root: bool,
@@ -145,13 +102,18 @@ impl Host {
             name: self.name.clone(),
             disk_bytes: self.disk_bytes,
             has_disk_errors: self.has_disk_errors,
-            tenant: Tenant::Programs { files, is_root: self.is_root, has_jitter: self.has_jitter },
+            tenant: Tenant::Programs {
+                files,
+                copies: Arc::clone(&self.copies.files),
+                is_root: self.is_root,
+                has_jitter: self.has_jitter,
+            },
         }
     }
 }
 
 impl Programs {
-    fn new(declared: Vec<Declared>, folder: &Path, timeout: Duration) -> Self {
+    pub(super) fn new(declared: Vec<Declared>, folder: &Path, timeout: Duration) -> Self {
         Self {
             declared,
             folder: folder.into(),
@@ -164,6 +126,7 @@ impl Programs {
             timeout,
             memo: Arc::new(Memo::new(SNAPSHOT_BYTES)),
             runners: Runners::default(),
+            is_mostly_idle: false,
         }
     }
 
@@ -172,33 +135,13 @@ impl Programs {
     /// # Errors
     /// When they are invalid.
     pub fn servers(arguments: serde_json::Value, folder: &Path, timeout: Duration) -> Result<Arc<Self>, String> {
-        let Servers { hosts, workload, power_cuts, disk_errors } =
-            serde_json::from_value(arguments).map_err(|error| format!("servers: {error}"))?;
-        if !(1..=HOSTS_MAX).contains(&hosts.len()) {
-            return Err(format!("servers needs 1 to {HOSTS_MAX} hosts, not {}", hosts.len()));
+        let Servers { mut hosts, workload, power_cuts, disk_errors } = Servers::read(arguments)?;
+        for host in &mut hosts {
+            host.copies =
+                Copies::read(&host.files, folder).map_err(|why| format!("the files of {}: {why}", host.name))?;
         }
-        for (index, Declared { name, command, files, .. }) in hosts.iter().enumerate() {
-            let is_plain = name.starts_with(|it: char| it.is_ascii_alphabetic())
-                && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte));
-            let is_taken = name == "localhost" || hosts[..index].iter().any(|it| it.name.eq_ignore_ascii_case(name));
-            if !is_plain || is_taken || name.len() > 63 {
-                return Err(format!(
-                    "{name:?} is not a free host name; use up to 63 letters, digits and '-', as in \"db-1\""
-                ));
-            } else if command.is_empty() {
-                return Err(format!("the command of {name} is empty"));
-            } else if let Some(path) = files.keys().find(|it| it.split('/').any(|part| ["", ".."].contains(&part))) {
-                return Err(format!(
-                    "the file {path:?} of {name} needs a path within its folder, such as \"conf/db.conf\""
-                ));
-            }
-        }
-        if workload.is_some() != hosts.iter().any(|host| host.client) {
-            return Err(
-                "a workload, such as \"register\", and a host with client = True need each other; add both".into()
-            );
-        }
-        let workload = workload.as_deref().map(str::parse).transpose().map_err(|why| format!("workload: {why}"))?;
+        let workload = workload.map(|text| Workload::new(&text, folder, timeout));
+        let workload = workload.transpose().map_err(|why| format!("workload: {why}"))?;
         let (has_power_cuts, has_disk_errors) = (power_cuts.unwrap_or(true), disk_errors);
         Ok(Arc::new(Self { workload, has_power_cuts, has_disk_errors, ..Self::new(hosts, folder, timeout) }))
     }
@@ -264,6 +207,12 @@ impl Programs {
         self.maelstrom.as_ref()?.final_reads_at()
     }
 
+    /// Whether the hosts say when they are ready.
+    #[must_use]
+    pub fn has_readiness(&self) -> bool {
+        self.declared.iter().any(Declared::has_readiness)
+    }
+
     /// Whether the programs are Maelstrom nodes.
     #[must_use]
     pub fn are_nodes(&self) -> bool {
@@ -306,28 +255,59 @@ impl Programs {
         Ok(Config::new(Arc::clone(self), hosts.collect::<Result<_, _>>()?))
     }
 
-    fn host(&self, names: &[String], index: usize, parameters: &Parameters) -> Result<Host, String> {
-        let (declared, name) = (self.declared.get(index).unwrap_or(&self.declared[0]), &names[index]);
-        let address = |index: usize| address_of(index as u32 + 1, false).to_string();
-        let own = [("host", name.clone()), ("address", address(index)), ("folder", self.folder.display().to_string())];
-        let values = parameters.0.iter().filter_map(|(name, value)| Some((&**name, text_of(value)?))).chain(own);
-        let values: Vec<_> = values.filter(|_| !self.are_nodes() && self.code.is_none()).collect();
-        let fill = |text: &String| {
-            values.iter().fold(text.clone(), |text, (name, it)| text.replace(&format!("{{{name}}}"), it))
-        };
+    fn declared(&self, number: u32) -> &Declared {
+        self.declared.get(number as usize - 1).unwrap_or(&self.declared[0])
+    }
 
-        let words = declared.command.iter().map(fill).enumerate().map(|(index, word)| match index {
-            0 => self.executable(&word).ok_or_else(|| {
-                format!("{name} cannot start, because {word} is no executable file; install it, correct its path or run chmod +x")
-            }),
-            _ => Ok(self.file(declared, &word).unwrap_or(word)),
-        });
+    /// Returns a command as a host executes it: with its placeholders filled, and the absolute paths of real files.
+    pub(super) fn command(&self, host: &Host, words: &[String]) -> Result<Vec<String>, String> {
+        let (declared, name) = (self.declared(host.number), &host.name);
+        let resolve = |(index, word): (usize, &String)| match (index, host.placeholders.fill(word)?) {
+            (0, word) if declared.copies.contains(&word) => Ok(word),
+            (0, word) if let Some(path) = self.executable(&word) => Ok(path),
+            // The set-up may create it.
+            (0, word) if declared.setup.is_some() && word.starts_with("./") => Ok(word),
+            (0, word) => Err(format!(
+                "{name} cannot start, because {word} is no executable file; install it, correct its path or run chmod +x"
+            )),
+            (_, word) => Ok(self.file(declared, &word).unwrap_or(word)),
+        };
+        words.iter().enumerate().map(resolve).collect()
+    }
+
+    pub(super) fn host(&self, names: &[String], index: usize, parameters: &Parameters) -> Result<Host, String> {
+        let mut host = self.machine(names, index, parameters)?;
+        let Declared { command, setup, ready, .. } = self.declared(host.number);
+        host.command = self.command(&host, command)?;
+        host.setup = setup.as_ref().map(|setup| self.command(&host, setup)).transpose()?;
+        host.ready = match ready {
+            Some(Ready::Command(probe)) => Some(Ready::Command(self.command(&host, probe)?)),
+            Some(Ready::Line(text)) => Some(Ready::Line(host.placeholders.fill(text)?)),
+            other => other.clone(),
+        };
+        Ok(host)
+    }
+
+    /// Returns a host without its commands.
+    fn machine(&self, names: &[String], index: usize, parameters: &Parameters) -> Result<Host, String> {
+        let (declared, name) = (self.declared(index as u32 + 1), &names[index]);
+        let placeholders = if self.are_nodes() || self.code.is_some() {
+            Placeholders::default()
+        } else {
+            Placeholders::new(names, index, &self.folder, parameters)
+        };
         let system = [(format!("{HOME}/"), String::new())].into_iter().chain(etc::names(names, name));
         let python = declared.client.then(|| {
             [("__init__", ""), ("client", PYTHON_CLIENT)]
                 .map(|(name, it)| (format!("{PYTHON_FOLDER}/rumormill/{name}.py"), it.into()))
         });
-        let files = declared.files.iter().map(|(path, text)| (format!("{HOME}/{path}"), fill(text)));
+        let mut files: Vec<_> = system.chain(python.into_iter().flatten()).collect();
+        for (path, file) in &declared.files {
+            if let File::Text(text) = file {
+                files.push((format!("{HOME}/{path}"), placeholders.fill(text)?));
+            }
+        }
+        let after = (1..).zip(names).filter(|(_, name)| declared.after.iter().any(|after| after.contains(name)));
 
         let inherited = &self.inherited.0;
         let python_path =
@@ -335,7 +315,9 @@ impl Programs {
         let mut environment: BTreeMap<&str, String> = FIXED.map(|(name, value)| (name, value.into())).into();
         environment.extend(inherited.iter().map(|(name, value)| (&**name, value.clone())));
         environment.extend(python_path.reduce(|all, folder| format!("{all}:{folder}")).map(|it| ("PYTHONPATH", it)));
-        environment.extend(declared.environment.iter().map(|(name, value)| (&**name, fill(value))));
+        for (name, value) in &declared.environment {
+            environment.insert(name, placeholders.fill(value)?);
+        }
         if self.code.is_some() {
             let used = environment.iter().map(|(name, value)| name.len() + value.len() + VARIABLE_BYTES).sum::<usize>();
             environment.insert("RUMORMILL_PADDING", ".".repeat(used.next_multiple_of(ENVIRONMENT_BYTES) - used));
@@ -344,9 +326,14 @@ impl Programs {
             number: index as u32 + 1,
             hosts: names.len() as u32,
             name: name.clone(),
-            command: words.collect::<Result<_, _>>()?,
+            command: Vec::new(),
+            setup: None,
+            ready: None,
+            after: after.map(|(number, _)| number).collect(),
+            placeholders,
             environment: environment.iter().map(|(name, value)| format!("{name}={value}")).collect(),
-            files: system.chain(python.into_iter().flatten()).chain(files).collect(),
+            files,
+            copies: declared.copies.clone(),
             system_files: etc::identity(name, declared.user()?),
             disk_bytes: declared.disk_bytes()?,
             has_disk_errors: self.has_disk_errors,
@@ -376,27 +363,26 @@ impl Programs {
         let file = self.folder.join(word);
         // The host has its own of these, such as `/dev/stderr`.
         let is_synthetic = ["/dev", "/proc", "/sys"].iter().any(|folder| file.starts_with(folder));
-        let is_real = file.is_file() && !is_synthetic && !host.files.contains_key(word);
+        let is_real = file.is_file() && !is_synthetic && !host.has_file(word);
         file.to_str().filter(|_| is_real).map(String::from)
     }
 
     /// Returns a hash of each executable, interpreter and file that the commands name.
     #[must_use]
     pub fn hashes(&self) -> BTreeMap<String, String> {
-        let mut files = BTreeMap::new();
-        for host in &self.declared {
-            let program = self.executable(&host.command[0]);
+        let mut files = BTreeMap::from_iter(self.workload.as_ref().and_then(Workload::file));
+        for (host, command) in self.declared.iter().flat_map(|host| host.commands().map(move |it| (host, it))) {
+            let program = self.executable(&command[0]);
             let interpreter = program.as_deref().and_then(interpreter_of).map(|it| (self.executable(&it), it));
             // A wrapper names its programs among its words, or in the text of a script.
-            let words = host.command[1..].iter().flat_map(|word| [&**word].into_iter().chain(word.split_whitespace()));
+            let words = command[1..].iter().flat_map(|word| [&**word].into_iter().chain(word.split_whitespace()));
             let arguments = words.map(|word| (self.file(host, word).or_else(|| self.executable(word)), word.into()));
-            let all = [(program, host.command[0].clone())].into_iter().chain(interpreter).chain(arguments);
+            let all = [(program, command[0].clone())].into_iter().chain(interpreter).chain(arguments);
             files.extend(all.filter_map(|(path, name)| Some((name, path?))));
         }
-        files
-            .into_iter()
-            .filter_map(|(name, path)| Some((name, format!("{:016x}", hash(&std::fs::read(path).ok()?)))))
-            .collect()
+        let files = files.into_iter().filter_map(|(name, path)| Some((name, hash(&std::fs::read(path).ok()?))));
+        let copies = self.declared.iter().flat_map(|host| host.copies.hashes.clone());
+        files.chain(copies).map(|(name, hash)| (name, format!("{hash:016x}"))).collect()
     }
 }
 
@@ -406,15 +392,4 @@ fn interpreter_of(script: &str) -> Option<String> {
     let length = std::fs::File::open(script).ok()?.read(&mut start).ok()?;
     let line = String::from_utf8_lossy(start[..length].strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?);
     line.split_whitespace().find(|word| !word.ends_with("/env") && !word.starts_with('-')).map(String::from)
-}
-
-fn text_of(value: &Value) -> Option<String> {
-    match value {
-        Value::Count(count) => Some(count.to_string()),
-        Value::Number(number) => Some(number.to_string()),
-        Value::Flag(flag) => Some(flag.to_string()),
-        Value::Text(text) => Some(text.clone()),
-        Value::Span(span) => Some(span.as_secs_f64().to_string()),
-        _ => None,
-    }
 }

@@ -10,6 +10,7 @@ use std::thread::{JoinHandle, ThreadId};
 use super::activation::{Outcome, Task};
 use super::cores::Pin;
 use super::lock;
+use super::machine::Machine;
 use super::machines::{Machines, Ticket};
 use super::programs::Programs;
 use super::tracees::Tools;
@@ -17,6 +18,7 @@ use super::watchdog::{Progress, TICK, Watch};
 
 enum Request {
     Perform(Ticket, Vec<Task>),
+    Visit(Ticket, Box<dyn FnOnce(&mut Machine) + Send>),
     Fires(bool),
     Remove(Ticket),
     Quit,
@@ -70,8 +72,9 @@ impl Runner {
         let (memo, their_progress) = (Arc::clone(&programs.memo), Arc::clone(&progress));
         memo.supervisors.fetch_add(1, Relaxed);
         let hosted = programs.code.clone().zip(programs.template_host());
+        let is_pinned = !programs.is_mostly_idle;
         let supervise = move || match Tools::new(their_progress, Arc::clone(&memo.listings)) {
-            Ok(tools) => serve(Machines::new(memo, tools, hosted), &their_requests, &their_replies),
+            Ok(tools) => serve(Machines::new(memo, tools, hosted), is_pinned, &their_requests, &their_replies),
             Err(error) => {
                 _ = their_replies.send(Reply::Done(Err(format!("cannot get a page of shared memory: {error}"))))
             }
@@ -90,16 +93,32 @@ impl Drop for Runner {
 }
 
 impl Lease {
+    /// Calls a function on the supervisor's thread. Returns `None` if the machine is gone.
+    pub fn visit<T: Send + 'static>(&self, visit: impl FnOnce(&mut Machine) -> T + Send + 'static) -> Option<T> {
+        let (sender, result) = channel();
+        let (requests, _) = &*lock(&self.runner.channels);
+        _ = requests.send(Request::Visit(self.ticket, Box::new(move |machine| _ = sender.send(visit(machine)))));
+        self.receive(&result)
+    }
+
+    /// Waits for the supervisor, and watches its processes meanwhile.
+    fn receive<T>(&self, receiver: &Receiver<T>) -> Option<T> {
+        let mut watch = Watch::default();
+        loop {
+            match receiver.recv_timeout(TICK) {
+                Err(RecvTimeoutError::Timeout) => watch.tick(&self.runner.progress),
+                received => return received.ok(),
+            }
+        }
+    }
+
     pub fn perform(&self, tasks: Vec<Task>, fault_point: &mut dyn FnMut(&str) -> bool) -> Result<Outcome, String> {
         let (requests, replies) = &*lock(&self.runner.channels);
         _ = requests.send(Request::Perform(self.ticket, tasks));
-        let mut watch = Watch::default();
         loop {
-            match replies.recv_timeout(TICK) {
-                Ok(Reply::FaultPoint(name)) => _ = requests.send(Request::Fires(fault_point(&name))),
-                Ok(Reply::Done(result)) => return result.map(|outcome| *outcome),
-                Err(RecvTimeoutError::Disconnected) => return Err("has lost its supervisor".into()),
-                Err(RecvTimeoutError::Timeout) => watch.tick(&self.runner.progress),
+            match self.receive(replies).ok_or("has lost its supervisor")? {
+                Reply::FaultPoint(name) => _ = requests.send(Request::Fires(fault_point(&name))),
+                Reply::Done(result) => return result.map(|outcome| *outcome),
             }
         }
     }
@@ -111,7 +130,7 @@ impl Drop for Lease {
     }
 }
 
-fn serve(mut machines: Machines, requests: &Receiver<Request>, replies: &Sender<Reply>) {
+fn serve(mut machines: Machines, is_pinned: bool, requests: &Receiver<Request>, replies: &Sender<Reply>) {
     let mut fault_point = |name: &str| {
         replies.send(Reply::FaultPoint(name.into())).is_ok() && matches!(requests.recv(), Ok(Request::Fires(true)))
     };
@@ -119,9 +138,12 @@ fn serve(mut machines: Machines, requests: &Receiver<Request>, replies: &Sender<
     loop {
         match requests.recv() {
             Ok(Request::Perform(ticket, tasks)) => {
-                pin.get_or_insert_with(Pin::new);
+                if is_pinned {
+                    pin.get_or_insert_with(Pin::new);
+                }
                 _ = replies.send(Reply::Done(machines.perform(ticket, tasks, &mut fault_point).map(Box::new)));
             }
+            Ok(Request::Visit(ticket, visit)) => _ = machines.get(ticket).map(visit),
             Ok(Request::Remove(ticket)) => {
                 machines.remove(ticket);
                 // Between runs, Linux may find a core that other programs leave free.

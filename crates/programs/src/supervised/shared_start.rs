@@ -12,7 +12,7 @@ use rumormill_core::plan::{Conditions, Fault, Plan, SharedStart, Timed};
 use rumormill_kernel::SECOND;
 
 /// A program that is still busy after this time may never come to rest.
-const BUSY_TIME_MAX: u64 = SECOND;
+pub(super) const BUSY_TIME_MAX: u64 = SECOND;
 
 /// Each host and life needs a snapshot for each entropy, so this many starts have the same for their restarts.
 const STARTS_PER_RESTART: u64 = 4;
@@ -42,19 +42,18 @@ pub(super) struct Starting {
     pub own_seed: u64,
     pub is_busy: bool,
     began: u64,
-    until: u64,
 }
 
 impl Starting {
-    pub fn new(start: SharedStart, own_seed: u64, now: u64) -> Self {
-        Self { own_seed, is_busy: true, began: now, until: start.until }
+    pub fn new(own_seed: u64, now: u64) -> Self {
+        Self { own_seed, is_busy: true, began: now }
     }
 
     pub fn holds_input(&self, now: u64) -> bool {
         self.is_busy && now < self.began + BUSY_TIME_MAX
     }
 
-    pub fn is_over(&self, now: u64) -> bool {
-        now >= self.until && !self.holds_input(now)
+    pub fn is_over(&self, now: u64, start: Option<SharedStart>) -> bool {
+        start.is_none_or(|start| now >= start.until) && !self.holds_input(now)
     }
 }

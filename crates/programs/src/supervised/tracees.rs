@@ -2,6 +2,7 @@
 //!
 //! A thread's registers are kept here while it is stopped, so that it can be sent to [the stub](stub) to make real calls.
 
+mod core_file;
 mod exec;
 mod handlers;
 mod image;

@@ -19,6 +19,7 @@ use rumormill_core::trace::Sink;
 use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Protocol, Wire};
 use rumormill_experiment::Program;
 use rumormill_net::{Assignment, PeerError};
+use rumormill_programs::inquiry::{Answer, Inquiry};
 use rumormill_sim::search::{Assessment, Subject};
 use rumormill_sim::{Checks, Report, Settings, SettingsError, Simulate, Simulation, Status};
 use serde::Serialize;
@@ -173,6 +174,15 @@ pub trait Runnable: Send + Sync {
     /// Adds the entries that a plan has by default, such as final reads. The plan of a saved run gets none.
     fn add_defaults(&self, plan: &mut Plan) {
         let _ = plan;
+    }
+
+    /// Answers a question about a host of the run with these settings, which `checks` these properties.
+    ///
+    /// # Errors
+    /// When the peers are no whole programs, or the question has no answer.
+    fn inquire(&self, settings: Settings, checks: &[String], inquiry: Inquiry) -> Result<Answer, String> {
+        let _ = (settings, checks, inquiry);
+        Err("only servers(..) and Maelstrom nodes can be debugged like this; open other runs in the lab".into())
     }
 
     /// Whether the peers may be simulated machines, which have file systems.

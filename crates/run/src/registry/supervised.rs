@@ -11,8 +11,11 @@ use rumormill_core::trace::Sink;
 use rumormill_core::{Duration, ParameterError, Parameters, Wire};
 use rumormill_experiment::{Program, ProgramKind};
 use rumormill_net::{Assignment, PeerError};
+use rumormill_programs::inquiry::{Answer, Inquiry};
 use rumormill_programs::lock_step::{TIMEOUT, intern};
-use rumormill_programs::supervised::{Config, Environment, Message, Programs, Supervised, share_start};
+use rumormill_programs::supervised::{
+    Config, Environment, Message, Programs, Supervised, await_last_entry, await_ready, inquire, share_start,
+};
 use rumormill_sim::search::{Subject, shell_word};
 use rumormill_sim::tree::Tree;
 use rumormill_sim::{Checks, Settings, SettingsError, Simulation};
@@ -137,6 +140,20 @@ impl Runnable for Entry {
         let recovery_time = self.programs.needs_final_reads().then_some(FinalReads::WITHIN);
         plan.add_machine_defaults(FileSystemModel::Default, recovery_time);
         share_start(plan);
+        if self.programs.has_readiness() {
+            await_ready(plan, self.program.host_names().len() as u32);
+        }
+        await_last_entry(plan);
+    }
+
+    fn inquire(&self, settings: Settings, checks: &[String], inquiry: Inquiry) -> Result<Answer, String> {
+        let config = self.programs.config(&settings.parameters).map_err(|error| error.to_string())?;
+        inquire(
+            config,
+            self.settings(&settings.parameters.clone(), settings),
+            &Checks::new(self.chosen(checks)),
+            inquiry,
+        )
     }
 
     fn may_have_machines(&self) -> bool {
@@ -158,7 +175,11 @@ impl Runnable for Entry {
     fn check_settings(&self, settings: &Settings) -> Result<(), SettingsError> {
         self.check_own_final_reads(&settings.plan)?;
         match self.programs.config(&settings.parameters) {
-            Ok(config) => settings.validate_against::<Supervised>(&config),
+            Ok(config) => {
+                let checked = config.check_actions(&settings.plan.faults);
+                checked.map_err(|why| SettingsError::Value { field: "plan".into(), why })?;
+                settings.validate_against::<Supervised>(&config)
+            }
             Err(_) => settings.validate(),
         }
     }

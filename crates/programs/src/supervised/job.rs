@@ -1,0 +1,99 @@
+//! Commands that run on a host beside its own, and the requests with which a plan acts on a host.
+
+use std::fmt;
+
+use nix::sys::signal::Signal;
+use rumormill_sim::search::shell_word;
+
+use crate::process::excerpt;
+
+/// The signals that ask a server to end, and those that ask it to do something else.
+pub(super) const ENDING_SIGNALS: [Signal; 4] = [Signal::SIGTERM, Signal::SIGINT, Signal::SIGQUIT, Signal::SIGKILL];
+const OTHER_SIGNALS: [Signal; 6] =
+    [Signal::SIGHUP, Signal::SIGUSR1, Signal::SIGUSR2, Signal::SIGWINCH, Signal::SIGTTIN, Signal::SIGTTOU];
+
+#[derive(Clone, Hash)]
+pub(super) struct Job {
+    pub purpose: Purpose,
+    pub command: Vec<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) enum Purpose {
+    Setup,
+    /// It tests whether the host is ready.
+    Probe,
+    Planned(OnFailure),
+}
+
+/// What it means if a plan's command fails.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) enum OnFailure {
+    /// The experiment has not done what it says, so there is no verdict.
+    Error,
+    Violation,
+    Ignore,
+}
+
+#[derive(Clone)]
+pub(super) enum JobEnd {
+    /// With its code as a shell reports it.
+    Exited(i32),
+    /// With the reason.
+    NotStarted(&'static str),
+    /// All processes of its host were ended.
+    Interrupted,
+}
+
+impl fmt::Display for JobEnd {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Exited(code) => write!(f, "exited with the code {code}"),
+            Self::NotStarted(why) => write!(f, "could not be executed ({why})"),
+            Self::Interrupted => f.write_str("was interrupted"),
+        }
+    }
+}
+
+impl fmt::Display for Job {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let program = self.command.iter().take(1).filter_map(|path| path.rsplit('/').next());
+        let words: Vec<_> = program.chain(self.command.iter().skip(1).map(String::as_str)).map(shell_word).collect();
+        write!(f, "`{}`", excerpt(&words.join(" ")))
+    }
+}
+
+/// What `run_command(..)` and `signal(..)` ask of a host.
+pub(super) enum Action {
+    Run(Job),
+    Signal(Signal),
+}
+
+impl Action {
+    /// Reads a request such as `run ["cp","a","b"] on_failure=ignore` or `signal SIGHUP`. Returns `None` for a call.
+    pub fn parse(text: &str) -> Option<Result<Self, String>> {
+        match text.split_once(' ')? {
+            ("run", rest) => Self::parse_job(rest).map(Self::Run).map(Ok),
+            ("signal", name) => {
+                let known = || ENDING_SIGNALS.into_iter().chain(OTHER_SIGNALS);
+                Some(known().find(|signal| signal.as_str() == name).map(Self::Signal).ok_or_else(|| {
+                    let names: Vec<_> = known().map(Signal::as_str).collect();
+                    format!("a plan cannot send {name}; choose one of {}, or use pause()", names.join(", "))
+                }))
+            }
+            _ => None,
+        }
+    }
+
+    fn parse_job(text: &str) -> Option<Job> {
+        let (words, option) = text.split_at(text.rfind(']')? + 1);
+        let on_failure = match option {
+            "" => OnFailure::Error,
+            " on_failure=violation" => OnFailure::Violation,
+            " on_failure=ignore" => OnFailure::Ignore,
+            _ => return None,
+        };
+        let command: Vec<String> = serde_json::from_str(words).ok()?;
+        (!command.is_empty()).then_some(Job { purpose: Purpose::Planned(on_failure), command })
+    }
+}

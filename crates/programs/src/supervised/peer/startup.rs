@@ -1,0 +1,174 @@
+//! What precedes a host's service: it waits for other hosts, runs its set-up, starts its command, and gets ready.
+
+use rumormill_core::trace::READY;
+use rumormill_core::{Context, Duration, Instant};
+use rumormill_kernel::driver::Driver;
+
+use super::{Cause, Supervised, Timer, lock};
+use crate::supervised::activation::Outcome;
+use crate::supervised::declared::Ready;
+use crate::supervised::job::{Job, JobEnd, Purpose};
+use crate::supervised::shared_start::BUSY_TIME_MAX;
+
+/// The least time between two looks. It grows with the time so far, so that a host that is never ready costs little.
+const PAUSE_MIN: Duration = Duration::from_millis(50);
+const LOOKS_PER_DOUBLING: u32 = 4;
+
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Phase {
+    /// For the hosts of `after`.
+    Waiting,
+    SettingUp,
+    /// The set-up has succeeded, and has yet to become durable.
+    SetUp,
+    /// The command is next.
+    Durable,
+    Starting,
+    #[default]
+    Ready,
+}
+
+#[derive(Default)]
+pub(super) struct Startup {
+    phase: Phase,
+    /// Whether this is a start at the beginning of the run, for which the plan waits.
+    is_awaited: bool,
+    /// When to look at the other hosts, or to run the probe.
+    next_look: Option<Instant>,
+    /// Whether its last activation has shown it to be ready.
+    has_shown: bool,
+}
+
+impl Startup {
+    pub fn has_started_command(&self) -> bool {
+        matches!(self.phase, Phase::Starting | Phase::Ready)
+    }
+
+    /// Whether the plan is still waiting for it.
+    pub fn is_awaited(&self) -> bool {
+        self.is_awaited
+    }
+}
+
+impl Supervised {
+    pub(super) fn needs_setup(&self, cx: &Context<'_, Self>) -> bool {
+        self.host(cx.config).setup.is_some() && !Driver::is_set_up(cx)
+    }
+
+    pub(super) fn begin_startup(&mut self, cx: &mut Context<'_, Self>) {
+        let is_first = cx.situation().incarnation == 0 && cx.monotonic() == Instant::ZERO;
+        let is_awaited = is_first && cx.config.programs.has_readiness();
+        let phase = if is_awaited || self.needs_setup(cx) { Phase::Waiting } else { Phase::Ready };
+        self.startup = Startup { phase, is_awaited, next_look: Some(Instant::ZERO), has_shown: false };
+        lock(&cx.config.is_starting)[self.number as usize - 1] = is_awaited;
+        // The other hosts may not have begun yet.
+        if is_awaited && !self.host(cx.config).after.is_empty() {
+            self.look_later(cx);
+        }
+    }
+
+    fn look_later(&mut self, cx: &mut Context<'_, Self>) {
+        let pause = PAUSE_MIN.max((cx.monotonic() - self.started.0) / LOOKS_PER_DOUBLING);
+        let time = cx.monotonic() + pause;
+        self.startup.next_look = Some(time);
+        cx.set_timer(pause, Timer::Kernel(time.as_nanos()));
+    }
+
+    /// Says why the host is not ready yet.
+    fn report_obstacle(&self, cx: &mut Context<'_, Self>, obstacle: std::fmt::Arguments<'_>) {
+        if self.startup.is_awaited {
+            cx.publish(READY, 0, format_args!("{} {obstacle}", self.name(cx.config)));
+        }
+    }
+
+    /// Takes the next step that is due at the monotonic time `now`, and returns what the host must do for it.
+    pub(super) fn continue_startup(&mut self, cx: &mut Context<'_, Self>, now: u64) -> Option<Cause> {
+        let host = self.host(cx.config);
+        let is_due = self.startup.next_look.take_if(|time| time.as_nanos() <= now).is_some();
+        let is_starting = |other: &u32| lock(&cx.config.is_starting)[*other as usize - 1];
+        match (self.startup.phase, &host.ready) {
+            _ if self.fate.is_stopping => {}
+            (Phase::Waiting, _) if !is_due => {}
+            (Phase::Waiting, _) if host.after.iter().any(is_starting) => self.look_later(cx),
+            (Phase::Waiting, _) if self.needs_setup(cx) => {
+                let job = Job { purpose: Purpose::Setup, command: host.setup.clone()? };
+                self.report_obstacle(cx, format_args!("has not finished its set-up, {job}"));
+                self.startup.phase = Phase::SettingUp;
+                return Some(Cause::Job(job));
+            }
+            (Phase::SetUp, _) => {
+                self.startup.phase = Phase::Durable;
+                return Some(Cause::EndSetup);
+            }
+            (Phase::Waiting | Phase::Durable, _) => return Some(self.start_after_setup(cx)),
+            (Phase::Starting, _) if self.startup.has_shown => self.become_ready(cx),
+            (Phase::Starting, Some(Ready::Command(probe))) if is_due => {
+                return Some(Cause::Job(Job { purpose: Purpose::Probe, command: probe.clone() }));
+            }
+            (Phase::SettingUp | Phase::Starting | Phase::Ready, _) => {}
+        }
+        None
+    }
+
+    fn start_after_setup(&mut self, cx: &mut Context<'_, Self>) -> Cause {
+        if self.startup.phase == Phase::Durable {
+            Driver::mark_set_up(cx);
+        }
+        self.begin_command(cx);
+        self.startup.phase = if self.startup.is_awaited { Phase::Starting } else { Phase::Ready };
+        match &self.host(cx.config).ready {
+            Some(Ready::Port(port)) => self.report_obstacle(cx, format_args!("does not listen at port {port}")),
+            Some(Ready::Line(text)) => self.report_obstacle(cx, format_args!("has printed no line with {text:?}")),
+            Some(Ready::Command(probe)) => {
+                let job = Job { purpose: Purpose::Probe, command: probe.clone() };
+                self.report_obstacle(cx, format_args!("has had no success with {job}"));
+                self.look_later(cx);
+            }
+            None => self.report_obstacle(cx, format_args!("is still busy")),
+        }
+        Cause::Restart(self.next_pid(cx))
+    }
+
+    fn become_ready(&mut self, cx: &mut Context<'_, Self>) {
+        self.startup = Startup::default();
+        lock(&cx.config.is_starting)[self.number as usize - 1] = false;
+        cx.publish(READY, 1, format_args!("{} is ready", self.name(cx.config)));
+        cx.done();
+    }
+
+    /// Looks for the sign that the host is ready. Without `ready`, that is that its program waits for something.
+    pub(super) fn watch_startup(&mut self, cx: &Context<'_, Self>, outcome: &Outcome) {
+        self.startup.has_shown |= match &self.host(cx.config).ready {
+            _ if self.startup.phase != Phase::Starting => false,
+            Some(Ready::Port(_)) => outcome.is_listening,
+            Some(Ready::Line(text)) => outcome.lines.iter().any(|(_, line)| line.contains(text)),
+            Some(Ready::Command(_)) => false,
+            None => !outcome.is_busy || cx.monotonic() - self.started.0 >= Duration::from_nanos(BUSY_TIME_MAX),
+        };
+    }
+
+    /// Ends the search if a host fails before it was ever ready. No fault or call has happened yet, so the experiment is
+    /// more likely to be wrong than the server.
+    pub(super) fn refuse_unready(&self, cx: &Context<'_, Self>, why: &str) {
+        let is_unready = self.host(cx.config).ready.is_some() && !self.startup.has_shown;
+        if !self.startup.has_started_command() || self.startup.is_awaited && is_unready {
+            self.refuse(cx.config, &format!("never got ready: it {why}{}", self.tail.describe()));
+        }
+    }
+
+    pub(super) fn end_setup(&mut self, cx: &Context<'_, Self>, job: &Job, end: &JobEnd) {
+        match end {
+            JobEnd::Exited(0) => self.startup.phase = Phase::SetUp,
+            JobEnd::Interrupted => {}
+            _ => self.refuse(cx.config, &format!("could not be set up: {job} {end}{}", self.tail.describe())),
+        }
+    }
+
+    pub(super) fn end_probe(&mut self, cx: &mut Context<'_, Self>, job: &Job, end: &JobEnd) {
+        match end {
+            JobEnd::Exited(0) => self.startup.has_shown = true,
+            JobEnd::NotStarted(_) => self.refuse(cx.config, &format!("cannot get ready: {job} {end}")),
+            _ => self.look_later(cx),
+        }
+    }
+}

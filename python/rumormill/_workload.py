@@ -1,0 +1,122 @@
+"""Answers the simulator's questions about a user's workload file (docs/workloads.md), one line of JSON for each.
+
+The simulator runs this file alone, so it imports nothing else of the package.
+"""
+
+from __future__ import annotations
+
+import inspect
+import json
+import math
+import os
+import random
+import runpy
+import sys
+import traceback
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+
+class Operation(NamedTuple):
+    """A call and its outcome."""
+
+    id: int
+    f: str
+    value: Any
+    # "ok", "fail", or "info" if the outcome is unknown. Such an operation can take effect at any later time.
+    type: str
+    result: Any
+    # In seconds since the start of the run.
+    start: float
+    end: float
+
+    @property
+    def ok(self) -> bool:
+        return self.type == "ok"
+
+    def __repr__(self) -> str:
+        """An explanation shows the operations that a violation names as `#ID`."""
+        call = self.f if self.value is None else f"{self.f} {self.value!r}"
+        return f"#{self.id} {call} → {self.result!r}" if self.ok else f"#{self.id} {call} ({self.type})"
+
+
+class Mistake(Exception):
+    """The file is no valid workload."""
+
+
+class Workload:
+    def load(self, path: str) -> None:
+        sys.path.insert(0, os.path.dirname(path))
+        self.names = runpy.run_path(path, run_name="workload")
+        self.model, self.draw = self.names.get("model"), self.names.get("operation")
+
+    def describe(self) -> dict[str, object]:
+        checks = {name: it for name, it in self.names.items() if is_check(name, it)}
+        if not isinstance(self.model, (str, type(None))):
+            raise Mistake('needs a text as its model, as in model = "set"')
+        if not self.model and not (self.draw and checks):
+            raise Mistake('needs operation(id) and check(history), or a model such as model = "set"')
+        described = [(name, (inspect.getdoc(it) or name).partition("\n")[0]) for name, it in checks.items()]
+        return {"model": self.model, "has_operation": bool(self.draw), "checks": described}
+
+    def operation(self, seed: int, id: int) -> dict[str, object] | None:
+        def draw() -> object:
+            random.seed(seed)
+            return self.names["operation"](id)
+
+        call = draw()
+        if call != draw():
+            raise Mistake("has an operation() that depends on more than its id and the functions of `random`")
+        if call is None and self.model:
+            return None
+        if not (isinstance(call, (tuple, list)) and len(call) == 2 and isinstance(call[0], str)):
+            raise Mistake(f'has an operation() that returned {call!r}; return a pair such as ("add", id)')
+        return {"f": call[0], "value": call[1]}
+
+    def check(self, name: str, rows: list[list[Any]]) -> str | None:
+        """Returns the violation, if there is one."""
+        history = [
+            Operation(id, f, value, type, result, start / 1e9, math.inf if type == "info" else end / 1e9)
+            for id, f, value, type, result, start, end in rows
+        ]
+        try:
+            verdict = self.names[name](history)
+        except AssertionError as error:
+            place = traceback.extract_tb(error.__traceback__)[-1]
+            return str(error) or f"{os.path.basename(place.filename)}, line {place.lineno}: {place.line}"
+        if not isinstance(verdict, (bool, type(None))):
+            raise Mistake(f"has a {name}() that returned {verdict!r}; use assert, or return True or False")
+        return f"{name} returned False" if verdict is False else None
+
+
+def is_check(name: str, value: object) -> bool:
+    """A function of the standard library, such as `check_output`, is none."""
+    is_own = callable(value) and getattr(value, "__module__", "") not in sys.stdlib_module_names
+    return is_own and name.partition("_")[0] == "check"
+
+
+def answer(function: Callable[..., object], *arguments: object) -> str:
+    try:
+        return json.dumps({"Ok": function(*arguments)}, allow_nan=False)
+    except Mistake as mistake:
+        return json.dumps({"Err": str(mistake)})
+    except Exception as error:
+        frames = [it for it in traceback.extract_tb(error.__traceback__) if not it.filename.startswith("<")]
+        lines = traceback.format_list(frames) + traceback.format_exception_only(error)
+        return json.dumps({"Err": f"raised an exception:\n{''.join(lines).rstrip()}"})
+
+
+def main(path: str) -> None:
+    # The user's code must neither read a question nor print among the answers.
+    questions, answers = os.fdopen(os.dup(0)), os.fdopen(os.dup(1), "w")
+    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+    os.dup2(2, 1)
+    workload = Workload()
+    print(answer(workload.load, path), file=answers, flush=True)
+    for line in questions:
+        name, *arguments = json.loads(line)
+        print(answer(getattr(workload, name), *arguments), file=answers, flush=True)
+
+
+if __name__ == "__main__":
+    main(sys.argv.pop())
