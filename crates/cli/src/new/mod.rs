@@ -76,6 +76,14 @@ const PYTHON_TEMPLATE: [(&str, &str); 5] = [
     ("experiments/gossip.star", include_str!("python/experiments/gossip.star")),
 ];
 
+const SERVER_TEMPLATE: [(&str, &str); 5] = [
+    ("README.md", include_str!("server/README.md")),
+    (".gitignore", include_str!("server/gitignore")),
+    ("client.py", include_str!("server/client.py")),
+    ("server.py", include_str!("server/server.py")),
+    ("experiments/gossip.star", include_str!("server/experiments/gossip.star")),
+];
+
 /// `tests/template-tokio` compiles these. Their library is `my_service`, because a workspace cannot have two of one
 /// name.
 const TOKIO_TEMPLATE: [(&str, &str); 7] = [
@@ -140,7 +148,8 @@ Examples:
   rumormill new gossip
   cd gossip && cargo test
   rumormill new gossip --python
-  rumormill new register --tokio")]
+  rumormill new register --tokio
+  rumormill new my-db --server")]
 pub(crate) struct NewArgs {
     /// The project's name, which is also the protocol's and the experiment's
     name: String,
@@ -150,6 +159,9 @@ pub(crate) struct NewArgs {
     /// Write an ordinary tokio service, with a test that simulates it (Linux only)
     #[arg(long, conflicts_with = "python")]
     tokio: bool,
+    /// Write an experiment and a client, to point at a server of your own (Linux only)
+    #[arg(long, conflicts_with_all = ["python", "tokio", "path", "git"])]
+    server: bool,
     /// The folder in which to create the project
     #[arg(long = "in", value_name = "DIR", default_value = ".")]
     parent: PathBuf,
@@ -166,6 +178,15 @@ pub(crate) struct NewArgs {
 
 impl Run for NewArgs {
     fn run(self, _: &Context) -> CommandResult {
+        if self.server {
+            let folder = instantiate(&SERVER_TEMPLATE, "", &self.name, &self.parent).map_err(Failure::input)?;
+            output::line(&format!(
+                "wrote {0}; next: cd {0} && rumormill explore {1} --fsync no",
+                folder.display(),
+                self.name
+            ));
+            return Ok(Exit::Success);
+        }
         if self.python {
             let package = Source::of_this_program().ok().and_then(|source| source.python_package());
             let package = package.unwrap_or_else(|| "CHECKOUT/python".into());

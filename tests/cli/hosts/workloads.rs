@@ -1,0 +1,94 @@
+//! The queue and bank workloads, and those that users write in Python.
+
+use std::fs;
+use std::path::Path;
+
+use super::{rumormill, write};
+use crate::support::{CommandOutput, folder};
+
+/// Runs a client that is its own service. `body` performs a call.
+fn simulate(folder: &Path, workload: &str, body: &str) -> CommandOutput {
+    let client =
+        format!("from rumormill.client import serve\nitems = []\ndef call(f, value):\n    {body}\nserve(call)");
+    fs::write(folder.join("client.py"), client).unwrap();
+    let servers = format!(r#"[host("c", ["python3", "-S", "client.py"], client = True)], workload = {workload:?}"#);
+    write(folder, &servers, r#"at("0s", clients(2, "1s"))"#);
+    rumormill(folder, "run t.star --no-record --json")
+}
+
+#[test]
+fn a_queue_is_drained_at_the_end_which_shows_a_lost_element() {
+    let folder = folder();
+    let queue = |enqueue: &str| format!("return {enqueue} if f == 'enqueue' else items.pop() if items else None");
+    simulate(folder.path(), "queue exactly-once", &queue("items.append(value)")).expect(0);
+    let lossy = queue("len(items) == 3 or items.append(value)");
+    simulate(folder.path(), "queue", &lossy).expect(1).expect_stdout(&["lost: the queue is empty"]);
+    let repeating = queue("items.extend([value, value])");
+    simulate(folder.path(), "queue", &repeating).expect(0);
+    simulate(folder.path(), "queue exactly-once", &repeating).expect(1).expect_stdout(&["duplicate"]);
+}
+
+#[test]
+fn a_bank_has_the_accounts_amounts_and_total_of_its_options() {
+    let folder = folder();
+    let bank = "assert not value or value['from'] + value['to'] == value['amount'] == 1; return {0: -1, 1: 11}";
+    let simulate = |options| simulate(folder.path(), &format!("bank accounts=2 max-transfer=1 {options}"), bank);
+    simulate("total=10 negative-balances").expect(0);
+    simulate("total=10").expect(1).expect_stdout(&["negative-value"]);
+    simulate("total=9 negative-balances").expect(1).expect_stdout(&["add up to 10, not 9"]);
+    simulate("accounts=1").expect(2).expect_stderr(&["needs a number from 2"]);
+}
+
+const TICKETS: &str = r#"
+import random
+open(__file__ + ".real", "w")
+
+def operation(id):
+    print("noise")
+    return "take", random.randint(1, 3)
+
+def check_order(history):
+    taken = [it for it in history if it.ok]
+    assert {it.value for it in history} <= {1, 2, 3}
+    for one, other in zip(taken, taken[1:]):
+        assert one.end >= other.start or one.result < other.result, f"{other} follows {one}"
+"#;
+
+#[test]
+fn a_python_file_draws_operations_and_checks_their_history() {
+    let folder = folder();
+    fs::write(folder.path().join("tickets.py"), TICKETS).unwrap();
+    let correct = simulate(folder.path(), "tickets.py", "items.append(value); return sum(items)");
+    correct.expect(0).expect_stdout(&["check_order"]);
+    simulate(folder.path(), "tickets.py", "items.append(value % 3); return sum(items)").expect(1);
+    rumormill(folder.path(), "explore t.star").expect(1).expect_stdout(&["check_order at", "take 3 →"]);
+    assert!(!folder.path().join("tickets.py.real").exists());
+}
+
+#[test]
+fn own_operations_mix_with_those_of_a_model() {
+    let folder = folder();
+    let workload = "model = 'set'\ndef operation(id):\n    return ('compact', None) if id % 5 == 0 else None";
+    fs::write(folder.path().join("w.py"), workload).unwrap();
+    let set =
+        |compact| format!("return items if f == 'read' else items.append(value) if f == 'add' else items.{compact}()");
+    simulate(folder.path(), "w.py", &set("sort")).expect(0).expect_stdout(&["compact"]);
+    simulate(folder.path(), "w.py", &set("clear")).expect(1).expect_stdout(&["lost"]);
+}
+
+#[test]
+fn a_mistake_in_a_workload_gives_no_verdict() {
+    let folder = folder();
+    for (operation, check, error) in [
+        ("return 'a', 1", "check(history): history[0].reslut", "line 3, in check"),
+        ("return 'a', 1", "check(history): return ['wrong']", "use assert"),
+        ("return 'a', 1", "verify(history): pass", "needs operation(id) and check(history)"),
+        ("return 'a'", "check(history): pass", "return a pair"),
+        ("return 'a', next(counter)", "check(history): pass", "depends on more than its id"),
+        ("return (", "check(history): pass", "SyntaxError"),
+    ] {
+        let workload = format!("counter = iter(range(9999))\ndef operation(id): {operation}\ndef {check}");
+        fs::write(folder.path().join("w.py"), workload).unwrap();
+        simulate(folder.path(), "w.py", "pass").expect(2).expect_stderr(&["w.py", error]);
+    }
+}
