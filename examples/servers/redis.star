@@ -15,10 +15,8 @@ experiment(
         workload = "set",
     ),
     parameters = [
-        count("peers", 2, min = 2, max = 2),
         choice("appendfsync", "everysec", choices = ["everysec", "always"], help = "When Redis syncs its file"),
     ],
-    topology = full(),
     network = latency(uniform = ("1ms", "5ms")),
     faults = [at("0s", nemesis("2s", kinds = ["crash"], settle = "1s")), at("0s", clients(1, "3s"))],
 )

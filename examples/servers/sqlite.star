@@ -7,10 +7,8 @@ experiment(
         workload = "set",
     ),
     parameters = [
-        count("peers", 3, min = 3, max = 3),
         choice("synchronous", "full", choices = ["full", "normal", "off"], help = "When SQLite syncs its log"),
     ],
-    topology = full(),
     network = latency(uniform = ("1ms", "5ms")),
     faults = [at("500ms", nemesis("1s", kinds = ["power_cut"], settle = "500ms")), at("300ms", clients(2, "1500ms"))],
 )

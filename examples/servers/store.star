@@ -15,8 +15,6 @@ experiment(
         workload = "set",
         name = "store-serve",
     ),
-    parameters = [count("peers", 4, min = 4, max = 4)],
-    topology = full(),
     network = latency(uniform = ("1ms", "5ms")),
     faults = [at("0s", nemesis("2s", kinds = ["crash"], settle = "3s")), at("0s", clients(1, "5s", timeout = "4s"))],
 )

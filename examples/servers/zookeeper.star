@@ -26,10 +26,8 @@ experiment(
         workload = "set",
     ),
     parameters = [
-        count("peers", 2, min = 2, max = 2),
         choice("force_sync", "yes", choices = ["yes", "no"], help = "Whether ZooKeeper syncs its log"),
     ],
-    topology = full(),
     network = latency(uniform = ("1ms", "5ms")),
     faults = [at("3500ms", nemesis("300ms", kinds = ["power_cut"], settle = "1s")), at("3s", clients(1, "1s"))],
 )
