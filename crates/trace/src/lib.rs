@@ -28,6 +28,7 @@ mod io_hints;
 mod links;
 mod list;
 mod lock;
+mod logs;
 mod metrics;
 mod name;
 mod operations;
@@ -49,6 +50,7 @@ pub use export::{Exported, Format, UnknownFormat, export};
 pub use fuzz::{fuzz_pattern, fuzz_read};
 pub use links::Link;
 pub use list::{DeleteError, Listed, delete, folders, list};
+pub use logs::{Line, LineKind, Logs};
 pub use metrics::{COLUMNS_USUAL, Histogram, Meter, Metrics, Series, SeriesKind};
 pub use operations::{Operation, Operations};
 pub use query::{
