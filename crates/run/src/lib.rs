@@ -9,6 +9,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod branch;
+mod capture;
 mod causal_order;
 pub mod checks;
 pub mod cluster;
@@ -46,6 +47,7 @@ use rumormill_sim::search::Assessment;
 use rumormill_trace::{RunFile, State};
 
 pub use branch::{Branched, Change};
+pub use capture::Capture;
 pub use deprecated::*;
 pub use exhaust::Exhausted;
 pub use explore::{Effort, Failure, Found, Nondeterminism, Search, Size, Step, TRIES_MAX};

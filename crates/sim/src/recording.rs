@@ -51,6 +51,11 @@ pub(crate) trait Recording: Clone + Send + 'static {
     /// Returns the id of the causing event, if there is one.
     fn id(cause: Self::Cause) -> Option<EventId>;
 
+    /// Returns the latest event that has been recorded and not taken.
+    fn last_mut(&mut self) -> Option<&mut Event> {
+        None
+    }
+
     /// Takes the events recorded since the last call.
     fn take(&mut self) -> Vec<Event>;
 
@@ -206,6 +211,10 @@ impl Recording for Tracing {
 
     fn id(cause: Caused) -> Option<EventId> {
         cause.id()
+    }
+
+    fn last_mut(&mut self) -> Option<&mut Event> {
+        self.events.last_mut()
     }
 
     fn take(&mut self) -> Vec<Event> {

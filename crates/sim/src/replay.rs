@@ -88,6 +88,23 @@ impl<P: ?Sized> Retrace<P> {
         Ok(retrace)
     }
 
+    /// Runs `Q` from its start up to `until`, and passes its events to `sink`. The `body` of an event that sends a
+    /// message is the whole encoded message.
+    #[doc(hidden)]
+    pub fn capture<Q: Simulate>(
+        config: Q::Config,
+        settings: Settings,
+        until: Instant,
+        sink: &mut dyn FnMut(&Event),
+    ) -> Result<(), SettingsError> {
+        settings.validate_against::<Q>(&config)?;
+        let mut machine = machine::recorded(Config::new::<Q>(config), settings);
+        // Watching installs the probe that sees the messages.
+        machine.watch(0, |_| unreachable!("there is no peer 0 to copy"));
+        machine.advance(until, sink);
+        Ok(())
+    }
+
     /// Advances to exactly this time: see [`Simulation::run_until`](crate::Simulation::run_until).
     pub fn run_until(&mut self, until: Instant) -> Option<Outcome> {
         self.machine.advance(until, &mut |_| {})

@@ -1,5 +1,7 @@
 //! The messages between hosts, and how traces show them.
 
+mod ip;
+
 use std::fmt::{self, Debug, Display};
 use std::net::IpAddr;
 

@@ -6,7 +6,8 @@ use rumormill_core::Wire;
 use rumormill_kernel::net::Packet;
 use serde::{Deserialize, Serialize};
 
-use crate::lock_step::intern;
+use crate::lock_step::machine::packet_of;
+use crate::lock_step::{self, intern};
 use crate::maelstrom::simulated::{NodeTimer, describe};
 
 /// A packet or a Maelstrom message. It has a hash of its sender's system calls, so that the digest covers them.
@@ -30,6 +31,13 @@ impl Message {
     pub(super) fn into_packet(self) -> Option<Packet> {
         if let Body::Packet(packet) = self.0 { Some(packet) } else { None }
     }
+}
+
+/// Returns the packet in an encoded message between hosts, be they whole programs or the peers of a lock-step program.
+#[must_use]
+pub fn decode_packet(bytes: &[u8]) -> Option<Packet> {
+    let of_lock_step = || packet_of(&lock_step::Message::decode(bytes).ok()?);
+    Message::decode(bytes).map_or_else(|_| of_lock_step(), Message::into_packet)
 }
 
 impl Wire for Message {

@@ -5,11 +5,13 @@ use std::marker::PhantomData;
 
 use rumormill_core::trace::{Event, EventId};
 use rumormill_core::{Instant, Outcome};
+use rumormill_kernel::state::HostState;
 use rumormill_programs::lock_step::Remote;
 use rumormill_sim::tree::tree;
 use rumormill_sim::{Body, Found, Retrace, Settings, SettingsError, Simulate};
 use serde::Serialize;
 
+use super::peer_view::is_up;
 use super::{At, Rewind, RewindError, Seen, Tree};
 
 /// The maximum number of checkpoints of one run.
@@ -34,10 +36,15 @@ pub struct Rewinder<P: Simulate> {
 /// A type-erased replay of a run.
 type Run = Retrace<dyn Any>;
 
+/// The implementation of [`Rewind::capture`] for one protocol.
+type Capture = dyn Fn(Instant, &mut dyn FnMut(&Event)) -> Option<()> + Send;
+
 /// The checkpoints of a run. Not generic, so that it is compiled once.
 pub(super) struct Cache {
     /// Creates a new replay from time zero. Set only if states cannot be cloned, so that there are no checkpoints.
     pub restart: Option<Box<dyn Fn() -> Option<Run> + Send>>,
+    /// Set only if states cannot be cloned, as those of hosts cannot.
+    pub capture: Option<Box<Capture>>,
     /// The size of a peer's state, excluding heap allocations.
     state_bytes: usize,
     /// Returns the encoded length of a state.
@@ -122,6 +129,7 @@ impl Cache {
     pub(super) fn new(front: Run, tree: fn(&dyn Any) -> Option<Tree>) -> Self {
         Self {
             restart: None,
+            capture: None,
             state_bytes: 0,
             encoded_bytes: |_| None,
             tree,
@@ -267,6 +275,23 @@ impl Rewind for Cache {
             run.run_until(found.event.time);
         }
         Ok(run.next_fault_at())
+    }
+
+    fn host(&mut self, peer: u32, time: Instant, latest: Instant) -> Result<Result<HostState, String>, RewindError> {
+        let missing = RewindError::Peer { peer, peers: self.peers };
+        if peer == 0 || peer > self.peers {
+            return Err(missing);
+        }
+        let (run, _) = self.seek(peer, At::Time(time), latest)?;
+        let status = run.inspect(peer, 0).ok_or(missing)?.status;
+        let host = run.erased_state(peer).and_then(rumormill_programs::host_state);
+        self.cursor = Some((peer, run));
+        Ok(host.ok_or(RewindError::NoHosts)?.map(|host| if is_up(status) { host } else { host.down() }))
+    }
+
+    fn capture(&mut self, latest: Instant, sink: &mut dyn FnMut(&Event)) -> Result<(), RewindError> {
+        let capture = self.capture.as_ref().ok_or(RewindError::NoPackets)?;
+        capture(latest, sink).ok_or(RewindError::Restart)
     }
 
     #[cfg(test)]

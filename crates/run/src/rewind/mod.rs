@@ -10,6 +10,7 @@ mod peer_view;
 
 use rumormill_core::Instant;
 use rumormill_core::trace::{Event, EventId};
+use rumormill_kernel::state::HostState;
 use rumormill_sim::Body;
 
 pub use cache::Rewinder;
@@ -53,6 +54,12 @@ pub enum RewindError {
     /// The protocol's external program could not be restarted.
     #[error("the run cannot be repeated; if its program has changed, start a new run")]
     Restart,
+    /// The peers are not whole programs on simulated hosts.
+    #[error("only the hosts of servers(..) and maelstrom(..) show their files, processes and connections")]
+    NoHosts,
+    /// The peers exchange messages, and no packets.
+    #[error("the run has no packets that can be captured")]
+    NoPackets,
 }
 
 /// A rewindable run of any protocol. No query goes beyond `latest`, the time that the original run has reached.
@@ -74,6 +81,25 @@ pub trait Rewind: Send {
     /// # Errors
     /// When there is no such event.
     fn fault_time(&mut self, at: At, latest: Instant) -> Result<Instant, RewindError>;
+
+    /// Returns a host's processes, sockets and files after all events up to `time`, or why its programs could not be
+    /// brought there.
+    ///
+    /// # Errors
+    /// When there is no such peer, or it is not a host.
+    fn host(&mut self, peer: u32, time: Instant, latest: Instant) -> Result<Result<HostState, String>, RewindError> {
+        let _ = (peer, time, latest);
+        Err(RewindError::NoHosts)
+    }
+
+    /// Repeats a run of hosts, and passes its events to `sink`. The `body` of a send is the whole encoded message.
+    ///
+    /// # Errors
+    /// When the run has no hosts, or cannot be repeated.
+    fn capture(&mut self, latest: Instant, sink: &mut dyn FnMut(&Event)) -> Result<(), RewindError> {
+        let _ = (latest, sink);
+        Err(RewindError::NoPackets)
+    }
 
     /// Runs to the end and returns the [`rumormill_sim::Report`].
     #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Rewinds states that cannot be cloned, by running the simulation again.
 
 use std::any::Any;
+use std::sync::Arc;
 
 use rumormill_core::dynamic::Dynamic;
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat};
@@ -12,11 +13,14 @@ use crate::SimulateError;
 
 /// Creates a rewindable run without checkpoints.
 pub(crate) fn rerunning<P: Simulate>(
-    configure: impl Fn(&Parameters) -> Result<P::Config, ParameterError> + Send + 'static,
+    configure: impl Fn(&Parameters) -> Result<P::Config, ParameterError> + Send + Sync + 'static,
     settings: Settings,
 ) -> Result<Box<dyn Rewind>, SimulateError> {
+    let settings = Settings { threads: 1, ..settings };
+    let prepare = Arc::new(move || configure(&settings.parameters).map(|config| (config, settings.clone())));
+    let prepare_capture = Arc::clone(&prepare);
     let start = move || -> Result<Retrace<dyn Any>, SimulateError> {
-        let (config, settings) = (configure(&settings.parameters)?, Settings { threads: 1, ..settings.clone() });
+        let (config, settings) = prepare()?;
         Ok(Retrace::copying_with::<P>(config, settings, |state| Dynamic::new(Viewed(view::<P>(state.as_any()))))?)
     };
     let tree = |state: &dyn Any| {
@@ -25,6 +29,10 @@ pub(crate) fn rerunning<P: Simulate>(
     };
     let mut cache = Cache::new(start()?, tree);
     cache.restart = Some(Box::new(move || start().ok()));
+    cache.capture = Some(Box::new(move |until, sink| {
+        let (config, settings) = prepare_capture().ok()?;
+        Retrace::<P>::capture::<P>(config, settings, until, sink).ok()
+    }));
     Ok(Box::new(cache))
 }
 

@@ -70,6 +70,10 @@ struct DiskEntry {
     durable_at: Option<f64>,
 }
 
+pub(super) const fn is_up(status: PeerStatus) -> bool {
+    matches!(status, PeerStatus::Up | PeerStatus::Paused | PeerStatus::Slow)
+}
+
 impl Seen {
     /// The maximum length of each list: timers, messages, queued inputs and disk keys.
     pub const LISTED_MAX: usize = 100;
@@ -95,7 +99,7 @@ impl Seen {
             peer,
             t: now.as_secs_f64(),
             event: event.map(|event| event.0.to_string()),
-            up: matches!(kept.status, PeerStatus::Up | PeerStatus::Paused | PeerStatus::Slow),
+            up: is_up(kept.status),
             status: kept.status.name(),
             activations: kept.activations,
             clock: Clock { offset_ns: kept.clock.offset_ns, drift_ppm: kept.clock.drift_ppm },

@@ -48,11 +48,18 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
     }
 
-    /// Captures the message if the seek's target event has just been recorded.
+    /// Captures the message if the seek's target event has just been recorded. A replay that seeks nothing, and records
+    /// its events, gets each message as the body of the event that sends it.
     #[inline]
     pub(super) fn probe_message(&mut self, message: &P::Message) {
         let is_about_one = |event: &Event| matches!(event.kind, Kind::Sent | Kind::Delivered | Kind::Dropped);
-        if !F::Recorder::ON || !self.recorder.found().is_some_and(is_about_one) {
+        if !F::Recorder::ON || self.probe.is_none() {
+            return;
+        }
+        if !self.recorder.found().is_some_and(is_about_one) {
+            if let Some(sent) = self.recorder.last_mut().filter(|event| event.kind == Kind::Sent) {
+                message.encode(&mut sent.body);
+            }
             return;
         }
         if let Some(probe) = self.probe.as_deref_mut().filter(|probe| probe.message.is_none()) {
