@@ -1,6 +1,8 @@
 //! End-to-end tests of the command line: the real binary's text output, JSON and exit codes.
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod capture;
 mod chart;
 mod check;
 mod compare;
@@ -15,8 +17,12 @@ mod explore;
 mod help;
 mod histories;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod hosts;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod kernel;
 mod launched;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod logs;
 mod maelstrom;
 mod movies;
 mod prompt;

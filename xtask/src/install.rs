@@ -207,6 +207,8 @@ fn missing_packages(needs: Needs) -> Vec<&'static str> {
         ("rabbitmq-server", needs.rust && !Path::new("/usr/lib/rabbitmq/bin/rabbitmq-server").exists()),
         ("postgresql", needs.rust && cfg!(target_os = "linux") && !has_postgres()),
         ("g++", needs.rust && lacks("c++")),
+        ("gdb", needs.rust && cfg!(target_os = "linux") && lacks("gdb")),
+        ("tshark", needs.rust && cfg!(target_os = "linux") && lacks("tshark")),
         ("iproute2", needs.rust && cfg!(target_os = "linux") && lacks("ip")),
         ("openssh-server", lacks_cluster("/usr/sbin/sshd")),
         ("munge", lacks_cluster("/usr/sbin/munged")),

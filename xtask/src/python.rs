@@ -17,8 +17,10 @@ pub const PYTEST: &str = "pytest==9.2.0";
 const TOOLS: [&str; 5] = ["aiohttp==3.14.5", "mypy==2.5.0", "pyipv8==3.2.1", PYTEST, "ruff==0.17.8"];
 
 /// The sources that mypy checks. ruff checks these and the tests.
-const SOURCES: [&str; 11] = [
+const SOURCES: [&str; 13] = [
     "python/rumormill",
+    "crates/cli/src/new/server/client.py",
+    "crates/cli/src/new/server/server.py",
     "benches/programs",
     "benches/real-bugs/python",
     "benches/stateright/abd_model.py",

@@ -1,11 +1,12 @@
 //! `rumormill check`: checks properties against the trace of a recorded run.
 
+use rumormill_core::explanation::Names;
 use rumormill_core::property::label;
 use rumormill_run::Rechecked;
-use rumormill_trace::Violation;
+use rumormill_trace::Logs;
 
 use super::history::{self, HistoryArgs};
-use super::{CommandResult, Context, Exit, Failure, JsonArgs, Run, output};
+use super::{CommandResult, Context, Exit, Failure, JsonArgs, Run, output, run_report};
 
 /// Check the properties of a recorded run's trace, or a Jepsen history against a model
 #[derive(clap::Parser)]
@@ -50,7 +51,7 @@ impl Run for CheckArgs {
         if self.json.json {
             output::json(&checked);
         } else {
-            show(&checked);
+            show(&checked, &Logs::host_names(&run));
         }
         Ok(match checked.undecided {
             _ if !checked.violations.is_empty() => Exit::Failed,
@@ -60,7 +61,7 @@ impl Run for CheckArgs {
     }
 }
 
-fn show(checked: &Rechecked) {
+fn show(checked: &Rechecked, names: &Names) {
     let mut table = output::plain_table();
     for property in &checked.checked {
         let holds = checked.violations.iter().all(|violation| violation.property != property.name);
@@ -76,7 +77,7 @@ fn show(checked: &Rechecked) {
         ]);
     }
     output::print(&table);
-    checked.violations.iter().for_each(violation);
+    checked.violations.iter().for_each(|violation| run_report::violation(violation, names));
     checked.undecided.iter().for_each(|why| output::line(why));
     output::line(&output::quiet(&format!("{} read", output::plural(checked.events, "event"))));
     for property in &checked.not_checked {
@@ -86,20 +87,4 @@ fn show(checked: &Rechecked) {
             property.of
         ));
     }
-}
-
-/// Prints a violation with its time and peer. A text of several lines, such as a traceback, starts on its own line.
-pub(crate) fn violation(violation: &Violation) {
-    let Violation { property, at_s, event, peer, text } = violation;
-    let place = output::quiet(&match (event, peer) {
-        (Some(_), 0) => String::new(),
-        (Some(_), peer) => format!(" (at peer {peer})"),
-        (None, _) => " (at the end of the run)".into(),
-    });
-    let head = format!("{} at {}", console::style(label(property)).red().bold(), output::seconds(*at_s));
-    output::line(&match text.trim() {
-        "" => format!("{head}: does not hold{place}"),
-        text if text.contains('\n') => format!("{head}{place}:\n{text}"),
-        text => format!("{head}: {text}{place}"),
-    });
 }

@@ -11,7 +11,8 @@ use rumormill_run::Registry;
 
 use crate::{Command, CommandResult, Context, Exit, Failure, Folders, Run, command::parsed, serve::LabArgs};
 use crate::{
-    branch, check, cluster, compare, explore, help, list, maelstrom, new, options, output, recorded, reproduce, run,
+    branch, check, cluster, compare, debug, explore, help, list, maelstrom, new, options, output, recorded, reproduce,
+    run,
 };
 
 /// Rumormill finds bugs in distributed protocols. It runs yours in a deterministic simulator under crashes, partitions
@@ -60,6 +61,8 @@ const BUILT_IN: &[(&str, &[(&str, Command)])] = &[
         &[
             ("lab", Command::new::<LabArgs>()),
             ("show", Command::new::<recorded::ShowArgs>()),
+            ("logs", Command::new::<recorded::LogsArgs>()),
+            ("debug", Command::new::<debug::DebugArgs>()),
             ("replay", Command::new::<recorded::ReplayArgs>()),
             ("branch", Command::new::<branch::BranchArgs>()),
             ("compare", Command::new::<compare::CompareArgs>()),

@@ -56,6 +56,9 @@ pub(crate) struct HistoryArgs {
     /// A bank's balances may be negative
     #[arg(long, requires = "model")]
     allow_negative_balances: bool,
+    /// For queue: report an element that is delivered twice
+    #[arg(long, requires = "model")]
+    exactly_once: bool,
     /// Where the timeline of an invalid history is written [default: NAME-timeline.html]
     #[arg(long, value_name = "FILE", requires = "model")]
     html: Option<PathBuf>,
@@ -70,8 +73,10 @@ pub(crate) fn named<T: Copy + Send + Sync>(all: &'static [(&'static str, T)]) ->
 impl HistoryArgs {
     fn checker(&self) -> anyhow::Result<Checker> {
         let model = self.model.unwrap_or(Model::CasRegister);
-        let takes_initial =
-            !matches!(model, Model::Mutex | Model::Set | Model::SetFull | Model::Bank | Model::ListAppend);
+        let takes_initial = !matches!(
+            model,
+            Model::Mutex | Model::Set | Model::SetFull | Model::Queue | Model::Bank | Model::ListAppend
+        );
         ensure!(self.initial.is_none() || takes_initial, "--initial is for registers, kv and counter");
         let is_integer = self.initial.as_ref().is_none_or(|initial| initial.int().is_some());
         ensure!(is_integer || model != Model::Counter, "--initial must be an integer for a counter");
@@ -86,7 +91,9 @@ impl HistoryArgs {
         if (self.total_amount.is_some() || self.allow_negative_balances) && model != Model::Bank {
             output::warning("--total-amount and --allow-negative-balances are ignored: they are for bank");
         }
+        ensure!(!self.exactly_once || model == Model::Queue, "--exactly-once is for queue");
         let mut checker = Checker::new(model);
+        checker.is_exactly_once = self.exactly_once;
         (checker.is_independent, checker.total) = (self.independent, self.total_amount);
         checker.allows_negative_balances = self.allow_negative_balances;
         checker.initial = self.initial.clone().unwrap_or_default();

@@ -31,6 +31,7 @@ pub mod client;
 mod cluster;
 mod command;
 mod compare;
+mod debug;
 mod dispatch;
 mod exhaustive;
 mod exit;

@@ -1,20 +1,23 @@
-//! `rumormill show`, `replay` and `export`: the commands that read a recorded run.
+//! `rumormill show`, `replay`, `logs` and `export`: the commands that read a recorded run.
 
 mod events;
-
-use std::path::PathBuf;
+mod export;
+mod logs;
 
 use comfy_table::Cell;
 use rumormill_core::Outcome;
+use rumormill_core::explanation::Names;
 use rumormill_experiment::Gallery;
-use rumormill_fs::{Access, replace_with};
-use rumormill_run::Order;
-use rumormill_trace::Summary;
+use rumormill_run::{Order, Workbench};
+use rumormill_trace::{Logs, Summary};
 use serde_json::json;
 
 use super::bar::Bar;
 use super::interrupt::Interrupt;
-use super::{CommandResult, Context, Exit, Failure, Folders, JsonArgs, Run, check, output, run};
+use super::run_report::{Ended, violation};
+use super::{CommandResult, Context, Exit, Failure, Folders, JsonArgs, Run, output, run};
+pub(crate) use export::ExportArgs;
+pub(crate) use logs::LogsArgs;
 
 /// Summarize a recorded run, or list all recorded runs
 #[derive(clap::Parser)]
@@ -45,7 +48,7 @@ impl Run for ShowArgs {
         }
         messages(&summary);
         targets(&summary);
-        print_highlights(&summary);
+        print_highlights(&summary, &Logs::host_names(&recorded));
         recorded.explanation().iter().for_each(run::print_explanation);
         recorded.damage().iter().for_each(|damage| output::note(&format!("{}: {}", damage.file, damage.why)));
         summary.notes.iter().for_each(|note| output::note(note));
@@ -121,14 +124,15 @@ fn targets(summary: &Summary) {
 }
 
 /// Prints the faults and the slowest peers.
-fn print_highlights(summary: &Summary) {
+fn print_highlights(summary: &Summary, names: &Names) {
     const SHOWN: usize = 20;
     if !summary.faults.is_empty() {
         output::line("");
         for fault in summary.faults.iter().take(SHOWN) {
-            let who = if fault.peer == 0 { String::new() } else { format!("peer {} ", fault.peer) };
+            let who = if fault.peer == 0 { String::new() } else { names.of(fault.peer) + " " };
+            let text = names.in_fault(&fault.text);
             let what = if fault.name.is_empty() { fault.kind.name() } else { &fault.name };
-            output::line(&format!("{:>9}  {who}{what} {}", output::seconds(fault.at_s), output::quiet(&fault.text)));
+            output::line(&format!("{:>9}  {who}{what} {}", output::seconds(fault.at_s), output::quiet(&text)));
         }
         if summary.faults.len() > SHOWN {
             output::line(&output::quiet(&format!("and {} more", summary.faults.len() - SHOWN)));
@@ -172,11 +176,8 @@ pub(crate) struct ReplayArgs {
 
 impl ReplayArgs {
     fn replay_file(&self, context: &Context) -> CommandResult {
-        let workbench = context.workbench()?.open(&self.run)?;
-        let mut resolved = workbench.resolve(Order { threads: self.threads.unwrap_or(1), ..Order::new(&self.run) })?;
-        resolved.order.seed = resolved.experiment.seed().unwrap_or(resolved.order.seed);
         let interrupt = Interrupt::listen();
-        let ended = run::execute(resolved, &workbench, &interrupt)?;
+        let (ended, workbench) = run_saved(&self.run, self.threads.unwrap_or(1), context, &interrupt)?;
         if self.events {
             events::print(&ended.file, &workbench, &interrupt)?;
         }
@@ -218,7 +219,8 @@ impl Run for ReplayArgs {
                 output::outcome(replayed.replayed_outcome),
                 replayed.replayed
             ));
-            file.violations.iter().for_each(check::violation);
+            let names = Logs::host_names(&recorded);
+            file.violations.iter().for_each(|it| violation(it, &names));
             let explanation = recorded.explanation().or_else(|| run::explain_if_small(file, &workbench, &interrupt));
             explanation.iter().for_each(run::print_explanation);
         } else {
@@ -236,43 +238,15 @@ impl Run for ReplayArgs {
     }
 }
 
-/// Export a recorded run for other tools
-#[derive(clap::Parser)]
-#[command(after_help = "\
-Examples:
-  rumormill export 2026-11-20T03-31-07Z-flood-42 --format perfetto --output trace.json
-  rumormill export 2026-11-20T03-31-07Z-flood-42 --format dot | dot -Tsvg > flood.svg")]
-pub(crate) struct ExportArgs {
-    /// The run's name, or a path to its folder
-    run: String,
-    /// The format: perfetto, shiviz, graphml, dot, csv or mermaid
-    #[arg(long)]
-    format: rumormill_trace::Format,
-    /// Write to this file instead of standard output
-    #[arg(long, value_name = "FILE")]
-    output: Option<PathBuf>,
-}
-
-impl Run for ExportArgs {
-    fn run(self, context: &Context) -> CommandResult {
-        let recorded = context.folders.open(&self.run)?;
-        let exported = match &self.output {
-            None => rumormill_trace::export(&recorded, self.format, &mut std::io::stdout().lock()),
-            Some(path) => {
-                replace_with(path, Access::Default, |out| rumormill_trace::export(&recorded, self.format, out))
-            }
-        };
-        match exported {
-            Ok(exported) => {
-                exported.notes.iter().for_each(|note| output::note(note));
-                Ok(Exit::Success)
-            }
-            Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe && self.output.is_none() => Ok(Exit::Success),
-            Err(error) => {
-                let place =
-                    self.output.as_ref().map_or_else(|| "standard output".into(), |path| path.display().to_string());
-                Err(Failure::run(anyhow::Error::new(error).context(format!("cannot write {place}"))))
-            }
-        }
-    }
+/// Runs a saved failure with its own seed.
+fn run_saved(
+    file: &str,
+    threads: u32,
+    context: &Context,
+    interrupt: &Interrupt,
+) -> Result<(Ended, Workbench), Failure> {
+    let workbench = context.workbench()?.open(file)?;
+    let mut resolved = workbench.resolve(Order { threads, ..Order::new(file) })?;
+    resolved.order.seed = resolved.experiment.seed().unwrap_or(resolved.order.seed);
+    Ok((run::execute(resolved, &workbench, interrupt)?, workbench))
 }

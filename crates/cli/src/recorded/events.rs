@@ -1,7 +1,8 @@
 //! `rumormill replay --events`: one line for each event of a simulation.
 
+use rumormill_core::explanation::Names;
 use rumormill_core::property::label;
-use rumormill_core::trace::{COMPLETED, Event, Kind};
+use rumormill_core::trace::{COMPLETED, Event, Kind, LABEL};
 use rumormill_core::view::{FAILED, INVOKED, RETURNED};
 use rumormill_run::Workbench;
 use rumormill_trace::RunFile;
@@ -10,21 +11,29 @@ use crate::interrupt::Interrupt;
 use crate::{Failure, output};
 
 pub(super) fn print(run: &RunFile, workbench: &Workbench, interrupt: &Interrupt) -> Result<(), Failure> {
-    workbench.events(run, &mut |event| output::line(&line(event)), &|| interrupt.is_asked()).map_err(Failure::run)?;
+    let mut names = Names::default();
+    let mut print = |event: &Event| {
+        output::line(&line(event, &names));
+        if event.kind == Kind::Note && event.name == LABEL {
+            names.insert(event.peer.0, &event.text);
+        }
+    };
+    workbench.events(run, &mut print, &|| interrupt.is_asked()).map_err(Failure::run)?;
     output::line("");
     Ok(())
 }
 
-fn line(event: &Event) -> String {
+fn line(event: &Event, names: &Names) -> String {
     let Event { time, peer, kind, name, value, goal, text, .. } = event;
-    let other = event.other.map_or(0, |other| other.0);
+    let other = names.of(event.other.map_or(0, |other| other.0));
+    let text = if *kind == Kind::Fault { &names.in_fault(text) } else { text };
     let what = match kind {
-        Kind::Sent => format!("sent to peer {other}"),
-        Kind::Delivered => format!("received from peer {other}"),
+        Kind::Sent => format!("sent to {other}"),
+        Kind::Delivered => format!("received from {other}"),
         Kind::Dropped if event.cause.is_some_and(|sent| u64::from(sent.peerid()) != peer.0) => {
-            format!("lost {name} from peer {other}")
+            format!("lost {name} from {other}")
         }
-        Kind::Dropped => format!("lost {name} to peer {other}"),
+        Kind::Dropped => format!("lost {name} to {other}"),
         Kind::Progress => format!("progress {name}: {value} of {goal}"),
         Kind::Measured => format!("measured {name}: {value}"),
         Kind::Violated => format!("violated {}", label(name)),
@@ -32,7 +41,7 @@ fn line(event: &Event) -> String {
         Kind::Timer | Kind::Indicated | Kind::Fault if !text.is_empty() => kind.name().into(),
         _ => format!("{} {name}", kind.name()),
     };
-    let who = if peer.0 == 0 { String::new() } else { format!("peer {}", peer.0) };
+    let who = if peer.0 == 0 { String::new() } else { names.of(peer.0) };
     let colon = if text.is_empty() { "" } else { ": " };
     format!("{:>10.6} s  {who:7} {}{colon}{text}", time.as_secs_f64(), what.trim_end()).replace(char::is_control, " ")
 }
