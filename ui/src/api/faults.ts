@@ -77,6 +77,8 @@ export type Fault =
   | { event_limit: { events: number } }
   | { fault_point: { peers: Peers; name: string } }
   | { reseed: { peers: Peers; seed: number } }
+  | { await_ready: { peers: Peers } }
+  | { set_command: { peers: Peers; command: string[] } }
   | { join: { peers: Peers } }
   | { request: { peers: Peers; text: string } }
   | { set: { parameters: Record<string, Parameter> } };

@@ -1,6 +1,7 @@
 // API for a run's timeline and for its state at a given time.
 
 import { request } from "./client";
+import type { HostState, OutputPage } from "./hosts";
 import type { LogLine, Run } from "./types";
 
 export type MarkKind = "fault" | "crash" | "restart" | "target" | "note" | "violated" | "done";
@@ -151,6 +152,10 @@ export const recording = {
     request<Timeline>(`${runUrl(run)}/timeline?${query({ width })}`, abortable(signal)),
   state: (run: string, at: { peer: number; t?: number; event?: string }, signal?: AbortSignal) =>
     request<PeerState>(`${runUrl(run)}/state?${query(at)}`, abortable(signal)),
+  host: (run: string, at: { peer: number; t: number }, signal?: AbortSignal) =>
+    request<HostState>(`${runUrl(run)}/host?${query(at)}`, abortable(signal)),
+  output: (run: string, at: { peer: number; skip: number }, signal?: AbortSignal) =>
+    request<OutputPage>(`${runUrl(run)}/output?${query(at)}`, abortable(signal)),
   message: (run: string, event: string, signal?: AbortSignal) =>
     request<MessageBody>(`${runUrl(run)}/message?${query({ event })}`, abortable(signal)),
   cone: (run: string, event: string, signal?: AbortSignal) =>

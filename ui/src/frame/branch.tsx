@@ -2,6 +2,7 @@
 
 import { useState } from "preact/hooks";
 import type { Param, Run, Value } from "../api/types";
+import { withHostNames } from "../model/hosts";
 import type { RunModel } from "../model/run";
 import { asNumber, parameterLabel } from "../setup/field";
 import { SPEEDS } from "../setup/speeds";
@@ -62,11 +63,11 @@ function Branch({ of }: { of: RunModel }) {
         <ul class="pairs" data-testid="branch-faults">
           {faults.map((fault, i) => (
             <li key={i}>
-              <span>{describeFault(fault, of.size)}</span>
+              <span>{withHostNames(of, describeFault(fault, of.size))}</span>
               <button
                 type="button"
                 class="plain"
-                aria-label={`Remove: ${describeFault(fault, of.size)}`}
+                aria-label={`Remove: ${withHostNames(of, describeFault(fault, of.size))}`}
                 onClick={() => changeBranch({ faults: faults.filter((_, j) => j !== i) })}
               >
                 Remove

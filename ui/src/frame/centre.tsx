@@ -5,6 +5,7 @@ import { CompareView } from "../compare/view";
 import { ExploreView } from "../explore/view";
 import { FailureView } from "../failure/view";
 import { GraphView } from "../graph/view";
+import { HostsView } from "../hosts/view";
 import { LogView } from "../log/view";
 import { MetricsView } from "../metrics/view";
 import type { RunModel } from "../model/run";
@@ -34,6 +35,7 @@ const TITLES: Record<View, string> = {
   log: "Log",
   replicas: "Replicas",
   failure: "Failure",
+  hosts: "Hosts",
 };
 
 const VIEW_OF: Record<View, ComponentType<{ model: RunModel }>> = {
@@ -45,6 +47,7 @@ const VIEW_OF: Record<View, ComponentType<{ model: RunModel }>> = {
   log: LogView,
   replicas: ReplicasView,
   failure: FailureView,
+  hosts: HostsView,
 };
 
 export function Centre() {

@@ -49,6 +49,7 @@ const KEYS: [string, [string, string][]][] = [
     "Views",
     [
       ["1 2 3 4 5 6 7", "graph, space-time, states, metrics, targets, log, replicas"],
+      ["8 9", "failure, hosts"],
       ["f", "zoom to fit"],
       ["/", "search"],
       ["Esc", "clear the selection"],

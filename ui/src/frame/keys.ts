@@ -87,7 +87,7 @@ function search(): boolean {
   if (at.at !== "run") return false;
   // The space-time diagram has its own search box.
   if (at.view === "spacetime") return false;
-  updateRoute({ view: "log" });
+  if (at.view !== "hosts") updateRoute({ view: "log" });
   requestAnimationFrame(() => document.getElementById("log-filter")?.focus());
   return true;
 }

@@ -19,6 +19,8 @@ interface Props {
   atTop?: (() => void) | undefined;
   /** Running count of rows inserted at the top, used to preserve the scroll position. */
   prepended?: number;
+  /** A row that is scrolled into view whenever this changes. */
+  revealed?: number;
 }
 
 export function VirtualList({
@@ -30,6 +32,7 @@ export function VirtualList({
   follow,
   atTop,
   prepended = 0,
+  revealed,
 }: Props) {
   const host = useRef<HTMLElement>(null);
   const [view, setView] = useState({ top: 0, height: 600 });
@@ -44,6 +47,13 @@ export function VirtualList({
       before.current = prepended;
     } else if (follow && pinned.current) at.scrollTop = at.scrollHeight;
   }, [count, prepended, follow, height]);
+  useEffect(() => {
+    const at = host.current;
+    if (!at || revealed === undefined) return;
+    const top = revealed * height;
+    const isVisible = top >= at.scrollTop && top + height <= at.scrollTop + at.clientHeight;
+    if (!isVisible) at.scrollTop = top - at.clientHeight / 2;
+  }, [revealed, height]);
   const first = Math.max(0, Math.floor(view.top / height) - OVERSCAN);
   const last = Math.min(count, Math.ceil((view.top + view.height) / height) + OVERSCAN);
   const scrolled = () => {

@@ -1,6 +1,7 @@
 // Tooltips of the graph.
 
 import { roleLabel } from "../model/caption";
+import { peerName } from "../model/hosts";
 import { measuredBytes } from "../model/message-metrics";
 import { natLabel } from "../model/nat";
 import type { RunModel } from "../model/run";
@@ -40,7 +41,7 @@ export function Tooltip({ title, lines, at, size }: Tip & { size: Size }) {
 }
 
 export function unitName(model: RunModel, viewport: Viewport, unit: Unit): string {
-  if (unit > 0) return `Peer ${model.peers.label(unit)}`;
+  if (unit > 0) return peerName(model, unit, "Peer");
   const group = groupOfUnit(unit);
   if (!model.aggregated)
     return viewport.report?.groups.find((card) => card.group === group)?.name ?? "Group";
@@ -92,7 +93,7 @@ function neighborLines({ relations, gauges }: RunModel, unit: Unit): string[] {
 function firstDeliveryLines(model: RunModel, unit: Unit, branches: readonly Branch[]): string[] {
   const branch = branches.find((b) => b.peer === unit);
   if (!branch) return [];
-  return [`First message from peer ${model.peers.label(branch.parent)} at ${span(branch.t)}`];
+  return [`First message from ${peerName(model, branch.parent)} at ${span(branch.t)}`];
 }
 
 export function tipOfLink(viewport: Viewport, link: LinkSummary, at: [number, number]): Tip {

@@ -5,7 +5,7 @@ import { useEffect, useState } from "preact/hooks";
 import { LabError } from "../api/client";
 import { type Cone, fetchRecordedEvent, type MessageBody, recording } from "../api/recording";
 import type { LogLine, Run } from "../api/types";
-import { describe, kindLabel, nameLabel, textOf } from "../log/format";
+import { describe, describeIn, kindLabel, nameLabel, textOf } from "../log/format";
 import type { RunModel } from "../model/run";
 import { resultText } from "../protocol/operations";
 import { cursor, seekEvent } from "../state/cursor";
@@ -90,7 +90,7 @@ export function EventPanel({ model, id }: { model: RunModel; id: string }) {
   return (
     <div data-testid="event" data-event={line.id} data-kind={line.kind}>
       <p>
-        <b class={`log-kind ${kindLabel(line)}`}>{kindLabel(line)}</b> {describe(line, label)}
+        <b class={`log-kind ${kindLabel(line)}`}>{kindLabel(line)}</b> {describeIn(model, line)}
       </p>
       {operation && (
         <p data-testid="event-operation">

@@ -4,6 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useMemo } from "preact/hooks";
 import { followPlan } from "../graph/plan";
 import type { Edge } from "../model/edges";
+import { peerName } from "../model/hosts";
 import { measuredBytes } from "../model/message-metrics";
 import { NetworkHistory } from "../model/network-state";
 import type { RunModel } from "../model/run";
@@ -50,7 +51,7 @@ export function LinkPanel({ model, link }: { model: RunModel; link: [number, num
 function PeerName({ model, peer }: { model: RunModel; peer: number }) {
   return (
     <button type="button" class="row-button" onClick={() => updateRoute({ peer })}>
-      Peer {model.peers.label(peer)}
+      {peerName(model, peer, "Peer")}
     </button>
   );
 }

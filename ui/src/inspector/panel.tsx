@@ -1,6 +1,7 @@
 // The right panel: the selected event, link or peers, or the run if nothing is selected.
 
 import { PanelToggle } from "../frame/panel-toggle";
+import { peerName } from "../model/hosts";
 import type { RunModel } from "../model/run";
 import { openModel, watchRun } from "../state/open-run";
 import { rightFolded } from "../state/preferences";
@@ -55,7 +56,7 @@ function titleOf(what: Selected, of: RunModel): string {
     case "peer":
       return of.aggregated && !of.hasPeer(what.peer)
         ? `Group of peer ${what.peer}`
-        : `Peer ${of.peers.label(what.peer)}`;
+        : peerName(of, what.peer, "Peer");
     case "many":
       return plural(what.peers.length, "peer");
     default:

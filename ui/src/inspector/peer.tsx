@@ -1,9 +1,11 @@
 // Inspector panel for a peer: targets, fault injection, state and traffic.
 
 import { roleLabel } from "../model/caption";
+import { hasHosts } from "../model/hosts";
 import { statusLabel } from "../model/peers";
 import type { RunModel } from "../model/run";
 import { watchRun } from "../state/open-run";
+import { updateRoute } from "../state/route";
 import { Bar } from "../targets/bar";
 import { exact } from "../text/format";
 import { PeerFaultControls } from "./fault-controls";
@@ -47,6 +49,18 @@ export function PeerPanel({ model, id }: { model: RunModel; id: number }) {
             <Bar share={current / goal} label={model.targets[target] ?? ""} />
           </div>
         ))}
+      {hasHosts(model) && (
+        <p>
+          <button
+            type="button"
+            class="plain"
+            data-testid="open-host"
+            onClick={() => updateRoute({ view: "hosts" })}
+          >
+            Show log and files
+          </button>
+        </p>
+      )}
       <PeerFaultControls peers={[id]} model={model} />
       {communities.length > 0 && (
         <dl class="facts">

@@ -3,7 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { lab } from "../api/client";
 import type { LogLine } from "../api/types";
-import { describe, kindLabel } from "../log/format";
+import { describeIn, kindLabel } from "../log/format";
 import type { RunModel } from "../model/run";
 import { cursor, inPast } from "../state/cursor";
 import { watchRun } from "../state/open-run";
@@ -68,12 +68,12 @@ export function RecentEvents({ model, peer, other }: Props) {
             <button
               type="button"
               class="latest-line"
-              title={describe(event, (id) => model.peers.label(id))}
+              title={describeIn(model, event)}
               onClick={() => updateRoute({ event: event.id })}
             >
               <span class="number quiet">{span(event.t)}</span>
               <span class={`log-kind ${kindLabel(event)}`}>{kindLabel(event)}</span>
-              <span class="log-text">{describe(event, (id) => model.peers.label(id))}</span>
+              <span class="log-text">{describeIn(model, event)}</span>
             </button>
           </li>
         ))}

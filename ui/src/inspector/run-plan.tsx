@@ -3,10 +3,11 @@
 import type { Timed } from "../api/faults";
 import { secondsOf } from "../api/faults";
 import type { Run } from "../api/types";
+import { withHostNames } from "../model/hosts";
 import { partitionAt } from "../model/partition";
 import { cursor, seek, seekEvent } from "../state/cursor";
 import { branchOpen, faultMode, planFaults, saveOpen } from "../state/faults";
-import { watchRun } from "../state/open-run";
+import { openModel, watchRun } from "../state/open-run";
 import { format, runRoute, updateRoute } from "../state/route";
 import { describeFault } from "../text/faults";
 import { exact, span } from "../text/format";
@@ -53,7 +54,7 @@ export function Violations({ run }: { run: Run }) {
             >
               {propertyLabel(of.property)} <span class="number">at {span(of.at_s)}</span>
             </button>
-            <p>{of.text}</p>
+            <p>{withHostNames(openModel.value, of.text)}</p>
           </li>
         ))}
       </ul>
@@ -141,7 +142,7 @@ function TimedList({ rows, size, testid }: { rows: readonly Row[]; size: number;
             {span(secondsOf(at))}
           </button>
           <span>
-            {describeFault(fault, size)}
+            {withHostNames(openModel.value, describeFault(fault, size))}
             {hand && <span class="quiet"> · manual</span>}
           </span>
         </li>

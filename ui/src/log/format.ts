@@ -1,6 +1,8 @@
 // Formats events for the log.
 
 import type { LogLine } from "../api/types";
+import { withHostNames } from "../model/hosts";
+import type { RunModel } from "../model/run";
 import { bytes, exact, startsWithName } from "../text/format";
 import { propertyLabel } from "../text/property-label";
 import { formatDebugText } from "../text/values";
@@ -23,6 +25,12 @@ export function textOf({ kind, name, text }: Pick<LogLine, "kind" | "name" | "te
   const [, first, committed, ...runs] = fields;
   const entries = runs.map((run) => run.replace(" ", " × ")).join(", ");
   return `from ${first}: ${entries || "empty"}; committed ${committed}`;
+}
+
+/** Describes an event with the names of the run's peers. What a program has printed stays as it is. */
+export function describeIn(model: RunModel, line: LogLine): string {
+  const text = describe(line, (peer) => model.peers.label(peer));
+  return line.kind === "fault" || line.kind === "violated" ? withHostNames(model, text) : text;
 }
 
 /** Returns the part of a log line after its time, peer and kind. */

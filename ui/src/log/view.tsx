@@ -3,6 +3,7 @@
 import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { VirtualList } from "../frame/virtual-list";
+import { hasHosts } from "../model/hosts";
 import { type Entry, isGap } from "../model/log-buffer";
 import type { RunModel } from "../model/run";
 import { SearchBox } from "../search/box";
@@ -12,7 +13,7 @@ import { followSearch, search } from "../search/state";
 import { watchRun } from "../state/open-run";
 import { route, updateRoute } from "../state/route";
 import { formatLogTime, plural } from "../text/format";
-import { describe, kindLabel } from "./format";
+import { describeIn, kindLabel } from "./format";
 import { type Filter, isEmpty, useLines } from "./lines";
 
 const ROW_PX = 22;
@@ -117,16 +118,32 @@ function FilterBar({ model }: { model: RunModel }) {
         value={now.text}
         onInput={(event) => change({ text: event.currentTarget.value })}
       />
-      <input
-        class="short number"
-        type="text"
-        inputMode="numeric"
-        data-testid="log-peer"
-        placeholder="peer"
-        aria-label="Peer"
-        value={now.peer}
-        onInput={(event) => change({ peer: event.currentTarget.value.replace(/\D/g, "") })}
-      />
+      {hasHosts(model) ? (
+        <select
+          aria-label="Host"
+          data-testid="log-host"
+          value={now.peer}
+          onChange={(event) => change({ peer: event.currentTarget.value })}
+        >
+          <option value="">all hosts</option>
+          {Array.from({ length: model.size }, (_, index) => (
+            <option key={index} value={index + 1}>
+              {model.peers.label(index + 1)}
+            </option>
+          ))}
+        </select>
+      ) : (
+        <input
+          class="short number"
+          type="text"
+          inputMode="numeric"
+          data-testid="log-peer"
+          placeholder="peer"
+          aria-label="Peer"
+          value={now.peer}
+          onInput={(event) => change({ peer: event.currentTarget.value.replace(/\D/g, "") })}
+        />
+      )}
       <button
         type="button"
         class="plain"
@@ -176,7 +193,7 @@ function Line({ model, entry }: { model: RunModel; entry: Entry | undefined }) {
         title={entry.text}
         onClick={() => updateRoute({ event: selected ? null : entry.id, link: null })}
       >
-        {describe(entry, (peer) => model.peers.label(peer))}
+        {describeIn(model, entry)}
       </button>
     </li>
   );

@@ -115,7 +115,11 @@ export class RunModel {
   }
 
   private resize(peers: number): void {
+    // Keep the names when the cursor moves to a time before their peers have started.
+    const labels = this.peers.allLabels();
     this.peers = new Peers(this.aggregated ? 0 : peers);
+    if (this.past)
+      for (const [id, label] of Object.entries(labels)) this.peers.setLabel(Number(id), label);
     this.edges = new Edges(peers);
     this.groups = new Groups(peers);
   }

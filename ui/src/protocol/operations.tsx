@@ -1,6 +1,7 @@
 // Lists the operations up to the cursor with their time spans. Selecting one draws its hops in the graph.
 
 import { VirtualList } from "../frame/virtual-list";
+import { peerName } from "../model/hosts";
 import type { Operation } from "../model/published";
 import type { RunModel } from "../model/run";
 import { watchRun } from "../state/open-run";
@@ -41,7 +42,7 @@ export function Operations({ model }: { model: RunModel }) {
             <span class="quiet">→</span> {resultText(operation)}
           </span>
           <span class="quiet number">
-            peer {model.peers.label(operation.peer)} at {span(operation.invoked[1])}
+            {peerName(model, operation.peer)} at {span(operation.invoked[1])}
             {operation.completed && `, took ${span(latency(operation))}`}
           </span>
           <i style={{ width: `${(100 * latency(operation)) / longest}%` }} />

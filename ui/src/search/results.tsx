@@ -1,7 +1,8 @@
 // The list of search results. A click selects the event.
 
 import { VirtualList } from "../frame/virtual-list";
-import { describe, kindLabel } from "../log/format";
+import { describeIn, kindLabel } from "../log/format";
+import { peerName } from "../model/hosts";
 import type { RunModel } from "../model/run";
 import { exact, formatLogTime, plural, span } from "../text/format";
 import {
@@ -100,12 +101,12 @@ function Line({ model, result, current, choose }: LineProps) {
         <span class="number">{first.peer > 0 ? model.peers.label(first.peer) : "net"}</span>
         <span class={`log-kind ${kindLabel(first)}`}>{kindLabel(first)}</span>
         <span class="log-text">
-          {describe(first)}
+          {describeIn(model, first)}
           {second && (
             <span class="quiet">
               {" "}
-              … {span(second.t - first.t)} later, peer {model.peers.label(second.peer)}:{" "}
-              {second.kind} {describe(second)}
+              … {span(second.t - first.t)} later, {peerName(model, second.peer)}: {second.kind}{" "}
+              {describeIn(model, second)}
             </span>
           )}
         </span>

@@ -1,7 +1,8 @@
 // Lists the causal chain that led to the selected event.
 
 import { VirtualList } from "../frame/virtual-list";
-import { describe, kindLabel } from "../log/format";
+import { describeIn, kindLabel } from "../log/format";
+import { peerName } from "../model/hosts";
 import type { RunModel } from "../model/run";
 import { seekEvent } from "../state/cursor";
 import { updateRoute } from "../state/route";
@@ -13,7 +14,7 @@ import type { EventCones } from "./selection";
 const ROW_PX = 22;
 
 export function pathSentence(model: RunModel, { event, cones }: EventCones): string {
-  const label = (peer: number) => (peer > 0 ? `peer ${model.peers.label(peer)}` : "the network");
+  const label = (peer: number) => (peer > 0 ? peerName(model, peer) : "the network");
   const root = cones.path[0] ?? event;
   if (event.kind === "violated" && event.peer === 0)
     return `Detected at ${span(event.t)} for the whole run; no single event caused it.`;
@@ -93,7 +94,7 @@ export function CausalChain({ model, chosen, error, showPath, onlyPath }: Props)
                 <span class="number quiet">{before ? `+${span(step.t - before.t)}` : ""}</span>
                 <span class="number">{step.peer > 0 ? model.peers.label(step.peer) : "net"}</span>
                 <span class={`log-kind ${kindLabel(step)}`}>{kindLabel(step)}</span>
-                <span class="log-text">{describe(step)}</span>
+                <span class="log-text">{describeIn(model, step)}</span>
               </button>
             </li>
           );

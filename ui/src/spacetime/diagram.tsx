@@ -3,6 +3,7 @@
 import type { RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { hiddenKinds } from "../graph/settings";
+import { withHostNames } from "../model/hosts";
 import type { RunModel } from "../model/run";
 import { foundEvents, search } from "../search/state";
 import { kindSlots } from "../state/colors";
@@ -70,6 +71,7 @@ export function Diagram(props: Props) {
         theme: readTheme(theme.peek() === "dark"),
         ...{ hidden: hiddenKinds.peek(), cones: null, landmarks: props.landmarks },
         label: (peer) => latest.current.model.peers.label(peer),
+        withNames: (text) => withHostNames(latest.current.model, text),
         kindOf: (name) => kindOf(latest.current.model, name),
         slotOf: (kind) => kindSlots(latest.current.model)[kind],
         ...{ pinned: props.pinned, peer: selectedPeer.peek(), link: null },

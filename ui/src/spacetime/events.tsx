@@ -1,7 +1,7 @@
 // The visible events as a list, which is the diagram's text alternative for screen readers.
 
 import { VirtualList } from "../frame/virtual-list";
-import { describe, kindLabel } from "../log/format";
+import { describeIn, kindLabel } from "../log/format";
 import type { RunModel } from "../model/run";
 import { route, updateRoute } from "../state/route";
 import { exact, formatLogTime, plural, span } from "../text/format";
@@ -58,7 +58,7 @@ export function VisibleEvents({
                 <span class="number quiet">{formatLogTime(event.t)}</span>
                 <span class="number">{model.peers.label(event.peer)}</span>
                 <span class={`log-kind ${kindLabel(event)}`}>{kindLabel(event)}</span>
-                <span class="log-text">{describe({ ...EMPTY, ...event })}</span>
+                <span class="log-text">{describeIn(model, { ...EMPTY, ...event })}</span>
               </button>
             </li>
           );

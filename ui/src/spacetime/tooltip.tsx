@@ -1,6 +1,7 @@
 // Tooltip text for the space-time diagram.
 
-import { describe } from "../log/format";
+import { describeIn } from "../log/format";
+import { peerName, withHostNames } from "../model/hosts";
 import { measuresLoss } from "../model/message-metrics";
 import type { RunModel } from "../model/run";
 import { openModel } from "../state/open-run";
@@ -22,14 +23,15 @@ export function tooltipOf(model: RunModel, scene: Scene, hit: Hit): TooltipText 
     const { event } = hit.mark;
     const line = { ...NO_LINE, ...event };
     return {
-      title: `Peer ${label(event.peer)}: ${event.kind}`,
-      lines: [describe(line), span(event.t)].filter(Boolean),
+      title: `${peerName(model, event.peer, "Peer")}: ${event.kind}`,
+      lines: [describeIn(model, line), span(event.t)].filter(Boolean),
     };
   }
   if (hit.at === "flag") {
-    const { kind, peer, name, text, t } = hit.event;
+    const { kind, peer, name, t } = hit.event;
+    const text = withHostNames(model, hit.event.text);
     const what = kind === "violated" ? describeViolation(name) : text || name;
-    const who = peer > 0 ? ` at peer ${label(peer)}` : "";
+    const who = peer > 0 ? ` at ${peerName(model, peer)}` : "";
     return {
       title: `${what}${who}`,
       lines: [kind === "violated" ? text : "", span(t)].filter(Boolean),
@@ -40,7 +42,7 @@ export function tooltipOf(model: RunModel, scene: Scene, hit: Hit): TooltipText 
   const column = countAt(scene, hit.row, hit.t);
   if (!column) return null;
   return {
-    title: `Peer ${label(hit.peer)}: ${plural(column.count, "event")}`,
+    title: `${peerName(model, hit.peer, "Peer")}: ${plural(column.count, "event")}`,
     lines: [`from ${span(column.from)} to ${span(column.to)}`],
   };
 }

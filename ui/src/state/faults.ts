@@ -5,6 +5,7 @@ import { LabError } from "../api/client";
 import { branch, type Fault, inject, type Timed } from "../api/faults";
 import type { Run, Value } from "../api/types";
 import { showError, showToast } from "../frame/toast";
+import { withHostNames } from "../model/hosts";
 import { parameterLabel } from "../setup/field";
 import { describeFault } from "../text/faults";
 import { span } from "../text/format";
@@ -79,7 +80,7 @@ async function injectNow(fault: Fault): Promise<void> {
   busy.value = true;
   try {
     const { at_s, text } = await inject(of.run.id, fault);
-    showToast(`At ${span(at_s)}: ${text || describeFault(fault, of.size)}.`);
+    showToast(`At ${span(at_s)}: ${withHostNames(of, text || describeFault(fault, of.size))}.`);
     refreshTimeline();
     await refreshRun();
   } catch (error) {

@@ -12,6 +12,7 @@ export const VIEWS = [
   "log",
   "replicas",
   "failure",
+  "hosts",
 ] as const;
 export type View = (typeof VIEWS)[number];
 

@@ -1,6 +1,7 @@
 // The cursor's position as text, and the message totals up to it.
 
-import { describe } from "../log/format";
+import { describeIn } from "../log/format";
+import { peerName } from "../model/hosts";
 import { measuresBytes, measuresLoss } from "../model/message-metrics";
 import type { RunModel } from "../model/run";
 import { cursor, inPast, seekTarget } from "../state/cursor";
@@ -51,8 +52,8 @@ function CursorPosition({ of }: { of: RunModel }) {
           title="Inspect this event"
           onClick={() => updateRoute({ event: event.id, peer: null, link: null })}
         >
-          <b>{event.kind}</b> {event.peer > 0 && `at peer ${of.peers.label(event.peer)}`}{" "}
-          {describe(event)}
+          <b>{event.kind}</b> {event.peer > 0 && `at ${peerName(of, event.peer)}`}{" "}
+          {describeIn(of, event)}
         </button>
       )}
     </>

@@ -1,6 +1,8 @@
 // Groups, positions and describes the markers on the timeline.
 
 import type { Mark, MarkKind } from "../api/recording";
+import { withHostNames } from "../model/hosts";
+import type { RunModel } from "../model/run";
 import { plural, quoted } from "../text/format";
 import { describeViolation } from "../text/sentences";
 
@@ -90,12 +92,12 @@ function beside(groups: MarkGroup[], wide: number): MarkGroup[] {
   return sorted.reverse();
 }
 
-export function markSentence(mark: Mark): string {
-  const who = mark.peer > 0 ? `peer ${mark.peer}` : "";
+export function markSentence(mark: Mark, model: RunModel | null = null): string {
+  const who = mark.peer > 0 ? withHostNames(model, `peer ${mark.peer}`) : "";
   const what = mark.text || mark.name;
   switch (mark.kind) {
     case "fault":
-      return what || "a fault";
+      return withHostNames(model, what) || "a fault";
     case "crash":
       return `${who || "peers"} crashed${mark.text ? `: ${mark.text}` : ""}`;
     case "restart":
@@ -105,9 +107,9 @@ export function markSentence(mark: Mark): string {
     case "done":
       return mark.text || (who ? `${who} is done` : "every peer is done");
     case "violated":
-      return `${describeViolation(mark.name)}${who ? ` at ${who}` : ""}${mark.text ? `: ${mark.text}` : ""}`;
+      return `${describeViolation(mark.name)}${who ? ` at ${who}` : ""}${mark.text ? `: ${withHostNames(model, mark.text)}` : ""}`;
     default:
-      if (mark.name === "request") return what;
+      if (mark.name === "request") return withHostNames(model, what);
       return [who, what].filter(Boolean).join(": ") || "a note";
   }
 }

@@ -4,7 +4,7 @@ import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Timeline } from "../api/recording";
 import type { RunModel } from "../model/run";
 import { cursor, inPast, seek, seekEvent, seekTarget } from "../state/cursor";
-import { watchRun } from "../state/open-run";
+import { openModel, watchRun } from "../state/open-run";
 import { runEnd, timeline } from "../state/timeline";
 import { exact, span } from "../text/format";
 import { Glyph } from "./glyph";
@@ -136,7 +136,7 @@ function Marks({ groups }: { groups: MarkGroup[] }) {
         const first = group.marks[0];
         if (!first) return null;
         const more = group.marks.length - 1;
-        const name = `${span(first.t)}: ${markSentence(first)}${
+        const name = `${span(first.t)}: ${markSentence(first, openModel.value)}${
           more > 0 ? `, and ${moreMarks(more, group.kind)}` : ""
         }`;
         return (

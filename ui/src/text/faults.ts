@@ -205,6 +205,9 @@ export function describeFault(fault: Fault, size = Number.POSITIVE_INFINITY): st
     return `the fault point "${fault.fault_point.name}" fires at ${describePeers(fault.fault_point.peers)}`;
   if ("reseed" in fault)
     return `random numbers of ${describePeers(fault.reseed.peers)}: seed ${fault.reseed.seed}`;
+  if ("await_ready" in fault) return "the plan waits until the hosts are ready";
+  if ("set_command" in fault)
+    return `the command of ${describePeers(fault.set_command.peers)} is now ${fault.set_command.command.join(" ")}`;
   if ("join" in fault) return clause(fault.join.peers, ["join", "joins"]);
   if ("request" in fault)
     return clause(fault.request.peers, ["receive", "receives"], ` request: ${fault.request.text}`);

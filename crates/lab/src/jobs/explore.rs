@@ -128,7 +128,8 @@ impl ExploreJob {
             "event": event.map(|event| event.0.to_string()),
             "at_s": violation.map(|violation| violation.at_s),
             "property": violation.map(|violation| &violation.property),
-            "text": text,
+            "text": failure.names.in_violation(&text),
+            "names": failure.names,
             "minimal": failure.minimal,
         }));
     }

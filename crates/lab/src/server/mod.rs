@@ -12,6 +12,7 @@ mod failure;
 mod faults;
 mod gallery;
 mod headers;
+mod hosts;
 mod link;
 mod live;
 mod log;

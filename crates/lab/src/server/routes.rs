@@ -16,7 +16,7 @@ use tower_http::compression::CompressionLayer;
 use super::error::ApiError;
 use super::services::status;
 use super::{
-    Lab, access, assets, branch, chart, compare, explore, failure, faults, gallery, headers, link, log, metrics,
+    Lab, access, assets, branch, chart, compare, explore, failure, faults, gallery, headers, hosts, link, log, metrics,
     networks, prometheus, runs, save, search, services, spacetime, state, sweep, timeline, tree,
 };
 
@@ -43,6 +43,8 @@ pub(super) fn routes(lab: Arc<Lab>) -> Router {
         .route("/runs/{id}/faults", post(faults::inject))
         .route("/runs/{id}/save", post(save::save))
         .route("/runs/{id}/state", get(state::state))
+        .route("/runs/{id}/host", get(hosts::host))
+        .route("/runs/{id}/output", get(hosts::output))
         .route("/runs/{id}/message", get(state::message))
         .route("/runs/{id}/branch", post(branch::branch))
         .route("/runs/{id}/spacetime", get(spacetime::spacetime))

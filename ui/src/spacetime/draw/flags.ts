@@ -57,13 +57,18 @@ function placed(g: CanvasRenderingContext2D, frame: Frame, options: DrawOptions)
     return { event, x, label: "", left };
   });
   for (const [i, flag] of out.entries()) {
-    const label = labelOf(flag.event);
+    // Simultaneous flags, such as a crash and a restart, share the label of the first.
+    const together = out.filter(({ x, left }) => x === flag.x && left === flag.left);
+    if (together[0] !== flag) continue;
+    const label = together.map(({ event }) => labelOf(event, options)).join("; ");
     const before = out[i - 1]?.x ?? 0;
     const after = out.slice(i + 1).find((next) => next.x > flag.x);
     if (flag.left) flag.label = truncate(g, label, flag.x - before - 2 * LABEL_GAP_PX);
     else {
       // Leave room if the next flag is labelled on its left.
-      const taken = after?.left ? g.measureText(labelOf(after.event)).width + LABEL_GAP_PX : 0;
+      const taken = after?.left
+        ? g.measureText(labelOf(after.event, options)).width + LABEL_GAP_PX
+        : 0;
       const room = (after?.x ?? frame.width) - taken - flag.x - 14;
       flag.label = truncate(g, label, room);
     }
@@ -71,9 +76,10 @@ function placed(g: CanvasRenderingContext2D, frame: Frame, options: DrawOptions)
   return out;
 }
 
-function labelOf({ kind, name, text }: LogLine): string {
-  if (kind !== "violated") return text || name;
-  return nameAndText(propertyLabel(name), text, ": ");
+function labelOf({ kind, name, text }: LogLine, options: DrawOptions): string {
+  const named = options.withNames?.(text) ?? text;
+  if (kind !== "violated") return named || name;
+  return nameAndText(propertyLabel(name), named, ": ");
 }
 
 /** Draws a fault's triangle, the same symbol as on the timeline. */

@@ -106,6 +106,12 @@ function hatch(
   g.stroke();
 }
 
+/** Shortens a label to the gutter. It keeps the number that tells "sentinel-1" from "sentinel-2". */
+function shortLabel(g: CanvasRenderingContext2D, label: string): string {
+  const [, stem = label, number = ""] = /^(.*\D)(\d{1,2})$/.exec(label) ?? [];
+  return truncate(g, stem, GUTTER_PX - 22 - g.measureText(number).width) + number;
+}
+
 /** Draws the peers' labels, covering anything that has scrolled under them. */
 export function drawNames(
   g: CanvasRenderingContext2D,
@@ -129,7 +135,7 @@ export function drawNames(
     const chosen = peer === options.peer;
     g.fillStyle = chosen ? theme.accent : theme.ink;
     const pin = options.pinned.has(peer) ? "• " : "";
-    g.fillText(pin + truncate(g, options.label(peer), GUTTER_PX - 22), GUTTER_PX - 10, y);
+    g.fillText(pin + shortLabel(g, options.label(peer)), GUTTER_PX - 10, y);
     if (!chosen) continue;
     g.fillRect(0, y - frame.row / 2, 3, frame.row);
   }

@@ -29,6 +29,8 @@ export interface DrawOptions {
   cones: Cones | null;
   landmarks: Landmarks;
   label: (peer: number) => string;
+  /** Puts hosts' names into the text of a fault or a violation. */
+  withNames?: (text: string) => string;
   /** Returns the index of a message kind. */
   kindOf: (name: string) => number;
   /** Returns the palette index of a message kind. */
