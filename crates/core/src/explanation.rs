@@ -1,5 +1,7 @@
 //! The explanation of a failed run. The simulator computes it, and the terminal and the web UI display it.
 
+mod names;
+
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -7,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Instant;
 use crate::trace::EventId;
+pub use names::Names;
 
 /// The line width at which [`Explanation::lines`] wraps state changes and final states.
 const WIDTH: usize = 120;
@@ -35,6 +38,13 @@ pub struct Explanation {
     pub states: Vec<(String, Vec<String>)>,
     /// Notes on what the explanation omits.
     pub remarks: Vec<String>,
+    /// A heading and a few lines on the whole run: the operations that the violation cites, the faults, what they
+    /// destroyed, and unusual lines of output. It is empty if the steps say as much.
+    pub story: Vec<String>,
+    /// For a liveness failure, a heading and the steps that repeat until the run ends.
+    pub cycle: Vec<String>,
+    /// The peers' names, which the texts use instead of their numbers.
+    pub names: Names,
 }
 
 /// One step of an explanation: an activation of a peer, or a fault.
@@ -95,7 +105,12 @@ impl Explanation {
     /// Formats the explanation for a terminal. Control characters become spaces.
     #[must_use]
     pub fn lines(&self) -> Vec<String> {
-        let mut lines = vec![self.method.clone()];
+        let mut lines = Vec::new();
+        for section in [&self.story, &self.cycle] {
+            lines.extend_from_slice(section);
+            lines.extend(section.first().map(|_| String::new()));
+        }
+        lines.push(self.method.clone());
         for (index, step) in self.steps.iter().enumerate() {
             let mark = if self.turning_step == Some(index) { '>' } else { ' ' };
             lines.push(format!("{mark}{:>2} {:>8.3} s  {}", index + 1, step.time.as_secs_f64(), step.headline()));
@@ -115,7 +130,7 @@ impl Explanation {
         if self.states.is_empty() {
             return Vec::new();
         }
-        let head = ("Final states".into(), self.peers.iter().map(|peer| format!("peer {peer}")).collect());
+        let head = ("Final states".into(), self.peers.iter().map(|&peer| self.names.of(peer)).collect());
         let rows = || std::iter::once(&head).chain(&self.states);
         let first = rows().map(|(path, _)| path.chars().count()).max().unwrap_or(0).min(WIDTH / 3);
         let widest = rows().flat_map(|(_, cells)| cells).map(|cell| cell.chars().count()).max().unwrap_or(0);
@@ -153,12 +168,18 @@ fn fill(items: Vec<String>, separator: &str, width: usize) -> Vec<String> {
     lines
 }
 
+/// Extracts the ids of the operations that a text cites as `#ID`.
+#[must_use]
+pub fn named_operations(text: &str) -> BTreeSet<u64> {
+    text.split('#').skip(1).filter_map(|rest| rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()).collect()
+}
+
 /// Extracts the peer numbers from phrases such as "peer 3", "replica 2's" and "nodes 1, 2 and 4".
 #[must_use]
 pub fn named_peers(text: &str) -> BTreeSet<u32> {
     let (mut peers, mut expected) = (BTreeSet::new(), 0);
     for word in text.split_whitespace().map(|word| word.trim_matches(|c: char| !c.is_alphanumeric())) {
-        match (word, word.trim_end_matches("'s").parse()) {
+        match (word.to_ascii_lowercase().as_str(), word.trim_end_matches("'s").parse()) {
             ("peer" | "node" | "replica", _) => expected = 1,
             ("peers" | "nodes" | "replicas", _) => expected = usize::MAX,
             (_, Ok(peer)) if expected > 0 => {

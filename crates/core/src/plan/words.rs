@@ -101,6 +101,8 @@ impl Fault {
             Self::FinalReads(_) => "final_reads",
             Self::EventLimit { .. } => "event_limit",
             Self::SharedStart { .. } => "shared_start",
+            Self::AwaitReady { .. } => "await_ready",
+            Self::SetCommand { .. } => "set_command",
         }
     }
 }
@@ -195,6 +197,8 @@ impl fmt::Display for Fault {
             Self::FinalReads(it) => write!(f, "the final reads begin, and have {} to succeed", span(it.within)),
             Self::EventLimit { events } => write!(f, "the run may have {events} events"),
             Self::SharedStart { until, seeds } => write!(f, "{seeds} seeds share the start, until {}", span(*until)),
+            Self::AwaitReady { .. } => f.write_str("the plan waits until the hosts are ready"),
+            Self::SetCommand { peers, command } => write!(f, "the command of {peers} is now {}", command.join(" ")),
         }
     }
 }
