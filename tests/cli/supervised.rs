@@ -115,6 +115,7 @@ fn a_failure_is_shrunk_saved_with_hashes_and_replayed_also_in_the_lab() {
     // The final reads make the only call that is needed.
     assert_eq!((&failure["peers"], &failure["faults"]), (&1.into(), &0.into()), "{found:#}");
     assert!(failure["explanation"].to_string().contains("nonsense"), "{found:#}");
+    assert_eq!(failure["names"]["1"], "n0", "{found:#}");
     assert_eq!(processes_with(node.to_str().unwrap()), 0);
 
     let file = failure["file"].as_str().unwrap();
@@ -268,7 +269,17 @@ fn redis_loses_an_acknowledged_write_in_a_power_cut_unless_it_always_syncs() {
         )
     };
     let mut seeds = (1..=20).map(|seed| command(format!("run --no-record --json --seed={seed}")));
-    assert!(violation(&seeds.find(|it| it.code != Some(0)).unwrap().expect(1).json()).starts_with("lost"));
+    let failed = seeds.find(|it| it.code != Some(0)).unwrap().expect(1).json();
+    assert!(violation(&failed).starts_with("lost"));
+    assert_eq!(failed["names"]["1"], "redis");
+    let told = command(format!("run --no-record --seed={}", failed["seed"])).out;
+    let start = Vec::from_iter(told.lines().take(40)).join("\n");
+    for part in
+        ["is acknowledged at client", "redis crashes", "at redis, the power cut", ".incr.aof (done at", "no sync"]
+    {
+        assert!(start.contains(part), "{part:?} is not at the start of\n{told}");
+    }
+    assert!(told.contains("of start-up") && !told.contains("peer 1"), "{told}");
     let always = format!("explore --no-guidance --appendfsync=always --seeds=1..{}", scaled(8, 200));
     command(always).expect(0).expect_stdout(&["checked: no_error, valid_history"]);
 }

@@ -19,7 +19,7 @@ use super::bar::{Bar, RunBar};
 use super::cluster::{self, args::ClusterArgs, args::ReportArgs};
 use super::interrupt::Interrupt;
 use super::run_report::Ended;
-use super::{CommandResult, Context, Failure, Run, output, serve, sweep};
+use super::{CommandResult, Context, Exit, Failure, Run, output, search_report, serve, sweep};
 
 /// Runs with at most this many peers are recorded by default.
 const RECORDED_PEERS_MAX: u32 = 10_000;
@@ -139,10 +139,15 @@ pub(crate) fn run_and_report(resolved: Resolved, workbench: &Workbench, json: Js
     let interrupt = Interrupt::listen();
     let ended = execute(resolved, workbench, &interrupt)?;
     let exit = ended.print(json, &interrupt);
-    let Ended { file, folder, .. } = ended;
+    let Ended { file, folder, assessment, .. } = ended;
     if !json.json {
-        let stored = folder.and_then(|folder| rumormill_trace::Run::at(&folder).ok()?.explanation());
+        let stored = folder.as_ref().and_then(|folder| rumormill_trace::Run::at(folder).ok()?.explanation());
         stored.or_else(|| explain_if_small(&file, workbench, &interrupt)).iter().for_each(print_explanation);
+        let activity = assessment.map(|it| it.summary.activity);
+        let has_hosts = activity.is_some_and(|it| !it.unfinished.is_empty() || !it.ended.is_empty());
+        if let Some(folder) = folder.filter(|_| has_hosts && matches!(exit, Exit::Failed)) {
+            search_report::print_tools(&folder);
+        }
     }
     Ok(exit)
 }

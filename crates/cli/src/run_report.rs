@@ -3,8 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use rumormill_core::Outcome;
+use rumormill_core::escape::terminal;
+use rumormill_core::explanation::Names;
 use rumormill_core::plan::{Fault, Timed};
-use rumormill_core::property::{Gap, labels};
+use rumormill_core::property::{Gap, label, labels};
 use rumormill_sim::search::{Activity, Assessment, Inconclusive, Operations};
 use rumormill_trace::{Messages, RunFile, Target, Violation};
 use serde::Serialize;
@@ -12,7 +14,7 @@ use serde::Serialize;
 use super::args::JsonArgs;
 use super::exit::INCONCLUSIVE;
 use super::interrupt::Interrupt;
-use super::{Exit, check, output};
+use super::{Exit, output};
 
 /// The maximum number of faults that are named among those that never happened.
 const NAMED_MAX: usize = 3;
@@ -37,6 +39,7 @@ struct Report<'a> {
     mode: rumormill_trace::Mode,
     seed: u64,
     peers: u32,
+    names: Names,
     outcome: Outcome,
     virtual_seconds: f64,
     wall_seconds: f64,
@@ -111,6 +114,7 @@ impl Ended {
             mode: file.mode,
             seed: file.seed,
             peers: file.peers,
+            names: names(self.folder.as_deref(), self.assessment.as_ref()),
             outcome,
             virtual_seconds: file.virtual_seconds,
             wall_seconds: file.wall_seconds,
@@ -132,6 +136,28 @@ impl Ended {
             no_longer_fails: self.changes.as_deref(),
         }
     }
+}
+
+/// Returns the peers' names from a run that has just ended, or else from the explanation in its recording.
+fn names(folder: Option<&Path>, assessment: Option<&Assessment>) -> Names {
+    let stored = || Some(rumormill_trace::Run::at(folder?).ok()?.explanation()?.names);
+    assessment.map(|it| it.names.clone()).or_else(stored).unwrap_or_default()
+}
+
+/// Prints a violation with its time and peer. A text of several lines, such as a traceback, starts on its own line.
+pub(crate) fn violation(violation: &Violation, names: &Names) {
+    let Violation { property, at_s, event, peer, text } = violation;
+    let place = output::quiet(&match (event, peer) {
+        (Some(_), 0) => String::new(),
+        (Some(_), peer) => format!(" (at {})", names.of(*peer)),
+        (None, _) => " (at the end of the run)".into(),
+    });
+    let head = format!("{} at {}", console::style(label(property)).red().bold(), output::seconds(*at_s));
+    output::line(&match terminal(&names.in_violation(text.trim())).to_string() {
+        text if text.is_empty() => format!("{head}: does not hold{place}"),
+        text if text.contains('\n') => format!("{head}{place}:\n{text}"),
+        text => format!("{head}: {text}{place}"),
+    });
 }
 
 fn no_longer_fails(changes: &[String]) -> String {
@@ -161,7 +187,7 @@ fn properties(file: &RunFile, assessment: Option<&Assessment>) -> String {
 }
 
 /// Describes the faults that never happened, if there are any.
-fn missed_faults(file: &RunFile, assessment: Option<&Assessment>) -> Option<String> {
+fn missed_faults(file: &RunFile, names: &Names, assessment: Option<&Assessment>) -> Option<String> {
     let faults = || file.plan.faults.iter().filter(|timed| !timed.fault.is_scaffolding());
     let late = faults().filter(|timed| timed.at.as_secs_f64() > file.virtual_seconds).count();
     let is_aimed = |timed: &&Timed| match timed.fault {
@@ -169,7 +195,7 @@ fn missed_faults(file: &RunFile, assessment: Option<&Assessment>) -> Option<Stri
         _ => timed.fault.is_adaptive(),
     };
     let aimed: Vec<&Timed> = assessment.iter().flat_map(|it| &it.unapplied).filter(is_aimed).collect();
-    let named = aimed.iter().take(NAMED_MAX).map(|timed| format!("\n{}", timed.fault));
+    let named = aimed.iter().take(NAMED_MAX).map(|timed| format!("\n{}", names.in_fault(&timed.fault.to_string())));
     let why = match (late, aimed.len()) {
         (0, 0) => return None,
         (_, 0) => "the run ended first",
@@ -219,7 +245,8 @@ pub(crate) fn summary(file: &RunFile, outcome: Outcome, folder: Option<&Path>, a
         row("properties", properties(file, assessment));
     }
     assessment.iter().flat_map(|it| exercised(&it.summary.activity)).for_each(|(name, text)| row(name, text));
-    missed_faults(file, assessment).into_iter().for_each(|text| row("faults", text));
+    let names = names(folder, assessment);
+    missed_faults(file, &names, assessment).into_iter().for_each(|text| row("faults", text));
     let Messages { sent, delivered, dropped, bytes, .. } = file.messages;
     let (delivered, dropped) = (output::count(delivered), output::count(dropped));
     row(
@@ -257,7 +284,7 @@ pub(crate) fn summary(file: &RunFile, outcome: Outcome, folder: Option<&Path>, a
         );
     }
     output::print(&table);
-    file.violations.iter().for_each(check::violation);
+    file.violations.iter().for_each(|it| violation(it, &names));
     if let Some(error) = &file.error {
         output::error(&anyhow::anyhow!("{error}"));
     }

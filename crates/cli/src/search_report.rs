@@ -7,7 +7,7 @@ pub(crate) use rumormill_sim::search::shell_word;
 use super::bar::Bar;
 use super::exit::INCONCLUSIVE;
 use super::interrupt::Interrupt;
-use super::{CommandResult, Exit, JsonArgs, check, output};
+use super::{CommandResult, Exit, JsonArgs, output, run_report};
 
 pub(crate) fn show_shrinking(bar: &Bar, step: Step) {
     if let Step::Shrinking { seed, tries, was, now } = step {
@@ -73,7 +73,7 @@ fn counterexample(failure: &Failure, found: &Found, has_several: bool) {
         ),
         None => format!("seed {seed}: {outcome}; {} completed{before}", output::plural(found.held, "seed")),
     });
-    failure.violation.iter().for_each(check::violation);
+    failure.violation.iter().for_each(|violation| run_report::violation(violation, &failure.names));
     failure.error.iter().for_each(|error| output::line(error));
     // Show the original count only if shrinking reduced it: expanding a fault rate into single faults can raise it.
     let size = |now: usize, was: usize, noun| {
@@ -87,7 +87,16 @@ fn counterexample(failure: &Failure, found: &Found, has_several: bool) {
         failure.tries
     ));
     failure.explanation.iter().for_each(|line| output::line(line));
+    if failure.has_hosts {
+        print_tools(&failure.file);
+    }
     print_saved(&failure.file, &failure.test);
+}
+
+/// Prints how to look inside the hosts of a saved or recorded failure.
+pub(crate) fn print_tools(failure: &std::path::Path) {
+    let (program, failure) = (program(), shell_word(&failure.to_string_lossy()));
+    output::line(&format!("\nlook inside with\n\n    {program} logs {failure}\n    {program} debug {failure} HOST"));
 }
 
 /// Prints how to run a saved failure again.

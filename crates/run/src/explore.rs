@@ -7,6 +7,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use rumormill_core::Outcome;
+use rumormill_core::explanation::Names;
 use rumormill_core::property::label;
 use rumormill_experiment::{Problem, Problems, ProgramKind};
 use rumormill_sim::search::{self, Case, Cause, Counterexample, Finding, Findings, Inconclusive, Progress};
@@ -122,6 +123,11 @@ pub struct Failure {
     pub minimal: bool,
     /// The faults and events that led to the failure, one per line.
     pub explanation: Vec<String>,
+    /// The names of the peers that have one.
+    pub names: Names,
+    /// Whether the peers are hosts that run whole programs.
+    #[serde(skip)]
+    pub has_hosts: bool,
     /// A line of code that replays the failure as a test. In Rust, it reads a JSON file next to the experiment file.
     pub test: String,
 }
@@ -202,6 +208,9 @@ impl Prepared {
             Err(problem) => format!("it is not saved: {problem}"),
         };
         if let Some(note) = note {
+            // The rest of a crash report follows with the shrunk failure.
+            let ends = ends.lines().next().unwrap_or_default();
+            let ends = ends.rsplit_once(". Its ").map_or(ends, |(head, _)| head);
             note(&format!("seed {} {ends}\nshrinking it; {place}", settings.seed));
         }
         file.ok()
@@ -316,6 +325,8 @@ impl Workbench {
                     tries: found.tries,
                     minimal: found.is_minimal,
                     explanation: found.explanation,
+                    names: found.story.names,
+                    has_hosts: prepared.protocol.program().is_some_and(|it| it.kind == ProgramKind::Servers),
                 });
             }
             Some(Finding::Nondeterminism { seed, text }) => nondeterminism = Some(Nondeterminism { seed, text }),

@@ -196,6 +196,10 @@ impl Counterexample {
     ) -> Self {
         let is_grace_over = rounds::deadline(search, Some(GRACE));
         let story = search.subject.story(&settings, &|| is_over() && is_grace_over());
+        let reason = match report.outcome {
+            Outcome::Violated => subject::violations(&report, &story.names),
+            _ => reason,
+        };
         let (explanation, json) = (story.lines(), Case::json(&search.subject, &settings, &report, &reason));
         Self { settings, report, reason, explanation, story, json, tries: 0, is_minimal: true, branched_at: None }
     }

@@ -62,7 +62,7 @@ pub fn replay(file: impl AsRef<Path>, setup: Setup) -> Result<Report, Failure> {
     let is_shared = Case::read(file).is_ok_and(|case| case.settings().parameters.flag(ISOLATE) != Ok(true));
     let test = Test::new(setup, if is_shared { Mode::Shared } else { Mode::Isolated });
     let result = replay_with(file, test.cluster.properties(), |properties| test.subject(properties));
-    let report = result.map_err(|failure| test.in_own_terms(failure))?;
+    let report = result.map_err(Test::in_own_terms)?;
     test.require_published().map(|()| report).map_err(|reason| Failure::Replay { file: file.into(), reason })
 }
 
@@ -135,7 +135,7 @@ impl Test {
         let search = search.watch(|progress| reporter.show(progress), &is_cancelled);
         let search = cluster.allowed().into_iter().fold(search, Search::allow);
         let result = if let Some(threads) = cluster.threads { search.threads(threads).check() } else { search.check() };
-        let mut summary = result.map_err(|failure| self.in_own_terms(failure))?;
+        let mut summary = result.map_err(Self::in_own_terms)?;
         if summary.never_reached().contains(&PUBLISHES) {
             return Err(Failure::Seed { seed: *cluster.seeds.start(), reason: NOTHING_PUBLISHED.into() });
         }
@@ -160,9 +160,9 @@ impl Test {
     fn run(&self, seed: u64) -> Result<Report, Failure> {
         let result = self.subject(self.cluster.properties()).run_and_assess(&self.settings(seed));
         let result = result.and_then(|assessed| self.require_published().map(|()| assessed));
-        let (report, assessment) = result.map_err(|reason| self.in_own_terms(Failure::Seed { seed, reason }))?;
+        let (report, assessment) = result.map_err(|reason| Failure::Seed { seed, reason })?;
         let gap = assessment.inconclusive(&self.cluster.allowed()).cloned();
-        gap.map_or(Ok(report), |why| Err(self.in_own_terms(Failure::Inconclusive(why))))
+        gap.map_or(Ok(report), |why| Err(Self::in_own_terms(Failure::Inconclusive(why))))
     }
 
     fn require_published(&self) -> Result<(), String> {
@@ -196,20 +196,11 @@ impl Test {
         }
     }
 
-    /// Adds the hosts' names to an explanation, which refers to peers by number, and gives advice that a test can follow.
-    fn in_own_terms(&self, mut failure: Failure) -> Failure {
+    /// Gives advice that a test can follow.
+    fn in_own_terms(mut failure: Failure) -> Failure {
         if let Failure::Inconclusive(why) = &mut failure {
             let text = if why.gap == Gap::Idle { IDLE } else { &why.text };
             why.text = text.replace("Search::allow(", "cluster.allow.push(");
-        }
-        if let Failure::Seed { reason, .. } | Failure::Replay { reason, .. } = &mut failure
-            && reason.contains('\n')
-        {
-            let shrunk = reason.split_once("Shrunk to ").and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
-            let hosts = (1..=shrunk.unwrap_or(u32::MAX)).zip(&self.cluster.hosts);
-            let names: Vec<_> = hosts.map(|(number, host)| format!("{number} is {}", host.name)).collect();
-            let end = reason.find("\nTo open it").unwrap_or(reason.len());
-            reason.insert_str(end, &format!("\nPeer {}.", names.join(", ")));
         }
         failure
     }

@@ -52,6 +52,11 @@ fn surviving_entries(
     kept
 }
 
+/// Returns a seed whose cut loses all that it can.
+pub(super) fn harshest_seed() -> u64 {
+    (0..u64::MAX).find(|&seed| Rng::new(seed).below(3) == 0).unwrap_or_default()
+}
+
 /// Applies the surviving changes to `image`, and describes the others.
 pub(super) fn apply(image: &mut Image, changes: &[Unsynced], model: FileSystemModel, seed: u64) -> Vec<String> {
     let mut rng = Rng::new(seed);

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use rumormill_core::coverage::hash;
 use rumormill_core::dynamic::{self, Dynamic};
-use rumormill_core::trace::{CLIENT, GAVE_UP};
+use rumormill_core::trace::{CLIENT, GAVE_UP, OUTPUT};
 use rumormill_core::view::NOTES;
 use rumormill_core::{
     Announced, Announcement, Context, Duration, Init, Launch, Link, ParameterError, Parameters, PeerId, Protocol, Rng,
@@ -261,7 +261,7 @@ pub(super) fn apply(cx: &mut Context<'_, Remote>, effect: Effect) -> Result<(), 
         // A run of release 0.1.2 must keep the ids of its events.
         Effect::Publish(name, ..) if name == CLIENT && cx.situation().file_system.is_none() => {}
         Effect::Publish(name, value, text) => {
-            let known = NOTES.into_iter().chain([CLIENT, GAVE_UP]).find(|known| *known == name);
+            let known = NOTES.into_iter().chain([CLIENT, GAVE_UP, OUTPUT]).find(|known| *known == name);
             let name = known.ok_or_else(|| format!("cannot publish {name:?}; expected one of {}", NOTES.join(", ")))?;
             cx.publish(name, value, format_args!("{text}"));
         }
@@ -347,7 +347,7 @@ impl Launch for Remote {
 
     fn operation(config: &Config, rng: &mut Rng, id: u64) -> Option<String> {
         if !config.host.hello.draws_operations {
-            return Some(config.host.workload.as_ref()?.model.draw(rng, id));
+            return Some(config.host.workload.as_ref()?.draw(rng, id));
         }
         match config.object.call(&Command::Operation { config: config.object.handle, random: rng.clone(), id }) {
             Ok(Reply::Operation(text, next)) => {
@@ -362,7 +362,7 @@ impl Launch for Remote {
 
     fn all_operations(config: &Config, id: u64) -> Option<Vec<String>> {
         let workload = config.host.workload.as_ref().filter(|_| !config.host.hello.draws_operations)?;
-        workload.model.all_calls(id)
+        workload.all_calls(id)
     }
 
     fn batches(config: &Config) -> bool {

@@ -6,6 +6,7 @@ use std::fmt;
 use rumormill_check::workload::RECOVERS;
 use rumormill_check::{TraceChecker, general};
 use rumormill_core::dynamic::Dynamic;
+use rumormill_core::explanation::Names;
 use rumormill_core::plan::{Fault, Timed};
 use rumormill_core::property::{Evidence, Gap, label, labels};
 use serde::{Deserialize, Serialize};
@@ -14,7 +15,7 @@ use super::{Handlers, Operations, Runs};
 use crate::engine::Engine;
 use crate::event::Layout;
 use crate::machine::{Control, Simulable};
-use crate::shard::activity::activity_of;
+use crate::shard::activity::{activity_of, names_of};
 use crate::testing::Summary;
 
 /// Why a search without failures is inconclusive.
@@ -47,6 +48,8 @@ pub struct Assessment {
     pub unapplied: Vec<Timed>,
     /// The evidence that the run lacks, most serious first.
     pub gaps: Vec<Inconclusive>,
+    /// The names of the peers that have one.
+    pub names: Names,
     has_nemesis: bool,
 }
 
@@ -76,7 +79,7 @@ impl Assessment {
         let mut gaps = find_gaps(if own.is_empty() { &names } else { &own }, &summary, &witnessed);
         gaps.retain(|_| run.shards[0].activity.is_some());
         let has_nemesis = run.settings.plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Nemesis(_)));
-        Self { summary, unapplied: run.unapplied_faults(), gaps, has_nemesis }
+        Self { summary, unapplied: run.unapplied_faults(), gaps, names: names_of(&run.shards), has_nemesis }
     }
 
     /// Judges a trace that was checked outside of the simulator.
@@ -86,7 +89,7 @@ impl Assessment {
         (summary.vacuous, summary.properties) = checker.names().partition(|name| checker.vacuous().contains(name));
         let gaps =
             checker.undecided().iter().map(|(name, why)| undecided(&format!("{} is undecided: {why}", label(name))));
-        Self { summary, unapplied: Vec::new(), gaps: gaps.collect(), has_nemesis: false }
+        Self { summary, unapplied: Vec::new(), gaps: gaps.collect(), names: Names::default(), has_nemesis: false }
     }
 }
 

@@ -4,17 +4,23 @@
 //! A liveness failure persists whichever step is removed, so its explanation ranks the steps of the whole run instead.
 
 mod details;
+mod facts;
 mod journal;
+mod losses;
 mod narrate;
+mod output;
 mod rank;
 mod reduce;
+mod routine;
 mod script;
 mod select;
+mod story;
 mod turning_point;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use rumormill_check::workload::RECOVERS;
 use rumormill_core::explanation::{Explanation, named_peers};
 use rumormill_core::plan::{Fault, FileSystemModel};
 use rumormill_core::trace::{Event, EventId, Kind};
@@ -29,6 +35,7 @@ use crate::shard::activity::activity_of;
 use crate::shard::guards::EVENT_LIMIT;
 use crate::{Report, Settings, catch_panic};
 use details::Describer;
+use facts::Facts;
 use journal::{Input, Journal, Step};
 use script::Matching;
 use select::best;
@@ -44,6 +51,12 @@ const REDUCED_MAX: u64 = 50_000;
 
 /// The maximum number of consecutive steps that are described and ranked.
 const DESCRIBED_MAX: usize = 5_000;
+
+/// The same for machines, most of whose steps are their kernels'.
+const MACHINE_STEPS_MAX: usize = 20_000;
+
+/// The number of steps at the end of a longer run in which a cycle is looked for.
+const END_STEPS: usize = 2_000;
 
 const INTERRUPTED: &str = "it is too long to run again after an interruption";
 
@@ -122,13 +135,15 @@ struct Explainer<'a> {
 struct Recorded {
     engine: Box<CheckedEngine>,
     journal: Journal,
+    /// Empty for a replay.
+    facts: Facts,
     report: Report,
 }
 
 impl Recorded {
     fn new(mut engine: Box<CheckedEngine>) -> Self {
         let journal = Journal::of(&mut engine).map(std::mem::take).unwrap_or_default();
-        Self { report: engine.report(), engine, journal }
+        Self { report: engine.report(), engine, journal, facts: Facts::default() }
     }
 }
 
@@ -136,12 +151,17 @@ impl Explainer<'_> {
     /// Returns the explanation, and the execution that it describes.
     fn explain(&self) -> Result<(Explanation, Recorded), String> {
         let (report, violation) = (&self.report, self.report.violations.first());
-        let is_at_end = violation.map_or(report.outcome == Outcome::TimeLimit, |violation| violation.event.is_none());
+        let is_at_end = self.is_at_end();
+        let has_machines = self.subject.hides_idle_steps;
+        let described = if has_machines { MACHINE_STEPS_MAX } else { DESCRIBED_MAX };
         // A run that fails an end-of-run check usually went wrong early, and then idled until its time limit.
-        let first =
-            if is_at_end { 0 } else { ((report.events + report.faults) as usize).saturating_sub(DESCRIBED_MAX) };
-        let whole = self.record(self.settings, first..first + DESCRIBED_MAX, self.end(), true)?;
+        let first = if is_at_end { 0 } else { ((report.events + report.faults) as usize).saturating_sub(described) };
+        let whole = self.record(self.settings, first..first + described, self.end(), true)?;
         let text = failure_text(report);
+        let mut peers = self.named_peers(&whole);
+        // Reducing a run of machines can use up all the time, and their story needs the passing run more.
+        let faults = Vec::from_iter(whole.journal.steps.iter().filter(|step| step.peer == 0).copied());
+        let without_fault = has_machines.then(|| turning_point::find(self, &whole, &faults)).flatten();
         // Do not reduce a run whose program hung, because every replay would wait for the timeout. Nor one
         // that has too many events, of which none can go.
         let needed = match violation.is_some()
@@ -160,11 +180,8 @@ impl Explainer<'_> {
             .filter(|replay| self.is_same_failure(replay));
         let told = reduced.as_ref().unwrap_or(&whole);
 
-        let mut peers = named_peers(text);
-        peers.extend(violation.map(|violation| violation.peer));
-        peers.retain(|peer| (1..=self.settings.peers).contains(peer));
         let needed = needed.iter().flatten().filter(|step| !step.is_lifecycle()).map(|step| step.id).collect();
-        let targeted = self.targeted(&whole.journal);
+        let targeted = &self.targeted(&whole.journal) | &self.cited(&whole);
         let mut clues = rank::Clues {
             text,
             peers: &peers,
@@ -173,14 +190,19 @@ impl Explainer<'_> {
             passing: None,
             ends_with_violation: !is_at_end || reduced.is_some(),
         };
-        let candidates = self.candidates(&told.journal, &peers);
-        let turning_point = turning_point::find(self, &whole.journal, &best(&told.journal, &candidates, &clues));
+        let mut candidates = self.candidates(&told.journal, &peers);
+        let (total, count) = (whole.journal.count, candidates.len());
+        let folded = self.fold(&whole.journal, &targeted, &mut candidates);
+        let turning_point =
+            without_fault.or_else(|| turning_point::find(self, &whole, &best(&told.journal, &candidates, &clues)));
         clues.passing = turning_point.as_ref().map(|point| &point.passing.journal);
 
         let mut explanation = Explanation::default();
         explanation.is_sufficient = reduced.is_some() && candidates.len() <= STEPS_MAX;
-        let (total, count) = (whole.journal.count, candidates.len());
-        let mut shown = if count <= STEPS_MAX { candidates } else { best(&told.journal, &candidates, &clues) };
+        let mut shown =
+            if candidates.len() <= STEPS_MAX { candidates } else { best(&told.journal, &candidates, &clues) };
+        peers.extend(whole.facts.operations.values().filter_map(|it| it.reply.as_ref()).map(|reply| reply.peer));
+        select::add_named(&told.journal, &peers, &mut shown);
         if reduced.is_some() {
             self.add_context(&whole.journal, &mut shown);
         }
@@ -197,8 +219,8 @@ impl Explainer<'_> {
         );
         let is_complete = all.iter().all(|step| shown.iter().any(|it| it.id == step.id));
         explanation.method = match reduced {
-            _ if is_complete && total <= DESCRIBED_MAX => "The run's steps:".into(),
-            Some(_) if explanation.is_sufficient => format!("{replayed}:"),
+            _ if is_complete && total <= described => "The run's steps:".into(),
+            Some(_) if explanation.is_sufficient && folded.is_none() => format!("{replayed}:"),
             Some(_) => format!("{replayed}. The {} most notable:", shown.len()),
             None => format!("The {} most notable of the run's {total} steps:", shown.len()),
         };
@@ -206,11 +228,21 @@ impl Explainer<'_> {
             explanation
                 .remarks
                 .push("Messages and states are those of the replay, and can differ from the whole run's.".into());
-        } else if reduced.is_none() && total > DESCRIBED_MAX {
+        } else if reduced.is_none() && total > described {
             let part = if is_at_end { "first" } else { "last" };
-            explanation.remarks.push(format!("Only the {part} {DESCRIBED_MAX} steps were considered."));
+            explanation.remarks.push(format!("Only the {part} {described} steps were considered."));
         }
-        explanation.steps = shown.iter().map(|step| narrate::narrate(told, &whole.journal, &shown, step)).collect();
+        explanation.remarks.extend(folded);
+        let passing = turning_point.as_ref().map(|point| &point.passing.facts.output);
+        explanation.steps = shown.iter().map(|step| narrate::narrate(told, &whole, passing, &shown, step)).collect();
+        if explanation.steps.iter().flat_map(|step| &step.effects).any(|effect| effect.starts_with(narrate::MARK)) {
+            explanation.remarks.push("! marks a note that its peer lacks in the passing run, numbers aside.".into());
+        }
+        explanation.names.clone_from(&whole.facts.names);
+        explanation.story = story::tell(self, &whole, turning_point.as_ref());
+        if self.never_recovers() || is_at_end && reduced.is_none() && whole.facts.operations.is_empty() {
+            explanation.cycle = self.cycle(&whole, &peers);
+        }
         match &turning_point {
             Some(point) => {
                 explanation.turning_point = point.describe(&whole);
@@ -235,6 +267,35 @@ impl Explainer<'_> {
         explanation.peers = involved.into_iter().collect();
         narrate::add_states(told, &mut explanation);
         Ok((explanation, reduced.unwrap_or(whole)))
+    }
+
+    /// Whether the failure was detected only at the end of the run.
+    fn is_at_end(&self) -> bool {
+        self.report.violations.first().map_or(self.report.outcome == Outcome::TimeLimit, |it| it.event.is_none())
+    }
+
+    fn never_recovers(&self) -> bool {
+        self.report.violations.first().is_some_and(|violation| violation.property == RECOVERS)
+    }
+
+    /// Returns the peer of the violation, and those that its text has by number or by name.
+    fn named_peers(&self, whole: &Recorded) -> BTreeSet<u32> {
+        let text = failure_text(&self.report);
+        let words = BTreeSet::from_iter(text.split(|it: char| !it.is_alphanumeric() && !"_-".contains(it)));
+        let mut peers = named_peers(text);
+        peers.extend(whole.facts.names.iter().filter(|(_, name)| words.contains(name)).map(|(peer, _)| peer as u32));
+        peers.extend(self.report.violations.first().map(|violation| violation.peer));
+        peers.retain(|peer| (1..=self.settings.peers).contains(peer));
+        peers
+    }
+
+    /// Describes the steps that repeat at the end. If `whole` lacks the last steps, that takes another run.
+    fn cycle(&self, whole: &Recorded, named: &BTreeSet<u32>) -> Vec<String> {
+        let count = whole.journal.count;
+        let record_end = || self.record(self.settings, count.saturating_sub(END_STEPS)..count, self.end(), true);
+        let Ok(end) = (count > whole.journal.window.end).then(record_end).transpose() else { return Vec::new() };
+        let run = end.as_ref().unwrap_or(whole);
+        routine::cycle(run, &self.candidates(&run.journal, named), named, self.end())
     }
 
     /// For a failure with power cuts under the strict model, says whether it also occurs under the default.
@@ -278,12 +339,14 @@ impl Explainer<'_> {
         describe: bool,
     ) -> Result<Recorded, String> {
         let mut engine = self.subject.start(settings, if describe { Purpose::Record } else { Purpose::Audit })?;
-        let describer = describe.then(|| Describer::new(self.subject.view));
+        let describer = describe.then(|| Describer::new(self.subject));
         // The failing run must reach its end, because its final states are shown. Other runs may be cut short.
-        let events_max = self.report.events.max(window.end as u64);
+        let events_max = (2 * self.report.events).max(window.end as u64);
         engine.shards[0].observer = Some(Box::new(Journal::new(window, until, describer)));
         let mut losses = BTreeMap::new();
+        let mut facts = Facts::new(failure_text(&self.report));
         let mut sink = |event: &Event| {
+            facts.add(event);
             if event.kind == Kind::Dropped && (losses.len() as u64) < REDUCED_MAX {
                 losses.extend(event.cause.map(|sent| (sent, event.text.clone())));
             }
@@ -292,7 +355,8 @@ impl Explainer<'_> {
         if ended.is_none() && engine.events() <= events_max {
             return Err(INTERRUPTED.into());
         }
-        let mut recorded = Recorded::new(engine);
+        facts.output.is_partial = ended.is_none();
+        let mut recorded = Recorded { facts, ..Recorded::new(engine) };
         recorded.journal.sends.iter_mut().for_each(|(id, sent)| sent.loss = losses.remove(id));
         Ok(recorded)
     }
@@ -314,7 +378,7 @@ impl Explainer<'_> {
             let mut engine = self.subject.start(settings, Purpose::Record).ok()?;
             let property = self.report.violations.first().map_or("", |violation| &violation.property);
             self.subject.check_only(&mut engine, property, describe);
-            let journal = Journal::new(0..usize::MAX, self.end(), describe.then(|| Describer::new(self.subject.view)));
+            let journal = Journal::new(0..usize::MAX, self.end(), describe.then(|| Describer::new(self.subject)));
             script::replay(&mut engine, journal, steps, matching)?;
             // What follows the steps may be a message storm, which the original run was spared.
             let shard = &mut engine.shards[0];

@@ -166,13 +166,14 @@ impl Worker<'_> {
     fn run_counted(&self, settings: &Settings, output: &mut JobOutput) -> Result<Option<PassedRun>, String> {
         let mut run = self.search.subject.start(settings, Purpose::Search)?;
         run.shards[0].activity = Some(Box::default());
-        let window = fault_window(&run);
         let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, self.is_over) else { return Ok(None) };
         output.totals.events = output.record_end(&run).events;
         if output.failure.is_some() {
             return Ok(None);
         }
         output.totals = totals_of(&*run);
+        // The window is known only once the hosts are ready.
+        let window = fault_window(&run);
         Ok(Some((run, window)))
     }
 
@@ -214,7 +215,7 @@ impl Worker<'_> {
         let Some(()) = advance(&mut run, Instant::ZERO, &mut |_| {}, self.is_over) else { return Ok(()) };
         reseed(&mut run, &reseeding);
         // Invariants seldom fail long after the faults, so most of these runs leave out the settling period.
-        let is_cut_short = self.search.subject.has_invariants() && !variant.is_multiple_of(4);
+        let is_cut_short = self.search.subject.has_invariants() && !variant.is_multiple_of(4) && !window.is_empty();
         let end =
             Instant::from_nanos(if is_cut_short { window.end + (window.end - window.start) / 10 } else { u64::MAX });
         run.shards[0].event_limit = events_max;

@@ -9,6 +9,7 @@ use rumormill_check::workload::RECOVERS;
 use rumormill_check::{RUNTIME_PROPERTIES, general};
 use rumormill_core::coverage::{Coverage, Probe};
 use rumormill_core::dynamic::{self, Config, Dynamic};
+use rumormill_core::explanation::Names;
 use rumormill_core::key::Key;
 use rumormill_core::property::{Property, Rule, label, select};
 use rumormill_core::trace::Event;
@@ -18,6 +19,7 @@ use super::exhaustive::{Identify, Identity};
 use super::isolation::Isolate;
 use super::{Assessment, Exchange};
 use crate::machine::{self, CheckedEngine, Control};
+use crate::shard::activity::names_of;
 use crate::shard::coverage::CoverageRecorder;
 use crate::shard::coverage::fields::{self, ReadFields};
 use crate::tree::{Tree, tree};
@@ -485,18 +487,22 @@ pub(crate) fn guarded<T>(run: impl FnOnce() -> Result<T, String>) -> Result<T, S
     catch_panic(run).unwrap_or_else(|why| Err(format!("the run {why}")))
 }
 
+/// Describes each violation of a run.
+pub(super) fn violations(report: &Report, names: &Names) -> String {
+    let lines = report.violations.iter().map(|violation| {
+        let peer = if violation.peer == 0 { String::new() } else { format!(" on {}", names.of(violation.peer)) };
+        let (property, text) = (label(&violation.property), names.in_violation(&violation.text));
+        format!("property {property} was violated at {:?}{peer}: {text}", report.virtual_time)
+    });
+    lines.collect::<Vec<_>>().join("\n")
+}
+
 /// Explains why a run did not complete.
 pub(crate) fn reason(run: &CheckedEngine) -> String {
     let report = run.report();
     let time = report.virtual_time;
     match report.outcome {
-        Outcome::Violated => {
-            let lines = report.violations.iter().map(|violation| {
-                let peer = if violation.peer == 0 { String::new() } else { format!(" on peer {}", violation.peer) };
-                format!("property {} was violated at {time:?}{peer}: {}", label(&violation.property), violation.text)
-            });
-            lines.collect::<Vec<_>>().join("\n")
-        }
+        Outcome::Violated => violations(&report, &names_of(&run.shards)),
         Outcome::TimeLimit => format!(
             "the time limit of {time:?} was reached with {} of {} peers done: {}",
             report.done,

@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill_check::workload::success_of;
+use rumormill_core::explanation::Names;
 use rumormill_core::plan::Fault;
-use rumormill_core::trace::{COMPLETED, OMITTED, PROGRAM};
+use rumormill_core::trace::{COMPLETED, LABEL, OMITTED, PROGRAM};
 use rumormill_core::view::{FAILED, INVOKED, RETURNED};
 
 use super::Shard;
@@ -26,6 +27,7 @@ pub(crate) struct ActivityRecorder {
     /// For each peer that is a program: its name, and whether it is running.
     programs: BTreeMap<u32, (String, bool)>,
     omitted: BTreeSet<String>,
+    names: Names,
 }
 
 /// Operation counts by kind, with the operations in flight by (peer, id). Client calls use peer 0.
@@ -94,7 +96,7 @@ impl ActivityRecorder {
         }
     }
 
-    /// Counts a note if it invokes or completes an operation, or has the status of a program.
+    /// Counts a note if it invokes or completes an operation, or has a name or the status of a program.
     pub(super) fn noted(&mut self, peer: u32, note: &Observed) {
         match note.name.as_str() {
             COMPLETED => {
@@ -102,6 +104,7 @@ impl ActivityRecorder {
             }
             INVOKED => self.begun.invoke((peer, note.value), &note.text, self.has_restarted),
             name @ (RETURNED | FAILED) => self.begun.complete((peer, note.value), name == RETURNED),
+            LABEL => self.names.insert(peer, &note.text),
             OMITTED => _ = self.omitted.insert(note.text.clone()),
             PROGRAM => _ = self.programs.insert(peer, (note.text.clone(), note.value == 1)),
             _ => {}
@@ -146,6 +149,14 @@ pub(crate) fn activity_of<P: Simulable, F: Layout<P>>(shards: &[Shard<P, F>], ha
         }
     }
     activity
+}
+
+/// Returns the names that the peers of these shards have given themselves.
+pub(crate) fn names_of<P: Simulable, F: Layout<P>>(shards: &[Shard<P, F>]) -> Names {
+    let mut names = Names::default();
+    let recorders = shards.iter().filter_map(|shard| shard.activity.as_ref());
+    recorders.flat_map(|recorder| recorder.names.iter()).for_each(|(peer, name)| names.insert(peer, name));
+    names
 }
 
 /// Returns whether an entry of a plan counts as a fault.

@@ -28,6 +28,8 @@ pub(crate) enum Hook<'a, P: Protocol> {
     Timer(&'a P::Timer),
     /// The next activation is `on_stop`. `event` is the shutdown.
     Stop,
+    /// Precedes [`Hook::Before`], with a function that says whether a key is durable on the peer's disk.
+    Disk(&'a dyn Fn(&[u8]) -> bool),
     /// The handler for `event` is about to run. Changing the peer's activation count changes its random numbers.
     Before(&'a P, &'a mut u32),
     /// The handler for `event` has returned or panicked, and requested these effects.
@@ -60,7 +62,12 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             true => Hook::After(&cell.state, &self.effects),
             false => Hook::Before(&cell.state, &mut cell.meta.activations),
         };
-        let event = F::Recorder::id(trigger.cause).unwrap_or_default();
-        observer.observe(trigger.time, self.first + trigger.index as u32, event, hook);
+        let (peer, event) = (self.first + trigger.index as u32, F::Recorder::id(trigger.cause).unwrap_or_default());
+        if !is_after {
+            let is_stored =
+                |key: &[u8]| self.disks.get(&(trigger.index as u64)).is_some_and(|it| it.get(key).is_some());
+            observer.observe(trigger.time, peer, event, Hook::Disk(&is_stored));
+        }
+        observer.observe(trigger.time, peer, event, hook);
     }
 }

@@ -205,6 +205,67 @@ fn failure_reduction_keeps_the_timers_that_expire_leases() {
     assert_eq!(Vec::from_iter(story.steps.iter().map(|step| &step.input)), ["", "", "3", "4"]);
 }
 
+/// The borrower has a key for 100 ms, and the owner from 500 ms on. A message makes the loan endless.
+#[derive(Default)]
+struct Loan {
+    has_key: bool,
+    is_extended: bool,
+}
+
+impl Protocol for Loan {
+    type Config = ();
+    type Message = Message;
+    type Timer = ();
+    type Request = Never;
+    type Indication = Never;
+
+    fn on_start(&mut self, cx: &mut Context<'_, Self>) {
+        self.has_key = cx.me == PeerId(2);
+        cx.show_name(if self.has_key { "borrower" } else { "owner" });
+        cx.set_timer(ms(if self.has_key { 100 } else { 500 }), ());
+        if !self.has_key {
+            cx.send(PeerId(2), Message::Heartbeat);
+        }
+    }
+
+    fn on_message(&mut self, cx: &mut Context<'_, Self>, _: PeerId, _: Message) {
+        self.is_extended = true;
+        (0..1_000).for_each(|_| cx.note("peer 1 is generous"));
+        cx.write("until".into(), Some("forever".into()));
+    }
+
+    fn on_timer(&mut self, _: &mut Context<'_, Self>, (): ()) {
+        self.has_key = !self.has_key || self.is_extended;
+    }
+}
+
+impl Launch for Loan {
+    fn config(_: &Parameters) -> Result<(), ParameterError> {
+        Ok(())
+    }
+
+    fn peer((): &(), _: Seat) -> Self {
+        Self::default()
+    }
+}
+
+#[test]
+fn a_short_explanation_skips_no_timer_and_shows_names_and_written_values() {
+    let exclusive = |world: &World<'_, Loan>| world.peers().filter(|peer| peer.state.has_key).count() <= 1;
+    let subject = Subject::new(vec![Property::always("exclusive", "one peer has the key", exclusive)]);
+    let text = subject.run_and_assess(&Settings { peers: 2, ..settings(Plan::default(), &[]) }).unwrap_err();
+    for part in [
+        "violated at 500ms on owner",
+        "borrower receives from owner",
+        "borrower's timer fires",
+        "note: peer 1 is generous",
+        "(988 more notes)",
+        "writes \"until\" = forever",
+    ] {
+        assert!(text.contains(part), "{part:?} is not in\n{text}");
+    }
+}
+
 #[test]
 fn passing_run_has_no_explanation() {
     assert_eq!(subject("monotonic").explain(&settings(Plan::default(), &[1, 2]), &|| false), Ok(None));
@@ -218,6 +279,8 @@ fn liveness_explanation_shows_the_lost_message() {
     assert!(!story.is_sufficient && text.contains("to peer 2 (lost: dropped by the plan)"), "{text}");
     assert!(text.contains("the run passes without the fault at 0.305 s (drop the next \"Store\" message)"), "{text}");
     assert_eq!(story.states[0].1[..2], ["13", "12"], "{text}");
+    let cycle = story.cycle.join("\n");
+    assert!(cycle.contains("every 50 ms, peer ") && cycle.contains("Heartbeat") && !cycle.contains("Store"), "{text}");
 }
 
 #[test]

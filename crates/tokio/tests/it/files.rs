@@ -65,14 +65,16 @@ fn counter(cluster: &mut Cluster, mistake: Mistake) {
 
 #[test]
 fn an_acknowledgement_before_fsync_is_caught() {
-    let text =
-        fails(&["handed out twice", "peer 1 crashes", "peer 1 restarts"], |it| counter(it, Mistake::AcknowledgesEarly));
+    let text = fails(&["handed out twice", "counter crashes", "counter restarts"], |it| {
+        counter(it, Mistake::AcknowledgesEarly)
+    });
     assert!(!text.contains("TCP control") && !text.contains("TCP retransmission"), "{text}");
 }
 
 #[test]
 fn a_rename_without_fsync_of_the_directory_is_caught() {
-    fails(&["handed out twice", "the power cut lost: rename /count.new to /count"], |cluster| {
+    let loss = "at counter, the power cut lost: rename /count.new to /count (done at ";
+    fails(&["handed out twice", loss, "no sync of the directory"], |cluster| {
         counter(cluster, Mistake::ForgetsTheDirectory);
     });
 }

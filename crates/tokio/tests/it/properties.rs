@@ -66,7 +66,7 @@ fn uptimes(cluster: &mut Cluster) {
 
 #[test]
 fn published_states_are_checked_across_hosts_and_over_time() {
-    fails(&["never_falls", "peer 2 restarts"], |cluster| {
+    fails(&["never_falls", "b restarts"], |cluster| {
         uptimes(cluster);
         let mut highest = 0;
         cluster.always("never_falls", move |states: &Published<u64>| {
@@ -119,10 +119,10 @@ fn register(cluster: &mut Cluster) {
 
 #[test]
 fn a_lost_write_is_shrunk_to_that_write_and_the_read_that_misses_it() {
-    let text = fails(&["linearizable", "peer 1 restarts"], register);
-    assert!(text.contains("Shrunk to 2 peers") && text.contains("Peer 1 is register, 2 is client1.\n"), "{text}");
+    let text = fails(&["linearizable", "is acknowledged at client1", "last exchange, with register"], register);
+    assert!(text.contains("Shrunk to 2 peers") && !text.contains("peer 1"), "{text}");
     // The read can be a client's or a final one.
-    let (before, after) = text.split_once("peer 1 restarts").unwrap();
+    let (before, after) = text.split_once("\n\n").unwrap().1.split_once("register restarts").unwrap();
     assert!(before.matches("is asked").count() == 1 && before.contains(r#"{"write":"#), "{text}");
     assert!(after.lines().any(|line| line.contains("is asked") && line.ends_with(r#""read""#)), "{text}");
     let file = text.split("rumormill run ").nth(1).unwrap().split(" --watch").next().unwrap().trim_matches('\'');

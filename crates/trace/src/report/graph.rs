@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 use std::f64::consts::TAU;
 use std::fmt::Write;
 
+use rumormill_core::escape::xml;
+use rumormill_core::explanation::Names;
+
 use super::formatting::count;
 use crate::Link;
 
@@ -22,18 +25,18 @@ const SHADES: usize = 6;
 const SIDE: f64 = 400.0;
 
 /// Renders the graph with its caption, or an empty string if there are no links.
-pub(super) fn draw(links: &[Link], peers: u64) -> String {
+pub(super) fn draw(links: &[Link], peers: u64, names: &Names) -> String {
     let links: Vec<&Link> =
         links.iter().filter(|link| (1..=peers).contains(&link.from) && (1..=peers).contains(&link.to)).collect();
     if links.is_empty() {
         return String::new();
     }
-    let (svg, caption) = if peers <= PEERS_MAX { circle(links, peers) } else { density(&links, peers) };
+    let (svg, caption) = if peers <= PEERS_MAX { circle(links, peers, names) } else { density(&links, peers) };
     format!("<figure><h2>Communication graph</h2>{svg}<figcaption>{caption}</figcaption></figure>")
 }
 
 /// Draws the peers in order on a circle. A link's opacity grows with the square root of its message count.
-fn circle(mut links: Vec<&Link>, peers: u64) -> (String, String) {
+fn circle(mut links: Vec<&Link>, peers: u64, names: &Names) -> (String, String) {
     let all = links.len();
     links.sort_by_key(|link| std::cmp::Reverse(link.messages()));
     links.truncate(LINKS_MAX);
@@ -61,10 +64,15 @@ fn circle(mut links: Vec<&Link>, peers: u64) -> (String, String) {
     let step = if peers <= 40 { 1 } else { peers.div_ceil(20) };
     for peer in 1..=peers {
         let (x, y) = position(peer);
-        let _ = write!(svg, r#"<circle cx="{x:.1}" cy="{y:.1}" r="{radius:.1}"><title>peer {peer}</title></circle>"#);
+        let _ = write!(
+            svg,
+            r#"<circle cx="{x:.1}" cy="{y:.1}" r="{radius:.1}"><title>{}</title></circle>"#,
+            xml(&names.of(peer))
+        );
         if (peer - 1) % step == 0 {
             let (x, y) = (x * 1.09, y * 1.09 + 3.5);
-            let _ = write!(svg, r#"<text x="{x:.1}" y="{y:.1}" text-anchor="middle">{peer}</text>"#);
+            let name = names.get(peer).map_or_else(|| peer.to_string(), |name| xml(name).to_string());
+            let _ = write!(svg, r#"<text x="{x:.1}" y="{y:.1}" text-anchor="middle">{name}</text>"#);
         }
     }
     let shown =
@@ -108,6 +116,10 @@ fn opacity(shade: usize) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn draw(links: &[Link], peers: u64) -> String {
+        super::draw(links, peers, &Names::default())
+    }
 
     fn ring(peers: u64) -> Vec<Link> {
         (1..=peers).map(|from| Link { from, to: from % peers + 1, sent: from, ..Link::default() }).collect()

@@ -10,7 +10,9 @@ mod rerun;
 use std::fmt::{self, Display};
 
 use rumormill_core::Outcome;
+use rumormill_core::explanation::Names;
 use rumormill_core::property::labels;
+use rumormill_core::trace::{Kind, LABEL};
 
 use crate::batch::{Batch, EventRef};
 use crate::export::xml;
@@ -42,12 +44,16 @@ pub fn report(run: &Run) -> String {
 pub(crate) struct Aggregates {
     pub(crate) tally: Tally,
     meter: Meter,
+    names: Names,
 }
 
 impl Aggregates {
     pub(crate) fn add(&mut self, event: &EventRef<'_>) {
         self.tally.add(event);
         self.meter.take(event);
+        if event.kind == Kind::Note && event.name == LABEL {
+            self.names.insert(event.peer.0, event.text);
+        }
     }
 
     /// Like calling [`Aggregates::add`] for each event, but faster when the per-peer state exceeds the CPU cache.
@@ -67,8 +73,8 @@ pub(crate) fn page(file: &RunFile, aggregates: &mut Aggregates, damage: &[String
     let mut summary = aggregates.tally.summary();
     summary.notes.splice(0..0, damage.iter().cloned());
     let metrics = aggregates.meter.metrics(COLUMNS, None);
-    let violations = failure::sections(file, run);
-    Page { file, summary, metrics, links: aggregates.tally.links(), violations }.to_string()
+    let violations = failure::sections(file, run, &aggregates.names);
+    Page { file, summary, metrics, links: aggregates.tally.links(), violations, names: &aggregates.names }.to_string()
 }
 
 struct Page<'a> {
@@ -77,6 +83,7 @@ struct Page<'a> {
     metrics: Metrics,
     links: Vec<Link>,
     violations: String,
+    names: &'a Names,
 }
 
 impl Display for Page<'_> {
@@ -105,6 +112,11 @@ impl Display for Page<'_> {
 }
 
 impl Page<'_> {
+    /// Returns a peer's name as HTML.
+    fn who(&self, peer: u64) -> String {
+        if peer == 0 { "network".into() } else { xml(&self.names.of(peer)).to_string() }
+    }
+
     fn verdict(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (class, words) = match (self.file.outcome, self.file.state) {
             (Some(outcome), _) => (outcome.name(), sentence(outcome)),
@@ -212,10 +224,10 @@ impl Page<'_> {
 
     fn links(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "<div class=\"columns\">")?;
-        f.write_str(&graph::draw(&self.links, u64::from(self.file.peers)))?;
+        f.write_str(&graph::draw(&self.links, u64::from(self.file.peers), self.names))?;
         let rows = self.summary.top_links.iter().map(|link| {
             [
-                format!("{} to {}", who(link.from), who(link.to)),
+                format!("{} to {}", self.who(link.from), self.who(link.to)),
                 count(link.sent),
                 self.measured(link.delivered, count),
                 self.measured(link.dropped, count),
@@ -231,7 +243,9 @@ impl Page<'_> {
             let faults = self.summary.faults.iter().filter(|fault| (fault.name == "request") == are_requests);
             let rows = faults.map(|fault| {
                 let name = if fault.name.is_empty() { fault.kind.name() } else { &fault.name };
-                [seconds(fault.at_s), who(fault.peer), xml(name).to_string(), xml(&fault.text).to_string()]
+                let text =
+                    if fault.kind == Kind::Fault { self.names.in_fault(&fault.text) } else { fault.text.clone() };
+                [seconds(fault.at_s), self.who(fault.peer), xml(name).to_string(), xml(&text).to_string()]
             });
             table(f, title, "words", ["At", "Where", "What", ""], rows)?;
         }
@@ -243,7 +257,7 @@ impl Page<'_> {
         let rows = self.summary.slowest.iter().map(|slow| {
             let done =
                 slow.done_s.map_or_else(|| "not done".into(), |done_s| format!("done after {}", seconds(done_s)));
-            [who(slow.peer), done]
+            [self.who(slow.peer), done]
         });
         table(f, "Slowest peers", "", ["Peer", ""], rows)?;
         let rows = self.summary.lost.iter().map(|(why, lost)| [xml(why).to_string(), count(*lost)]);
@@ -278,10 +292,6 @@ fn sentence(outcome: Outcome) -> &'static str {
         Outcome::Violated => "A property was violated.",
         _ => "Failed.",
     }
-}
-
-fn who(peer: u64) -> String {
-    if peer == 0 { "network".into() } else { format!("peer {peer}") }
 }
 
 /// Escapes text and preserves its line breaks.

@@ -279,6 +279,7 @@ impl Model<'_> {
             peers: self.settings.peers,
             fault_point: &fault_point,
             clock_steps: &|| 0,
+            command: &|| None,
             situation: Default::default(),
             delays_stop: &false.into(),
             has_read: Cell::new(false),

@@ -5,18 +5,29 @@ use std::fmt::Debug;
 
 use rumormill_core::dynamic::Dynamic;
 use rumormill_core::explanation::Change;
-use rumormill_core::trace::{COMPLETED, GAVE_UP, Kind, REACHED};
+use rumormill_core::trace::{COMPLETED, GAVE_UP, Kind, OUTPUT, REACHED};
 use rumormill_core::view::{CELL, FAILED, INVOKED, LOG, MATRIX, RETURNED, ROLE};
 
 use super::journal::Input;
+use super::losses::{Losses, change_of};
+use super::narrate::shorten_to;
 use crate::catch_panic;
 use crate::recording::text_within;
-use crate::search::subject::StateView;
+use crate::search::subject::{StateView, Subject};
 use crate::shard::buffer::{Effect, Observed};
 use crate::tree::{Tree, bytes_text, changes};
 
 /// The maximum number of characters shown of a message or timer.
 const TEXT_MAX: usize = 4_000;
+
+/// The maximum number of characters shown of a written value.
+const VALUE_MAX: usize = 80;
+
+/// The maximum number of notes that are kept of one activation. The others are only counted.
+const NOTES_MAX: usize = 200;
+
+/// What precedes a plain note, or a line of a program's output.
+pub(super) const NOTE: &str = "note: ";
 
 pub(super) fn whole_text(value: &dyn Debug) -> String {
     text_within(value, TEXT_MAX)
@@ -28,15 +39,37 @@ pub(super) struct Details {
     pub text: String,
     pub changes: Vec<Change>,
     pub notes: Vec<String>,
-    /// The disk writes, as (verb for display, key, content hash).
+    /// The number of notes and lines of output beyond `notes`.
+    pub cut_notes: usize,
+    /// The disk writes, as (verb for display, key and value, content hash).
     pub writes: Vec<(&'static str, String, u64)>,
     /// The sent messages, as (receiver, input at the receiver, text).
     pub sends: Vec<(u64, Input, String)>,
 }
 
+impl Details {
+    /// Whether the activation has had no effect, apart from any messages.
+    pub fn only_sends(&self) -> bool {
+        self.changes.is_empty() && self.notes.is_empty() && self.writes.is_empty()
+    }
+
+    /// Returns the input's text, without the ports of a TCP segment.
+    pub fn payload(&self) -> &str {
+        self.text.rsplit_once(" (TCP ").map_or(&self.text, |(payload, _)| payload)
+    }
+
+    /// Whether the input is more than a TCP segment without data.
+    pub fn has_payload(&self) -> bool {
+        !matches!(self.payload(), "connect" | "accept" | "probe" | "reset" | "acknowledgement" | "close")
+    }
+}
+
 /// Tracks the peers' states and published views.
 pub(super) struct Describer {
     view: StateView,
+    /// Whether the peers are simulated machines, whose disks hold the journals of their files.
+    has_machines: bool,
+    pub losses: Losses,
     /// Each peer's state after its last activation, if details were recorded for that activation.
     states: BTreeMap<u32, Option<Tree>>,
     /// The last value that each peer published for each view (a role, a log or a table cell).
@@ -44,8 +77,14 @@ pub(super) struct Describer {
 }
 
 impl Describer {
-    pub fn new(view: StateView) -> Self {
-        Self { view, states: BTreeMap::new(), published: BTreeMap::new() }
+    pub fn new(subject: &Subject) -> Self {
+        Self {
+            view: subject.view,
+            has_machines: subject.hides_idle_steps,
+            losses: Losses::default(),
+            states: BTreeMap::new(),
+            published: BTreeMap::new(),
+        }
     }
 
     /// Converts a state to a tree. Catches panics, because a handler's panic can leave the state inconsistent.
@@ -66,7 +105,17 @@ impl Describer {
         }
     }
 
-    pub fn after(&mut self, peer: u32, state: &Dynamic, effects: &[Effect<Dynamic>], details: Option<&mut Details>) {
+    pub fn after(
+        &mut self,
+        time: u64,
+        peer: u32,
+        state: &Dynamic,
+        effects: &[Effect<Dynamic>],
+        details: Option<&mut Details>,
+    ) {
+        if self.has_machines {
+            self.losses.add(time, peer, effects);
+        }
         let observed = || effects.iter().filter_map(|it| if let Effect::Observe(it) = it { Some(&**it) } else { None });
         let views: BTreeMap<String, String> = observed().filter_map(published).collect();
         let views = views.into_iter().map(|(path, value)| Change {
@@ -77,7 +126,14 @@ impl Describer {
         let views = views.filter(|change| change.before != change.after).collect();
         let (before, Some(details)) = (self.states.remove(&peer).flatten(), details) else { return };
         let after = self.tree(state);
-        (details.changes, details.notes) = (views, observed().filter_map(note).collect());
+        details.changes = views;
+        for observed in observed() {
+            match (observed.kind, observed.name.as_str()) {
+                (Kind::Note, OUTPUT) => details.cut_notes += observed.text.matches('\n').count(),
+                (Kind::Note, "") if details.notes.len() >= NOTES_MAX => details.cut_notes += 1,
+                _ => details.notes.extend(note(observed)),
+            }
+        }
         changes("", before.as_ref(), after.as_ref(), &mut details.changes);
         self.states.insert(peer, after);
         for effect in effects {
@@ -87,15 +143,31 @@ impl Describer {
                     details.sends.push((to.0, Input::message(peer, message), whole_text(message)));
                 }
                 Effect::Persist(write, is_awaited) => {
-                    let verb = match (&write.1, is_awaited) {
-                        (None, _) => "deletes",
-                        (_, true) => "writes",
-                        (_, false) => "writes, without waiting for the disk,",
+                    let change = str::from_utf8(&write.0).ok().and_then(change_of).filter(|_| self.has_machines);
+                    let (verb, text) = match (&write.1, change) {
+                        (None, _) => ("deletes", bytes_text(&write.0)),
+                        (Some(_), Some(change)) => ("files:", change.into()),
+                        (Some(value), None) => {
+                            let verb = if *is_awaited { "writes" } else { "writes, without waiting for the disk," };
+                            (verb, format!("{} = {}", bytes_text(&write.0), value_text(value)))
+                        }
                     };
-                    details.writes.push((verb, bytes_text(&write.0), crate::digest::hash_write(write)));
+                    details.writes.push((verb, text, crate::digest::hash_write(write)));
                 }
                 _ => {}
             }
+        }
+    }
+}
+
+/// Formats a written value: text as it is, and other bytes in hexadecimal.
+fn value_text(value: &[u8]) -> String {
+    match str::from_utf8(value) {
+        Ok("") => bytes_text(value),
+        Ok(text) if !text.contains(char::is_control) => shorten_to(text, VALUE_MAX),
+        _ => {
+            let digits = value.iter().take(VALUE_MAX).map(|byte| format!("{byte:02x}"));
+            shorten_to(&format!("0x{}", String::from_iter(digits)), VALUE_MAX)
         }
     }
 }
@@ -125,7 +197,7 @@ fn note(Observed { kind, name, text, value, .. }: &Observed) -> Option<String> {
         (Kind::Entered, _) => format!("becomes {name}"),
         (Kind::Indicated, _) => format!("indicates {text}"),
         (Kind::Crashed, _) => format!("halts: {text}"),
-        (Kind::Note, "" | GAVE_UP) => format!("note: {text}"),
+        (Kind::Note, "" | GAVE_UP) => format!("{NOTE}{text}"),
         (Kind::Note, "warning") => format!("warning: {text}"),
         (Kind::Note, REACHED) => format!("reaches {text:?}"),
         (Kind::Note, INVOKED) => format!("begins #{value}: {}", text.split('\t').next()?),

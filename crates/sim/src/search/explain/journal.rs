@@ -175,13 +175,18 @@ impl Observer<Dynamic> for Journal {
             Hook::Timer(timer) if is_recorded => {
                 self.next = Next { input: Input::timer(timer), origin, is_duplicate: false, text: text(timer) };
             }
+            // Outside of the window, the input only has to differ from a start.
+            Hook::Message(..) | Hook::Timer(_) => self.next.input = Input::Timer { kind: 0, content: 0 },
+            Hook::Disk(is_stored) if self.next.input == Input::Start => {
+                self.describer.iter_mut().for_each(|it| it.losses.start(time, peer, is_stored));
+            }
             Hook::Before(state, activation) => {
                 *activation = self.begin(time, peer, event, *activation);
                 self.describer.iter_mut().filter(|_| is_recorded).for_each(|it| it.before(peer, state));
             }
             Hook::After(state, effects) => {
                 if let Some(describer) = &mut self.describer {
-                    describer.after(peer, state, effects, origin.and_then(|id| self.details.get_mut(&id)));
+                    describer.after(time, peer, state, effects, origin.and_then(|id| self.details.get_mut(&id)));
                 }
             }
             Hook::Send(to, id, message) if origin.is_some() => {

@@ -9,13 +9,20 @@ use rumormill_core::plan::{DiskFate, Fault, Peers};
 use rumormill_core::{Instant, Link};
 
 use super::Recorded;
-use super::details::Details;
-use super::journal::{Input, Journal, Step};
+use super::details::{Details, NOTE};
+use super::journal::{Input, Step};
+use super::output::Output;
 use crate::machine::{Control, Machine};
 use crate::tree::Tree;
 
-/// The maximum number of state changes listed per step. The same limit applies to effects.
+/// The maximum number of state changes listed per step. The same limit applies to notes, and to other effects.
 const ITEMS_MAX: usize = 12;
+
+/// The maximum number of consecutive writes that are listed.
+const WRITES_MAX: usize = 4;
+
+/// What precedes a note that the nearest passing run lacks.
+pub(super) const MARK: &str = "! ";
 
 /// The maximum number of characters shown of a field's value, or of a message whose delivery is not shown.
 const VALUE_MAX: usize = 240;
@@ -30,21 +37,35 @@ pub(super) fn seconds(time: u64) -> String {
     format!("{:.3} s", Instant::from_nanos(time).as_secs_f64())
 }
 
+/// For example `1 fault` or `2 faults`.
+pub(super) fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
 fn shorten(text: &str) -> String {
     shorten_to(text, VALUE_MAX)
 }
 
-fn shorten_to(text: &str, limit: usize) -> String {
+pub(super) fn shorten_to(text: &str, limit: usize) -> String {
     text.char_indices().nth(limit).map_or_else(|| text.into(), |(end, _)| format!("{}…", &text[..end]))
 }
 
 /// Describes a single step, without cross-references to other steps.
 pub(super) fn alone(run: &Recorded, step: &Step) -> explanation::Step {
-    narrate(run, &run.journal, &[], step)
+    narrate(run, run, None, &[], step)
 }
 
-/// Describes one of the `shown` steps of `run`. Message losses are looked up in `whole`, the original run.
-pub(super) fn narrate(run: &Recorded, whole: &Journal, shown: &[Step], step: &Step) -> explanation::Step {
+/// Describes one of the `shown` steps of `run`. Names and message losses are looked up in `whole`, the original run.
+/// Notes that the `passing` run lacks are marked.
+pub(super) fn narrate(
+    run: &Recorded,
+    whole: &Recorded,
+    passing: Option<&Output>,
+    shown: &[Step],
+    step: &Step,
+) -> explanation::Step {
+    let names = &whole.facts.names;
+    let name = names.of(step.peer);
     let (peer, journal, timeline) = (step.peer, &run.journal, &run.engine.shards[0].timeline);
     let details = journal.details.get(&step.id).cloned().unwrap_or_default();
     let mut told = explanation::Step::default();
@@ -53,26 +74,26 @@ pub(super) fn narrate(run: &Recorded, whole: &Journal, shown: &[Step], step: &St
         told.input.clone_from(&details.text);
     }
     told.summary = match step.input {
-        Input::Fault(index) => timeline[index].fault.describe(run.engine.settings.peers),
-        Input::Start if step.activation == 0 => format!("peer {peer} starts"),
+        Input::Fault(index) => names.in_fault(&timeline[index].fault.describe(run.engine.settings.peers)),
+        Input::Start if step.activation == 0 => format!("{name} starts"),
         Input::Start => {
             let mut faults = timeline.iter().filter(|it| it.at == step.time && it.names(peer));
             let is_empty = faults.any(|it| matches!(it.fault, Fault::Restart { disk: DiskFate::Lost, .. }));
-            format!("peer {peer} restarts{}", if is_empty { " with an empty disk" } else { "" })
+            format!("{name} restarts{}", if is_empty { " with an empty disk" } else { "" })
         }
         Input::Stop => {
             let mut faults = timeline.iter().filter(|it| it.at == step.time && it.names(peer));
             let is_killed = faults.any(|it| matches!(it.fault, Fault::Kill { .. }));
-            format!("peer {peer} {}", if is_killed { "is killed" } else { "shuts down" })
+            format!("{name} {}", if is_killed { "is killed" } else { "shuts down" })
         }
-        Input::Link(other, Link::Up) => format!("peer {peer} is connected to peer {other}"),
-        Input::Link(other, Link::Down) => format!("peer {peer} notices that it is not connected to peer {other}"),
-        Input::Timer { .. } => format!("peer {peer}'s timer fires"),
+        Input::Link(other, Link::Up) => format!("{name} is connected to {}", names.of(other)),
+        Input::Link(other, Link::Down) => format!("{name} notices that it is not connected to {}", names.of(other)),
+        Input::Timer { .. } => format!("{name}'s timer fires"),
         Input::Request(index) => {
             if let Fault::Request { text, .. } = &timeline[index].fault {
                 told.input.clone_from(text);
             }
-            format!("peer {peer} is asked")
+            format!("{name} is asked")
         }
         Input::Message { from, kind, .. } => {
             let origin = step.origin.and_then(|id| journal.position(id)).map(|index| journal.steps[index]);
@@ -84,7 +105,7 @@ pub(super) fn narrate(run: &Recorded, whole: &Journal, shown: &[Step], step: &St
                 format!(" (sent{number} {} earlier)", span(age))
             });
             let again = if step.is_duplicate { " a duplicate" } else { "" };
-            format!("peer {peer} receives{again} from peer {from}{}", sent.unwrap_or_default())
+            format!("{name} receives{again} from {}{}", names.of(from), sent.unwrap_or_default())
         }
     };
     told.effects = effects(&details, whole, shown, step);
@@ -92,6 +113,7 @@ pub(super) fn narrate(run: &Recorded, whole: &Journal, shown: &[Step], step: &St
     told.effects.truncate(ITEMS_MAX);
     let more = more.iter().filter(|(count, _)| *count > ITEMS_MAX);
     told.effects.extend(more.map(|(count, items)| format!("({} more {items})", count - ITEMS_MAX)));
+    told.effects.splice(..0, notes(&details, passing, peer));
     let short = |value: Option<String>| value.as_deref().map(shorten);
     let changes = details.changes.into_iter().take(ITEMS_MAX);
     told.changes =
@@ -99,19 +121,32 @@ pub(super) fn narrate(run: &Recorded, whole: &Journal, shown: &[Step], step: &St
     told
 }
 
-fn effects(details: &Details, whole: &Journal, shown: &[Step], step: &Step) -> Vec<String> {
-    let mut effects = details.notes.clone();
+/// Returns a step's notes. Of too many, it cuts ordinary output first, and then marked output.
+fn notes(details: &Details, passing: Option<&Output>, peer: u32) -> Vec<String> {
+    let marked = |note: &String| match note.strip_prefix(NOTE).zip(passing) {
+        Some((line, passing)) if passing.lacks(peer, line) => format!("{MARK}{note}"),
+        _ => note.clone(),
+    };
+    let mut notes = Vec::from_iter(details.notes.iter().map(marked).enumerate());
+    notes.sort_by_key(|(_, note)| (note.starts_with(NOTE), note.starts_with(MARK)));
+    let cut = details.cut_notes + notes.len().saturating_sub(ITEMS_MAX);
+    notes.truncate(ITEMS_MAX);
+    notes.sort();
+    notes
+        .into_iter()
+        .map(|(_, note)| note)
+        .chain((cut > 0).then(|| format!("({})", counted(cut, "more note"))))
+        .collect()
+}
+
+fn effects(details: &Details, whole: &Recorded, shown: &[Step], step: &Step) -> Vec<String> {
+    let mut effects = Vec::new();
     for writes in details.writes.chunk_by(|one, other| one.0 == other.0) {
-        let keys = Vec::from_iter(writes.iter().map(|write| write.1.as_str()).collect::<BTreeSet<_>>());
-        // List the keys only if there are few and all are printable.
-        let keys = match keys.len() {
-            ..=4 if keys.iter().all(|key| key.starts_with('"')) => keys.join(", "),
-            1 => "a key".into(),
-            count => format!("{count} keys"),
-        };
-        effects.push(format!("{} {keys}", writes[0].0));
+        let mut listed = Vec::from_iter(writes.iter().take(WRITES_MAX).map(|write| write.1.clone()));
+        listed.extend((writes.len() > WRITES_MAX).then(|| format!("and {} more", writes.len() - WRITES_MAX)));
+        effects.push(format!("{} {}", writes[0].0, listed.join(", ")));
     }
-    let sent: Vec<_> = whole.sends.values().filter(|sent| sent.origin == Some(step.id)).collect();
+    let sent: Vec<_> = whole.journal.sends.values().filter(|sent| sent.origin == Some(step.id)).collect();
     for sends in details.sends.chunk_by(|one, other| one.1 == other.1) {
         let (_, input @ Input::Message { kind, .. }, text) = &sends[0] else { continue };
         let is_shown = shown.iter().any(|other| other.origin == Some(step.id) && other.input == *input);
@@ -126,7 +161,8 @@ fn effects(details: &Details, whole: &Journal, shown: &[Step], step: &Step) -> V
             kind => kind.into(),
         };
         let fates = fates.into_iter().map(|(loss, to)| {
-            format!("to {}{}", Peers::Numbers(to), loss.map(|why| format!(" (lost: {why})")).unwrap_or_default())
+            let to = whole.facts.names.in_fault(&Peers::Numbers(to).to_string());
+            format!("to {to}{}", loss.map(|why| format!(" (lost: {why})")).unwrap_or_default())
         });
         effects.push(format!("sends {message} {}", fates.collect::<Vec<_>>().join(" and ")));
     }

@@ -7,6 +7,9 @@ use super::journal::{Input, Step};
 use super::script::Matching;
 use super::{Explainer, STEPS_MAX};
 
+/// A replay of up to this many steps is easy to read, so no timer is skipped to shorten it.
+const SHORT: usize = 12;
+
 /// Returns a subsequence of `steps` that ends in the same violation, with the same text and at the same time. Returns
 /// `None` if even the full sequence does not reproduce it.
 pub(super) fn reduce(explainer: &Explainer<'_>, steps: &[Step]) -> Option<Vec<Step>> {
@@ -26,6 +29,9 @@ pub(super) fn reduce(explainer: &Explainer<'_>, steps: &[Step]) -> Option<Vec<St
     for (keeps_timers, matching, share) in
         [(true, Matching::Exact, 24), (false, Matching::Exact, 12), (false, Matching::Similar, 6)]
     {
+        if !keeps_timers && reducer.best.len() <= SHORT {
+            break;
+        }
         if matching == Matching::Similar && (has_sessions || reducer.best.len() <= STEPS_MAX * 3 / 4) {
             break;
         }

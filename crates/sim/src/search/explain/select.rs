@@ -7,7 +7,9 @@ use rumormill_core::plan::{Fault, Intercept};
 use rumormill_core::time::nanos;
 
 use super::journal::{Input, Journal, Step};
-use super::{Explainer, STEPS_MAX, rank};
+use super::narrate::counted;
+use super::{Explainer, Recorded, STEPS_MAX, rank, routine, story};
+use crate::search::recoveries::is_input;
 
 /// The maximum number of faults to show when no replay has confirmed that they are needed for the failure.
 const FAULTS_MAX: usize = 10;
@@ -20,9 +22,9 @@ impl Explainer<'_> {
         let origins: BTreeSet<usize> = journal.steps.iter().filter_map(|step| step.origin).collect();
         let active: BTreeSet<u32> = journal.steps.iter().filter(|step| step.activation > 0).map(|it| it.peer).collect();
         let is_candidate = |step: &&Step| match self.fault(step) {
-            None if self.is_shown_only_for_effects(step) => journal.details.get(&step.id).is_some_and(|it| {
-                !(it.changes.is_empty() && it.notes.is_empty() && it.writes.is_empty() && it.sends.is_empty())
-            }),
+            None if self.is_shown_only_for_effects(step) => {
+                journal.details.get(&step.id).is_some_and(|it| !(it.only_sends() && it.sends.is_empty()))
+            }
             None => {
                 active.is_empty()
                     || active.contains(&step.peer)
@@ -34,6 +36,7 @@ impl Explainer<'_> {
             // A machine has a step of its own when it is killed.
             Some(Fault::Kill { .. }) => self.settings.plan.file_system().is_none(),
             Some(Fault::FileSystem(_) | Fault::EventLimit { .. } | Fault::SharedStart { .. }) => false,
+            Some(Fault::AwaitReady { .. }) => false,
             Some(Fault::Wait | Fault::DropInFlight | Fault::Link { .. } | Fault::Conditions(_)) => false,
             Some(Fault::Sessions { .. } | Fault::FaultPoint { .. } | Fault::Reseed { .. }) => false,
             Some(Fault::Intercept { action, .. }) => {
@@ -42,6 +45,40 @@ impl Explainer<'_> {
             Some(_) => true,
         };
         journal.steps.iter().filter(is_candidate).copied().collect()
+    }
+
+    /// Returns the ids of the steps in which machines call, serve and complete the cited operations.
+    pub(super) fn cited(&self, whole: &Recorded) -> BTreeSet<usize> {
+        let mut ids = BTreeSet::new();
+        for operation in whole.facts.operations.values().filter(|_| self.subject.hides_idle_steps) {
+            let is_own = |step: &&Step| match step.input {
+                Input::Request(_) => step.time == operation.invoked,
+                _ => operation.reply.as_ref().is_some_and(|reply| (reply.time, reply.peer) == (step.time, step.peer)),
+            };
+            let exchange = story::last_exchange(&whole.journal, operation).into_iter().flatten();
+            ids.extend(whole.journal.steps.iter().filter(is_own).chain(exchange).map(|step| step.id));
+        }
+        ids
+    }
+
+    /// Removes the start-up of machines from many `steps`, and their heartbeats if there are still too many. The last
+    /// step and those in `kept` stay. Returns a sentence that counts the others.
+    pub(super) fn fold(&self, whole: &Journal, kept: &BTreeSet<usize>, steps: &mut Vec<Step>) -> Option<String> {
+        let last = steps.last().filter(|_| self.subject.hides_idle_steps)?.id;
+        let first_fault = whole.steps.iter().find(|step| self.fault(step).is_some_and(|fault| !is_input(fault)));
+        let start_up = routine::start_up(whole, first_fault.map_or(usize::MAX, |step| step.id));
+        let mut folded = Vec::new();
+        for (ids, limit, what) in [
+            (start_up, STEPS_MAX / 4, "of start-up"),
+            (routine::heartbeats(whole), STEPS_MAX, "of heartbeats and other repeated messages"),
+        ] {
+            let before = steps.len();
+            steps.retain(|step| {
+                before <= limit || step.id == last || kept.contains(&step.id) || !ids.contains(&step.id)
+            });
+            folded.extend((steps.len() < before).then(|| format!("{} {what}", counted(before - steps.len(), "step"))));
+        }
+        (!folded.is_empty()).then(|| format!("Folded: {}.", folded.join(", and ")))
     }
 
     fn is_shown_only_for_effects(&self, step: &Step) -> bool {
@@ -84,6 +121,22 @@ impl Explainer<'_> {
         });
         if context.len() <= (FAULTS_MAX / 2).min(STEPS_MAX - shown.len()) {
             shown.extend(context);
+        }
+    }
+}
+
+/// Adds the last step of each of the `named` peers that has none in `shown`. It takes the place of the earliest step
+/// of a peer that has several, if `shown` is full.
+pub(super) fn add_named(journal: &Journal, named: &BTreeSet<u32>, shown: &mut Vec<Step>) {
+    let count = |shown: &[Step], peer: u32| shown.iter().filter(|step| step.peer == peer).count();
+    for &peer in named {
+        let Some(last) = journal.steps.iter().rfind(|it| it.peer == peer).filter(|_| count(shown, peer) == 0) else {
+            continue;
+        };
+        if shown.len() < STEPS_MAX {
+            shown.push(*last);
+        } else if let Some(spare) = shown.iter().position(|step| step.peer > 0 && count(shown, step.peer) > 1) {
+            shown[spare] = *last;
         }
     }
 }

@@ -32,7 +32,8 @@ pub(super) struct TurningPoint {
 
 /// Looks for a passing run that differs from the failing one by a single change. Changes to `relevant` steps are tried
 /// first, starting with the latest, because those runs share the longest prefix with the failing one.
-pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]) -> Option<TurningPoint> {
+pub(super) fn find(explainer: &Explainer<'_>, run: &Recorded, relevant: &[Step]) -> Option<TurningPoint> {
+    let (whole, names) = (&run.journal, &run.facts.names);
     let settings = explainer.concrete;
     let sent_at = |step: &Step| Some(whole.steps[whole.position(step.origin?)?].time);
     let affects = |fault: &Step, step: &Step| match (explainer.fault(fault), step.input) {
@@ -57,7 +58,7 @@ pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]
             let planned = if let Input::Fault(it) = step.input { explainer.settings.plan.faults.get(it) } else { None };
             let (mut candidate, at) = (settings.clone(), planned.map_or(Duration::ZERO, |timed| timed.at));
             candidate.plan.faults.retain(|timed| (timed.at, &timed.fault) != (at, fault));
-            let (at, fault) = (narrate::seconds(step.time), fault.describe(settings.peers));
+            let (at, fault) = (narrate::seconds(step.time), names.in_fault(&fault.describe(settings.peers)));
             (candidate, format!("without the fault at {at} ({fault})"), Some(*step))
         })
     });
@@ -77,9 +78,10 @@ pub(super) fn find(explainer: &Explainer<'_>, whole: &Journal, relevant: &[Step]
             let delay = Duration::from_millis((next.time - step.time) / 1_000_000 + 1);
             let fault = InFlight { from, to: step.peer, kind, arrives: 0 }.intercept(Intercept::DelayNext(delay));
             let plan = settings.plan.clone().with_fault(Duration::from_nanos(step.time), fault);
-            let (to, at, delay) = (step.peer, narrate::seconds(step.time), span(delay));
+            let (from, to) = (names.of(from), names.of(step.peer));
+            let (at, delay) = (narrate::seconds(step.time), span(delay));
             let order = if must_overtake { ", after the one that it overtook" } else { "" };
-            let text = format!("if peer {from}'s message that reaches peer {to} at {at} arrives {delay} later{order}");
+            let text = format!("if {from}'s message that reaches {to} at {at} arrives {delay} later{order}");
             Some((Settings { plan, ..settings.clone() }, text, Some(*step)))
         });
         delays.take(CANDIDATES_MAX)
@@ -135,7 +137,8 @@ impl TurningPoint {
     pub fn describe(&self, failing: &Recorded) -> Vec<String> {
         let mut lines = vec![format!("Turning point: the run {}.", self.difference)];
         let Some((peer, next)) = self.parting else { return lines };
-        lines.push(format!("The two runs part at {}, with the next step of peer {peer}:", narrate::seconds(self.time)));
+        let name = failing.facts.names.of(peer);
+        lines.push(format!("The two runs part at {}, with the next step of {name}:", narrate::seconds(self.time)));
         let steps = [(failing, next[0]), (&self.passing, next[1])].map(|(run, step)| Some(narrate::alone(run, &step?)));
         let headlines = steps.each_ref().map(|step| step.as_ref().map(|step| (step.time, step.headline())));
         for (index, name) in ["failing", "passing"].into_iter().enumerate() {

@@ -67,7 +67,7 @@ impl<'a> Diagram<'a> {
     }
 
     fn name(&self, peer: u64) -> String {
-        self.evidence.with_names(&format!("peer {peer}"))
+        self.evidence.names.of(peer)
     }
 
     /// Returns an operation's CSS class. `operation` indexes the operations that the violation cites.
@@ -100,7 +100,7 @@ impl<'a> Diagram<'a> {
         }
         let event = end.as_ref().unwrap_or(sent);
         write!(f, r#"<g class="message {}{fate}" data-event="{}">"#, self.colour(*operation), event.id.0)?;
-        write!(f, "<title>{}: {}</title>", xml(&self.evidence.with_names(&describe(event))), xml(&sent.text))?;
+        write!(f, "<title>{}: {}</title>", xml(&describe(event, &self.evidence.names)), xml(&sent.text))?;
         write!(f, r#"<path d="M{x:.1} {y:.1}L{to_x:.1} {to_y:.1}"/>"#)?;
         match fate {
             "" => write!(f, r#"<circle cx="{to_x:.1}" cy="{to_y:.1}" r="2.5"/>"#)?,
@@ -129,7 +129,7 @@ impl<'a> Diagram<'a> {
         let is_mark = |kind| kind != Kind::Delivered;
         let marks = evidence.steps.iter().filter(|step| is_mark(step.kind)).chain(&evidence.lifecycle);
         for event in marks.filter(|event| event.time >= self.times[0].0) {
-            let (x, title) = (self.x(event.time), evidence.with_names(&describe(event)));
+            let (x, title) = (self.x(event.time), describe(event, &evidence.names));
             let (class, path) = match (event.kind, self.y(event.peer.0)) {
                 (Kind::Fault, _) => ("fault", format!("M{x:.1} {}V{bottom}", self.lanes_top())),
                 (Kind::Crashed, Some(y)) => ("cross", format!("M{:.1} {:.1}l10 10m0 -10l-10 10", x - 5.0, y - 5.0)),

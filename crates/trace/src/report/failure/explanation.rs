@@ -53,6 +53,14 @@ fn headline(step: &Step) -> String {
     format!("{}{input}", xml(&step.summary))
 }
 
+/// Renders a heading and the lines below it, which are aligned with spaces.
+pub(super) fn lines(f: &mut fmt::Formatter<'_>, lines: &[String]) -> fmt::Result {
+    let Some((heading, lines)) = lines.split_first() else { return Ok(()) };
+    write!(f, r#"<details class="story" open><summary>{}</summary>"#, xml(heading))?;
+    lines.iter().try_for_each(|line| write!(f, "<p>{}</p>", xml(line)))?;
+    writeln!(f, "</details>")
+}
+
 /// Renders the turning point as a collapsible element: a summary line, then the comparison of the two runs.
 pub(super) fn turning_point(f: &mut fmt::Formatter<'_>, story: &Explanation) -> fmt::Result {
     let Some((first, rest)) = story.turning_point.split_first() else { return Ok(()) };
@@ -73,7 +81,12 @@ pub(super) fn overview(f: &mut fmt::Formatter<'_>, story: &Explanation) -> fmt::
     f.write_str(r#"<div class="overview">"#)?;
     for (column, &peer) in story.peers.iter().enumerate() {
         let role = roles.and_then(|(_, roles)| roles.get(column)).map_or("", String::as_str);
-        write!(f, r#"<div data-peer="{peer}"><h3>Last steps of peer {peer} <b>{}</b></h3>"#, xml(role))?;
+        write!(
+            f,
+            r#"<div data-peer="{peer}"><h3>Last steps of {} <b>{}</b></h3>"#,
+            xml(&story.names.of(peer)),
+            xml(role)
+        )?;
         let is_shown = |step: &Step| step.peer == peer && !(step.changes.is_empty() && step.effects.is_empty());
         let steps: Vec<_> = story.steps.iter().enumerate().filter(|(_, step)| is_shown(step)).collect();
         for &(index, step) in &steps[steps.len().saturating_sub(LATEST_MAX)..] {
@@ -120,7 +133,7 @@ fn results(step: &Step) -> impl Display {
 pub(super) fn states(f: &mut fmt::Formatter<'_>, story: &Explanation) -> fmt::Result {
     if !story.states.is_empty() {
         f.write_str(r#"<h3>Final states</h3><div class="wide"><table class="final-states"><tr><th>Field</th>"#)?;
-        story.peers.iter().try_for_each(|peer| write!(f, "<th>peer {peer}</th>"))?;
+        story.peers.iter().try_for_each(|peer| write!(f, "<th>{}</th>", xml(&story.names.of(*peer))))?;
         for (path, cells) in &story.states {
             let is_agreed = cells.len() > 1 && cells.iter().all(|cell| *cell == cells[0]);
             write!(f, "</tr><tr{}><th>{}</th>", if is_agreed { r#" class="quiet""# } else { "" }, xml(path))?;

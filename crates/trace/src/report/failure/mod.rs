@@ -7,7 +7,7 @@ mod views;
 
 use std::fmt::{self, Display};
 
-use rumormill_core::explanation::Explanation as Story;
+use rumormill_core::explanation::{Explanation as Story, Names};
 use rumormill_core::property::label;
 use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, Outcome};
@@ -66,7 +66,8 @@ fn explain(run: &Run, violation: &Violation, is_first: bool) -> Explanation {
         explanation::select(story, run, &mut evidence);
     }
     let until_s = witness_end(violation, &evidence).unwrap_or(violation.at_s);
-    let views = Views::of(run.events().flatten(), &evidence.peers, until_s).with_causes(run);
+    let views =
+        Views::of(run.events().flatten(), &evidence.peers, until_s).with_causes(run).with_names(&evidence.names);
     let html = section(violation, &evidence, &views, story.as_ref()).to_string();
     Explanation { event: evidence.focus.map(|focus| focus.id), peers: evidence.peers.into_iter().collect(), html }
 }
@@ -78,10 +79,11 @@ fn witness_end(violation: &Violation, evidence: &Evidence) -> Option<f64> {
 }
 
 /// Renders a section for each violation. A run that failed without one gets a section if it has an explanation.
-pub(super) fn sections(file: &RunFile, run: Option<&Run>) -> String {
+pub(super) fn sections(file: &RunFile, run: Option<&Run>, names: &Names) -> String {
+    let only_names = Evidence { names: names.clone(), ..Evidence::default() };
     let html = |(index, violation)| match run.filter(|_| index < EXPLAINED_MAX) {
         Some(run) => explain(run, violation, index == 0).html,
-        None => section(violation, &Evidence::default(), &Views::default(), None).to_string(),
+        None => section(violation, &only_names, &Views::default(), None).to_string(),
     };
     let outcome = outcome(file).filter(|_| run.and_then(Run::explanation).is_some());
     file.violations.iter().chain(&outcome).enumerate().map(html).collect()
@@ -92,6 +94,7 @@ fn section(violation: &Violation, evidence: &Evidence, views: &Views, story: Opt
     fmt::from_fn(move |f| {
         f.write_str("<section class=\"failure\">")?;
         heading(f, violation, evidence)?;
+        story.iter().try_for_each(|story| explanation::lines(f, &story.story))?;
         views.logs(f)?;
         views.quotes(f, story.map_or(&[], |story| &story.steps))?;
         story.iter().try_for_each(|story| explanation::turning_point(f, story))?;
@@ -104,6 +107,7 @@ fn section(violation: &Violation, evidence: &Evidence, views: &Views, story: Opt
             .iter()
             .filter(|_| views.truncations().next().is_none())
             .try_for_each(|story| explanation::overview(f, story))?;
+        story.iter().try_for_each(|story| explanation::lines(f, &story.cycle))?;
         views.tables(f)?;
         match story {
             Some(story) => {
@@ -118,22 +122,23 @@ fn section(violation: &Violation, evidence: &Evidence, views: &Views, story: Opt
 fn heading(f: &mut fmt::Formatter<'_>, violation: &Violation, evidence: &Evidence) -> fmt::Result {
     let Violation { property, at_s, peer, text, .. } = violation;
     let (name, verb) = if property.is_empty() { ("The run", "failed") } else { (label(property), "violated") };
-    let peer = if *peer == 0 { String::new() } else { format!(" at peer {peer}") };
+    let peer = if *peer == 0 { String::new() } else { format!(" at {}", xml(&evidence.names.of(*peer))) };
     let when = witness_end(violation, evidence).map_or("", |_| ", when the history was checked");
     writeln!(f, "<h2><span class=\"violated\">◆ {}</span> {verb} at {}{peer}{when}</h2>", xml(name), seconds(*at_s))?;
     let tag = if text.contains('\n') { "pre" } else { "p" };
-    writeln!(f, "<{tag} class=\"cause\">{}</{tag}>", xml(text))
+    writeln!(f, "<{tag} class=\"cause\">{}</{tag}>", xml(&evidence.names.in_violation(text)))
 }
 
 /// Lists the events that were selected from the trace.
 fn traced_steps(f: &mut fmt::Formatter<'_>, evidence: &Evidence) -> fmt::Result {
-    let steps = evidence.steps.iter().map(|event| (event.time, event.id, describe(event)));
+    let steps = evidence.steps.iter().map(|event| (event.time, event.id, describe(event, &evidence.names)));
     let mut steps: Vec<_> = steps.collect();
     for operation in &evidence.operations {
         let Operation { peer, id, text, result, invoked, .. } = operation;
-        steps.push((invoked.1, invoked.0, format!("peer {peer} begins #{id}: {text}")));
+        let peer = evidence.names.of(*peer);
+        steps.push((invoked.1, invoked.0, format!("{peer} begins #{id}: {text}")));
         steps.extend(
-            operation.completed.map(|(event, time)| (time, event, format!("peer {peer} completes #{id}: {result}"))),
+            operation.completed.map(|(event, time)| (time, event, format!("{peer} completes #{id}: {result}"))),
         );
     }
     steps.sort();
@@ -144,13 +149,7 @@ fn traced_steps(f: &mut fmt::Formatter<'_>, evidence: &Evidence) -> fmt::Result 
     for (time, event, text) in steps {
         let class =
             if evidence.focus.as_ref().is_some_and(|focus| focus.id == event) { " class=\"violated\"" } else { "" };
-        writeln!(
-            f,
-            "<li{class} data-event=\"{}\"><time>{}</time> {}</li>",
-            event.0,
-            format_time(time),
-            xml(&evidence.with_names(&text))
-        )?;
+        writeln!(f, "<li{class} data-event=\"{}\"><time>{}</time> {}</li>", event.0, format_time(time), xml(&text))?;
     }
     f.write_str("</ol>")
 }
@@ -163,20 +162,20 @@ fn format_operation(Operation { id, text, result, completed, .. }: &Operation) -
     format!("#{id} {text} → {}", if completed.is_some() { result } else { "no reply" })
 }
 
-fn describe(event: &Event) -> String {
+fn describe(event: &Event, names: &Names) -> String {
     let Event { peer, name, text, .. } = event;
-    let other = event.other.unwrap_or_default();
+    let (peer, other) = (names.of(peer.0), names.of(event.other.unwrap_or_default().0));
     match event.kind {
-        Kind::Fault => text.clone(),
-        Kind::Sent => format!("peer {peer} sends {name} to peer {other}"),
-        Kind::Delivered => format!("peer {peer} receives {name} from peer {other}"),
+        Kind::Fault => names.in_fault(text),
+        Kind::Sent => format!("{peer} sends {name} to {other}"),
+        Kind::Delivered => format!("{peer} receives {name} from {other}"),
         Kind::Dropped => format!("{name} is lost ({text})"),
-        Kind::Timer => format!("peer {peer} times out: {text}"),
-        Kind::Entered => format!("peer {peer} becomes {name}"),
+        Kind::Timer => format!("{peer} times out: {text}"),
+        Kind::Entered => format!("{peer} becomes {name}"),
         Kind::Note if name == rumormill_core::view::ROLE => {
-            format!("peer {peer} is {}", text.trim().replace('\t', ", "))
+            format!("{peer} is {}", text.trim().replace('\t', ", "))
         }
-        kind if text.is_empty() => format!("peer {peer} {}", kind.name()),
-        kind => format!("peer {peer} {}: {text}", kind.name()),
+        kind if text.is_empty() => format!("{peer} {}", kind.name()),
+        kind => format!("{peer} {}: {text}", kind.name()),
     }
 }

@@ -6,7 +6,7 @@ mod linearization;
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
 use rumormill_core::Instant;
-use rumormill_core::explanation::named_peers;
+use rumormill_core::explanation::{Names, named_operations, named_peers};
 use rumormill_core::trace::{Event, EventId, Kind, LABEL, TCP_CONTROL};
 use rumormill_core::view::ROLE;
 
@@ -27,7 +27,7 @@ const STEPS_MAX: usize = 12;
 const SHORT_TRACE: u64 = 1_000_000;
 
 /// The names of the plan's entries that are no faults.
-const SCAFFOLDING: [&str; 4] = ["wait", "file_system", "event_limit", "shared_start"];
+const SCAFFOLDING: [&str; 5] = ["wait", "await_ready", "file_system", "event_limit", "shared_start"];
 
 /// The parts of a trace that explain a violation.
 #[derive(Default)]
@@ -46,8 +46,8 @@ pub(super) struct Evidence {
     pub earlier_faults: usize,
     /// If the violation is a linearizability failure, the longest linearizable prefix of the affected key's history.
     pub linearization: Option<Linearization>,
-    /// The names of external programs and their clients, such as `n0` and `c3`.
-    pub names: BTreeMap<u64, String>,
+    /// The names of hosts, and of external programs and their clients, such as `n0` and `c3`.
+    pub names: Names,
     /// Maps each client that has its own peer number to the node that it sends requests to.
     pub servers: BTreeMap<u64, u64>,
 }
@@ -79,7 +79,7 @@ impl Evidence {
                     break;
                 }
                 _ if operation.is_some_and(|id| ids.contains(&id)) => operations.add(&event),
-                Kind::Note if is_external && event.name == LABEL => _ = evidence.names.insert(event.peer.0, event.text),
+                Kind::Note if event.name == LABEL => evidence.names.insert(event.peer.0, &event.text),
                 // External programs keep running after a violation, so ignore later events.
                 _ if is_external && event.time.as_secs_f64() > violation.at_s => {}
                 Kind::Fault if operation.is_none() && !SCAFFOLDING.contains(&&*event.name) => faults.push(event),
@@ -133,19 +133,6 @@ impl Evidence {
         self.operations.iter().chain(self.linearization.iter().flat_map(|it| &it.context))
     }
 
-    /// Replaces phrases such as `peer 1` and `peers 1, 2` by the peers' names, if they have any.
-    pub fn with_names(&self, text: &str) -> String {
-        let (mut words, mut is_list) = (Vec::<String>::new(), false);
-        for word in text.split(' ') {
-            let number = word.trim_end_matches([',', ':']);
-            let name = number.parse().ok().and_then(|peer| self.names.get(&peer)).filter(|_| is_list);
-            words.pop_if(|last| name.is_some() && last.starts_with("peer"));
-            words.push(name.map_or_else(|| word.into(), |name| word.replace(number, name)));
-            is_list = matches!(word, "peer" | "peers") || name.is_some() && word.ends_with(',');
-        }
-        words.join(" ")
-    }
-
     /// Adds the messages on an event's causal chain, and returns the chain without its send events.
     fn add_chain(&mut self, run: &Run, event: EventId) -> Vec<Event> {
         let Some(cone) = run.cone(event) else { return Vec::new() };
@@ -188,7 +175,7 @@ impl Evidence {
         let operators =
             self.operations.iter().flat_map(|it| [self.servers.get(&it.peer), Some(&it.peer)]).flatten().copied();
         for peer in named.into_iter().chain(operators).chain(ends).filter(|&peer| peer > 0) {
-            if self.peers.len() < PEERS_MAX && (peer <= run.file().peers.into() || self.names.contains_key(&peer)) {
+            if self.peers.len() < PEERS_MAX && (peer <= run.file().peers.into() || self.names.get(peer).is_some()) {
                 self.peers.insert(peer);
             }
         }
@@ -213,11 +200,6 @@ impl Recent {
     }
 }
 
-/// Returns the operation ids that a text cites as `#ID`.
-fn named_operations(text: &str) -> BTreeSet<u64> {
-    text.split('#').skip(1).filter_map(|rest| rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -225,11 +207,5 @@ mod tests {
     #[test]
     fn operations_are_parsed_from_the_violation_message() {
         assert!(named_operations("#7 read 3 after (#12, #x) #").into_iter().eq([7, 12]));
-    }
-
-    #[test]
-    fn peer_numbers_in_text_are_replaced_with_names() {
-        let evidence = Evidence { names: [(1, "n0".into()), (2, "n1".into())].into(), ..Evidence::default() };
-        assert_eq!(evidence.with_names("peers 1, 2 and peer 9: peer 2 reads 1"), "n0, n1 and peer 9: n1 reads 1");
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
 
+use rumormill_core::explanation::Names;
 use rumormill_core::explanation::Step;
 use rumormill_core::trace::{Event, Kind};
 use rumormill_core::view::{CELL, ENTRIES_MAX, LOG, MATRIX, ROLE};
@@ -31,6 +32,7 @@ type Entries = BTreeMap<u64, String>;
 
 #[derive(Default)]
 pub(super) struct Views {
+    names: Names,
     roles: ByPeer<String>,
     logs: BTreeMap<String, ByPeer<Log>>,
     /// The cells by title and column.
@@ -129,13 +131,22 @@ impl Views {
         self
     }
 
+    pub fn with_names(self, names: &Names) -> Self {
+        Self { names: names.clone(), ..self }
+    }
+
     fn cause_of(&self, event: &Event) -> Option<&Event> {
         self.causes.iter().find(|cause| Some(cause.id) == event.cause)
     }
 
     /// Writes the opening tag and header cells of a peer's table row.
     fn row(&self, f: &mut fmt::Formatter<'_>, peer: u64) -> fmt::Result {
-        write!(f, "<tr><th>peer {peer}</th><th><b>{}</b></th>", xml(self.roles.get(&peer).map_or("", String::as_str)))
+        write!(
+            f,
+            "<tr><th>{}</th><th><b>{}</b></th>",
+            xml(&self.names.of(peer)),
+            xml(self.roles.get(&peer).map_or("", String::as_str))
+        )
     }
 
     /// Renders the logs side by side, with a row for each truncation.
@@ -193,7 +204,7 @@ impl Views {
             };
             let link = step_of(note).map(explanation::link).unwrap_or_default();
             write!(f, r#"<div class="quote" data-event="{}">{link}"#, input.id.0)?;
-            write!(f, "<p><b>{entries} truncated</b> when {}", xml(&describe(input)))?;
+            write!(f, "<p><b>{entries} truncated</b> when {}", xml(&describe(input, &self.names)))?;
             if let Some(sent) = self.cause_of(input).filter(|sent| sent.kind == Kind::Sent) {
                 let age = seconds(input.time.as_secs_f64() - sent.time.as_secs_f64());
                 let whole = step_of(note).map(|index| &steps[index].input);

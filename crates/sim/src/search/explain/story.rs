@@ -1,0 +1,272 @@
+//! Tells a failure in a few lines: the cited operations, the faults, what they destroyed, and unusual output.
+//!
+//! Each line is a fact of the whole run. Which facts are told is a heuristic, so no line claims to be the cause.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use rumormill_core::plan::{DiskFate, Fault};
+use rumormill_core::property::label;
+
+use super::facts::Operation;
+use super::journal::{Input, Journal, Step};
+use super::losses::{Loss, reported};
+use super::narrate::{MARK, counted, seconds, shorten_to};
+use super::output::{Line, most_telling, weight};
+use super::turning_point::TurningPoint;
+use super::{Explainer, Recorded};
+use crate::search::part::failure_text;
+use crate::search::recoveries::is_input;
+
+// How many facts of each kind are told. The last line counts the others.
+const OPERATIONS_MAX: usize = 4;
+const FAULTS_MAX: usize = 6;
+const FILES_MAX: usize = 4;
+const LINKS_MAX: usize = 3;
+const OUTPUT_MAX: usize = 8;
+
+/// The maximum number of characters shown of a call, a reply or a message.
+const QUOTE_MAX: usize = 160;
+
+struct Story<'a> {
+    explainer: &'a Explainer<'a>,
+    run: &'a Recorded,
+    turning_point: Option<&'a TurningPoint>,
+    /// The time at which the failure was visible.
+    end: u64,
+    /// The time and the lines of each entry.
+    entries: Vec<(u64, Vec<String>)>,
+    /// The hosts that have answered a cited operation, or lost data.
+    involved: BTreeSet<u32>,
+    /// What is left out, such as `3 faults`.
+    omitted: Vec<String>,
+}
+
+/// Returns a heading and the story's lines. A protocol whose violation cites no operation has none.
+pub(super) fn tell(explainer: &Explainer<'_>, run: &Recorded, turning_point: Option<&TurningPoint>) -> Vec<String> {
+    let has_machines = explainer.subject.hides_idle_steps;
+    if !has_machines && run.facts.operations.is_empty() {
+        return Vec::new();
+    }
+    let ends = run.facts.operations.values().map(|operation| *operation.span().end());
+    let end = ends.max().filter(|_| explainer.is_at_end() && !explainer.never_recovers()).unwrap_or(explainer.end());
+    let (entries, involved, omitted) = Default::default();
+    let mut story = Story { explainer, run, turning_point, end, entries, involved, omitted };
+    story.add_faults();
+    story.add_operations();
+    story.add_losses();
+    story.add_lost_messages();
+    if has_machines {
+        story.add_output();
+    }
+    story.into_lines()
+}
+
+/// Returns the deliveries of the last data that an operation's client sent to a host, and of that host's answer.
+pub(super) fn last_exchange<'a>(journal: &'a Journal, operation: &Operation) -> Option<[&'a Step; 2]> {
+    let client = operation.reply.as_ref()?.peer;
+    let during = journal.steps.iter().rev().filter(|step| operation.span().contains(&step.time));
+    let mut deliveries = during.filter_map(|step| match step.input {
+        Input::Message { from, .. } if journal.details.get(&step.id)?.has_payload() => Some((from, step)),
+        _ => None,
+    });
+    // Where the journal ends before the reply, the last exchange is unknown.
+    journal.steps.iter().rfind(|step| step.peer == client).filter(|step| step.time >= *operation.span().end())?;
+    let (server, answer) = deliveries.find(|(_, step)| step.peer == client)?;
+    let (_, request) = deliveries.find(|(from, step)| (*from, step.peer) == (client, server))?;
+    Some([request, answer])
+}
+
+impl Story<'_> {
+    fn name(&self, peer: u32) -> String {
+        self.run.facts.names.of(peer)
+    }
+
+    fn omit(&mut self, count: usize, noun: &str) {
+        self.omitted.extend((count > 0).then(|| counted(count, noun)));
+    }
+
+    fn add_faults(&mut self) {
+        let steps = self.run.journal.steps.iter().filter(|step| step.time <= self.end);
+        let mut faults = Vec::from_iter(steps.filter_map(|step| Some((step, self.explainer.fault(step)?))));
+        faults.retain(|(_, fault)| !is_input(fault) && !matches!(fault, Fault::DropInFlight | Fault::Sessions { .. }));
+        let turning_step = self.turning_point.and_then(|point| point.step).map(|step| step.id);
+        faults.sort_by_key(|(step, fault)| {
+            let is_mild = matches!(fault, Fault::Link { .. } | Fault::Conditions(_) | Fault::Intercept { .. });
+            (Some(step.id) != turning_step, is_mild, Reverse(step.id))
+        });
+        self.omit(faults.len().saturating_sub(FAULTS_MAX), "fault");
+        faults.truncate(FAULTS_MAX);
+        faults.sort_by_key(|(step, _)| step.id);
+        for (step, fault) in faults {
+            let mut text = self.run.facts.names.in_fault(&fault.describe(self.explainer.settings.peers));
+            if Some(step.id) == turning_step {
+                text += " (the turning point)";
+            }
+            self.entries.push((step.time, vec![text]));
+        }
+    }
+
+    fn add_operations(&mut self) {
+        let Recorded { facts, journal, .. } = self.run;
+        let skipped = facts.operations.len().saturating_sub(OPERATIONS_MAX);
+        self.omit(skipped, "cited operation");
+        for operation in facts.operations.values().skip(skipped) {
+            let call = format!("#{} {}", operation.id, shorten_to(&operation.text, QUOTE_MAX));
+            let Some(reply) = &operation.reply else {
+                self.entries.push((operation.invoked, vec![format!("{call} is called, and gets no reply")]));
+                continue;
+            };
+            let verb = if reply.is_success { "is acknowledged" } else { "ends without success" };
+            let (client, invoked) = (self.name(reply.peer), seconds(operation.invoked));
+            let result = shorten_to(&reply.text, QUOTE_MAX);
+            let mut lines = vec![format!("{call}, called at {invoked}, {verb} at {client}: {result}")];
+            if let Some(steps) = last_exchange(journal, operation).filter(|_| self.explainer.subject.hides_idle_steps) {
+                let [request, answer] = steps.map(|step| shorten_to(journal.details[&step.id].payload(), QUOTE_MAX));
+                lines.push(format!("last exchange, with {}: {request} → {answer}", self.name(steps[0].peer)));
+                self.involved.insert(steps[0].peer);
+            }
+            self.entries.push((reply.time, lines));
+        }
+    }
+
+    /// Returns the cited operation that was in progress when a lost change was made, and that was acknowledged.
+    fn operation_of(&self, loss: &Loss) -> Option<u64> {
+        let written = loss.written?;
+        let mut during = self.run.facts.operations.values().filter(|it| it.span().contains(&written));
+        during.find(|it| it.reply.as_ref().is_some_and(|reply| reply.is_success)).map(|it| it.id)
+    }
+
+    /// Whether a fault of the disk, and not a power cut, may have removed the change.
+    fn has_other_cause(&self, loss: &Loss) -> bool {
+        self.run.engine.shards[0].timeline.iter().any(|it| {
+            matches!(it.fault, Fault::Disk { .. } | Fault::Restart { disk: DiskFate::Lost, .. })
+                && (loss.written.unwrap_or(0)..=loss.booted).contains(&it.at)
+                && it.names(loss.peer)
+        })
+    }
+
+    /// Tells one loss for each of a few files. It prefers what was written during a cited operation, then files that
+    /// the violation or unusual output names, then changes of contents or names over creations, and then the latest.
+    fn add_losses(&mut self) {
+        let all = self.run.journal.describer.iter().flat_map(|it| &it.losses.all);
+        let mut losses = Vec::from_iter(all.filter(|loss| loss.booted <= self.end && !self.has_other_cause(loss)));
+        let output = self.unusual_output();
+        let texts = output.iter().map(|line| line.text.as_str()).chain([failure_text(&self.explainer.report)]);
+        let words = texts.flat_map(|text| text.split(|it: char| !it.is_alphanumeric() && !"._-".contains(it)));
+        let words = BTreeSet::from_iter(words.filter(|word| word.contains(char::is_alphabetic)));
+        losses.sort_by_cached_key(|loss| {
+            let is_named = loss.last_path().rsplit('/').next().is_some_and(|name| words.contains(name));
+            let has_data = loss.change.starts_with("write ") || loss.change.starts_with("rename ");
+            Reverse((self.operation_of(loss).is_some(), is_named, has_data, loss.written))
+        });
+        let (count, mut files) = (losses.len(), BTreeSet::new());
+        losses.retain(|loss| files.len() < FILES_MAX && files.insert((loss.peer, loss.last_path())));
+        self.omit(count - losses.len(), "lost file change");
+        for loss in losses {
+            self.involved.insert(loss.peer);
+            self.entries.push((loss.booted, vec![self.describe_loss(loss)]));
+        }
+    }
+
+    fn describe_loss(&self, loss: &Loss) -> String {
+        let verb = if loss.is_torn { "tore" } else { "lost" };
+        let during = self.operation_of(loss).map(|id| format!(", during #{id}")).unwrap_or_default();
+        let when = loss.written.map(|time| format!("done at {}{during}; ", seconds(time))).unwrap_or_default();
+        let object = if loss.is_of_directory() { "the directory" } else { "it" };
+        let sync = if loss.was_syncing { "had finished" } else { "followed" };
+        let renamed = loss.renamed.as_ref().map(|path| format!(", later renamed to {path}")).unwrap_or_default();
+        format!(
+            "at {}, the power cut {verb}: {}{renamed} ({when}no sync of {object} {sync})",
+            self.name(loss.peer),
+            loss.change
+        )
+    }
+
+    /// Counts the messages that were lost on each link between the first cited call and the failure.
+    fn add_lost_messages(&mut self) {
+        let Recorded { facts, journal, .. } = self.run;
+        let Some(start) = facts.operations.values().map(|operation| operation.invoked).min() else { return };
+        let mut links: BTreeMap<(u32, u32, &str), Vec<u64>> = BTreeMap::new();
+        for sent in journal.sends.values().filter(|sent| !sent.is_delivered && !sent.input.is_transport()) {
+            if let Some(why) = &sent.loss
+                && let Some(step) = sent.origin.and_then(|id| journal.position(id)).map(|index| journal.steps[index])
+                && (start..=self.end).contains(&step.time)
+            {
+                links.entry((step.peer, sent.to as u32, why)).or_default().push(step.time);
+            }
+        }
+        let Some(&first) = links.values().flatten().min() else { return };
+        let mut links = Vec::from_iter(links);
+        links.sort_by_key(|((from, to, _), times)| {
+            Reverse(([from, to].iter().filter(|peer| self.involved.contains(peer)).count(), times.len()))
+        });
+        self.omit(links.iter().skip(LINKS_MAX).map(|(_, times)| times.len()).sum(), "lost message");
+        let told = links.iter().take(LINKS_MAX).map(|((from, to, why), times)| {
+            format!("{} from {} to {} ({why})", times.len(), self.name(*from), self.name(*to))
+        });
+        self.entries.push((first, vec![format!("messages lost from here on: {}", Vec::from_iter(told).join(", "))]));
+    }
+
+    fn is_marked(&self, line: &Line) -> bool {
+        self.turning_point.is_some_and(|point| point.passing.facts.output.lacks(line.peer, &line.text))
+    }
+
+    /// Returns the lines that are new since the story's first entry. The passing run may share most of the faults, so
+    /// its lines count too if they report trouble.
+    fn unusual_output(&self) -> Vec<&Line> {
+        let Some(start) = self.entries.iter().map(|(time, _)| *time).min() else { return Vec::new() };
+        let mut lines = self.run.facts.output.lines();
+        lines.retain(|line| (start..=self.end).contains(&line.time) && reported(&line.text).is_none());
+        // An indented line continues another.
+        lines.retain(|line| !line.text.starts_with(char::is_whitespace));
+        // A host that restarts has much to say that is new, and harmless.
+        let restarts = self.run.journal.steps.iter().filter(|step| step.input == Input::Start && step.activation > 0);
+        let restarted = BTreeSet::from_iter(restarts.map(|step| step.peer));
+        let is_unusual = |line: &Line| self.turning_point.is_none() || self.is_marked(line);
+        lines.retain(|line| weight(&line.text) > 0 || is_unusual(line) && !restarted.contains(&line.peer));
+        lines
+    }
+
+    fn add_output(&mut self) {
+        let mut lines = self.unusual_output();
+        let count = lines.len();
+        // The violation of a crash quotes what matters of its report.
+        if let Some(violation) = self.explainer.report.violations.first() {
+            let is_quoted = |line: &Line| line.peer == violation.peer && violation.text.contains(&line.text);
+            let quoted = lines.iter().find(|line| is_quoted(line)).map_or(u64::MAX, |line| line.time);
+            lines.retain(|line| line.peer != violation.peer || line.time < quoted);
+        }
+        let bonus =
+            |line: &Line| 2 * (usize::from(self.involved.contains(&line.peer)) + usize::from(self.is_marked(line)));
+        let entry = |line: &Line| {
+            let mark = if self.is_marked(line) { MARK } else { "" };
+            (line.time, vec![format!("{mark}{} logs: {}", self.name(line.peer), line.text)])
+        };
+        let entries = Vec::from_iter(most_telling(&lines, bonus, OUTPUT_MAX).into_iter().map(entry));
+        self.omit(count - entries.len(), "new log line");
+        self.entries.extend(entries);
+    }
+
+    fn into_lines(mut self) -> Vec<String> {
+        if self.entries.is_empty() {
+            return Vec::new();
+        }
+        if let Some(violation) = self.explainer.report.violations.first().filter(|it| it.peer > 0) {
+            let text = format!("{} violates {}", self.name(violation.peer), label(&violation.property));
+            self.entries.push((self.explainer.end(), vec![text]));
+        }
+        self.entries.sort_by_key(|(time, _)| *time);
+        let has_marks = self.entries.iter().any(|(_, lines)| lines[0].starts_with(MARK));
+        let legend = if has_marks { " (! marks a line that the nearest passing run lacks)" } else { "" };
+        let mut lines = vec![format!("What happened{legend}:")];
+        for (time, entry) in &self.entries {
+            lines.push(format!("{:>10}  {}", seconds(*time), entry[0]));
+            lines.extend(entry[1..].iter().map(|line| format!("{:14}{line}", "")));
+        }
+        if !self.omitted.is_empty() {
+            lines.push(format!("{:12}Left out: {}.", "", self.omitted.join(", ")));
+        }
+        lines
+    }
+}
