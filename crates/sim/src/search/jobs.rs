@@ -240,7 +240,7 @@ impl Worker<'_> {
                     .is_some_and(|item| !matches!(self.search.subject.coverage[item].probe, Probe::States(_)))
             };
             hits.retain(|hit| !has_states || is_assertion(hit));
-            output.runs.push((path, hits, if has_states { 0..0 } else { window }));
+            output.runs.push((path, hits, if has_states { 0..0 } else { fault_window(&run) }));
         } else {
             output.failure = Some(Failed::of(&run, Some(Duration::ZERO)));
         }

@@ -91,9 +91,11 @@ impl Story<'_> {
         let mut faults = Vec::from_iter(steps.filter_map(|step| Some((step, self.explainer.fault(step)?))));
         faults.retain(|(_, fault)| !is_input(fault) && !matches!(fault, Fault::DropInFlight | Fault::Sessions { .. }));
         let turning_step = self.turning_point.and_then(|point| point.step).map(|step| step.id);
+        // What an operation has done is at risk soon after it, however much later that is noticed.
+        let focus = self.run.facts.operations.values().map(|it| *it.span().end()).min().unwrap_or(self.end);
         faults.sort_by_key(|(step, fault)| {
             let is_mild = matches!(fault, Fault::Link { .. } | Fault::Conditions(_) | Fault::Intercept { .. });
-            (Some(step.id) != turning_step, is_mild, Reverse(step.id))
+            (Some(step.id) != turning_step, is_mild, step.time.abs_diff(focus))
         });
         self.omit(faults.len().saturating_sub(FAULTS_MAX), "fault");
         faults.truncate(FAULTS_MAX);
@@ -161,6 +163,9 @@ impl Story<'_> {
             Reverse((self.operation_of(loss).is_some(), is_named, has_data, loss.written))
         });
         let (count, mut files) = (losses.len(), BTreeSet::new());
+        // With such a lead, the losses of earlier power cuts would only distract.
+        let lead = losses.iter().filter(|loss| self.operation_of(loss).is_some()).filter_map(|loss| loss.written).min();
+        losses.retain(|loss| Some(loss.booted) >= lead);
         losses.retain(|loss| files.len() < FILES_MAX && files.insert((loss.peer, loss.last_path())));
         self.omit(count - losses.len(), "lost file change");
         for loss in losses {
