@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use rumormill_core::plan::{Fault, Peers};
-use rumormill_experiment::{Problem, read_fault};
+use rumormill_experiment::{Problem, read_faults};
 use rumormill_run::{Change, Order, Resolved};
 
 use super::args::assignments;
@@ -47,7 +47,7 @@ impl Run for BranchArgs {
     fn run(self, context: &Context) -> CommandResult {
         let workbench = &context.workbench()?;
         let recorded = context.folders.open(&self.run)?;
-        let change = change(&self)?;
+        let change = change(&self, &recorded.file().source)?;
         let at = workbench.branch_time(recorded.file(), span("at", &self.at)?)?;
         let resolved = workbench.branch(recorded.file(), at, &change)?;
         let record = (!self.no_record).then(|| context.folders.runs.clone());
@@ -56,8 +56,9 @@ impl Run for BranchArgs {
     }
 }
 
-fn change(args: &BranchArgs) -> Result<Change, Problem> {
-    let mut faults = args.fault.iter().map(|text| read_fault(text)).collect::<Result<Vec<_>, _>>()?;
+fn change(args: &BranchArgs, experiment: &str) -> Result<Change, Problem> {
+    let mut faults =
+        args.fault.iter().map(|text| read_faults(text, experiment)).collect::<Result<Vec<_>, _>>()?.concat();
     for spec in &args.request {
         faults.push(request(spec)?);
     }

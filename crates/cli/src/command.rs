@@ -3,6 +3,7 @@
 use clap::{ArgMatches, FromArgMatches, Parser};
 use rumormill_experiment::{Gallery, Problem};
 use rumormill_run::{PeerCommand, Registry, Workbench};
+use rumormill_trace::RunFile;
 
 use crate::args::{SNAPSHOT_MEMORY, memory_size};
 use crate::{CommandResult, Failure, Folders};
@@ -57,6 +58,15 @@ impl Context {
             Some(file) => Workbench { gallery, registry, peer }.open(file)?,
             None => Workbench { gallery: gallery.with_folder(experiments), registry, peer },
         })
+    }
+
+    /// Builds a workbench that can repeat a recorded run. It also knows the run's experiment if the working directory
+    /// has that very file; the run's own copy is untrusted.
+    pub(crate) fn workbench_for(&self, run: &RunFile) -> Result<Workbench, Failure> {
+        let file = format!("./{}.star", run.experiment);
+        let is_here =
+            !run.experiment.contains('/') && std::fs::read_to_string(&file).is_ok_and(|text| text == run.source);
+        Ok(if is_here { self.workbench()?.open(&file)? } else { self.workbench()? })
     }
 
     /// Builds the workbench for use on a remote host, ignoring any experiments in that host's working directory.

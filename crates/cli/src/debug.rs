@@ -98,14 +98,14 @@ fn create_empty(folder: &Path) -> Result<(), Problem> {
 
 /// Returns the description of a run, and the workbench that knows its programs.
 fn open(context: &Context, name: &str) -> Result<(Workbench, RunFile), Failure> {
-    let workbench = context.workbench()?;
     match context.folders.open(name) {
         Err(_) if Gallery::is_file_name(name) => {
-            let workbench = workbench.open(name)?;
+            let workbench = context.workbench()?.open(name)?;
             let file = workbench.describe_run_of(name)?;
             Ok((workbench, file))
         }
-        recorded => Ok((workbench, recorded?.file().clone())),
+        Err(failure) => Err(failure),
+        Ok(run) => Ok((context.workbench_for(run.file())?, run.file().clone())),
     }
 }
 

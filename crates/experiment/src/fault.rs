@@ -2,27 +2,40 @@
 
 use rumormill_core::plan::Fault;
 
-use super::{Problem, language};
+use super::{Problem, Program, language, program::literal};
 
 /// Parses a fault such as `crash([3, 4])` or `partition(halves())`.
 ///
 /// # Errors
 /// Fails unless the text describes exactly one valid fault.
 pub fn read_fault(text: &str) -> Result<Fault, Problem> {
+    match <[_; 1]>::try_from(read_faults(text, "")?) {
+        Ok([fault]) => Ok(fault),
+        Err(faults) => {
+            Err(Problem::field("fault", format!("\"{text}\" describes {} faults; expected one", faults.len())))
+        }
+    }
+}
+
+/// Like [`read_fault`], with the names of the hosts in the source of an `experiment`. One call can give several faults,
+/// as `restart("db", command = ..)` does.
+///
+/// # Errors
+/// Fails unless the text describes valid faults.
+pub fn read_faults(text: &str, experiment: &str) -> Result<Vec<Fault>, Problem> {
+    let protocol = match Program::named_by(experiment).map(|program| program.host_names()) {
+        Some(names) if !names.is_empty() => format!("servers(hosts({}, [\"none\"]))", literal(&names.into())),
+        _ => "\"none\"".into(),
+    };
     let source = format!(
-        "experiment(title = \"fault\", protocol = \"none\", parameters = [count(\"peers\", 1)], faults = [at(\"0s\",\n{text}\n)])"
+        "experiment(title = \"fault\", protocol = {protocol}, parameters = [count(\"peers\", 1)], faults = [at(\"0s\",\n{text}\n)])"
     );
     let scenario = language::scenario("fault", &source, &Default::default()).map_err(|problem| {
         // Drop the line and column, which refer to the generated wrapper file.
         let next = problem.next.clone().unwrap_or_else(|| "for example: crash(3), or partition(halves())".into());
         Problem::field("fault", format!("\"{text}\": {}", problem.message)).next(next)
     })?;
-    match <[_; 1]>::try_from(scenario.faults) {
-        Ok([timed]) => Ok(timed.fault),
-        Err(faults) => {
-            Err(Problem::field("fault", format!("\"{text}\" describes {} faults; expected one", faults.len())))
-        }
-    }
+    Ok(scenario.faults.into_iter().map(|timed| timed.fault).collect())
 }
 
 #[cfg(test)]
@@ -30,6 +43,12 @@ mod tests {
     use rumormill_core::plan::Peers;
 
     use super::*;
+
+    #[test]
+    fn a_fault_can_name_the_hosts_of_an_experiment() {
+        let experiment = r#"experiment(title = "t", protocol = servers(hosts(["a", "b"], ["db"])))"#;
+        assert_eq!(read_faults(r#"kill("b")"#, experiment), Ok(vec![Fault::Kill { peers: Peers::Numbers(vec![2]) }]));
+    }
 
     #[test]
     fn fault_parser_requires_exactly_one_fault() {

@@ -60,7 +60,8 @@ impl Run for ExportArgs {
                 let (ended, workbench) = run_saved(&self.run, 1, context, &Interrupt::default())?;
                 workbench.capture(&ended.file)?
             }
-            recorded => context.workbench()?.capture(recorded?.file())?,
+            Err(failure) => return Err(failure),
+            Ok(run) => context.workbench_for(run.file())?.capture(run.file())?,
         };
         self.write(|out| capture.write(out))
     }
