@@ -1,5 +1,6 @@
 //! The messages between hosts, and how traces show them.
 
+#[cfg(feature = "capture")]
 mod ip;
 
 use std::fmt::{self, Debug, Display};
