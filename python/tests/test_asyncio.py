@@ -248,6 +248,14 @@ def test_a_property_of_several_hosts_gets_no_verdict_from_what_it_cannot_see(exp
         explore(experiment(source, RESTART))
 
 
+def test_a_run_that_ends_at_its_start_blames_no_host(experiment):
+    source = f"{COUNTER}    @eventually_each\n    def counts(self): return self.count > 30"
+    with pytest.raises(RuntimeError, match="counts gets no verdict: the run ended"):
+        run(experiment(source))
+    with pytest.raises(AssertionError, match="counts was violated"):
+        explore(experiment(source, 'at("1s", wait())'))
+
+
 def test_a_copy_keeps_markers_and_variables_of_classes_and_its_properties_see_the_time_of_the_run(experiment):
     source = """
 UNSET = object()

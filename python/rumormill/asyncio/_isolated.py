@@ -34,6 +34,14 @@ IMPORT_ADVICE = (
     "with all other files read-only. Name a file by `Path(__file__).parent`, or move this into `main`"
 )
 
+# Hosts are done at their start, and late threads let a run with nothing else to wait for last up to this long.
+START_NANOS = 50_000_000
+
+ENDED_AT_START = (
+    'the run ended when its hosts had only started; give it stop = time_limit("10s"), clients or a nemesis, '
+    "or set must_return = True"
+)
+
 NO_LANDLOCK = (
     "this Linux has no Landlock, so the top level of your modules can change real files by their absolute paths"
 )
@@ -69,6 +77,7 @@ class IsolatedChild(Child):
         self.changed_globals: dict[str, dict[str, str]] = {check.name: {} for check in self.checks}
         for check in self.checks:
             check.evaluate = partial(guarded, check.name, self.changed_globals[check.name], check.evaluate)
+        self.is_premature = False
         self.copies: dict[int, Copy] = {}
 
     def hello(self) -> dict[str, object]:
@@ -117,9 +126,17 @@ class IsolatedChild(Child):
     def check(self, fields: dict[str, Any]) -> str:
         if self.checks[fields["property"]].rule.at_end:
             self.clocks.shown = (fields["now"], fields["now"])
+            self.is_premature = fields["now"] < START_NANOS
         return super().check(fields)
 
     def violation(self, check: Check, peer: _Peer | None, world: World, memory: object) -> str | None:
+        why = self.reason(check, peer, world, memory)
+        is_scripted = any(getattr(it, "must_return", False) for it in self.roles or [self.protocol])
+        if why and check.rule.at_end and self.is_premature and not is_scripted:
+            raise Refusal(f"{check.name} gets no verdict: {ENDED_AT_START}")
+        return why
+
+    def reason(self, check: Check, peer: _Peer | None, world: World, memory: object) -> str | None:
         if not is_local(check):
             return super().violation(check, peer, world, memory)
         if peer:
