@@ -10,6 +10,7 @@ import json
 import math
 import os
 import random
+import re
 import runpy
 import sys
 import traceback
@@ -56,6 +57,9 @@ class Workload:
             raise Mistake('needs a text as its model, as in model = "set"')
         if not self.model and not (self.draw and checks):
             raise Mistake('needs operation(id) and check(history), or a model such as model = "set"')
+        for name, it in self.names.items():
+            if inspect.isfunction(it) and list(inspect.signature(it).parameters) == ["history"] and not checks:
+                raise Mistake(f"has no check, so {name}(history) would never be called; name it check_{name}")
         described = [(name, (inspect.getdoc(it) or name).partition("\n")[0]) for name, it in checks.items()]
         return {"model": self.model, "has_operation": bool(self.draw), "checks": described}
 
@@ -92,7 +96,7 @@ class Workload:
 def is_check(name: str, value: object) -> bool:
     """A function of the standard library, such as `check_output`, is none."""
     is_own = callable(value) and getattr(value, "__module__", "") not in sys.stdlib_module_names
-    return is_own and name.partition("_")[0] == "check"
+    return is_own and re.match("check(?![a-z])", name) is not None
 
 
 def answer(function: Callable[..., object], *arguments: object) -> str:

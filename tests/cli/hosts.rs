@@ -74,6 +74,7 @@ fn a_host_that_never_gets_ready_is_an_error_with_the_end_of_its_log() {
         for command in ["run t.star", "explore t.star"] {
             rumormill(folder.path(), command).expect(2).expect_stderr(&[why, "no licence"]);
         }
+        rumormill(folder.path(), "logs latest").expect(0).expect_stdout(&["| no licence"]);
     }
 }
 
@@ -145,6 +146,25 @@ fn a_failed_check_is_shrunk_with_the_commands_that_it_needs_and_saved_with_names
 }
 
 #[test]
+fn a_command_that_never_succeeds_is_no_pass() {
+    let folder = folder();
+    for time in ["500ms", "1500ms"] {
+        let faults =
+            format!(r#"at("1s", crash(1)), at("2s", restart(1)), at("{time}", run_command(1, ["sleep", "1"]))"#);
+        write(folder.path(), r#"[host("db", ["sleep", "99"])]"#, &faults);
+        for command in ["run t.star", "explore t.star --seeds 1..2"] {
+            rumormill(folder.path(), command).expect(3).expect_stdout(&["a command never succeeded"]);
+        }
+    }
+}
+
+#[test]
+fn faults_wait_for_a_client_that_is_still_connecting() {
+    let hosts = r#"[host("db", ["sleep", "99"], setup = ["true"]), host("c", sh("sleep 2; cat"), client = True)], workload = "set""#;
+    Log::of(folder().path(), hosts, r#"at("0s", crash("db"))"#).assert_seconds("db crashes", &[2]);
+}
+
+#[test]
 fn mistakes_in_hosts_and_their_plan_are_named() {
     let folder = folder();
     fs::File::create(folder.path().join("huge")).unwrap().set_len(1 << 30).unwrap();
@@ -175,6 +195,6 @@ fn a_new_project_passes_and_loses_a_write_without_its_syncs() {
     let folder = folder();
     rumormill(folder.path(), "new my-db --server").expect(0);
     let project = folder.path().join("my-db");
-    rumormill(&project, "explore my-db --seeds 2 --no-guidance").expect(0).expect_stdout(&["valid_history"]);
+    rumormill(&project, "explore my-db --seeds 1..2 --no-guidance").expect(0).expect_stdout(&["valid_history"]);
     rumormill(&project, "explore my-db --fsync no").expect(1).expect_stdout(&["lost", "/host/data/"]);
 }

@@ -63,6 +63,17 @@ fn etcd_is_linearizable_unless_its_reads_are_serializable() {
 }
 
 #[test]
+fn etcd_survives_a_rolling_upgrade_and_its_check_notices_if_there_was_none() {
+    if !is_full() {
+        return skip("etcd runs with --full");
+    }
+    let Some(path) = path_with("etcd-3.5") else { return };
+    let experiment = root().join("examples/servers/etcd-upgrade.star");
+    command(&path, &experiment, "explore --no-guidance --seeds=1..10").expect(0).expect_stdout(&["30 set_command"]);
+    command(&path, &experiment, "run --no-record --json --new=etcd").expect(1).expect_stdout(&["etcdcluster"]);
+}
+
+#[test]
 fn zookeeper_loses_nodes_only_without_syncs() {
     if !is_full() {
         return skip("ZooKeeper runs with --full");

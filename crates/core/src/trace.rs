@@ -115,6 +115,10 @@ pub const OUTPUT: &str = "output";
 /// what is missing, as in `db does not listen at port 5432`. It is empty while the host only waits for others.
 pub const READY: &str = "ready";
 
+/// The name of the note which says that a plan's command has succeeded on a host. Its value is the
+/// [hash](crate::coverage::hash) of the request's text.
+pub const COMMAND_SUCCEEDED: &str = "command succeeded";
+
 /// The name of the note whose text is a system call or a facility that the simulated Linux has ignored or declined.
 pub const OMITTED: &str = "omitted";
 

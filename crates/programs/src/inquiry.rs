@@ -79,6 +79,5 @@ pub fn host_state(state: &dyn Any) -> Option<Result<HostState, String>> {
     if let Some(host) = state.downcast_ref::<crate::supervised::Supervised>() {
         return Some(host.state());
     }
-    let _ = state;
-    None
+    state.downcast_ref::<crate::lock_step::Remote>()?.host_state()
 }

@@ -22,7 +22,7 @@ const TICK: Duration = Duration::from_millis(20);
 
 /// Explaining a failure takes dozens of reruns, so it is skipped for runs that exceed these limits.
 const EXPLAINED_EVENTS_MAX: u64 = 100_000;
-const EXPLAINED_BUSY_MAX: Duration = Duration::from_secs(5);
+const EXPLAINED_BUSY_MAX: Duration = EXPLAIN_TIMEOUT;
 
 /// The time limit for explaining a failure. When it expires, the explanation uses the results so far.
 const EXPLAIN_TIMEOUT: Duration = Duration::from_secs(20);

@@ -1,5 +1,6 @@
 //! Reads the text of clients' calls, such as `#7 {"f":"write","value":7}`.
 
+use rumormill_core::plan::Fault;
 use serde_json::Value;
 
 /// The maximum number of characters in the name of an operation kind.
@@ -9,6 +10,11 @@ const KIND_CHARS_MAX: usize = 40;
 pub(crate) fn split(text: &str) -> Option<(u64, &str)> {
     let (id, operation) = text.trim_start().strip_prefix('#')?.split_once(' ')?;
     Some((id.parse().ok()?, operation))
+}
+
+/// Returns the text of an entry that runs a command on a host, such as `run ["cp","a","b"] on_failure=ignore`.
+pub(crate) fn command_in(fault: &Fault) -> Option<&str> {
+    if let Fault::Request { text, .. } = fault { text.starts_with("run [\"").then_some(text) } else { None }
 }
 
 /// The kind of an operation: `write` for `write 7`, `{"write":7}` and `{"f":"write","value":7}`.

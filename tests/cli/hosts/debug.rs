@@ -24,7 +24,7 @@ fn crashing() -> TempDir {
 fn a_host_shows_its_state_files_and_calls_and_runs_a_command() {
     let folder = crashing();
     rumormill(folder.path(), "run t.star").expect(1);
-    let debug = |words: &str| rumormill(folder.path(), &format!("debug --experiments t.star latest {words}"));
+    let debug = |words: &str| rumormill(folder.path(), &format!("debug latest {words}"));
 
     let removal = debug("db --at 1.5 -- sh -c 'head -1 log; rm log; echo oops >&2; exit 7'");
     assert_eq!(removal.expect(7).expect_stderr(&["oops"]).out, "synced\n");

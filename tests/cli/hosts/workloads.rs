@@ -83,6 +83,7 @@ fn a_mistake_in_a_workload_gives_no_verdict() {
         ("return 'a', 1", "check(history): history[0].reslut", "line 3, in check"),
         ("return 'a', 1", "check(history): return ['wrong']", "use assert"),
         ("return 'a', 1", "verify(history): pass", "needs operation(id) and check(history)"),
+        ("return 'a', 1", "verify(history): pass\nmodel = 'set'", "name it check_verify"),
         ("return 'a'", "check(history): pass", "return a pair"),
         ("return 'a', next(counter)", "check(history): pass", "depends on more than its id"),
         ("return (", "check(history): pass", "SyntaxError"),

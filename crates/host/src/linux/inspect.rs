@@ -2,7 +2,7 @@
 
 use super::process::Life;
 use super::wait::{State, Then, Wait};
-use super::{Guest, Kernel, Pid, Tid};
+use super::{Call, Guest, Kernel, Pid, Tid};
 use crate::driver::Clocks;
 use crate::fs::FileSystem;
 use crate::state::{HostState, ProcessState, ThreadState};
@@ -14,10 +14,17 @@ impl Kernel {
         self.clocks
     }
 
-    /// Whether a program accepts connections or datagrams at this port.
+    /// Whether a program accepts connections or datagrams at this port, from the other hosts if there are any.
     #[must_use]
     pub fn listens_at(&self, port: u16) -> bool {
         self.network.listens_at(port)
+    }
+
+    /// Whether a thread is blocked in a read of its standard input.
+    #[must_use]
+    pub fn awaits_input(&self) -> bool {
+        let mut calls = self.threads.values().filter_map(|thread| thread.unfinished).map(|it| it.call);
+        calls.any(|Call(number, [descriptor, ..])| number == libc::SYS_read && descriptor == 0)
     }
 
     /// Returns a copy of the files, with what the processes have stored in mapped ones.

@@ -4,10 +4,10 @@ use super::{Kind, Network, Phase, Socket, SocketId};
 use crate::state::SocketState;
 
 impl Network {
-    /// Whether connections or datagrams are accepted at this port.
     pub(crate) fn listens_at(&self, port: u16) -> bool {
         let accepts = |socket: &&Socket| matches!(socket.kind, Kind::Listener { .. } | Kind::Datagram(_));
-        self.sockets.values().filter(accepts).any(|socket| socket.local.is_some_and(|local| local.port() == port))
+        let mut addresses = self.sockets.values().filter(accepts).filter_map(|socket| socket.local);
+        addresses.any(|local| local.port() == port && (self.hosts == 1 || !local.ip().is_loopback()))
     }
 
     pub(crate) fn states(&self) -> Vec<SocketState> {

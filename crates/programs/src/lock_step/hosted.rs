@@ -13,8 +13,8 @@ use super::extensions::HostedProgram;
 use super::machine::{HOSTS_MAX, message, packet_of};
 use super::remote::{Input, apply};
 use super::{Object, Remote, Timer};
-use crate::python;
 use crate::supervised::{self, Code, Environment, Programs, Reaction, Stimulus, Supervised};
+use crate::{HostState, python};
 
 /// The supervisors of a program's hosts.
 pub(super) struct Supervisors(Arc<Programs>);
@@ -91,6 +91,10 @@ fn timer(timer: supervised::Timer) -> Timer {
 impl Process {
     pub(super) fn new(cx: &mut Context<'_, Remote>, number: u32) -> Self {
         Self { supervised: Supervised::new(number, Rng::new(cx.rng.next_u64())), number, is_stopping: false }
+    }
+
+    pub(super) fn state(&self) -> Result<HostState, String> {
+        self.supervised.state()
     }
 
     /// Runs the host, and returns the child's reply to what it has reported.

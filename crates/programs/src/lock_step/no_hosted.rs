@@ -38,6 +38,10 @@ impl Hosts {
 }
 
 impl Process {
+    pub(super) fn state(&self) -> Result<crate::HostState, String> {
+        Ok(Default::default())
+    }
+
     pub(super) fn new(_: &mut Context<'_, Remote>, _: u32) -> Self {
         Self
     }

@@ -117,6 +117,11 @@ pub(super) fn id(cx: &Context<'_, Remote>, number: u64) -> PeerId {
 }
 
 impl Remote {
+    /// Returns what its host has now, if that has processes of its own.
+    pub(crate) fn host_state(&self) -> Option<Result<crate::HostState, String>> {
+        Some(lock(self.process.as_ref()?).state())
+    }
+
     /// Returns the state for display.
     #[must_use]
     pub fn tree(&self) -> Tree {

@@ -133,7 +133,7 @@ pub(super) struct Outcome {
     pub accepted: Vec<String>,
     /// Whether the host has been a server in this life.
     pub has_served: bool,
-    /// Whether it listens at the port that shows that it is ready.
+    /// Whether it listens at the port of `ready` or, as a client without `ready`, waits for a call.
     pub is_listening: bool,
     pub ended_jobs: Vec<(Job, JobEnd)>,
     /// Whether it will go on working without any input.

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use nix::sys::signal::Signal;
+use rumormill_core::coverage::hash;
 use rumormill_sim::search::shell_word;
 
 use crate::process::excerpt;
@@ -23,7 +24,9 @@ pub(super) enum Purpose {
     Setup,
     /// It tests whether the host is ready.
     Probe,
-    Planned(OnFailure),
+    /// A plan has asked for it, with a request that has this hash.
+    Planned(OnFailure, u64),
+    Debugging,
 }
 
 /// What it means if a plan's command fails.
@@ -73,7 +76,7 @@ impl Action {
     /// Reads a request such as `run ["cp","a","b"] on_failure=ignore` or `signal SIGHUP`. Returns `None` for a call.
     pub fn parse(text: &str) -> Option<Result<Self, String>> {
         match text.split_once(' ')? {
-            ("run", rest) => Self::parse_job(rest).map(Self::Run).map(Ok),
+            ("run", rest) => Self::parse_job(rest, hash(&text)).map(Self::Run).map(Ok),
             ("signal", name) => {
                 let known = || ENDING_SIGNALS.into_iter().chain(OTHER_SIGNALS);
                 Some(known().find(|signal| signal.as_str() == name).map(Self::Signal).ok_or_else(|| {
@@ -85,7 +88,7 @@ impl Action {
         }
     }
 
-    fn parse_job(text: &str) -> Option<Job> {
+    fn parse_job(text: &str, request: u64) -> Option<Job> {
         let (words, option) = text.split_at(text.rfind(']')? + 1);
         let on_failure = match option {
             "" => OnFailure::Error,
@@ -94,6 +97,6 @@ impl Action {
             _ => return None,
         };
         let command: Vec<String> = serde_json::from_str(words).ok()?;
-        (!command.is_empty()).then_some(Job { purpose: Purpose::Planned(on_failure), command })
+        (!command.is_empty()).then_some(Job { purpose: Purpose::Planned(on_failure, request), command })
     }
 }

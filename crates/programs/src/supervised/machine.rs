@@ -300,7 +300,10 @@ impl Machine {
         }
         outcome.fate = *fate;
         outcome.has_served = kernel.has_served();
-        outcome.is_listening = matches!(host.ready, Some(Ready::Port(port)) if kernel.listens_at(port.get()));
+        outcome.is_listening = match host.ready {
+            Some(Ready::Port(port)) => kernel.listens_at(port.get()),
+            _ => host.is_client && kernel.awaits_input(),
+        };
         outcome.is_busy = kernel.is_busy();
         outcome.may_leave_remains = kernel.may_leave_remains();
         outcome.effects = kernel.take_effects();

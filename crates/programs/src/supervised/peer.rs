@@ -94,6 +94,8 @@ pub struct Supervised {
     calls: u64,
     tail: Tail,
     error: Option<String>,
+    /// Why its next activation ends the search.
+    refusal: Option<String>,
     client: Option<Client>,
     node: Option<Node>,
     fate: Fate,
@@ -132,6 +134,7 @@ impl Supervised {
             calls: 0,
             tail: Tail::default(),
             error: None,
+            refusal: None,
             client: None,
             node: None,
             fate: Fate::default(),
@@ -175,6 +178,12 @@ impl Supervised {
     /// Ends the search, without blaming the program.
     fn refuse(&self, config: &Config, why: &str) -> ! {
         std::panic::resume_unwind(Box::new(format!("{REFUSED}{} {why}", self.name(config))))
+    }
+
+    /// Like [`Supervised::refuse`], but first lets this activation's output reach the trace.
+    fn refuse_soon(&mut self, cx: &mut Context<'_, Self>, why: &str) {
+        self.refusal.get_or_insert(format!("{why}{}", self.tail.describe()));
+        cx.set_timer(Duration::ZERO, Timer::Kernel(0));
     }
 
     fn fail(&mut self, config: &Config, why: &str) {
@@ -231,8 +240,9 @@ impl Supervised {
 
     /// Reacts to the failure of a process, and to the end of the last one.
     fn judge(&mut self, cx: &mut Context<'_, Self>, failure: Option<String>, fate: Fate) {
-        failure.iter().for_each(|why| self.refuse_unready(cx, why));
-        if !self.startup.has_started_command() {
+        if let Some(why) = failure.as_ref().filter(|_| self.is_unready(cx.config)) {
+            return self.refuse_unready(cx, why);
+        } else if !self.startup.has_started_command() {
             return;
         }
         let (config, had_ended) = (cx.config, std::mem::replace(&mut self.fate, fate).has_ended);
@@ -261,7 +271,7 @@ impl Supervised {
             cx.set_timer(self.started.1, Timer::Restart);
         } else if fate.is_stopping {
             cx.set_timer(Duration::ZERO, Timer::Stopped);
-        } else if self.startup.is_awaited() && !matches!(self.host(config).ready, Some(Ready::Command(_))) {
+        } else if self.is_unready(config) && !matches!(self.host(config).ready, Some(Ready::Command(_))) {
             self.refuse_unready(cx, "has no process left");
         } else if has_served && config.programs.workload.is_some() && self.client.is_none() && !policy.may_die {
             cx.note("its last process ends");
@@ -327,6 +337,7 @@ impl Supervised {
     /// Runs the program, and goes on while the harness has more input for it. `timer` is that of [`Driver::clocks`].
     fn activate(&mut self, cx: &mut Context<'_, Self>, mut cause: Option<Cause>, timer: Option<u64>) {
         let config = cx.config;
+        self.refusal.iter().for_each(|why| self.refuse(config, why));
         let clocks = self.driver.clocks(cx, timer);
         while let Some(cause) =
             cause.take().or_else(|| self.continue_startup(cx, clocks.monotonic)).or_else(|| self.take_input(clocks))
@@ -366,7 +377,8 @@ impl Supervised {
         match job.purpose {
             Purpose::Setup => self.end_setup(cx, job, end),
             Purpose::Probe => self.end_probe(cx, job, end),
-            Purpose::Planned(on_failure) => self.end_command(cx, job, end, on_failure),
+            Purpose::Planned(on_failure, request) => self.end_command(cx, job, end, on_failure, request),
+            Purpose::Debugging => {}
         }
     }
 

@@ -268,7 +268,7 @@ impl Programs {
             // The set-up may create it.
             (0, word) if declared.setup.is_some() && word.starts_with("./") => Ok(word),
             (0, word) => Err(format!(
-                "{name} cannot start, because {word} is no executable file; install it, correct its path or run chmod +x"
+                "{name} cannot start a command, because {word} is no executable file; install it, correct its path or run chmod +x"
             )),
             (_, word) => Ok(self.file(declared, &word).unwrap_or(word)),
         };

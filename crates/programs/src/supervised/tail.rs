@@ -16,6 +16,9 @@ const LAST_AFTER_STACK: usize = 2;
 const ERROR_LINES: usize = 3;
 const FRAMES: usize = 6;
 
+/// A traceback of Python is shown whole if it has at most this many lines.
+const TRACEBACK_LINES: usize = 24;
+
 /// Errors and frames belong to one report if at most this many lines apart.
 const REPORT_GAP: usize = 20;
 
@@ -65,7 +68,10 @@ fn select(lines: &[String]) -> BTreeSet<usize> {
     let Some(error) = first_error(lines) else { return last(LAST).collect() };
     let from = |start: usize, count: usize| (start..lines.len()).take(count);
     let stack = stack_of(lines, error);
-    // Python prints the innermost frame last.
+    // Python prints the innermost frame last, and the one that matters can be any.
+    if lines[error].starts_with("Traceback") && lines.len() - error <= TRACEBACK_LINES {
+        return from(error, TRACEBACK_LINES).chain(last(LAST)).collect();
+    }
     let has_footer = stack.is_some() && !last(LAST).any(|index| is_frame(&lines[index]));
     let stack = stack.into_iter().flat_map(|start| from(start, NESTED_GAP));
     let stack = stack.filter(|&index| is_frame(&lines[index])).take(FRAMES);

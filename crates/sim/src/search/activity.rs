@@ -37,6 +37,9 @@ pub struct Activity {
     /// What the simulated Linux has ignored, or declined as a kernel without that facility would.
     #[serde(default)]
     pub omitted: BTreeSet<String>,
+    /// For each request that runs a command on a host, the number of runs in which that has succeeded.
+    #[serde(default)]
+    pub commands: BTreeMap<String, u64>,
 }
 
 /// Numbers of runs. Evidence counts for each run, because the successes of one say nothing about another.
@@ -145,7 +148,11 @@ impl Activity {
         self.omitted.extend(other.omitted.iter().cloned());
         self.ended_at_zero += other.ended_at_zero;
         self.runs.counts().into_iter().zip({ other.runs }.counts()).for_each(|(sum, count)| *sum += *count);
-        for (sums, counts) in [(&mut self.unfinished, &other.unfinished), (&mut self.ended, &other.ended)] {
+        for (sums, counts) in [
+            (&mut self.unfinished, &other.unfinished),
+            (&mut self.ended, &other.ended),
+            (&mut self.commands, &other.commands),
+        ] {
             counts.iter().for_each(|(name, count)| *sums.entry(name.clone()).or_default() += count);
         }
     }
@@ -177,6 +184,9 @@ impl fmt::Display for Activity {
             if !hosts.is_empty() {
                 writeln!(f, "{title}: {}", list(hosts.iter().map(name).collect(), ", "))?;
             }
+        }
+        if let Some(least) = self.commands.values().min() {
+            writeln!(f, "commands on hosts: {}; the fewest runs in which one succeeded: {least}", self.commands.len())?;
         }
         if !self.omitted.is_empty() {
             writeln!(f, "the simulated Linux: {}", list(self.omitted.iter().cloned().collect(), ", "))?;

@@ -195,7 +195,8 @@ pub(super) fn find_gaps(names: &[&str], summary: &Summary, witnessed: &Witnessed
     let runs = summary.activity.runs;
     let operations = lack_of_operations(summary, witnessed);
     let operations = operations.or_else(|| lack_of_recovery(runs)).or_else(|| lack_of_stakes(runs));
-    let mut gaps: Vec<Inconclusive> = [undecided, storm, operations, idleness(summary)].into_iter().flatten().collect();
+    let mut gaps: Vec<Inconclusive> =
+        [undecided, storm, operations, lack_of_commands(summary), idleness(summary)].into_iter().flatten().collect();
     // Each of the other gaps explains a lack of evidence, so that the user has to allow only one.
     if gaps.iter().all(|it| it.gap == Gap::Storm) && !names.is_empty() && !names.iter().any(|it| witnessed.is_seen(it))
     {
@@ -254,6 +255,16 @@ fn lack_of_operations(summary: &Summary, witnessed: &Witnessed) -> Option<Inconc
         _ => return None,
     };
     Some(Inconclusive::new(Gap::NoSuccess, &text))
+}
+
+/// Reports a plan's command that has never succeeded, as when its host was down.
+fn lack_of_commands(summary: &Summary) -> Option<Inconclusive> {
+    let may_fail = |request: &str| request.ends_with("on_failure=ignore");
+    let lacking = summary.activity.commands.iter().filter(|(_, runs)| **runs == 0);
+    let (request, _) = lacking.min_by_key(|(request, _)| may_fail(request))?;
+    let text = format!("a command never succeeded: {request}. Give it a time at which its host is up and stays up");
+    // One that may fail need not succeed in a single run.
+    Some(Inconclusive::new(if may_fail(request) { Gap::NoEvidence } else { Gap::Undecided }, &text))
 }
 
 fn lack_of_recovery(runs: Runs) -> Option<Inconclusive> {

@@ -486,7 +486,7 @@ fn ready_at(plan: &Plan) -> Option<Duration> {
 
 /// Whether an entry runs a command on a host. Those stay: without its backup, even a correct server restores nothing.
 fn is_command(fault: &Fault) -> bool {
-    matches!(fault, Fault::Request { text, .. } if text.starts_with("run ["))
+    crate::calls::command_in(fault).is_some()
 }
 
 fn is_rate(timed: &Timed) -> bool {

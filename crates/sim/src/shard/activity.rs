@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill_check::workload::success_of;
+use rumormill_core::coverage::hash;
 use rumormill_core::explanation::Names;
 use rumormill_core::plan::Fault;
-use rumormill_core::trace::{COMPLETED, LABEL, OMITTED, PROGRAM};
+use rumormill_core::trace::{COMMAND_SUCCEEDED, COMPLETED, LABEL, OMITTED, PROGRAM};
 use rumormill_core::view::{FAILED, INVOKED, RETURNED};
 
 use super::Shard;
@@ -27,6 +28,8 @@ pub(crate) struct ActivityRecorder {
     /// For each peer that is a program: its name, and whether it is running.
     programs: BTreeMap<u32, (String, bool)>,
     omitted: BTreeSet<String>,
+    /// The hashes of the commands that have succeeded.
+    commands: BTreeSet<u64>,
     names: Names,
 }
 
@@ -105,6 +108,7 @@ impl ActivityRecorder {
             INVOKED => self.begun.invoke((peer, note.value), &note.text, self.has_restarted),
             name @ (RETURNED | FAILED) => self.begun.complete((peer, note.value), name == RETURNED),
             LABEL => self.names.insert(peer, &note.text),
+            COMMAND_SUCCEEDED => _ = self.commands.insert(note.value),
             OMITTED => _ = self.omitted.insert(note.text.clone()),
             PROGRAM => _ = self.programs.insert(peer, (note.text.clone(), note.value == 1)),
             _ => {}
@@ -122,6 +126,10 @@ pub(crate) fn activity_of<P: Simulable, F: Layout<P>>(shards: &[Shard<P, F>], ha
         let table = if has_calls { &recorder.calls } else { &recorder.begun };
         let mut part = Activity { handlers: recorder.handlers, ..table.activity.clone() };
         part.omitted.clone_from(&recorder.omitted);
+        let commands = shard.timeline.iter().filter_map(|scheduled| calls::command_in(&scheduled.fault));
+        for text in commands.filter(|_| shard.shared.file_system.is_some()) {
+            part.commands.insert(text.into(), recorder.commands.contains(&hash(&text)).into());
+        }
         // Every shard sees every call.
         if has_calls && !shard.is_first() {
             part.operations.values_mut().for_each(|counts| counts.invoked = 0);

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use rumormill_core::plan::Situation;
 use rumormill_core::trace::{
-    CLIENT, COMPLETED, GAVE_UP, Kind, LABEL, OMITTED, POSITION, PROGRAM, RANGES, REACHED, READY, ranges_text,
-    related_text,
+    CLIENT, COMMAND_SUCCEEDED, COMPLETED, GAVE_UP, Kind, LABEL, OMITTED, POSITION, PROGRAM, RANGES, REACHED, READY,
+    ranges_text, related_text,
 };
 use rumormill_core::view::{FAILED, INVOKED, RETURNED};
 use rumormill_core::{Effects, Host, Observation, PeerId, Protocol, Signature};
@@ -153,7 +153,8 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
             Observation::Placed { .. } | Observation::Covers { .. } | Observation::Note(_) => Some(Kind::Note),
             // Never skip these notes, because they are the evidence of a run.
             Observation::Published {
-                name: INVOKED | RETURNED | FAILED | GAVE_UP | CLIENT | PROGRAM | OMITTED | LABEL | READY,
+                name:
+                    INVOKED | RETURNED | FAILED | GAVE_UP | CLIENT | PROGRAM | OMITTED | LABEL | READY | COMMAND_SUCCEEDED,
                 ..
             } if RECORDING => None,
             Observation::Published { .. } => Some(Kind::Note),

@@ -10,7 +10,7 @@ use rumormill_kernel::linux::{Kernel, Pid};
 use super::{Activation, Cause, Job, JobEnd, Machine, Running, State};
 use crate::HostState;
 use crate::inquiry::{Core, Output};
-use crate::supervised::job::{OnFailure, Purpose};
+use crate::supervised::job::Purpose;
 
 /// The virtual time that a debugger's command has.
 const COMMAND_SECONDS_MAX: u64 = 60;
@@ -45,7 +45,7 @@ impl Machine {
         }
         self.state.jobs.clear();
         self.state.program.job_output = Some(output);
-        let job = Job { purpose: Purpose::Planned(OnFailure::Ignore), command };
+        let job = Job { purpose: Purpose::Debugging, command };
         let mut outcome = activate(self, start.monotonic, Cause::Job(job))?;
         loop {
             match (outcome.ended_jobs.pop(), outcome.effects.deadline) {

@@ -2,6 +2,7 @@
 
 use rumormill_core::Context;
 use rumormill_core::plan::{Fault, Peers, Timed};
+use rumormill_core::trace::COMMAND_SUCCEEDED;
 
 use super::{Cause, Config, Supervised};
 use crate::supervised::job::{Action, Job, JobEnd, OnFailure};
@@ -60,19 +61,27 @@ impl Supervised {
         self.activate(cx, Some(cause), None);
     }
 
-    pub(super) fn end_command(&mut self, cx: &mut Context<'_, Self>, job: &Job, end: &JobEnd, on_failure: OnFailure) {
+    pub(super) fn end_command(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        job: &Job,
+        end: &JobEnd,
+        on_failure: OnFailure,
+        request: u64,
+    ) {
         self.commands.ended += 1;
         cx.progress(TARGET, self.commands.ended, self.commands.started);
         cx.note(format_args!("{job} {end}"));
-        let (what, lines) = (format!("ran {job}, which {end}"), self.tail.describe());
+        let what = format!("ran {job}, which {end}");
         match (on_failure, end) {
-            (_, JobEnd::Exited(0) | JobEnd::Interrupted) => {}
+            (_, JobEnd::Exited(0)) => cx.publish(COMMAND_SUCCEEDED, request, format_args!("{job}")),
+            (_, JobEnd::Interrupted) => {}
             (_, JobEnd::NotStarted(_)) => self.refuse(cx.config, &what),
             (OnFailure::Ignore, _) => {}
             (OnFailure::Violation, _) => self.fail(cx.config, &what),
             (OnFailure::Error, _) => {
                 let advice = "If it may fail, add on_failure = \"ignore\"; if that is a bug, \"violation\"";
-                self.refuse(cx.config, &format!("{what}. {advice}{lines}"));
+                self.refuse_soon(cx, &format!("{what}. {advice}"));
             }
         }
     }

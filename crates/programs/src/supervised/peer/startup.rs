@@ -4,7 +4,7 @@ use rumormill_core::trace::READY;
 use rumormill_core::{Context, Duration, Instant};
 use rumormill_kernel::driver::Driver;
 
-use super::{Cause, Supervised, Timer, lock};
+use super::{Cause, Config, Supervised, Timer, lock};
 use crate::supervised::activation::Outcome;
 use crate::supervised::declared::Ready;
 use crate::supervised::job::{Job, JobEnd, Purpose};
@@ -13,6 +13,9 @@ use crate::supervised::shared_start::BUSY_TIME_MAX;
 /// The least time between two looks. It grows with the time so far, so that a host that is never ready costs little.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const LOOKS_PER_DOUBLING: u32 = 4;
+
+/// A client that polls for its calls, or makes its own, counts as ready after this time.
+const CLIENT_START_MAX: Duration = Duration::from_secs(3);
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 enum Phase {
@@ -117,12 +120,18 @@ impl Supervised {
         self.begin_command(cx);
         self.startup.phase = if self.startup.is_awaited { Phase::Starting } else { Phase::Ready };
         match &self.host(cx.config).ready {
-            Some(Ready::Port(port)) => self.report_obstacle(cx, format_args!("does not listen at port {port}")),
+            Some(Ready::Port(port)) => {
+                self.report_obstacle(cx, format_args!("does not listen at port {port}, or only on localhost"))
+            }
             Some(Ready::Line(text)) => self.report_obstacle(cx, format_args!("has printed no line with {text:?}")),
             Some(Ready::Command(probe)) => {
                 let job = Job { purpose: Purpose::Probe, command: probe.clone() };
                 self.report_obstacle(cx, format_args!("has had no success with {job}"));
                 self.look_later(cx);
+            }
+            None if self.client.is_some() => {
+                self.report_obstacle(cx, format_args!("does not read its calls yet"));
+                cx.set_timer(CLIENT_START_MAX, Timer::Kernel((self.started.0 + CLIENT_START_MAX).as_nanos()));
             }
             None => self.report_obstacle(cx, format_args!("is still busy")),
         }
@@ -143,24 +152,31 @@ impl Supervised {
             Some(Ready::Port(_)) => outcome.is_listening,
             Some(Ready::Line(text)) => outcome.lines.iter().any(|(_, line)| line.contains(text)),
             Some(Ready::Command(_)) => false,
+            None if self.client.is_some() => {
+                outcome.is_listening || cx.monotonic() - self.started.0 >= CLIENT_START_MAX
+            }
             None => !outcome.is_busy || cx.monotonic() - self.started.0 >= Duration::from_nanos(BUSY_TIME_MAX),
         };
     }
 
-    /// Ends the search if a host fails before it was ever ready. No fault or call has happened yet, so the experiment is
-    /// more likely to be wrong than the server.
-    pub(super) fn refuse_unready(&self, cx: &Context<'_, Self>, why: &str) {
-        let is_unready = self.host(cx.config).ready.is_some() && !self.startup.has_shown;
-        if !self.startup.has_started_command() || self.startup.is_awaited && is_unready {
-            self.refuse(cx.config, &format!("never got ready: it {why}{}", self.tail.describe()));
-        }
+    /// Whether it has yet to start its command, or to show that it is ready for the first time.
+    pub(super) fn is_unready(&self, config: &Config) -> bool {
+        let lacks_sign = self.host(config).ready.is_some() && !self.startup.has_shown;
+        !self.startup.has_started_command() || self.startup.is_awaited && lacks_sign
     }
 
-    pub(super) fn end_setup(&mut self, cx: &Context<'_, Self>, job: &Job, end: &JobEnd) {
+    /// Ends the search for a host that fails before it was ever ready. No fault or call has happened yet, so the
+    /// experiment is more likely to be wrong than the server.
+    pub(super) fn refuse_unready(&mut self, cx: &mut Context<'_, Self>, why: &str) {
+        let advice = format!("`rumormill debug FILE.star {} --strace` shows what it tried", self.name(cx.config));
+        self.refuse_soon(cx, &format!("never got ready: it {why}. {advice}"));
+    }
+
+    pub(super) fn end_setup(&mut self, cx: &mut Context<'_, Self>, job: &Job, end: &JobEnd) {
         match end {
             JobEnd::Exited(0) => self.startup.phase = Phase::SetUp,
             JobEnd::Interrupted => {}
-            _ => self.refuse(cx.config, &format!("could not be set up: {job} {end}{}", self.tail.describe())),
+            _ => self.refuse_soon(cx, &format!("could not be set up: {job} {end}")),
         }
     }
 
