@@ -35,7 +35,6 @@ experiment(
     ],
     network = latency(uniform = ("1ms", "5ms")),
     faults = [
-        # A member of 3.5 refuses a cluster that has yet to record its version as 3.4.
         at("1s", nemesis("8s", settle = "1s")),
         at("0s", clients(1, "10s")),
         at("2s", restart("a", command = ["{new}"] + OPTIONS)),

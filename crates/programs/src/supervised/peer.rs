@@ -337,7 +337,9 @@ impl Supervised {
     /// Runs the program, and goes on while the harness has more input for it. `timer` is that of [`Driver::clocks`].
     fn activate(&mut self, cx: &mut Context<'_, Self>, mut cause: Option<Cause>, timer: Option<u64>) {
         let config = cx.config;
-        self.refusal.iter().for_each(|why| self.refuse(config, why));
+        if let Some(why) = &self.refusal {
+            self.refuse(config, why);
+        }
         let clocks = self.driver.clocks(cx, timer);
         while let Some(cause) =
             cause.take().or_else(|| self.continue_startup(cx, clocks.monotonic)).or_else(|| self.take_input(clocks))

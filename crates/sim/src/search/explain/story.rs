@@ -89,7 +89,13 @@ impl Story<'_> {
     fn add_faults(&mut self) {
         let steps = self.run.journal.steps.iter().filter(|step| step.time <= self.end);
         let mut faults = Vec::from_iter(steps.filter_map(|step| Some((step, self.explainer.fault(step)?))));
-        faults.retain(|(_, fault)| !is_input(fault) && !matches!(fault, Fault::DropInFlight | Fault::Sessions { .. }));
+        // A request to a host that is no call is an operator's command or signal.
+        let is_action = |fault: &Fault| {
+            self.explainer.subject.hides_idle_steps
+                && matches!(fault, Fault::Request { text, .. } if !text.starts_with('#'))
+        };
+        faults.retain(|(_, fault)| is_action(fault) || !is_input(fault));
+        faults.retain(|(_, fault)| !matches!(fault, Fault::DropInFlight | Fault::Sessions { .. }));
         let turning_step = self.turning_point.and_then(|point| point.step).map(|step| step.id);
         // What an operation has done is at risk soon after it, however much later that is noticed.
         let focus = self.run.facts.operations.values().map(|it| *it.span().end()).min().unwrap_or(self.end);
