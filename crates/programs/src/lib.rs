@@ -20,6 +20,7 @@ pub mod supervised;
 
 pub use inquiry::host_state;
 pub use process::Invocation;
+pub use rumormill_kernel::net::{Packet, address_of};
 pub use rumormill_kernel::state::{FileState, HostState, ProcessState, SocketState};
 
 /// The default memory for what runs of supervised programs leave to later ones: outcomes and snapshots.

@@ -14,7 +14,7 @@ use pcap_file::pcapng::{Block, PcapNgWriteError, PcapNgWriter};
 use rumormill_core::Instant;
 use rumormill_core::trace::{Event, Kind, LABEL};
 use rumormill_experiment::Problem;
-use rumormill_kernel::net::address_of;
+use rumormill_programs::address_of;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 use rumormill_programs::supervised::decode_packet;
 use rumormill_trace::RunFile;
@@ -108,7 +108,7 @@ fn packet_block(sent: &Event) -> Option<Block<'static>> {
 
 /// No host runs on this platform.
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-const fn decode_packet(_: &[u8]) -> Option<rumormill_kernel::net::Packet> {
+const fn decode_packet(_: &[u8]) -> Option<rumormill_programs::Packet> {
     None
 }
 

@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 
 use rumormill_core::trace::{Event, EventId};
 use rumormill_core::{Instant, Outcome};
-use rumormill_kernel::state::HostState;
+use rumormill_programs::HostState;
 use rumormill_programs::lock_step::Remote;
 use rumormill_sim::tree::tree;
 use rumormill_sim::{Body, Found, Retrace, Settings, SettingsError, Simulate};

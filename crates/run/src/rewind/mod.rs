@@ -10,7 +10,7 @@ mod peer_view;
 
 use rumormill_core::Instant;
 use rumormill_core::trace::{Event, EventId};
-use rumormill_kernel::state::HostState;
+use rumormill_programs::HostState;
 use rumormill_sim::Body;
 
 pub use cache::Rewinder;
