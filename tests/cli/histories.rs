@@ -61,7 +61,7 @@ fn exit_code_reflects_verdict() {
         "process 3",
     ]);
     check("list-append", write).expect(2).expect_stderr(&["line 1", "is this the right model?"]);
-    check("queue", write).expect(2).expect_stderr(&["queue", "set-full"]);
+    check("stack", write).expect(2).expect_stderr(&["stack", "set-full"]);
     assert!(check("set", "0 :invoke :add 1\n0 :ok :add 1\n").expect(3).out.contains("undecided"));
     run(folder.path(), ["check", "h.log"]).expect(2).expect_stderr(&["--model"]);
 }

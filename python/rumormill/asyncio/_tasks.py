@@ -50,8 +50,8 @@ class FailedTasks:
         """Describes a task that fails the run if the run ends now. Called whenever the host is idle."""
         tasks = [task for task in all_tasks() if has_failed(task)]
         earlier = self.failures
-        self.failures = {ref(task): earlier.pop(ref(task), None) or self.notice(task) for task in tasks}
-        self.handled_kinds.update(failure.kind for failure in earlier.values())
+        self.failures = {ref(task): earlier.get(ref(task)) or self.notice(task) for task in tasks}
+        self.handled_kinds.update(failure.kind for task, failure in earlier.items() if task not in self.failures)
         overdue = (it for it in tasks if time.monotonic() - self.failures[ref(it)].noticed >= GRACE_SECONDS)
         if why := failure_of(overdue):
             _harness.fail(f"has a failed task that nothing has awaited for {GRACE_SECONDS} s:\n{why}")

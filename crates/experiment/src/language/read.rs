@@ -218,7 +218,7 @@ pub(super) fn parameters(value: Option<Value<'_>>, protocol: Value<'_>) -> anyho
         parameters.insert(0, Parameter { min: Some(hosts as f64), max: Some(hosts as f64), ..peers });
     }
     let counted = parameters.iter().any(|one| one.name == "peers" && one.kind == Kind::Count);
-    anyhow::ensure!(counted, "an experiment needs the parameter count(\"peers\", 10, min = 1)");
+    anyhow::ensure!(counted, "an experiment needs the parameter count(\"peers\", 10, min = 1) in its parameters");
     Ok(parameters)
 }
 
