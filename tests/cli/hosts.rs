@@ -150,12 +150,21 @@ fn a_command_that_never_succeeds_is_no_pass() {
     let folder = folder();
     for time in ["500ms", "1500ms"] {
         let faults =
-            format!(r#"at("1s", crash(1)), at("2s", restart(1)), at("{time}", run_command(1, ["sleep", "1"]))"#);
-        write(folder.path(), r#"[host("db", ["sleep", "99"])]"#, &faults);
+            format!(r#"at("1s", crash(1)), at("2s", restart(1)), at("{time}", run_command([1, 2], ["sleep", "1"]))"#);
+        write(folder.path(), r#"hosts(2, ["sleep", "99"])"#, &faults);
         for command in ["run t.star", "explore t.star --seeds 1..2"] {
-            rumormill(folder.path(), command).expect(3).expect_stdout(&["a command never succeeded"]);
+            rumormill(folder.path(), command).expect(3).expect_stdout(&["a command never succeeded: at n1"]);
         }
     }
+}
+
+#[test]
+fn a_search_that_only_starts_its_hosts_is_no_pass() {
+    let folder = folder();
+    write(folder.path(), r#"[host("db", sh("sleep 1; echo up; sleep 1; exit 1"), ready = "up")]"#, "");
+    rumormill(folder.path(), "explore t.star --seeds 1..2")
+        .expect(3)
+        .expect_stdout(&["as soon as its hosts were ready"]);
 }
 
 #[test]

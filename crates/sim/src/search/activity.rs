@@ -25,6 +25,9 @@ pub struct Activity {
     pub faults: BTreeMap<String, u64>,
     /// The number of runs that ended at time zero with timers or messages pending.
     pub ended_at_zero: u64,
+    /// The number of runs that ended as soon as their hosts were ready.
+    #[serde(default)]
+    pub ended_when_ready: u64,
     /// How many runs had each kind of evidence.
     #[serde(default)]
     pub runs: Runs,
@@ -37,7 +40,7 @@ pub struct Activity {
     /// What the simulated Linux has ignored, or declined as a kernel without that facility would.
     #[serde(default)]
     pub omitted: BTreeSet<String>,
-    /// For each request that runs a command on a host, the number of runs in which that has succeeded.
+    /// For each host and each request that runs a command there, the number of runs in which that has succeeded.
     #[serde(default)]
     pub commands: BTreeMap<String, u64>,
 }
@@ -147,6 +150,7 @@ impl Activity {
         other.faults.iter().for_each(|(name, count)| *self.faults.entry(name.clone()).or_default() += count);
         self.omitted.extend(other.omitted.iter().cloned());
         self.ended_at_zero += other.ended_at_zero;
+        self.ended_when_ready += other.ended_when_ready;
         self.runs.counts().into_iter().zip({ other.runs }.counts()).for_each(|(sum, count)| *sum += *count);
         for (sums, counts) in [
             (&mut self.unfinished, &other.unfinished),

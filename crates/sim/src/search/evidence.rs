@@ -9,6 +9,7 @@ use rumormill_core::dynamic::Dynamic;
 use rumormill_core::explanation::Names;
 use rumormill_core::plan::{Fault, Timed};
 use rumormill_core::property::{Evidence, Gap, label, labels};
+use rumormill_core::time::nanos;
 use serde::{Deserialize, Serialize};
 
 use super::{Handlers, Operations, Runs};
@@ -103,6 +104,8 @@ pub(super) fn totals_of<P: Simulable, F: Layout<P>>(run: &Engine<P, F>) -> Summa
     let report = run.report();
     let mut activity = activity_of(&run.shards, report.virtual_time.is_zero());
     activity.virtual_time = report.virtual_time;
+    let ready = run.shards[0].timeline.iter().find(|entry| matches!(entry.fault, Fault::AwaitReady { .. }));
+    activity.ended_when_ready = ready.is_some_and(|entry| entry.at >= nanos(report.virtual_time)).into();
     activity.runs.with_vacuous_history =
         evidence_of(run).any(|(_, evidence)| matches!(evidence, Evidence::NeedsOperations(_))).into();
     let faults_applied = activity.faults.values().sum();
@@ -304,6 +307,11 @@ fn is_telling(count: u64, runs: Runs) -> bool {
 }
 
 fn idleness(summary: &Summary) -> Option<Inconclusive> {
+    if summary.seeds > 0 && summary.activity.ended_when_ready == summary.seeds {
+        let text =
+            "every run ended as soon as its hosts were ready. Add clients, faults, or stop = time_limit(\"10s\")";
+        return Some(Inconclusive::new(Gap::Idle, text));
+    }
     let Handlers { message, timer, request, .. } = summary.activity.handlers;
     let cause = if summary.activity.ended_at_zero == summary.seeds {
         "every run ended at 0 s with timers or messages pending, because all peers were done at their start"

@@ -28,8 +28,8 @@ pub(crate) struct ActivityRecorder {
     /// For each peer that is a program: its name, and whether it is running.
     programs: BTreeMap<u32, (String, bool)>,
     omitted: BTreeSet<String>,
-    /// The hashes of the commands that have succeeded.
-    commands: BTreeSet<u64>,
+    /// The host and the hash of each command that has succeeded.
+    commands: BTreeSet<(u32, u64)>,
     names: Names,
 }
 
@@ -108,7 +108,7 @@ impl ActivityRecorder {
             INVOKED => self.begun.invoke((peer, note.value), &note.text, self.has_restarted),
             name @ (RETURNED | FAILED) => self.begun.complete((peer, note.value), name == RETURNED),
             LABEL => self.names.insert(peer, &note.text),
-            COMMAND_SUCCEEDED => _ = self.commands.insert(note.value),
+            COMMAND_SUCCEEDED => _ = self.commands.insert((peer, note.value)),
             OMITTED => _ = self.omitted.insert(note.text.clone()),
             PROGRAM => _ = self.programs.insert(peer, (note.text.clone(), note.value == 1)),
             _ => {}
@@ -126,9 +126,13 @@ pub(crate) fn activity_of<P: Simulable, F: Layout<P>>(shards: &[Shard<P, F>], ha
         let table = if has_calls { &recorder.calls } else { &recorder.begun };
         let mut part = Activity { handlers: recorder.handlers, ..table.activity.clone() };
         part.omitted.clone_from(&recorder.omitted);
-        let commands = shard.timeline.iter().filter_map(|scheduled| calls::command_in(&scheduled.fault));
-        for text in commands.filter(|_| shard.shared.file_system.is_some()) {
-            part.commands.insert(text.into(), recorder.commands.contains(&hash(&text)).into());
+        for scheduled in shard.timeline.iter().filter(|_| shard.shared.file_system.is_some()) {
+            let Some(text) = calls::command_in(&scheduled.fault) else { continue };
+            let names = names_of(shards);
+            for peer in (1..=shard.shared.peers).filter(|peer| scheduled.names(*peer)) {
+                let has_succeeded = recorder.commands.contains(&(peer, hash(&text)));
+                part.commands.insert(format!("at {}, {text}", names.of(peer)), has_succeeded.into());
+            }
         }
         // Every shard sees every call.
         if has_calls && !shard.is_first() {
