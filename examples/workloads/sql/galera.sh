@@ -1,0 +1,20 @@
+# Starts a member of a Galera cluster, as MariaDB's systemd unit does. The arguments are options of mariadbd.
+set -e
+for folder in $(echo "$PATH" | tr : ' '); do
+    provider=$folder/../lib/galera/libgalera_smm.so
+    [ ! -e "$provider" ] || break
+done
+set -- --defaults-file="$(dirname "$0")/mariadb.cnf" --wsrep-on --wsrep-provider="$provider" "$@"
+
+if [ ! -e started ]; then
+    # All members begin with the same rows, as if from one backup, which spares them a state transfer.
+    cluster=11111111-1111-1111-1111-111111111111
+    printf 'version: 2.1\nuuid: %s\nseqno: 1\nsafe_to_bootstrap: 1\n' $cluster >data/grastate.dat
+    touch started
+    sync
+    [ "$(uname -n)" != a ] || set -- "$@" --wsrep-new-cluster
+    exec mariadbd "$@" --wsrep-start-position=$cluster:1
+fi
+
+mariadbd "$@" --wsrep-recover 2>/run/recovery.log || { cat /run/recovery.log; exit 1; }
+exec mariadbd "$@" --wsrep-start-position="$(sed -n 's/.*Recovered position: //p' /run/recovery.log)"

@@ -1,0 +1,43 @@
+# Needs psycopg2, and PostgreSQL 10 or newer with amcheck on PATH. Debian has it in /usr/lib/postgresql/VERSION/bin.
+
+# None of these weakens a promise. The first value is the default.
+SETTINGS = {
+    "shared_buffers": ["4MB", "512kB"],
+    "wal_level": ["replica", "minimal", "logical"],
+    "wal_compression": ["off", "on"],
+    "wal_log_hints": ["off", "on"],
+    "wal_sync_method": ["fdatasync", "open_datasync"],
+    "autovacuum": ["on", "off"],
+    "vacuum_freeze_min_age": ["50000000", "5"],
+    "max_pred_locks_per_page": ["2", "50"],
+}
+
+# A power cut can leave the lock file empty, and PostgreSQL then refuses to start until it is removed.
+POSTGRES = "rm -f data/postmaster.pid; exec postgres -D data " + " ".join(["-c %s={%s}" % (it, it) for it in SETTINGS])
+
+SESSIONS = ["c1", "c2", "c3", "c4", "c5"]
+
+experiment(
+    title = "PostgreSQL",
+    about = "Transactions at each isolation level, two-phase commits, index builds and maintenance, under all faults.",
+    protocol = servers(
+        [
+            # PostgreSQL aborts on purpose if it cannot sync a file or write its log.
+            host(
+                "db",
+                ["sh", "-c", POSTGRES],
+                setup = ["sh", "postgres_setup.sh"],
+                ready = "ready to accept connections",
+                restart = "on-failure",
+                may_die = True,
+            ),
+            hosts(SESSIONS, ["python3", "postgres_client.py"], client = True),
+        ],
+        workload = "postgres_workload.py",
+        disk_errors = True,
+    ),
+    parameters = [choice(name, values[0], choices = values) for name, values in SETTINGS.items()],
+    explore = SETTINGS,
+    network = latency(uniform = ("100us", "2ms")),
+    faults = [at("0s", clients(len(SESSIONS), "3s", timeout = "2s")), at("1s", nemesis("2s", settle = "100ms"))],
+)
