@@ -35,6 +35,11 @@ pub fn run(arguments: &[String]) -> Result<bool> {
 
     let mut outcomes = Vec::new();
     for benchmark in chosen {
+        if arguments.is_empty() && matches!(benchmark.program, Program::LongScript(_)) {
+            let skips = vec![format!("it takes hours; run `cargo xtask bench {}`", benchmark.name)];
+            outcomes.push(Outcome { name: benchmark.name, has_succeeded: true, skips });
+            continue;
+        }
         println!("\n== {}: {}", benchmark.name, benchmark.about);
         let mut command = command(benchmark);
         outcomes.push(measure(&mut runner, benchmark.name, command.args(options).env(PROGRAM, &binary))?);
@@ -61,10 +66,8 @@ fn named(name: &str) -> Result<&'static Benchmark> {
 fn command(benchmark: &Benchmark) -> Command {
     let mut command;
     match benchmark.program {
-        Program::Script(file) => {
-            command = Command::new("python3");
-            command.args(["-u", "-B"]).arg(format!("benches/programs/{file}"));
-        }
+        Program::Script(file) => command = python(&format!("benches/programs/{file}")),
+        Program::LongScript(file) => command = python(&format!("benches/{file}")),
         Program::Search(options) => {
             command = cargo();
             command.args(["bench", "--quiet", "--locked", "--profile=release"]);
@@ -76,6 +79,12 @@ fn command(benchmark: &Benchmark) -> Command {
             command.args(["bench", "--quiet", "--locked", "--package=rumormill-benches", "--bench", name, "--"]);
         }
     }
+    command
+}
+
+fn python(script: &str) -> Command {
+    let mut command = Command::new("python3");
+    command.args(["-u", "-B", script]);
     command
 }
 
@@ -161,6 +170,7 @@ mod tests {
         for benchmark in BENCHMARKS {
             match benchmark.program {
                 Program::Script(file) => assert!(root().join("benches/programs").join(file).is_file(), "{file}"),
+                Program::LongScript(file) => assert!(root().join("benches").join(file).is_file(), "{file}"),
                 Program::Bench(name) => assert!(manifest.contains(&format!("[[bench]]\nname = {name:?}")), "{name}"),
                 Program::Search(_) => {}
             }

@@ -1,6 +1,6 @@
 //! The benchmarks, in the order of docs/figures.md.
 
-use Program::{Bench, Script, Search};
+use Program::{Bench, LongScript, Script, Search};
 
 pub struct Benchmark {
     /// The name on the command line.
@@ -14,6 +14,8 @@ pub struct Benchmark {
 pub enum Program {
     /// A file in `benches/programs`.
     Script(&'static str),
+    /// A file in `benches` that takes hours, and so runs only if it is named.
+    LongScript(&'static str),
     /// `benches/bugs` with these options, compiled like the binary whose searches it stands for.
     Search(&'static [&'static str]),
     /// A target of `benches/Cargo.toml`. It links its peers, so the profile `bench` optimizes both sides alike.
@@ -38,6 +40,7 @@ pub const BENCHMARKS: &[Benchmark] = &[
     benchmark("tokio", Script("tokio_speed.py"), "tokio code, beside turmoil and madsim"),
     benchmark("programs", Script("supervised.py"), "the costs of whole programs in virtual time"),
     benchmark("servers", Script("servers.py"), "searches of whole programs, with and without snapshots"),
+    benchmark("server-bugs", LongScript("server-bugs/run.py"), "published bugs of real servers; takes hours"),
     benchmark("cluster", Script("cluster.py"), "the overhead of Slurm or SSH; takes ENGINE HOSTS SEEDS"),
     benchmark("store", Bench("servers"), "the store, beside Redis and etcd"),
     benchmark("communities", Bench("communities"), "set reconciliation, and signed messages beside pyipv8"),

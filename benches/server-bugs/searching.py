@@ -1,0 +1,148 @@
+"""Searches one version of a server with `rumormill explore`, and replays what it finds."""
+
+import contextlib
+import itertools
+import json
+import re
+import sys
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from measuring import RUMORMILL
+from metered import Metered
+
+LAST_SEED = 2**64 - 1
+# How `explore` announces a failure before it shrinks it.
+ANNOUNCEMENT = re.compile(r"^shrinking it; until then it is saved as (.*)\n", re.MULTILINE)
+# The CPU seconds for a replay, and for an interrupted search to end its run and write its report.
+GRACE = 300
+
+
+@dataclass
+class Failure:
+    # The CPU seconds of the whole search until it was announced.
+    cpu: float
+    # As it was announced, before shrinking.
+    violation: str
+    # The `failure` of `explore --json`.
+    shrunk: dict[str, Any]
+    shrinking_cpu: float
+
+    @property
+    def is_explained(self) -> bool:
+        lines = self.shrunk["explanation"]
+        return bool(lines) and not any(line.startswith("The run could not be explained") for line in lines)
+
+
+@dataclass
+class Outcome:
+    cpu: float = 0
+    # The runs that have ended.
+    seeds: int = 0
+    branches: int = 0
+    find: Failure | None = None
+    # The failures with other symptoms.
+    others: list[Failure] = field(default_factory=list)
+    # Why it is neither a find nor a pass.
+    error: str | None = None
+
+
+def violation_of(failure: dict[str, Any]) -> str:
+    if violation := failure["violation"]:
+        return f"violates {violation['property']}: {violation['text']}"
+    return f"outcome: {failure['outcome']}"
+
+
+def saved_violation(file: Path) -> str:
+    """The announcement has only the first line of a crash report. The saved experiment begins with all of it."""
+    comments = itertools.takewhile(lambda line: not line.startswith("# Saved by"), file.read_text().splitlines())
+    text = "\n".join(line[2:] for line in comments if line.startswith("#"))
+    return re.sub(r"^.*? with seed \d+ ", "", text).strip()
+
+
+def report_in(file: Path) -> dict[str, Any]:
+    """It is empty if the command died before it had written one."""
+    with contextlib.suppress(json.JSONDecodeError):
+        return dict(json.loads(file.read_text()))
+    return {}
+
+
+@dataclass
+class Subject:
+    """An experiment with one version of its server."""
+
+    experiment: Path
+    arguments: Sequence[str]
+    variables: Mapping[str, str]
+    # Where reports and failures are kept.
+    folder: Path
+
+    def start(self, output: Path, *arguments: str) -> contextlib.closing[Metered]:
+        self.folder.mkdir(parents=True, exist_ok=True)
+        return contextlib.closing(Metered([RUMORMILL, *arguments, "--threads=1", "--json"], self.variables, output))
+
+    def search(self, is_wanted: Callable[[str], bool], first_seed: int, budget: float, shrinking: float) -> Outcome:
+        """Goes on past other failures until a wanted one is found. Only that one is shrunk."""
+        outcome = Outcome()
+        while outcome.cpu < budget:
+            report, failure = self.explore(outcome, is_wanted, first_seed, budget, shrinking)
+            if failure is None:
+                break
+            print(f"  after {failure.cpu:.0f} CPU s: {failure.violation[:200]}", file=sys.stderr)
+            if is_wanted(failure.violation):
+                outcome.find = failure
+                break
+            outcome.others.append(failure)
+            # A failure in a branch can belong to a seed before the last one that was tried.
+            first_seed = max(failure.shrunk["seed"] + 1, first_seed + report["held"])
+        if not outcome.seeds and not outcome.error:
+            outcome.error = "no run ended within the budget"
+        return outcome
+
+    def explore(
+        self, outcome: Outcome, is_wanted: Callable[[str], bool], first_seed: int, budget: float, shrinking: float
+    ) -> tuple[dict[str, Any], Failure | None]:
+        """Runs one `explore`, and adds its work to `outcome`. Returns its report, and a failure within the budget."""
+        output = self.folder / f"from-seed-{first_seed}.json"
+        options = [f"--seeds={first_seed}..{LAST_SEED}", f"--failures={self.folder}", *self.arguments]
+        with self.start(output, "explore", str(self.experiment), *options) as command:
+            announcement = next(filter(None, map(ANNOUNCEMENT.search, command.run_for(budget - outcome.cpu))), None)
+            searching_cpu, is_in_time = command.cpu, bool(announcement) or command.has_ended
+            violation = None
+            if announcement:
+                # The file is gone if shrinking is already over.
+                with contextlib.suppress(FileNotFoundError):
+                    violation = saved_violation(self.folder / announcement[1])
+                if violation is None or is_wanted(violation):
+                    command.wait(shrinking)
+            command.interrupt()
+            command.wait(GRACE)
+        output.with_suffix(".log").write_text(command.errors)
+
+        outcome.cpu += searching_cpu
+        report = report_in(output)
+        if "summary" not in report:
+            outcome.error = str(report.get("error") or command.errors.strip() or "the search left no report")
+            return report, None
+        outcome.seeds += report["held"]
+        outcome.branches += report["summary"]["branches"]
+        if (shrunk := report["failure"]) and is_in_time:
+            outcome.seeds += shrunk["branched_at_s"] is None
+            return report, Failure(outcome.cpu, violation or violation_of(shrunk), shrunk, command.cpu - searching_cpu)
+        if shrunk:
+            outcome.error = f"just after the budget, a run {violation_of(shrunk)}"
+        elif obstacle := report["nondeterminism"] or report["inconclusive"]:
+            outcome.error = obstacle["text"]
+        return report, None
+
+    def replays(self, failure: Failure) -> bool:
+        """Whether the saved experiment ends with the very violation that the search reported."""
+        output = self.folder / "replay.json"
+        with self.start(output, "run", failure.shrunk["file"], "--no-record") as command:
+            command.wait(GRACE)
+        report = report_in(output)
+        violations = report.get("violations") or [None]
+        replayed = [violation_of({"violation": it, "outcome": report.get("outcome")}) for it in violations]
+        return violation_of(failure.shrunk) in replayed
