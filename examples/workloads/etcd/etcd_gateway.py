@@ -55,18 +55,22 @@ class Connection:
         taken, _, self.buffer = self.buffer.partition(end)
         return taken
 
-    def request(self, line: str, headers: Json, body: str = "") -> tuple[int, bytes]:
-        """Returns the status and the body of an HTTP response."""
+    def take_chunk(self) -> bytes:
+        size = int(self.take_until(b"\r\n"), 16)
+        return self.take(size + len(b"\r\n"))[:size] if size else b""
+
+    def post(self, path: str, headers: Json, body: str = "") -> None:
         fields = "".join(f"{name}: {value}\r\n" for name, value in headers.items() if value)
-        self.socket.sendall(f"{line} HTTP/1.1\r\nHost: etcd\r\n{fields}\r\n{body}".encode())
+        self.socket.sendall(f"POST /v3/{path} HTTP/1.1\r\nHost: etcd\r\n{fields}\r\n{body}".encode())
+
+    def response(self) -> tuple[int, bytes]:
+        """Returns the status and the body."""
         head = self.take_until(b"\r\n\r\n").lower()
         status = int(head.split()[1])
         if b"transfer-encoding: chunked" not in head:
             length = head.partition(b"content-length:")[2].split()
             return status, self.take(int(length[0]) if length else 0)
-        content = b""
-        while size := int(self.take_until(b"\r\n"), 16):
-            content += self.take(size + 2)[:size]
+        content = b"".join(iter(self.take_chunk, b""))
         while self.take_until(b"\r\n"):
             pass  # These are trailers.
         return status, content
@@ -101,7 +105,8 @@ class Member:
         body = json.dumps(request)
         headers = {"Authorization": self.token, "Content-Length": len(body)}
         try:
-            status, content = connection.request(f"POST /v3/{path}", headers, body)
+            connection.post(path, headers, body)
+            status, content = connection.response()
         except OSError:
             connection.socket.close()
             self.connection = None
@@ -116,44 +121,30 @@ class Member:
 
 
 class Stream(Connection):
-    """A WebSocket, which is how the gateway offers a stream in both directions."""
-
-    TEXT_FRAME, CLOSE_FRAME, FINAL, MASKED = 1, 8, 0x80, 0x80
-    SHORT_LENGTH, LONG_LENGTH = 126, 127
+    """A request and a response that both go on in chunks."""
 
     def __init__(self, member: Member, path: str) -> None:
         member.connect()
         super().__init__(member.address)
-        headers = {
-            "Connection": "Upgrade",
-            "Upgrade": "websocket",
-            "Sec-WebSocket-Version": 13,
-            "Sec-WebSocket-Key": encode("sixteen letters."),
-            "Sec-WebSocket-Protocol": member.token,
-        }
-        status, content = self.request(f"GET /v3/{path}", headers)
-        if status != 101:
-            raise Refused(content.decode())
+        # Go answers before the end of a request only if the connection will not be used again.
+        self.post(path, {"Authorization": member.token, "Transfer-Encoding": "chunked", "Connection": "close"})
+        self.head = b""
 
     def send(self, **request: object) -> None:
-        # With this padding one form of the length suffices, and a mask of zeros changes nothing.
-        body = json.dumps(request).encode().ljust(self.SHORT_LENGTH)
-        head = bytes([self.FINAL | self.TEXT_FRAME, self.MASKED | self.SHORT_LENGTH])
-        self.socket.sendall(head + len(body).to_bytes(2, "big") + bytes(4) + body)
+        body = json.dumps(request)
+        self.socket.sendall(f"{len(body):x}\r\n{body}\r\n".encode())
 
     def next_message(self) -> Json | None:
         """Does not wait, unless a message has begun to arrive."""
         if not self.buffer and not select.select([self.socket], [], [], 0)[0]:
             return None
-        content, kind = b"", 0
-        while not kind & self.FINAL:
-            kind, length = self.take(2)
-            if kind == self.FINAL | self.CLOSE_FRAME:
-                raise ConnectionError("closed by the server")
-            if length >= self.SHORT_LENGTH:
-                length = int.from_bytes(self.take(8 if length == self.LONG_LENGTH else 2), "big")
-            content += self.take(length)
-        if not content.startswith(b'{"result"'):
-            raise Refused(content.decode())
-        message: Json = json.loads(content)["result"]
+        self.head = self.head or self.take_until(b"\r\n\r\n")
+        if not self.head.startswith(b"HTTP/1.1 200") or b"chunked" not in self.head:
+            raise Refused(self.head.decode())
+        line = b""
+        while not line.endswith(b"\n") and (chunk := self.take_chunk()):
+            line += chunk
+        if not line.startswith(b'{"result"'):
+            raise Refused(line.decode())
+        message: Json = json.loads(line)["result"]
         return message

@@ -1,12 +1,13 @@
 """What a history reveals of etcd's store. Every answer names its revision, so no order has to be searched for."""
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Any, NamedTuple, TypeVar
 
 from rumormill.checks import Call, Lease, Read, Write
 
 History = Sequence[Call]
+T = TypeVar("T")
 
 
 class Row(NamedTuple):
@@ -42,6 +43,19 @@ class Response(NamedTuple):
     progress: int = 0
 
 
+def shared(derive: Callable[[History], Iterable[T]]) -> Callable[[History], list[T]]:
+    """Keeps the last result, since one check after another asks about the same history."""
+    last: tuple[History, list[T]] = ([], [])
+
+    def remembering(history: History) -> list[T]:
+        nonlocal last
+        if history is not last[0]:
+            last = history, last[1] if history == last[0] else list(derive(history))
+        return last[1]
+
+    return remembering
+
+
 def having(history: History, field: str) -> list[Call]:
     return [it for it in history if it.ok and field in it.result]
 
@@ -65,6 +79,7 @@ def changed(call: Call) -> dict[str, str | None]:
     return {key: value for key, value in attempted(call).items() if value or key in present}
 
 
+@shared
 def writes(history: History) -> Iterator[Write]:
     for call in history:
         if call.ok:
@@ -73,6 +88,7 @@ def writes(history: History) -> Iterator[Write]:
             yield from (Write(call, it) for it in attempted(call).items())
 
 
+@shared
 def states(history: History) -> Iterator[State]:
     for call in having(history, "rows"):
         revision = call.result.get("of", call.result["revision"])
@@ -82,11 +98,13 @@ def states(history: History) -> Iterator[State]:
             yield State(call, revision, call.value["keys"], by_key(call.result["after"]))
 
 
+@shared
 def responses(history: History) -> list[Response]:
     polls = sorted(having(history, "responses"), key=lambda it: it.end)
     return [Response(call, **it) for call in polls for it in call.result["responses"]]
 
 
+@shared
 def sightings(history: History) -> list[tuple[Call, Row]]:
     """Each different row that a read or a watch has returned, with the first such call."""
     rows = [(it.call, row) for it in states(history) for row in it.rows.values()]
@@ -101,6 +119,7 @@ def single_reads(history: History) -> list[Read]:
     return [Read(call, [row.entry()]) for call, row in sightings(history)]
 
 
+@shared
 def watch_reads(history: History) -> Iterator[tuple[Response, Read]]:
     """Each response, as a read of the whole revisions since that of its watch's previous event."""
     next_revisions: dict[str, int] = {}
