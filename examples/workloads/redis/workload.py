@@ -1,0 +1,115 @@
+"""What Redis Cluster promises, although it replicates asynchronously and so may lose writes in a failover.
+
+The final calls succeed only once all nodes agree on each shard's primary, and its replicas have its data.
+"""
+
+import random
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+History = list[Any]
+
+NODES = 6
+# One hash tag in each shard.
+TAGS = ["b", "c", "a"]
+# This tag's slot is resharded. An interrupted move needs an operator's repair, so less is checked for it.
+MOVING = "moving"
+
+# `@` stands for the hash tag, `#` for the call's id, and `?` for a small number.
+WRITES = [
+    ["SET @string #", "APPEND @string #", "SETRANGE @string ? x", "EXPIRE @string 9999", "PERSIST @string"],
+    ["INCRBY @number ?", "INCRBYFLOAT @number 0.?", "RENAME @number @string", "UNLINK @number"],
+    ["RPUSH @list # ?", "LPOP @list", "LTRIM @list 0 ?", "RPOPLPUSH @list @list", "SORT @set STORE @list"],
+    ["SADD @set # ?", "SPOP @set", "SPOP @set 2", "SREM @set ?"],
+    ["HSET @hash ? #", "HINCRBYFLOAT @hash ? 0.1", "HDEL @hash ?"],
+    ["ZADD @sorted ? #", "ZINCRBY @sorted 0.1 ?", "ZPOPMIN @sorted", "ZUNIONSTORE @sorted 2 @sorted @set"],
+    [
+        "XADD @stream * id #",
+        "XADD @stream MAXLEN ~ ? * id #",
+        "XGROUP CREATE @stream group 0 MKSTREAM",
+        "XREADGROUP GROUP group reader? COUNT 1 STREAMS @stream >",
+    ],
+]
+UPKEEP = ["BGREWRITEAOF", "BGSAVE", "CLIENT KILL TYPE replica", "SCRIPT FLUSH"]
+FAILOVERS = ["CLUSTER FAILOVER", "CLUSTER FAILOVER", "CLUSTER FAILOVER FORCE", "CLUSTER FAILOVER TAKEOVER"]
+
+final_calls = [(f, {"tag": tag}) for f in ("converge", "read") for tag in TAGS]
+think_time = 0.05
+
+
+class Mix(NamedTuple):
+    tags: list[str]
+    writes: list[str]
+    maintenance: list[str]
+    reshards: bool
+
+
+def mix() -> Mix:
+    tags = random.sample(TAGS, random.randint(1, len(TAGS)))
+    writes = [line for kind in random.sample(WRITES, random.randint(1, 4)) for line in kind]
+    # A replica need not know that its primary is moving a slot, so an operator does not fail over meanwhile.
+    reshards = random.random() < 0.4
+    maintenance = [it for it in UPKEEP + ([] if reshards else FAILOVERS) if random.random() < 0.4]
+    return Mix(tags, writes, maintenance, reshards)
+
+
+def operation(id: int, mix: Mix) -> tuple[str, dict[str, object]]:
+    weights = {"append": 8, "read": 3, "change": 8, "peek": 2}
+    weights |= {"maintain": 2 * bool(mix.maintenance), "reshard": mix.reshards}
+    (f,) = random.choices(list(weights), list(weights.values()))
+    if f == "maintain":
+        return f, {"node": random.randrange(NODES), "line": random.choice(mix.maintenance)}
+    if f == "reshard":
+        return f, {"tag": MOVING, "to": random.choice(TAGS)}
+    tag = random.choice(mix.tags)
+    if f == "change":
+        templates = random.choices(mix.writes, k=random.randint(1, 3))
+        lines = [it.replace("#", str(id)).replace("?", str(random.randint(1, 6))) for it in templates]
+        return f, {"tag": tag, "id": id, "lines": lines, "script": random.random() < 0.3}
+    if mix.reshards and f != "peek":
+        tag = random.choice([tag, MOVING])
+    return f, {"tag": tag, "id": id} if f == "append" else {"tag": tag}
+
+
+def reads_with_appends(history: History) -> Iterator[tuple[Any, History]]:
+    for read in (it for it in history if it.f == "read" and it.ok):
+        yield read, [it for it in history if it.f == "append" and it.value["tag"] == read.value["tag"]]
+
+
+def losses(history: History) -> Iterator[tuple[Any, Any]]:
+    """Each read with each append that it lacks, although that was acknowledged before."""
+    for read, appends in reads_with_appends(history):
+        for it in appends:
+            if it.ok and it.end < read.start and it.value["id"] not in read.result["ids"]:
+                yield read, it
+
+
+def check_durable(history: History) -> None:
+    """With `appendfsync always`, a primary keeps its acknowledged writes until there is a failover."""
+    for read, append in losses(history):
+        if read.result["reign"] and read.value["tag"] != MOVING:
+            assert read.result["reign"] != append.result["reign"], f"lost without a failover: {append}, {read}"
+
+
+def check_maintenance_loses_nothing(history: History) -> None:
+    """Without faults, neither resharding nor a manual failover loses a write."""
+    for read, append in losses(history):
+        assert read.result["has_faults"], f"lost without a fault: {append}, {read}"
+
+
+def check_applied_once(history: History) -> None:
+    """A write takes effect at most once, and not at all if it is refused."""
+    for read, appends in reads_with_appends(history):
+        ids = read.result["ids"]
+        assert len(ids) == len(set(ids)), f"an element is there twice: {read}"
+        unexpected = set(ids) - {it.value["id"] for it in appends if it.type != "fail"}
+        assert not unexpected, f"{sorted(unexpected)} was refused or never appended: {read}"
+
+
+def check_exact_copies(history: History) -> None:
+    """Transactions and scripts are atomic, and have the same effect on a replica and after a restart."""
+    first: dict[tuple[str, str | None], tuple[int, Any]] = {}
+    for call in (it for it in history if it.f in ("change", "peek", "converge") and it.ok):
+        for version, checksum in call.result:
+            expected, earlier = first.setdefault((call.value["tag"], version), (checksum, call))
+            assert checksum == expected, f"the data after change {version} differ: {earlier}, {call}"
