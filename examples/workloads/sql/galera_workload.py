@@ -15,9 +15,9 @@ __all__ = [
     "think_time",
 ]
 
-# Between members the first committer wins, and nothing is serializable. So `book` and `batch` have no promise.
+# Between members the first committer wins, and nothing is serializable. So the calls that need it are left out.
 LEVELS = {"read_committed": "list-append read-committed", "repeatable_read": "list-append snapshot-isolation"}
-OPERATIONS = {name: weight for name, weight in WEIGHTS.items() if name not in ("book", "batch")}
+OPERATIONS = {name: weight for name, weight in WEIGHTS.items() if name not in ("book", "batch", "flags")}
 
 CLUSTER_MAINTENANCE = [
     "set global wsrep_desync = on; do sleep(0.05); set global wsrep_desync = off",

@@ -27,6 +27,7 @@ INDEXES = {"id": "primary", "tag": "items_tag", "owner": "owner"}
 class Mariadb(Session):
     concatenation = "concat(elements, ' {element}')"
     upserts = ("insert into {table} values {row} on duplicate key update elements = {longer}",)
+    insert_flag = "insert ignore into flags values ({key})"
     read_locks = ("for update", "lock in share mode")
 
     def __init__(self, host: str) -> None:

@@ -12,6 +12,7 @@ WEIGHTS = {
     "lists": 8,
     "change": 6,
     "rows": 3,
+    "flags": 3,
     "bank": 2,
     "book": 1,
     "batch": 1,
@@ -21,7 +22,12 @@ WEIGHTS = {
     "reconnect": 0.2,
 }
 
-MODELS = {"rows": "set", "bank": f"bank accounts={ACCOUNTS} total={ACCOUNTS * BALANCE}", "batch": "register"}
+MODELS = {
+    "rows": "set",
+    "bank": f"bank accounts={ACCOUNTS} total={ACCOUNTS * BALANCE}",
+    "batch": "register",
+    "flags": "multi-register",
+}
 
 FINAL_CALLS = [(f, None) for f in ["ticket", "dump", "rows.read", "bank.read", "batch.read", "audit"]]
 
@@ -75,6 +81,8 @@ def operation(id: int, mix: Mix) -> str | tuple[str, Any]:
     match kind := one_of(mix.weights):
         case "lists":
             return f"{mix.level}.txn", list_steps(id, mix)
+        case "flags":
+            return "flags.txn", flag_steps(mix)
         case "change":
             templates = [one_of(mix.changes) for _ in range(random.randint(1, mix.most_steps))]
             return kind, fill("; ".join(templates), id, mix)
@@ -103,10 +111,18 @@ def list_steps(id: int, mix: Mix) -> list[list[Any]]:
     return [[kind, key(id, mix), None if kind == "r" else id * 10 + step] for step, kind in enumerate(kinds)]
 
 
+def flag_steps(mix: Mix) -> list[list[Any]]:
+    """A flag is 1 while its row exists. Unlike a list, it is also deleted."""
+    steps = random.choices(
+        [("read", None), ("write", 1), ("write", None)], [2, 1, 1], k=random.randint(1, mix.most_steps)
+    )
+    return [[kind, random.randrange(mix.keys), value] for kind, value in steps]
+
+
 def fill(template: str, id: int, mix: Mix) -> list[str]:
     scratch = -random.randint(1, mix.busy_rows)
     shared = {
-        "table": random.choice(["items", "items", "accounts", "batch", "bookings", f"lists_{mix.level}"]),
+        "table": random.choice(["items", "items", "accounts", "batch", "bookings", "flags", f"lists_{mix.level}"]),
         "scratch": scratch,
         "item": item(scratch),
         "items": ", ".join(item(scratch - offset) for offset in range(random.choice([1, 8]))),

@@ -54,6 +54,7 @@ class Postgres(Session):
 
     def __init__(self, host: str) -> None:
         super().__init__()
+        psycopg2.extensions.set_wait_callback(wait)
         self.host = host
         self.suspects_orphans = False
 
@@ -131,7 +132,6 @@ class Postgres(Session):
 
 
 if __name__ == "__main__":
-    psycopg2.extensions.set_wait_callback(wait)
     session = Postgres("db")
     with suppress(Error):
         session.connect()

@@ -23,6 +23,7 @@ def statements() -> list[str]:
         "insert into items values " + ", ".join(item(id) for id in range(-SCRATCH_ROWS, 0)),
         "create table bookings (id int primary key, slot int)",
         "create index bookings_slot on bookings (slot)",
+        "create table flags (id int primary key)",
         "create table batch (id int primary key, version int, size int, body text)",
     ]
 

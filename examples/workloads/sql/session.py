@@ -34,6 +34,7 @@ class Session(ABC):
     snapshot = "repeatable_read"
     concatenation = "{table}.elements || ' {element}'"
     upserts: Sequence[str] = ("insert into {table} values {row} on conflict (id) do update set elements = {longer}",)
+    insert_flag = "insert into flags values ({key}) on conflict do nothing"
     read_locks: Sequence[str] = ()
     paths: Sequence[Path] = (("id", "id > -9999"), ("tag", "tag >= 0"), ("id, tag", "tag >= 0"), ("id", "owner >= 0"))
 
@@ -106,8 +107,8 @@ class Session(ABC):
             self.close()
 
     def perform(self, f: str, value: Any) -> object:
-        if f.endswith(".txn"):
-            return self.lists(f.removesuffix(".txn"), value)
+        if (level := f.removesuffix(".txn")) in LEVELS:
+            return self.lists(level, value)
         method = getattr(self, f.replace(".", "_"))
         return method() if value is None else method(value)
 
@@ -191,6 +192,33 @@ class Session(ABC):
     def dump(self) -> dict[str, list[int]]:
         rows = self.run(" union all ".join(f"select '{level}', id, elements from lists_{level}" for level in LEVELS))
         return {f"{level} {key}": list(map(int, elements.split())) for level, key, elements in rows}
+
+    def flags_txn(self, steps: list[list[Any]]) -> list[list[Any]]:
+        results = []
+        with self.transaction("serializable"):
+            for kind, key, value in steps:
+                with self.step():
+                    if kind == "read":
+                        value = 1 if self.read_flag(key) else None
+                    else:
+                        self.write_flag(key, bool(value))
+                results.append([kind, key, value])
+        return results
+
+    def write_flag(self, key: int, is_set: bool) -> bool:
+        """Returns whether that has changed it."""
+        self.run(self.insert_flag.format(key=key) if is_set else f"delete from flags where id = {key}")
+        return self.changed_rows > 0
+
+    def read_flag(self, key: int) -> bool:
+        """An application also learns whether a row exists from the number of rows that a write has changed."""
+        if self.chance(0.5):
+            return bool(self.run(f"select id from flags where id = {key}"))
+        guess = self.chance(0.5)
+        if not self.write_flag(key, guess):
+            return guess
+        self.write_flag(key, not guess)
+        return not guess
 
     def change(self, statements: list[str]) -> None:
         with self.transaction():
@@ -278,7 +306,7 @@ class Session(ABC):
     def contents(self) -> set[tuple[object, ...]]:
         tables = {f"lists_{level}": "id, elements" for level in LEVELS}
         tables |= {"items": "id, owner, tag, hits, length(body)"}
-        tables |= dict.fromkeys(["accounts", "bookings", "tickets"], "*")
+        tables |= dict.fromkeys(["accounts", "bookings", "flags", "tickets"], "*")
         return {
             (table, *row) for table, columns in tables.items() for row in self.run(f"select {columns} from {table}")
         }
