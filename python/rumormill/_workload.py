@@ -17,6 +17,11 @@ import traceback
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
+THINK_TIME_MAX = 3600
+
+# A model is a property, and would hide another of the same name.
+TAKEN_NAMES = "check(?![a-z])|(all|none|recovers|no_error|no_storm|valid_history)$"
+
 
 class Operation(NamedTuple):
     """A call and its outcome."""
@@ -49,31 +54,66 @@ class Workload:
     def load(self, path: str) -> None:
         sys.path.insert(0, os.path.dirname(path))
         self.names = runpy.run_path(path, run_name="workload")
-        self.model, self.draw = self.names.get("model"), self.names.get("operation")
+        self.draw = self.names.get("operation")
+        self.mix_seed: int | None = None
+        self.think_time: float | None = None
+
+    def read_models(self) -> dict[str, str]:
+        """Returns the models by their names. That of `model` is empty."""
+        model, models = self.names.get("model"), self.names.get("models", {})
+        if not isinstance(model, (str, type(None))):
+            raise Mistake('needs a text as its model, as in model = "set"')
+        if not (isinstance(models, dict) and all(isinstance(it, str) for it in [*models, *models.values()])):
+            raise Mistake('needs a dict of texts as its models, as in models = {"rows": "set"}')
+        for name in models:
+            if not re.fullmatch("[a-z_]{1,30}", name) or re.match(TAKEN_NAMES, name):
+                raise Mistake(f'cannot name a model {name!r}; choose another of small letters and "_", such as "rows"')
+        return {**({"": model} if model else {}), **models}
 
     def describe(self) -> dict[str, object]:
         checks = {name: it for name, it in self.names.items() if is_check(name, it)}
-        if not isinstance(self.model, (str, type(None))):
-            raise Mistake('needs a text as its model, as in model = "set"')
-        if not self.model and not (self.draw and checks):
+        self.models = self.read_models()
+        final_calls = self.names.get("final_calls", [])
+        if not (isinstance(final_calls, (tuple, list)) and all(map(is_call, final_calls))):
+            raise Mistake('needs a list of pairs as its final_calls, as in final_calls = [("read", None)]')
+        if not self.models and not (self.draw and checks):
             raise Mistake('needs operation(id) and check(history), or a model such as model = "set"')
         for name, it in self.names.items():
             if inspect.isfunction(it) and list(inspect.signature(it).parameters) == ["history"] and not checks:
                 raise Mistake(f"has no check, so {name}(history) would never be called; name it check_{name}")
         described = [(name, (inspect.getdoc(it) or name).partition("\n")[0]) for name, it in checks.items()]
-        return {"model": self.model, "has_operation": bool(self.draw), "checks": described}
+        calls = [{"f": f, "value": value} for f, value in final_calls]
+        return {"models": list(self.models.items()), "final_calls": calls, "checks": described}
 
-    def operation(self, seed: int, id: int) -> dict[str, object] | None:
-        def draw() -> object:
+    def choose_mix(self, seed: int) -> float | None:
+        """Calls the file's `mix` for a run, and returns that run's think time."""
+        if seed != self.mix_seed:
+            self.mix_seed = None
             random.seed(seed)
-            return self.names["operation"](id)
+            # What `operation` and `think_time` get as their last argument.
+            self.mix = [self.names["mix"]()] if "mix" in self.names else []
+            pause = self.names.get("think_time")
+            pause = pause(*self.mix) if callable(pause) else pause
+            if not (pause is None or (isinstance(pause, (int, float)) and 0 < pause <= THINK_TIME_MAX)):
+                raise Mistake(f"has the think_time {pause!r}; it must be above 0, and at most {THINK_TIME_MAX} seconds")
+            self.mix_seed, self.think_time = seed, pause
+        return self.think_time
 
+    def operation(self, mix_seed: int, seed: int, id: int) -> dict[str, object] | str:
+        """Returns a call, or the name of the model that is to draw one."""
+
+        def draw() -> Any:
+            random.seed(seed)
+            call = self.draw(id, *self.mix) if self.draw else None
+            return random.choice(list(self.models)) if call is None and self.models else call
+
+        self.choose_mix(mix_seed)
         call = draw()
         if call != draw():
             raise Mistake("has an operation() that depends on more than its id and the functions of `random`")
-        if call is None and self.model:
-            return None
-        if not (isinstance(call, (tuple, list)) and len(call) == 2 and isinstance(call[0], str)):
+        if isinstance(call, str) and call in self.models:
+            return call
+        if not is_call(call):
             raise Mistake(f'has an operation() that returned {call!r}; return a pair such as ("add", id)')
         return {"f": call[0], "value": call[1]}
 
@@ -91,6 +131,10 @@ class Workload:
         if not isinstance(verdict, (bool, type(None))):
             raise Mistake(f"has a {name}() that returned {verdict!r}; use assert, or return True or False")
         return f"{name} returned False" if verdict is False else None
+
+
+def is_call(value: object) -> bool:
+    return isinstance(value, (tuple, list)) and len(value) == 2 and isinstance(value[0], str)
 
 
 def is_check(name: str, value: object) -> bool:

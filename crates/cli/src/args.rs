@@ -63,6 +63,9 @@ pub(crate) struct Choice {
     /// Check this property instead of the experiment's; also accepts all and none
     #[arg(long, value_name = "PROPERTY")]
     pub(crate) check: Vec<String>,
+    /// Do not check this property, to look past a known bug; repeatable
+    #[arg(long, value_name = "PROPERTY")]
+    pub(crate) skip_check: Vec<String>,
     /// Stop the run at this time on its own clock
     #[arg(long, value_name = "DURATION")]
     pub(crate) time_limit: Option<String>,

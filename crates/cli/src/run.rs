@@ -242,7 +242,11 @@ pub(crate) fn chosen(choice: &Choice) -> Result<Order, Failure> {
     };
     let time_limit = choice.time_limit.as_ref().map(span).transpose()?;
     let threads = choice.threads.unwrap_or(1);
-    Ok(Order { values, time_limit, threads, check: check(&choice.check), ..Order::new(&choice.experiment) })
+    let mut check = check(&choice.check);
+    if check.as_ref().is_none_or(|listed| !listed.is_empty()) {
+        choice.skip_check.iter().for_each(|name| check.get_or_insert_default().push(format!("-{name}")));
+    }
+    Ok(Order { values, time_limit, threads, check, ..Order::new(&choice.experiment) })
 }
 
 /// Converts the values of `--check` to property names. `None` means that the experiment's own list applies.

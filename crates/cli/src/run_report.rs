@@ -191,7 +191,7 @@ fn missed_faults(file: &RunFile, names: &Names, assessment: Option<&Assessment>)
     let faults = || file.plan.faults.iter().filter(|timed| !timed.fault.is_scaffolding());
     let late = faults().filter(|timed| timed.at.as_secs_f64() > file.virtual_seconds).count();
     let is_aimed = |timed: &&Timed| match timed.fault {
-        Fault::FaultPoint { .. } => timed.at.as_secs_f64() <= file.virtual_seconds,
+        Fault::FaultPoint { .. } | Fault::Strike { .. } => timed.at.as_secs_f64() <= file.virtual_seconds,
         _ => timed.fault.is_adaptive(),
     };
     let aimed: Vec<&Timed> = assessment.iter().flat_map(|it| &it.unapplied).filter(is_aimed).collect();

@@ -183,6 +183,20 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.host.planned_command()
     }
 
+    /// Returns the sites whose visits the simulator must hear of in this activation.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn watched_sites(&self) -> crate::plan::SiteSet {
+        self.host.watched_sites()
+    }
+
+    /// Says that this host has come to one of those, and returns what strikes it there.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn visit_site(&self, site: &str) -> Option<crate::plan::Strike> {
+        self.host.visit_site(site)
+    }
+
     /// In `on_stop` of a graceful stop, keeps the peer running until it [halts](Context::halt).
     #[doc(hidden)]
     pub fn delay_stop(&mut self) {

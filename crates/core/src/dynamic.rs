@@ -69,6 +69,12 @@ pub trait Hosted: Protocol {
         None
     }
 
+    /// See [`Launch::servers`].
+    fn tested_servers(config: &Self::Config) -> Option<crate::plan::Servers> {
+        let _ = config;
+        None
+    }
+
     /// See [`Launch::config`].
     ///
     /// # Errors
@@ -110,6 +116,10 @@ impl<P: Launch> Hosted for P {
 
     fn client_think_time(config: &P::Config) -> Option<crate::Duration> {
         P::think_time(config)
+    }
+
+    fn tested_servers(config: &P::Config) -> Option<crate::plan::Servers> {
+        P::servers(config)
     }
 
     fn reconfigure(config: &P::Config, parameters: &Parameters) -> Result<P::Config, ParameterError> {
@@ -295,6 +305,10 @@ impl<T: Threading> Hosted for Dynamic<T> {
 
     fn client_think_time(config: &Config<T>) -> Option<crate::Duration> {
         config.0.think_time()
+    }
+
+    fn tested_servers(config: &Config<T>) -> Option<crate::plan::Servers> {
+        config.0.servers()
     }
 
     fn reconfigure(config: &Config<T>, parameters: &Parameters) -> Result<Config<T>, ParameterError> {

@@ -171,6 +171,19 @@ pub trait Host {
         None
     }
 
+    /// See [`Context::watched_sites`](crate::Context::watched_sites).
+    #[doc(hidden)]
+    fn watched_sites(&self) -> crate::plan::SiteSet {
+        Default::default()
+    }
+
+    /// See [`Context::visit_site`](crate::Context::visit_site).
+    #[doc(hidden)]
+    fn visit_site(&self, site: &str) -> Option<crate::plan::Strike> {
+        let _ = site;
+        None
+    }
+
     /// See [`Context::delay_stop`](crate::Context::delay_stop).
     #[doc(hidden)]
     fn delay_stop(&self) {}

@@ -58,6 +58,13 @@ pub trait Launch: Protocol {
         None
     }
 
+    /// Returns what else the simulator must know if the peers are the hosts of servers and their clients.
+    #[doc(hidden)]
+    fn servers(config: &Self::Config) -> Option<crate::plan::Servers> {
+        let _ = config;
+        None
+    }
+
     /// Returns the statechart to draw. Peers report their states with [`Context::enter`](crate::Context::enter).
     #[must_use]
     fn chart() -> Option<Chart> {

@@ -4,6 +4,7 @@
 mod machine;
 mod nemesis;
 mod network;
+mod sites;
 mod targeting;
 pub mod words;
 
@@ -14,10 +15,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::property::Gap;
 #[doc(hidden)]
-pub use machine::{Ending, SharedStart, Situation};
+pub use machine::{Ending, Servers, SharedStart, Situation};
 pub use machine::{FileSystemModel, STOP_TIMEOUT};
 pub use nemesis::{Clients, FaultKind, FinalReads, Nemesis};
 pub use network::{Conditions, Latency, Matrix, NatKind, Network, Regions};
+pub use sites::Strike;
+#[doc(hidden)]
+pub use sites::{Hazards, SiteKind, SiteSet, template_of};
 pub use targeting::{Intercept, Messages, Trigger};
 
 /// A run's fault plan: network and disk models, scheduled faults and churn.
@@ -257,6 +261,15 @@ pub enum Fault {
         /// The program and its arguments.
         command: Vec<String>,
     },
+    /// Strikes once, when one of the hosts of servers next comes to a site.
+    Strike {
+        /// The affected hosts.
+        peers: Peers,
+        /// The site, such as `before fsync /host/wal/#.log`.
+        site: String,
+        /// What happens there.
+        strike: Strike,
+    },
 }
 
 /// The default `timeout` of [`Fault::Sessions`].
@@ -298,12 +311,20 @@ pub enum DiskFault {
 }
 
 impl Fault {
+    /// Whether it is only armed at its time, and happens when a peer next comes to its fault point or site.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn waits_for_a_visit(&self) -> bool {
+        matches!(self, Self::FaultPoint { .. } | Self::Strike { .. })
+    }
+
     /// Returns whether only the simulator can apply this fault.
     #[must_use]
     pub fn is_simulator_only(&self) -> bool {
-        use Fault::{Disk, DropInFlight, FaultPoint, Intercept, Nat, Reseed, Shutdown, Wait};
+        use Fault::{Disk, DropInFlight, Intercept, Nat, Reseed, Shutdown, Wait};
         matches!(self, Shutdown { .. } | Disk { .. } | Intercept { .. } | Nat { .. } | DropInFlight | Wait)
-            || matches!(self, FaultPoint { .. } | Reseed { .. } | Self::AwaitReady { .. } | Self::SetCommand { .. })
+            || self.waits_for_a_visit()
+            || matches!(self, Reseed { .. } | Self::AwaitReady { .. } | Self::SetCommand { .. })
             || self.is_setting()
             || self.needs_director()
     }

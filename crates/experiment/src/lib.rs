@@ -6,6 +6,7 @@
 //! input is reported as a [`Problem`] with its location.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod combinations;
 mod deprecated;
 mod describe;
 mod expression;
@@ -148,12 +149,7 @@ impl Experiment {
         let chosen = self.with_current_names(chosen);
         let explore = language::define(&self.file(), &self.source).map(|definition| definition.explore);
         let open = explore.into_iter().flatten().filter(|(name, _)| !chosen.contains_key(name));
-        open.fold(vec![chosen.clone()], |variants, (name, values)| {
-            let with = |value: &serde_json::Value, variant: &Values| {
-                variant.clone().into_iter().chain([(name.clone(), value.clone())]).collect()
-            };
-            values.iter().flat_map(|value| variants.iter().map(|variant| with(value, variant))).collect()
-        })
+        combinations::of(&chosen, &Vec::from_iter(open))
     }
 
     /// Returns `values` with deprecated parameter names replaced by the names that the file declares.

@@ -4,7 +4,7 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use rumormill_core::plan::{
-    Churn, Conditions, DiskFate, DiskFault, Fault, Intercept, Latency, Messages, Peers, Timed, Trigger,
+    Churn, Conditions, DiskFate, DiskFault, Fault, Intercept, Latency, Messages, Peers, Strike, Timed, Trigger,
 };
 use rumormill_core::property::Gap;
 use rumormill_core::{Topology, Value};
@@ -316,6 +316,13 @@ fn fault(fault: &Fault, hosts: &[String]) -> String {
         Fault::FileSystem(model) => format!("file_system({})", quote(model.name())),
         Fault::SharedStart { until, seeds } => format!("shared_start({}, seeds = {seeds})", span(*until)),
         Fault::AwaitReady { peers } => format!("await_ready({})", named(peers)),
+        Fault::Strike { peers, site, strike } => {
+            let extent = match strike {
+                Strike::FlipBit(place) | Strike::Truncate(place) => format!(", place = {place}"),
+                _ => strike.length().map(|length| format!(", during = {}", span(length))).unwrap_or_default(),
+            };
+            format!("strike({}, {}, {}{extent})", named(peers), quote(site), quote(strike.name()))
+        }
         Fault::SetCommand { peers, command } => {
             format!("set_command({}, {})", named(peers), crate::program::literal(&command.clone().into()))
         }

@@ -219,7 +219,7 @@ impl FileSystem {
         if path.is_empty() { b"/".into() } else { path }
     }
 
-    fn name(&self, node: Node) -> String {
+    pub(crate) fn name(&self, node: Node) -> String {
         self.path_of(node).escape_ascii().to_string()
     }
 

@@ -18,6 +18,7 @@ mod prelude;
 mod process;
 mod scheduler;
 mod signal;
+mod sites;
 mod socket;
 mod strace;
 mod synthetic;
@@ -32,6 +33,7 @@ mod wait;
 use std::collections::BTreeSet;
 
 use rumormill_core::Rng;
+use rumormill_core::plan::SiteSet;
 
 use crate::driver::{Clocks, Effects, Input};
 use crate::fs::{FileSystem, Node};
@@ -85,6 +87,9 @@ pub struct Kernel {
     exits: Vec<Exit>,
     /// What the program has done that is not simulated, if no call of it was there to refuse.
     refusal: Option<&'static str>,
+    watched: SiteSet,
+    /// The monotonic time until which a fault leaves the disk no space.
+    disk_full_until: u64,
     call_log: Option<Box<strace::CallLog>>,
 }
 

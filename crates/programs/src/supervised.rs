@@ -14,6 +14,7 @@ mod declared;
 mod environment;
 mod etc;
 mod events;
+mod function_sites;
 mod guest;
 mod harness;
 mod hosted;

@@ -6,6 +6,12 @@ use rumormill_trace::Violation;
 
 use rumormill_experiment::{ALL_PROPERTIES as ALL, Problem, did_you_mean};
 
+/// Precedes the name of a property that is not to be checked.
+pub(crate) const EXCEPT: char = '-';
+
+/// The property that comes with a plan's final reads.
+pub(crate) const RECOVERS: &str = "recovers";
+
 /// Returns the names of the `wanted` properties without duplicates, in the protocol's order.
 /// A property can be given by its name or its label.
 ///
@@ -13,7 +19,9 @@ use rumormill_experiment::{ALL_PROPERTIES as ALL, Problem, did_you_mean};
 /// When a name is not among the `known` properties. The error suggests the closest name.
 pub fn resolve(wanted: &[String], known: &[PropertyLine]) -> Result<Vec<String>, Problem> {
     let names: Vec<&str> = known.iter().map(|one| one.name).collect();
-    for name in wanted.iter().filter(|name| *name != ALL) {
+    let excepted = || wanted.iter().filter_map(|name| name.strip_prefix(EXCEPT));
+    let listed = wanted.iter().map(String::as_str).filter(|name| *name != ALL && !name.starts_with(EXCEPT));
+    for name in listed.chain(excepted().filter(|name| *name != RECOVERS)) {
         if select(name, &names).is_none() {
             let next = match did_you_mean(name, names.iter().flat_map(|&known| [known, label(known)])) {
                 Some(suggestion) => format!("did you mean {}?", label(suggestion)),
@@ -23,7 +31,8 @@ pub fn resolve(wanted: &[String], known: &[PropertyLine]) -> Result<Vec<String>,
         }
     }
     let is_wanted = |known: &&str| wanted.iter().any(|name| name == ALL || select(name, &names) == Some(*known));
-    Ok(names.iter().copied().filter(is_wanted).map(String::from).collect())
+    let is_kept = |known: &&str| excepted().all(|name| select(name, &names) != Some(*known));
+    Ok(names.iter().copied().filter(is_wanted).filter(is_kept).map(String::from).collect())
 }
 
 /// Converts a violation to the form stored in `run.json`.

@@ -16,7 +16,7 @@ use rumormill_sim::{Report, Settings};
 use rumormill_trace::Violation;
 use serde::Serialize;
 
-use super::order::complete_plan;
+use super::order::{check_mode, complete_plan};
 use super::saved::{self, Run, save};
 use super::variants::Variants;
 use super::{Mode, Order, Resolved, Runnable, Workbench};
@@ -362,8 +362,12 @@ impl Workbench {
             return Err(Problem::field("as", "only simulations can be explored").into());
         }
         let experiment = self.gallery.find(&order.experiment)?;
-        let resolve =
-            |values| Resolved::of(experiment.clone(), Order { values, threads: 1, ..order.clone() }, &self.registry);
+        check_mode(&experiment, order)?;
+        let protocol = self.registry.protocol_of(&experiment)?;
+        let resolve = |values| {
+            let order = Order { values, threads: 1, ..order.clone() };
+            Resolved::with_protocol(experiment.clone(), None, order, &self.registry, &*protocol)
+        };
         let (valid, invalid): (Vec<_>, Vec<_>) =
             experiment.variants(&order.values).into_iter().map(resolve).partition(Result::is_ok);
         let all = if valid.is_empty() { invalid } else { valid };

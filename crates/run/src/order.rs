@@ -131,15 +131,22 @@ impl Resolved {
     fn validate(
         experiment: Experiment,
         saved: Option<&Setup>,
-        mut order: Order,
+        order: Order,
         registry: &Registry,
     ) -> Result<Self, Problems> {
-        if !experiment.modes.contains(&order.mode) {
-            let modes: Vec<_> = experiment.modes.iter().map(|mode| mode.name()).collect();
-            let message = format!("{} does not run as {}", experiment.name, order.mode);
-            return Err(Problem::field("as", message).next(format!("choose: {}", modes.join(", "))).into());
-        }
+        check_mode(&experiment, &order)?;
         let protocol = registry.protocol_of(&experiment)?;
+        Self::with_protocol(experiment, saved, order, registry, &*protocol)
+    }
+
+    /// The rest of `validate`. Loading a program takes long, so the variants of a search share that.
+    pub(super) fn with_protocol(
+        experiment: Experiment,
+        saved: Option<&Setup>,
+        mut order: Order,
+        registry: &Registry,
+        protocol: &dyn Runnable,
+    ) -> Result<Self, Problems> {
         order.values = experiment.with_current_names(&order.values);
         let mut setup = experiment.resolve(&order.values)?;
         if experiment.is_python_default() && protocol.lacks_workload(&setup.parameters) {
@@ -157,8 +164,15 @@ impl Resolved {
             }
             setup.stop.time_limit = time_limit;
         }
-        complete_plan(&mut setup.plan, &experiment, &*protocol);
-        if order.check.as_ref().unwrap_or(&experiment.check).is_empty() {
+        complete_plan(&mut setup.plan, &experiment, protocol);
+        // With only exceptions, the rest is as in the experiment.
+        if let Some(check) =
+            order.check.as_mut().filter(|it| it.first().is_some_and(|it| it.starts_with(checks::EXCEPT)))
+        {
+            check.splice(..0, experiment.check.clone());
+        }
+        let check = order.check.as_ref().unwrap_or(&experiment.check);
+        if check.is_empty() || check.iter().any(|name| name.strip_prefix(checks::EXCEPT) == Some(checks::RECOVERS)) {
             setup.plan.allow(&[Gap::NoRecovery]);
         }
         if setup.plan.file_system().is_some() && !protocol.may_have_machines() {
@@ -170,6 +184,11 @@ impl Resolved {
         if setup.plan.faults.iter().any(|it| is_for_servers(&it.fault)) && !protocol.program().is_some_and(is_whole) {
             let message = "only the hosts of servers(..) have a command line, or get ready";
             return Err(Problem::field("experiment", message).next("remove `command` and await_ready()").into());
+        }
+        let are_servers = protocol.program().is_some_and(|it| it.kind == ProgramKind::Servers);
+        if setup.plan.faults.iter().any(|it| matches!(it.fault, Fault::Strike { .. })) && !are_servers {
+            let message = "only the hosts of servers(..) have sites";
+            return Err(Problem::field("experiment", message).next("replace strike() by when(..)").into());
         }
         let resolved = Self { order, experiment, setup };
         if protocol.program().is_some_and(|program| program.kind == ProgramKind::Reporter) {
@@ -232,6 +251,15 @@ impl Resolved {
             ..RunFile::default()
         }
     }
+}
+
+pub(super) fn check_mode(experiment: &Experiment, order: &Order) -> Result<(), Problems> {
+    if !experiment.modes.contains(&order.mode) {
+        let modes: Vec<_> = experiment.modes.iter().map(|mode| mode.name()).collect();
+        let message = format!("{} does not run as {}", experiment.name, order.mode);
+        return Err(Problem::field("as", message).next(format!("choose: {}", modes.join(", "))).into());
+    }
+    Ok(())
 }
 
 /// Aims an experiment's plan at the protocol's peers, and adds its defaults.

@@ -40,13 +40,18 @@ impl Size {
 pub(super) struct Variants {
     /// The variants to search, assigned to seeds round-robin.
     searched: Vec<Resolved>,
+    /// Whether the experiment asks for shared starts. The seeds of one then need the same variant.
+    follows_starts: bool,
     /// Variants derived by shrinking.
     derived: Mutex<Vec<Resolved>>,
 }
 
 impl Variants {
     pub(super) fn new(searched: Vec<Resolved>) -> Self {
-        Self { searched, derived: Mutex::default() }
+        let as_written = searched.first().and_then(|first| first.experiment.resolve(&first.order.values).ok());
+        let follows_starts = as_written.is_some_and(|setup| setup.plan.shared_start(0).is_some());
+        let searched = if follows_starts { most_varied_first(searched) } else { searched };
+        Self { searched, follows_starts, derived: Mutex::default() }
     }
 
     pub(super) fn count(&self) -> u64 {
@@ -54,7 +59,8 @@ impl Variants {
     }
 
     pub(super) fn of_seed(&self, seed: u64) -> &Resolved {
-        &self.searched[(seed % self.count()) as usize]
+        let start = self.searched[0].setup.plan.shared_start(seed).filter(|_| self.follows_starts);
+        &self.searched[(start.map_or(seed, |start| start.seed) % self.count()) as usize]
     }
 
     /// Returns the variant whose parameters match `settings`, or else the variant assigned to the seed in `settings`.
@@ -87,6 +93,20 @@ impl Variants {
         }
         all
     }
+}
+
+/// Orders variants so that each has few pairs of values in common with earlier ones. A search sees only a few starts.
+fn most_varied_first(mut rest: Vec<Resolved>) -> Vec<Resolved> {
+    let overlap = |one: &Resolved, other: &Resolved| {
+        one.order.values.iter().filter(|(name, value)| other.order.values.get(*name) == Some(value)).count().pow(2)
+    };
+    let mut ordered = Vec::new();
+    while let Some(next) =
+        (0..rest.len()).min_by_key(|&at| ordered.iter().map(|it| overlap(it, &rest[at])).sum::<usize>())
+    {
+        ordered.push(rest.remove(next));
+    }
+    ordered
 }
 
 /// Returns shrinking candidates for a parameter's value, smallest first.

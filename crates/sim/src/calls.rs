@@ -35,7 +35,7 @@ pub(crate) fn kind_of(text: &str) -> String {
     }
     let json = text.starts_with(['{', '[', '"']).then(|| serde_json::from_str::<Value>(text).ok()).flatten();
     let name = json.as_ref().map_or(text, |json| tag(json).unwrap_or_default());
-    let word = name.chars().take_while(|letter| letter.is_alphabetic() || "-_".contains(*letter));
+    let word = name.chars().take_while(|letter| letter.is_alphabetic() || "-_.".contains(*letter));
     Some(word.take(KIND_CHARS_MAX).collect::<String>()).filter(|word| !word.is_empty()).unwrap_or("other".into())
 }
 

@@ -6,11 +6,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use rumormill_core::plan::{Fault, FaultKind, Intercept, Messages, Peers, Timed, Trigger};
+use rumormill_core::plan::{Fault, FaultKind, Intercept, Messages, Peers, Servers, SiteSet, Timed, Trigger};
 use rumormill_core::rng::mix;
 use rumormill_core::trace::COMPLETED;
 use rumormill_core::{Rng, time::nanos};
 
+mod aims;
 mod answers;
 mod clients;
 mod episodes;
@@ -22,6 +23,7 @@ mod readiness;
 mod schedulers;
 mod swarm;
 
+pub(crate) use aims::Aimed;
 use clients::ActiveClients;
 use final_reads::ActiveFinalReads;
 pub(crate) use ghosts::GhostCommand;
@@ -102,6 +104,7 @@ pub(crate) struct Director {
     seed: u64,
     peers: u32,
     has_sessions: bool,
+    servers: Option<Servers>,
     /// The rest of the plan, until the hosts are ready.
     readiness: Option<Readiness>,
     /// The seed of the latest reseeding, and whether episodes have followed it. Delayed generators begin with these.
@@ -155,12 +158,14 @@ impl Director {
         faults: &[&Timed],
         readiness: Option<Readiness>,
         has_sessions: bool,
+        servers: Option<Servers>,
     ) -> Self {
         let Settings { seed, peers, ref plan, .. } = *settings;
         let mut director = Self {
             seed,
             peers,
             has_sessions,
+            servers,
             readiness,
             reseeding: (seed, false),
             shared_until: plan.shared_start(seed).map(|start| start.until),
@@ -181,7 +186,9 @@ impl Director {
         for &timed in faults {
             if let Fault::FinalReads(reads) = timed.fault.clone() {
                 let from = nanos(timed.at).max(1);
-                director.final_reads = Some(ActiveFinalReads::new(reads, from, plan.is_adaptive(), seed, peers));
+                let mut reads = ActiveFinalReads::new(reads, from, plan.is_adaptive(), seed, peers);
+                reads.declared.extend(director.servers.iter().flat_map(|servers| servers.final_calls.clone()));
+                director.final_reads = Some(reads);
             } else {
                 director.add(timed.clone());
             }
@@ -197,11 +204,12 @@ impl Director {
         match fault {
             Fault::Nemesis(mut nemesis) => {
                 nemesis.kinds.retain(|&kind| !has_sessions || kind != FaultKind::Duplicate);
-                self.nemeses.push(ActiveNemesis::new(nemesis, nanos(at), seed, peers, has_sessions));
+                let nemesis = ActiveNemesis::new(nemesis, nanos(at), seed, peers, has_sessions);
+                self.nemeses.push(nemesis.aiming(self.servers.as_ref().map(|servers| servers.hazards), seed));
             }
             Fault::Clients(clients) => {
                 self.decided.push((nanos(at + clients.duration + clients.timeout), Fault::Wait));
-                self.clients.push(ActiveClients::new(&clients, from, seed, peers));
+                self.clients.push(ActiveClients::new(&clients, from, seed, peers, self.servers.is_some()));
             }
             Fault::When { trigger, peers, nth, faults } => {
                 self.triggers.push(Armed { from: nanos(at), trigger, peers, nth, remaining: nth, faults });
@@ -426,6 +434,24 @@ impl Director {
     /// Returns whether a nemesis makes this fault point fire. The answer depends on nothing that the run changes.
     pub(crate) fn fires(&self, time: u64, peer: u32, point: &str) -> bool {
         self.nemeses.iter().any(|nemesis| nemesis.fires(time, peer, point))
+    }
+
+    fn nemeses_at(&self, time: u64) -> impl Iterator<Item = &ActiveNemesis> {
+        self.nemeses.iter().filter(move |nemesis| nemesis.window().contains(&time))
+    }
+
+    /// Returns the sites of a host at which a nemesis may strike.
+    pub(crate) fn watched_sites(&self, time: u64, peer: u32) -> SiteSet {
+        self.nemeses_at(time).map(|nemesis| nemesis.aims.watched(time, peer)).fold(SiteSet::default(), SiteSet::union)
+    }
+
+    /// Decides whether one does. [`Director::visited`] must follow, after the activation.
+    pub(crate) fn aim_at(&self, time: u64, peer: u32, site: &str) -> Option<Aimed> {
+        self.nemeses_at(time).find_map(|nemesis| nemesis.aims.decide(time, peer, site, nemesis.window().end))
+    }
+
+    pub(crate) fn visited(&mut self, time: u64, peer: u32, site: &str, aimed: Option<Aimed>) {
+        self.nemeses.iter_mut().for_each(|nemesis| nemesis.aims.visited(time, peer, site, aimed));
     }
 
     /// Takes the nemeses' new instructions about ghosts.

@@ -66,8 +66,9 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
         engine.shards.iter_mut().for_each(|shard| shard.plan(&timeline));
         if !adaptive.is_empty() || readiness.is_some() {
             let has_sessions = engine.shards[0].sessions.is_some();
+            let servers = P::tested_servers(&engine.shards[0].config);
             engine.shards[0].director =
-                Some(Box::new(Director::new(&engine.settings, &adaptive, readiness, has_sessions)));
+                Some(Box::new(Director::new(&engine.settings, &adaptive, readiness, has_sessions, servers)));
             engine.shards[0].direct(|_, _| {});
         }
         engine
@@ -225,7 +226,10 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
 /// Returns whether a fault requires a single shard. The director, settings and fault points span several peers, and the
 /// order of an intercepted message among simultaneous ones would depend on the sharding.
 pub(crate) fn needs_one_shard(fault: &Fault) -> bool {
-    fault.needs_director() || fault.is_setting() || matches!(fault, Fault::Intercept { .. } | Fault::FaultPoint { .. })
+    fault.needs_director()
+        || fault.is_setting()
+        || fault.waits_for_a_visit()
+        || matches!(fault, Fault::Intercept { .. })
 }
 
 /// A recorded run with more peers than this emits its trace events after each bucket.

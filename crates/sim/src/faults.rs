@@ -80,6 +80,7 @@ impl ScheduledFault {
                 | Fault::DropInFlight
                 | Fault::Nat { .. }
                 | Fault::FaultPoint { .. }
+                | Fault::Strike { .. }
                 | Fault::Reseed { .. }
         ) && !self.fault.is_scaffolding()
     }

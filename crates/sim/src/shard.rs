@@ -264,7 +264,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Appends a fault to the timeline and schedules it.
     pub(crate) fn add_fault(&mut self, scheduled: Arc<ScheduledFault>) {
         let place = self.timeline.len() as u32;
-        if let Fault::FaultPoint { .. } = scheduled.fault {
+        if scheduled.fault.waits_for_a_visit() {
             self.fault_points.arm(place, &scheduled);
         } else {
             self.calendar.push(scheduled.at, Event::planned(0, CauseOf::<P, F>::default(), Input::Fault(place)));

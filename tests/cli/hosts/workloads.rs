@@ -93,3 +93,36 @@ fn a_mistake_in_a_workload_gives_no_verdict() {
         simulate(folder.path(), "w.py", "pass").expect(2).expect_stderr(&["w.py", error]);
     }
 }
+
+const MIXED: &str = r#"
+import random
+from rumormill.checks import one_of
+
+models = {"red": "set", "blue": "set"}
+final_calls = [("red.read", None), ("blue.read", None), ("audit", None)]
+think_time = 0.1
+
+def mix():
+    return {random.choice(list(models)): 1}
+
+def operation(id, mix):
+    return one_of(mix) + ".add", id
+
+def check_mix(history):
+    assert len({it.f for it in history if it.f.endswith(".add")}) <= 1
+"#;
+
+#[test]
+fn each_seed_draws_a_mix_of_models_which_are_checked_apart() {
+    let folder = folder();
+    fs::write(folder.path().join("mixed.py"), MIXED).unwrap();
+    let sets = "return items.append((f[0], value)) if value else [it for color, it in items if color == f[0]";
+    simulate(folder.path(), "mixed.py", &format!("{sets}]")).expect(0);
+    let explore = |options| rumormill(folder.path(), &format!("explore t.star --seeds 1..6 {options}"));
+    explore("").expect(0).expect_stdout(&["red.add", "blue.add", "audit 12 invoked"]);
+
+    simulate(folder.path(), "mixed.py", &format!("{sets} != 'b']"));
+    explore("").expect(1).expect_stdout(&["blue", "lost"]);
+    explore("--skip-check blue").expect(0);
+    explore("--skip-check bleu").expect(2).expect_stderr(&["unknown property"]);
+}

@@ -79,6 +79,7 @@ export type Fault =
   | { reseed: { peers: Peers; seed: number } }
   | { await_ready: { peers: Peers } }
   | { set_command: { peers: Peers; command: string[] } }
+  | { strike: { peers: Peers; site: string; strike: Strike } }
   | { join: { peers: Peers } }
   | { request: { peers: Peers; text: string } }
   | { set: { parameters: Record<string, Parameter> } };
@@ -120,3 +121,13 @@ export function save(
 ): Promise<{ name: string; file: string; source: string }> {
   return request(`${runUrl(run)}/save`, post(as));
 }
+
+/** What happens to a host at a site. */
+export type Strike =
+  | "fail"
+  | { stall: Span }
+  | { slow: Span }
+  | { freeze: Span }
+  | { fill_disk: Span }
+  | { flip_bit: number }
+  | { truncate: number };

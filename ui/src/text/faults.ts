@@ -1,6 +1,6 @@
 // Describes the faults in a run's plan, in the lab's wording, and parses user-entered durations.
 
-import type { Conditions, DiskFault, Fault, Parameter, Peers, Span } from "../api/faults";
+import type { Conditions, DiskFault, Fault, Parameter, Peers, Span, Strike } from "../api/faults";
 import { secondsOf } from "../api/faults";
 import { sidesOf } from "../model/partition";
 import { exact, plural } from "./format";
@@ -208,6 +208,8 @@ export function describeFault(fault: Fault, size = Number.POSITIVE_INFINITY): st
   if ("await_ready" in fault) return "the plan waits until the hosts are ready";
   if ("set_command" in fault)
     return `the command of ${describePeers(fault.set_command.peers)} is now ${fault.set_command.command.join(" ")}`;
+  if ("strike" in fault)
+    return `at ${describePeers(fault.strike.peers)}, ${describeStrike(fault.strike.strike)} ${fault.strike.site}`;
   if ("join" in fault) return clause(fault.join.peers, ["join", "joins"]);
   if ("request" in fault)
     return clause(fault.request.peers, ["receive", "receives"], ` request: ${fault.request.text}`);
@@ -226,4 +228,14 @@ function describeDiskFault(fault: DiskFault): string {
   if ("lose_tail" in fault) return `last commits lost (${fault.lose_tail.commits})`;
   if ("lose_pending" in fault) return `crash, pending writes lost (${fault.lose_pending.writes})`;
   return fault.roll_back.detected ? "rolled back" : "rolled back undetected";
+}
+
+function describeStrike(strike: Strike): string {
+  const lasting = (what: string, span: Span) => `${what} for ${formatDuration(secondsOf(span))}`;
+  if (strike === "fail") return "the disk fails once";
+  if ("stall" in strike) return lasting("a thread stalls", strike.stall);
+  if ("slow" in strike) return lasting("a thread is slow", strike.slow);
+  if ("freeze" in strike) return lasting("all threads stop", strike.freeze);
+  if ("fill_disk" in strike) return lasting("the disk is full", strike.fill_disk);
+  return "flip_bit" in strike ? "a bit of the file flips" : "the file loses its end";
 }

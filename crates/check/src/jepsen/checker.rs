@@ -26,8 +26,8 @@ pub struct Checker {
     pub(super) max_transfer: u32,
     /// For `queue`: whether no element may be delivered twice.
     pub is_exactly_once: bool,
-    /// In a simulation: whether the clients also have operations of their own, which the model does not see.
-    pub has_other_operations: bool,
+    /// In a simulation whose clients also have operations that the model does not see: what the `f` of its own start with.
+    pub prefix: Option<String>,
     /// The initial value of every register, string or counter. For transactions, it may be a map from key to value.
     pub initial: Datum,
     /// For `rw-register`: whether each key's versions follow real time (Elle's `linearizable-keys?`). Implied by strict
@@ -75,7 +75,7 @@ impl Checker {
             accounts: 4,
             max_transfer: 5,
             is_exactly_once: false,
-            has_other_operations: false,
+            prefix: None,
             initial: Datum::Nil,
             has_linearizable_keys: false,
             has_sequential_keys: false,

@@ -119,6 +119,7 @@ impl Checker {
             }
             _ => ("add", unique),
         };
+        let f = [self.prefix.as_deref().unwrap_or_default(), f].concat();
         format!("#{id} {}", serde_json::json!({ "f": f, "value": value }))
     }
 
@@ -242,7 +243,7 @@ impl Analysis {
 impl Recorder {
     fn of_model(&self) -> Cow<'_, History> {
         let mut history = Cow::Borrowed(&self.history);
-        if self.checker.has_other_operations {
+        if self.checker.prefix.is_some() {
             history.to_mut().operations.retain(|it| self.checker.model.functions().contains(&&*it.f));
         }
         history
@@ -251,8 +252,13 @@ impl Recorder {
 
 impl Monitor for Recorder {
     fn event(&mut self, event: &Event) -> Result<(), String> {
+        let known = self.history.operations.len();
         // Record an update's argument as its value, and ignore the value in the reply.
-        self.history.observe(event, |operation| operation.is_read() || operation.f == "txn")
+        self.history.observe(event, |operation| operation.is_read() || operation.f == "txn")?;
+        if let Some((invoked, prefix)) = self.history.operations.get_mut(known).zip(self.checker.prefix.as_ref()) {
+            invoked.f = invoked.f.strip_prefix(prefix).unwrap_or_default().into();
+        }
+        Ok(())
     }
 
     fn end(&mut self) -> Result<(), String> {
@@ -271,6 +277,10 @@ impl Monitor for Recorder {
 
     fn evidence(&self) -> Evidence {
         let history = self.of_model();
+        // A seed may leave a part of its workload out.
+        if self.checker.prefix.is_some() && history.operations.iter().all(Operation::is_read) {
+            return Evidence::seen_if(false);
+        }
         let successes = history.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
         let observes = |f: &str| !["write", "put", "append", "add", "transfer", "enqueue"].contains(&f);
         match Evidence::of_history(successes.map(|it| (observes(&it.f), !it.is_read()))) {

@@ -120,6 +120,7 @@ pub trait AnyConfig<T: Threading> {
     fn draw_operation(&self, rng: &mut Rng, id: u64) -> Option<String>;
     fn list_operations(&self, id: u64) -> Option<Vec<String>>;
     fn think_time(&self) -> Option<Duration>;
+    fn servers(&self) -> Option<crate::plan::Servers>;
     fn reconfigure(&self, parameters: &Parameters) -> Result<Config<T>, ParameterError>;
     fn parse_request(&self, text: &str) -> Option<Request>;
     fn decode_message(&self, bytes: &[u8]) -> Result<Message<T>, WireError>;
@@ -224,6 +225,10 @@ impl<P: Launch + 'static, T: Erase<P>> AnyConfig<T> for TypedConfig<P> {
 
     fn think_time(&self) -> Option<Duration> {
         P::think_time(&self.0)
+    }
+
+    fn servers(&self) -> Option<crate::plan::Servers> {
+        P::servers(&self.0)
     }
 
     fn reconfigure(&self, parameters: &Parameters) -> Result<Config<T>, ParameterError> {

@@ -63,6 +63,15 @@ pub struct Situation {
     pub shared_start: Option<SharedStart>,
 }
 
+/// What the simulator must know of a test of whole servers.
+#[derive(Clone, Debug, Default)]
+pub struct Servers {
+    /// What may happen to their disks.
+    pub hazards: super::Hazards,
+    /// The calls that their workload wants as its final reads, without ids.
+    pub final_calls: Vec<String>,
+}
+
 /// The [`Fault::SharedStart`] of one run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct SharedStart {

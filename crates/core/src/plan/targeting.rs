@@ -123,6 +123,7 @@ macro_rules! selections {
                 | Self::Reseed { peers, .. }
                 | Self::AwaitReady { peers }
                 | Self::SetCommand { peers, .. }
+                | Self::Strike { peers, .. }
                 | Self::FinalReads(super::FinalReads { peers, .. })
                 | Self::Clients(super::Clients { peers, .. }) => vec![peers],
                 Self::Nemesis(super::Nemesis { peers, lose_disks, .. }) => vec![peers, lose_disks],

@@ -103,6 +103,8 @@ impl Fault {
             Self::SharedStart { .. } => "shared_start",
             Self::AwaitReady { .. } => "await_ready",
             Self::SetCommand { .. } => "set_command",
+            Self::Strike { strike: super::Strike::Slow(_), .. } => "slow_thread",
+            Self::Strike { strike, .. } => strike.name(),
         }
     }
 }
@@ -198,6 +200,7 @@ impl fmt::Display for Fault {
             Self::EventLimit { events } => write!(f, "the run may have {events} events"),
             Self::SharedStart { until, seeds } => write!(f, "{seeds} seeds share the start, until {}", span(*until)),
             Self::AwaitReady { .. } => f.write_str("the plan waits until the hosts are ready"),
+            Self::Strike { peers, site, strike } => write!(f, "at {peers}, {strike} {site}"),
             Self::SetCommand { peers, command } => write!(f, "the command of {peers} is now {}", command.join(" ")),
         }
     }

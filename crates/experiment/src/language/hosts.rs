@@ -2,14 +2,14 @@
 
 use std::cell::RefCell;
 
-use rumormill_core::plan::{Fault, Peers, Timed};
+use rumormill_core::plan::{Fault, Peers, Strike, Timed};
 use starlark::collections::SmallMap;
 use starlark::environment::GlobalsBuilder;
 use starlark::starlark_module;
 use starlark::values::{Heap, Value};
 
 use super::data::Data;
-use super::functions::fault;
+use super::functions::{fault, time};
 use super::read;
 
 /// A plan can be written before its hosts. So a name first stands for a number from here on, beyond those of any peers.
@@ -82,6 +82,31 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
     /// Replaces the command with which hosts start from now on.
     fn set_command<'v>(peers: Value<'v>, command: Value<'v>) -> anyhow::Result<Data> {
         fault(Fault::SetCommand { peers: read::peers(peers)?, command: words(command)? })
+    }
+
+    /// Strikes once, when one of the hosts next comes to a site.
+    fn strike<'v>(
+        peers: Value<'v>,
+        site: &str,
+        action: &str,
+        #[starlark(require = named)] during: Option<&str>,
+        #[starlark(require = named)] place: Option<u32>,
+    ) -> anyhow::Result<Data> {
+        let strike = match (action, during.map(time).transpose()?, place) {
+            ("stall", Some(length), None) => Strike::Stall(length),
+            ("slow", Some(length), None) => Strike::Slow(length),
+            ("freeze", Some(length), None) => Strike::Freeze(length),
+            ("fill_disk", Some(length), None) => Strike::FillDisk(length),
+            ("fail", None, None) => Strike::Fail,
+            ("flip_bit", None, Some(place)) => Strike::FlipBit(place),
+            ("truncate", None, Some(place)) => Strike::Truncate(place),
+            _ => anyhow::bail!(
+                "{action:?} with these arguments is no strike; write \"stall\", \"slow\", \"freeze\" or \"fill_disk\" with \
+                 during = \"1s\", \"flip_bit\" or \"truncate\" with place = 80, or \"fail\" alone"
+            ),
+        };
+        strike.check_at(site).map_err(anyhow::Error::msg)?;
+        fault(Fault::Strike { peers: read::peers(peers)?, site: site.into(), strike })
     }
 
     /// Delays the rest of the plan until these hosts are ready.

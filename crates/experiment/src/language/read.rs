@@ -16,9 +16,6 @@ const REGIONS_MAX: usize = 100;
 /// Maximum number of parameters, and of entries in a list of strings.
 const ENTRIES_MAX: usize = 1_000;
 
-/// Maximum number of value combinations in `explore`.
-const COMBINATIONS_MAX: usize = 64;
-
 /// The alternative values to explore for each parameter.
 pub(crate) type Alternatives = Vec<(String, Vec<serde_json::Value>)>;
 
@@ -160,7 +157,7 @@ pub(super) fn explore(value: Option<Value<'_>>, parameters: &[Parameter]) -> any
     let serde_json::Value::Object(table) = value.to_json_value()? else {
         anyhow::bail!("explore must be a dict such as {{\"peers\": [3, 5]}}, not {}", describe(value));
     };
-    let (mut all, mut combinations) = (Vec::new(), 1_usize);
+    let mut all = Vec::new();
     for (name, values) in table {
         let parameter = parameters.iter().find(|parameter| parameter.name == name);
         let parameter =
@@ -169,13 +166,9 @@ pub(super) fn explore(value: Option<Value<'_>>, parameters: &[Parameter]) -> any
         for value in &values {
             parameter.read(value).map_err(|problem| anyhow::anyhow!("explore: {problem}"))?;
         }
-        combinations = combinations.saturating_mul(values.len());
+        anyhow::ensure!(!values.is_empty(), "explore: the list for {name} is empty; give it a value");
         all.push((name, values));
     }
-    anyhow::ensure!(
-        (1..=COMBINATIONS_MAX).contains(&combinations),
-        "explore has {combinations} combinations of values; there must be 1 to {COMBINATIONS_MAX}"
-    );
     all.sort_by(|(one, _), (other, _)| one.cmp(other));
     Ok(all)
 }

@@ -102,6 +102,15 @@ impl FileSystem {
         self.record(Event::Sync(node), &node.map_or("sync".into(), |node| format!("fsync {}", self.name(node))));
     }
 
+    /// Ends an `fsync` that began at this position. fsync(2) promises nothing for what other threads have written since.
+    pub(crate) fn end_sync(&mut self, node: Node, began: u64) {
+        let newer = || self.disk.unsynced().iter().rev().take_while(|it| it.position > began);
+        if self.is_of_0_1_2() || !newer().any(|it| it.change.nodes().any(|changed| changed == node)) {
+            return self.sync(Some(node));
+        }
+        self.record(Event::OvertakenSync(node, newer().count()), &format!("fsync {}", self.name(node)));
+    }
+
     /// Syncs a range, and leaves the rest of the file as it is.
     pub(crate) fn sync_range(&mut self, file: Node, range: Range<usize>) {
         if self.is_of_0_1_2() {

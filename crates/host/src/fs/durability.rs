@@ -26,6 +26,9 @@ pub(super) struct Unsynced {
     pub is_committed: bool,
     /// The data that must be kept for as long as the change can be lost.
     pub bytes: u64,
+    /// That of its record. Only a sync of the same life needs it.
+    #[serde(skip)]
+    pub position: u64,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -92,11 +95,15 @@ impl Disk {
         }
     }
 
-    /// Syncs one node, or all. A rename is atomic, so it brings the other directory along.
-    pub fn sync_node(&mut self, node: Option<Node>, current: &Image) {
+    /// Syncs one node, or all, apart from the `newer` latest changes. A rename is atomic, so it brings the other directory along.
+    pub fn sync_node(&mut self, node: Option<Node>, mut newer: usize, current: &Image) {
         let mut nodes = BTreeSet::new();
         nodes.extend(node);
         self.sync_changes(current, |Unsynced { change, .. }| {
+            if newer > 0 {
+                newer -= 1;
+                return false;
+            }
             let is_synced = node.is_none() || change.nodes().any(|node| nodes.contains(&node));
             if is_synced {
                 nodes.extend(change.nodes());
@@ -109,7 +116,7 @@ impl Disk {
     pub fn sync_pages(&mut self, file: Node, range: &Range<usize>, current: &Image) {
         let moves_blocks = |change: &Change| matches!(change, Change::Resize(..) | Change::Punch(..));
         if self.unsynced.iter().any(|it| it.change.subject() == file && moves_blocks(&it.change)) {
-            return self.sync_node(Some(file), current);
+            return self.sync_node(Some(file), 0, current);
         }
         let mut pages = pages_of(range);
         self.sync_changes(current, |it| {

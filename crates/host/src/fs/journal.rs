@@ -38,7 +38,12 @@ impl Record {
 
     /// Whether it makes all earlier records needless.
     pub(crate) fn is_checkpoint(&self) -> bool {
-        self.key.split_once(' ').is_some_and(|(_, text)| text == CHECKPOINT)
+        self.text() == CHECKPOINT
+    }
+
+    /// Returns its description.
+    pub(crate) fn text(&self) -> &str {
+        self.key.split_once(' ').map_or("", |(_, text)| text)
     }
 }
 
@@ -63,6 +68,8 @@ pub(super) enum Event {
     /// The same for the contents of such a file.
     CopyContents(Node, Contents),
     Checkpoint(Box<Checkpoint>),
+    /// An `fsync` that began before this many of the unsynced changes, and so does not cover them.
+    OvertakenSync(Node, usize),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -151,9 +158,10 @@ impl FileSystem {
     pub(super) fn apply(&mut self, event: Event) -> Vec<String> {
         match event {
             Event::Change(change, text, time) => self.apply_change(change, text, time),
-            Event::Sync(None) => self.disk.sync_node(None, &self.current),
-            Event::Sync(Some(node)) => {
-                self.disk.sync_node(Some(node), &self.current);
+            Event::Sync(None) => self.disk.sync_node(None, 0, &self.current),
+            Event::Sync(Some(node)) => return self.apply(Event::OvertakenSync(node, 0)),
+            Event::OvertakenSync(node, newer) => {
+                self.disk.sync_node(Some(node), newer, &self.current);
                 self.disk.commit(&self.ancestors(node).collect::<Vec<_>>());
             }
             Event::SyncRange(file, range) => {
@@ -209,7 +217,9 @@ impl FileSystem {
         if change.nodes().all(|node| self.inode(node).is_volatile) {
             self.disk.has_doomed_data = true;
         } else {
-            self.disk.add(Unsynced { change, text, time: time.into(), is_committed: false, bytes }, &self.current);
+            let unsynced =
+                Unsynced { change, text, time: time.into(), is_committed: false, bytes, position: self.position };
+            self.disk.add(unsynced, &self.current);
         }
     }
 

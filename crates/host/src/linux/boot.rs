@@ -142,6 +142,8 @@ impl Kernel {
             clocks: Clocks::default(),
             threads: Table::default(),
             processes: Table::default(),
+            watched: Default::default(),
+            disk_full_until: 0,
             first_pid: 0,
             last_id: 0,
             open: Default::default(),

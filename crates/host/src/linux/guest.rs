@@ -2,6 +2,8 @@
 
 #![allow(clippy::missing_errors_doc, reason = "the errors are those of the corresponding system calls")]
 
+use rumormill_core::plan::Strike;
+
 use std::ops::Range;
 
 use super::{Pid, Tid};
@@ -35,6 +37,11 @@ pub trait Guest {
 
     /// Returns whether a fault point fires.
     fn fault_point(&mut self, name: &str) -> bool;
+
+    /// Returns what strikes the host at a [watched](super::Kernel::watch_sites) site.
+    fn visit_site(&mut self, _site: &str) -> Option<Strike> {
+        None
+    }
 
     /// Takes what the program has written to its standard output (1) or error (2).
     fn output(&mut self, stream: u8, text: &[u8]);
@@ -252,6 +259,8 @@ pub enum Step {
         /// How often its process has come here.
         passes: u32,
     },
+    /// It is about to enter a function, where this fault strikes.
+    Struck(Strike),
     /// It waits for [`Input::Unpark`](crate::driver::Input::Unpark).
     Parked,
     /// The program cannot go on.

@@ -132,6 +132,7 @@ pub struct Thread {
     pub empty_polls: u32,
     /// How often it has yielded or been found spinning since it last did something else.
     pub yields: u32,
+    pub pace: super::sites::Pace,
 }
 
 impl Thread {
@@ -149,6 +150,7 @@ impl Thread {
             cpu_time: 0,
             empty_polls: 0,
             yields: 0,
+            pace: Default::default(),
         }
     }
 
@@ -159,7 +161,7 @@ impl Thread {
     }
 
     pub fn can_run(&self) -> bool {
-        !self.is_stopped && matches!(self.state, State::Ready(_) | State::Retrying)
+        !self.is_stopped && self.pace.stalled_until.is_none() && matches!(self.state, State::Ready(_) | State::Retrying)
     }
 }
 

@@ -50,6 +50,8 @@ pub struct Scheduler {
     /// The monotonic time until which the host stands still, and the last such time for being busy.
     busy_until: u64,
     busy_time: u64,
+    /// For how long a fault stops all threads, from the end of this step.
+    pub freeze: Option<u64>,
     /// How many more steps the host can take before it counts as busy.
     steps_left: u32,
     /// The changes of files since the host was last idle, and the bytes written since it last stood still.
@@ -74,6 +76,7 @@ impl Scheduler {
             last: None,
             busy_until: 0,
             busy_time: 0,
+            freeze: None,
             steps_left: 0,
             file_changes: 0,
             written_bytes: 0,
@@ -127,6 +130,9 @@ impl Kernel {
         while self.scheduler.steps_left > 0 {
             self.scheduler.steps_left -= 1;
             self.settle(guest)?;
+            if let Some(length) = self.scheduler.freeze.take() {
+                return Ok(length);
+            }
             let Some(tid) = self.choose().or_else(|| self.choose_yielding()) else {
                 self.scheduler.last = None;
                 self.scheduler.busy_time = 0;
@@ -136,6 +142,9 @@ impl Kernel {
             let position = self.files.position();
             self.scheduler.last = Some(tid);
             self.step(guest, tid)?;
+            if let Some(length) = self.scheduler.freeze.take() {
+                return Ok(length);
+            }
             if self.scheduler.written_bytes >= BURST_BYTES {
                 return Ok(self.scheduler.written_bytes);
             }
@@ -171,11 +180,16 @@ impl Kernel {
 
     fn expire_waits(&mut self, guest: &mut dyn Guest) {
         let now = self.clocks.monotonic;
+        for thread in self.threads.values_mut() {
+            thread.pace.stalled_until.take_if(|end| *end <= now);
+        }
         for tid in self.threads.keys_where(|thread| thread.state.deadline().is_some_and(|deadline| deadline <= now)) {
             if let State::Waiting(Wait { then: Then::Sync(jobs, completion), .. }) = &self.threads[tid].state {
                 let (jobs, completion) = (jobs.clone(), *completion);
                 let result = self.perform_syncs(guest, &jobs);
                 self.threads[tid].state = State::Ready(result.map_or_else(failure, |()| completion));
+                let pid = self.threads[tid].process;
+                Context::new(self, guest, pid, tid).visit_sync_end(jobs[0].node());
             } else {
                 self.threads[tid].state.wake();
             }
@@ -187,7 +201,7 @@ impl Kernel {
         if self.scheduler.busy_until > self.clocks.monotonic {
             return Some(self.scheduler.busy_until);
         }
-        let waits = self.threads.values().filter_map(|thread| thread.state.deadline());
+        let waits = self.threads.values().flat_map(|it| [it.state.deadline(), it.pace.stalled_until]).flatten();
         waits.chain(self.timer_deadline()).chain(self.aio_deadline()).min()
     }
 
@@ -283,6 +297,7 @@ impl Context<'_> {
             Step::Fault { signal, code } => self.handle_fault(signal, code)?,
             Step::Spinning => self.spin(),
             Step::SwitchPoint { passes, .. } => self.pass_switch_point(passes),
+            Step::Struck(strike) => self.suffer(strike),
             Step::Parked => {
                 let then = Then::Complete(Completion::Return(0));
                 self.set_state(State::Waiting(Wait { channels: vec![Channel::Parked], deadline: None, then }));
@@ -293,6 +308,7 @@ impl Context<'_> {
     }
 
     fn perform(&mut self, call: Call) -> Result<(), Stop> {
+        let records = self.kernel.files.journal.len();
         let state = match calls::dispatch(self, call) {
             Ok(State::Ready(completion)) if !self.syncs.is_empty() => {
                 let deadline = Some(self.kernel.clocks.monotonic + self.kernel.scheduler.draw_sync_time());
@@ -321,6 +337,11 @@ impl Context<'_> {
             self.log_result(completion);
         }
         self.set_state(state);
+        let has_result = self.kernel.threads.get(&self.tid).is_some_and(|thread| thread.unfinished.is_none());
+        // Whether a reading of the clock is a call at all is left to chance.
+        if has_result && !readings::READINGS.contains(&call.0) {
+            self.visit_sites_of(call, records);
+        }
         Ok(())
     }
 

@@ -1,5 +1,5 @@
 //! What goes into a host and what comes out. The outcomes of one life depend on nothing but its activations, and on
-//! which fault points fire.
+//! the answers to its questions.
 
 use std::hash::{Hash, Hasher};
 use std::mem::discriminant;
@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use nix::sys::signal::Signal;
 use rumormill_core::Wire;
+use rumormill_core::plan::{SiteSet, Strike};
 use rumormill_kernel::driver::{Boot, Clocks, Effects, Input};
 use rumormill_kernel::fs::Record;
 use rumormill_kernel::linux::{Pid, Remains};
@@ -24,7 +25,24 @@ const ITEM_BYTES: usize = 128;
 pub(super) struct Activation {
     pub clocks: Clocks,
     pub cause: Cause,
+    pub watched: SiteSet,
 }
+
+impl Activation {
+    pub fn new(clocks: Clocks, cause: Cause) -> Self {
+        Self { clocks, cause, watched: SiteSet::default() }
+    }
+}
+
+/// Where a host asks the simulator for a fault, in the middle of an activation.
+#[derive(Clone, PartialEq, Eq)]
+pub(super) enum Question {
+    FaultPoint(Arc<str>),
+    Site(Arc<str>),
+}
+
+/// A fault point that fires has the answer [`Strike::Fail`].
+pub(super) type Answer = Option<Strike>;
 
 pub(super) enum Cause {
     Boot(Box<Birth>),
@@ -117,8 +135,8 @@ pub(super) struct Task {
     /// The keys of the host's inputs before the activation, and with it.
     pub before: Key,
     pub key: Key,
-    /// Whether its first fault points fire, if the simulator has already decided that.
-    pub fires: Vec<bool>,
+    /// The answers to its first questions, if the simulator has already given them.
+    pub answers: Vec<Answer>,
 }
 
 #[derive(Clone, Default)]

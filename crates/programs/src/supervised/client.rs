@@ -72,7 +72,8 @@ impl Client {
             (Some("invoke"), Some(_)) => return wrong("lacks a text \"f\", or has the id of an operation in flight"),
             (Some(outcome @ ("ok" | "fail" | "info")), Some(id)) => match self.pending.remove(&id) {
                 Some(Pending { f: Some(f), .. })
-                    if let ("ok", Some(flaw)) = (outcome, flaw_of(&f, &report).filter(|_| cx.config.has_model())) =>
+                    if let ("ok", Some(flaw)) =
+                        (outcome, cx.config.verb_in_model(&f).and_then(|it| flaw_of(it, &report))) =>
                 {
                     return wrong(flaw);
                 }

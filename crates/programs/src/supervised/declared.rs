@@ -24,6 +24,8 @@ pub(super) struct Servers {
     pub power_cuts: Option<bool>,
     #[serde(default)]
     pub disk_errors: bool,
+    #[serde(default)]
+    pub damaged_files: bool,
 }
 
 /// The arguments of `host(..)`.
@@ -77,6 +79,11 @@ impl Servers {
         if servers.workload.is_some() != hosts.iter().any(|host| host.client) {
             return Err(
                 "a workload, such as \"register\", and a host with client = True need each other; add both".into()
+            );
+        }
+        if servers.damaged_files && hosts.iter().filter(|host| !host.client).count() < 3 {
+            return Err(
+                "damaged_files hits only a minority, so it needs three servers; for fewer, use strike(..)".into()
             );
         }
         servers.order_starts()?;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 /// The variables through which interpreters find their libraries. A program sees no others of the user's.
-const INHERITED: [&str; 9] = [
+const INHERITED: [&str; 10] = [
     "PATH",
     "LD_LIBRARY_PATH",
     "PYTHONPATH",
@@ -15,6 +15,7 @@ const INHERITED: [&str; 9] = [
     "GEM_PATH",
     "RUBYLIB",
     "JAVA_HOME",
+    "CLASSPATH",
 ];
 
 /// The inherited variables that are set. Even their lengths matter, since they move a program's stack.

@@ -8,6 +8,8 @@ use rumormill_core::coverage::hash;
 use rumormill_kernel::Errno;
 use rumormill_kernel::linux::{ClockPage, Completion, Exit, Guest, JOB_STREAMS, Pid, Step, Stop, Tid, Tracer};
 
+use super::activation::{Answer, Question};
+use super::function_sites::FunctionSites;
 use super::harness::Harness;
 use super::inspect::Watch;
 use super::tape::Processes;
@@ -36,6 +38,7 @@ pub(super) struct Program {
     /// Takes the output of jobs in place of `lines`.
     pub job_output: Option<Output>,
     pub last_thread: Tid,
+    pub functions: FunctionSites,
 }
 
 impl Program {
@@ -70,7 +73,7 @@ impl Program {
 pub(super) struct Running<'a> {
     pub program: &'a mut Program,
     pub processes: &'a mut Processes,
-    pub fault_point: &'a mut dyn FnMut(&str) -> bool,
+    pub ask: &'a mut dyn FnMut(&Question) -> Answer,
 }
 
 /// Describes a step for the diagnostic log.
@@ -86,12 +89,12 @@ fn describe(step: &Step, place: u64) -> String {
 impl Running<'_> {
     pub fn resume_process(&mut self, thread: Tid, completion: Completion) -> Step {
         self.program.last_thread = thread;
-        let Program { time, calls, listing, .. } = &mut *self.program;
-        let (step, place) = self.processes.resume(thread, completion, time).unwrap_or_else(|errno| {
+        let (step, place) = self.resume_past_functions(thread, completion).unwrap_or_else(|errno| {
             let what =
                 format!("a process that could not be traced, or that this machine has killed ({})", errno.desc());
             (Step::Stopped(Stop::Unsupported(what)), 0)
         });
+        let Program { time, calls, listing, .. } = &mut *self.program;
         // Python lists the experiment's folder, which has more files when a saved failure is run. The digest ignores that.
         let has_listed = listing.extract_if(.., |it| *it == thread).count() > 0;
         let call = if let Step::Call(call) = step { Some(call) } else { None };
@@ -132,7 +135,11 @@ impl Guest for Running<'_> {
     }
 
     fn fault_point(&mut self, name: &str) -> bool {
-        (self.fault_point)(name)
+        (self.ask)(&Question::FaultPoint(name.into())).is_some()
+    }
+
+    fn visit_site(&mut self, site: &str) -> Answer {
+        (self.ask)(&Question::Site(site.into()))
     }
 
     fn output(&mut self, stream: u8, text: &[u8]) {

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use nix::libc;
-use rumormill_kernel::linux::{Call, Completion, Pid, Step, Stop, Tid};
+use rumormill_kernel::linux::{Call, Completion, Guest, Pid, Step, Stop, Tid};
 
 use super::guest::Running;
 use super::hosted::Code;
@@ -176,7 +176,7 @@ impl Running<'_> {
             }
             Request::FaultPoint => {
                 let name = self.text(process, address, length)?;
-                Ok((self.fault_point)(&name).into())
+                Ok(self.fault_point(&name).into())
             }
             Request::Fail => Err(failed(self.text(process, address, length)?)),
             Request::Refuse => Err(unsupported(self.text(process, address, length)?)),

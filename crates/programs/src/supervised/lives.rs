@@ -7,7 +7,7 @@ use std::sync::Arc;
 use rumormill_kernel::driver::Clocks;
 use rumormill_kernel::linux::{Pid, Remains};
 
-use super::activation::{Activation, Cause, Outcome, Task};
+use super::activation::{Activation, Answer, Cause, Outcome, Question, Task};
 use super::cache::Key;
 use super::machine::Machine;
 use super::memo::{Entry, Memo};
@@ -67,8 +67,7 @@ impl Lives {
     pub fn renew(&mut self, host: u32) -> Result<Remains, String> {
         let mut remains = Remains::default();
         if self.hosts.get(&host).and_then(|it| it.life.as_ref()).is_some_and(|life| life.may_leave_remains) {
-            remains =
-                self.activate(host, Activation { clocks: Clocks::default(), cause: Cause::End }, &|_| false)?.remains;
+            remains = self.activate(host, Activation::new(Clocks::default(), Cause::End), &|_| None)?.remains;
         }
         self.hosts.entry(host).or_default().life = Some(Life::default());
         Ok(remains)
@@ -79,18 +78,18 @@ impl Lives {
         &mut self,
         host: u32,
         activation: Activation,
-        fault_point: &dyn Fn(&str) -> bool,
+        simulator: &dyn Fn(&Question) -> Answer,
     ) -> Result<Outcome, String> {
         let state = self.hosts.entry(host).or_default();
         let Some(life) = state.life.as_mut().filter(|life| !life.has_failed) else { return Ok(Outcome::default()) };
-        let mut task = Task { before: life.key, key: life.key.then(&activation), activation, fires: Vec::new() };
+        let mut task = Task { before: life.key, key: life.key.then(&activation), activation, answers: Vec::new() };
         life.key = task.key;
         let may_recall = !self.is_cold && life.processes.is_none();
-        let known = may_recall.then(|| life.recall(&self.programs.memo, &mut task.fires, fault_point)).flatten();
+        let known = may_recall.then(|| life.recall(&self.programs.memo, &mut task.answers, simulator)).flatten();
         life.backlog.push(task);
         let outcome = match known {
             Some(outcome) => outcome,
-            None => life.catch_up(&self.programs, self.is_cold, fault_point)?,
+            None => life.catch_up(&self.programs, self.is_cold, simulator)?,
         };
         life.may_leave_remains = outcome.may_leave_remains;
         state.has_served |= outcome.has_served;
@@ -106,18 +105,23 @@ impl Lives {
     ) -> Result<T, String> {
         let life = self.hosts.get_mut(&host).and_then(|it| it.life.as_mut()).ok_or("has not started yet")?;
         if !life.backlog.is_empty() {
-            life.catch_up(&self.programs, self.is_cold, &|_| false)?;
+            life.catch_up(&self.programs, self.is_cold, &|_| None)?;
         }
         Ok(life.processes.as_ref().and_then(|processes| processes.visit(visit)).ok_or("has lost its processes")?)
     }
 }
 
 impl Life {
-    /// Follows an earlier run through an activation, and adds the answers of the fault points on the way to `fires`.
-    fn recall(&mut self, memo: &Memo, fires: &mut Vec<bool>, fault_point: &dyn Fn(&str) -> bool) -> Option<Outcome> {
+    /// Follows an earlier run through an activation, and adds the answers to its questions to `answers`.
+    fn recall(
+        &mut self,
+        memo: &Memo,
+        answers: &mut Vec<Answer>,
+        simulator: &dyn Fn(&Question) -> Answer,
+    ) -> Option<Outcome> {
         loop {
             match memo.get(self.key)? {
-                Entry::Asks(name) => fires.push(ask(&mut self.key, &name, fault_point)),
+                Entry::Asks(question) => answers.push(ask(&mut self.key, &question, simulator)),
                 Entry::Ends { outcome, .. } => return outcome.map(Arc::unwrap_or_clone),
             }
         }
@@ -127,15 +131,15 @@ impl Life {
         &mut self,
         programs: &Programs,
         is_cold: bool,
-        fault_point: &dyn Fn(&str) -> bool,
+        simulator: &dyn Fn(&Question) -> Answer,
     ) -> Result<Outcome, String> {
         let processes = self.processes.get_or_insert_with(|| programs.runners.lease(programs, is_cold));
-        processes.perform(std::mem::take(&mut self.backlog), &mut |name| ask(&mut self.key, name, fault_point))
+        processes.perform(std::mem::take(&mut self.backlog), &mut |question| ask(&mut self.key, question, simulator))
     }
 }
 
-fn ask(key: &mut Key, name: &str, fault_point: &dyn Fn(&str) -> bool) -> bool {
-    let fires = fault_point(name);
-    *key = key.then(&fires);
-    fires
+fn ask(key: &mut Key, question: &Question, simulator: &dyn Fn(&Question) -> Answer) -> Answer {
+    let answer = simulator(question);
+    *key = key.then(&answer);
+    answer
 }

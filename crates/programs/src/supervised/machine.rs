@@ -12,7 +12,7 @@ use rumormill_core::{Rng, Wire};
 use rumormill_kernel::driver::{Clocks, Effects, Input};
 use rumormill_kernel::linux::{JOB_STREAMS, Kernel, Pid, Stop};
 
-use super::activation::{Activation, Birth, Cause, Outcome};
+use super::activation::{Activation, Answer, Birth, Cause, Outcome, Question};
 use super::declared::Ready;
 use super::guest::{Program, Running};
 use super::harness::{Harness, Role};
@@ -130,7 +130,7 @@ impl Machine {
     pub fn activate(
         &mut self,
         activation: Activation,
-        fault_point: &mut dyn FnMut(&str) -> bool,
+        ask: &mut dyn FnMut(&Question) -> Answer,
     ) -> Result<Outcome, String> {
         let mut outcome = Outcome::default();
         match activation.cause {
@@ -138,9 +138,11 @@ impl Machine {
             Cause::End => return Ok(self.end()),
             _ => self.set_clocks(activation.clocks),
         }
+        self.state.kernel.watch_sites(activation.watched);
+        self.state.program.functions.watch(activation.watched);
         let ends_setup = matches!(activation.cause, Cause::EndSetup);
         let input = self.prepare(activation.cause, &mut outcome)?;
-        let result = self.run(input, fault_point, &mut outcome);
+        let result = self.run(input, ask, &mut outcome);
         let State { kernel, program, .. } = &mut self.state;
         if ends_setup {
             kernel.sync();
@@ -180,7 +182,7 @@ impl Machine {
         let Self { state: State { host, kernel, program, first_pid, jobs, .. }, processes, .. } = self;
         let pid = kernel.free_pid(*first_pid);
         processes.start(pid)?;
-        let mut guest = Running { program, processes, fault_point: &mut |_| false };
+        let mut guest = Running { program, processes, ask: &mut |_| None };
         match kernel.start_job(&mut guest, pid, &job.command, &host.environment) {
             Ok(()) => _ = jobs.insert(pid, job),
             Err(errno) => outcome.ended_jobs.push((job, JobEnd::NotStarted(Errno::from_raw(errno).desc()))),
@@ -210,7 +212,7 @@ impl Machine {
 
     fn end(&mut self) -> Outcome {
         let Self { state: State { kernel, program, .. }, processes, .. } = self;
-        let remains = kernel.take_remains(&mut Running { program, processes, fault_point: &mut |_| false });
+        let remains = kernel.take_remains(&mut Running { program, processes, ask: &mut |_| None });
         Outcome { calls: hash(&remains), remains, ..Outcome::default() }
     }
 
@@ -230,7 +232,7 @@ impl Machine {
             Some(template) => *processes = Processes::new(template.fork(pid)?, None),
             None => processes.start(pid)?,
         }
-        let mut guest = Running { program, processes, fault_point: &mut |_| false };
+        let mut guest = Running { program, processes, ask: &mut |_| None };
         let started = match template {
             Some(template) => kernel.start_child(&mut guest, pid, &command[0], &template.heritage),
             None => kernel.start_command(&mut guest, pid, command, environment),
@@ -244,7 +246,7 @@ impl Machine {
     fn run(
         &mut self,
         input: Input,
-        fault_point: &mut dyn FnMut(&str) -> bool,
+        ask: &mut dyn FnMut(&Question) -> Answer,
         outcome: &mut Outcome,
     ) -> Result<(), Stop> {
         let Self { state: State { host, kernel, program, fate, is_of_0_1_2, jobs, .. }, processes, .. } = self;
@@ -256,7 +258,7 @@ impl Machine {
         if *is_of_0_1_2 && matches!(input, Input::Kill) {
             kernel.sync();
         }
-        let mut guest = Running { program, processes, fault_point };
+        let mut guest = Running { program, processes, ask };
         kernel.run(&mut guest, input)?;
         if !kernel.is_busy() && guest.program.harness.as_mut().is_some_and(|harness| harness.become_idle()) {
             kernel.run(&mut guest, Input::Unpark)?;

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use rumormill_kernel::driver::Input;
 
-use super::activation::{Birth, Cause, Outcome, Task};
+use super::activation::{Answer, Birth, Cause, Outcome, Question, Task};
 use super::cache::Key;
 use super::hosted::Code;
 use super::lock;
@@ -73,7 +73,7 @@ impl Machines {
         &mut self,
         ticket: Ticket,
         mut tasks: Vec<Task>,
-        fault_point: &mut dyn FnMut(&str) -> bool,
+        ask: &mut dyn FnMut(&Question) -> Answer,
     ) -> Result<Outcome, String> {
         let is_repeating = tasks.len() > 1;
         if is_repeating && let Some((index, running)) = self.restore(&tasks) {
@@ -91,8 +91,8 @@ impl Machines {
                     running.save(&self.snapshots, task.before);
                 }
             }
-            // The simulator has already moved past the fault points of the earlier tasks.
-            outcome = self.activate(ticket, task, &mut |name| left == 0 && fault_point(name))?;
+            // The simulator has already moved past the questions of the earlier tasks.
+            outcome = self.activate(ticket, task, &mut |question| (left == 0).then(|| ask(question))?)?;
         }
         Ok(outcome)
     }
@@ -141,9 +141,9 @@ impl Machines {
         &mut self,
         ticket: Ticket,
         task: Task,
-        fault_point: &mut dyn FnMut(&str) -> bool,
+        ask: &mut dyn FnMut(&Question) -> Answer,
     ) -> Result<Outcome, String> {
-        let Task { mut activation, mut key, fires, .. } = task;
+        let Task { mut activation, mut key, answers, .. } = task;
         if let Cause::Boot(birth) = activation.cause {
             activation.cause = if birth.is_idle { Cause::Input(Input::Time) } else { Cause::Restart(birth.pid) };
             let machine = self.boot(*birth, ticket.is_cold);
@@ -156,13 +156,13 @@ impl Machines {
         tracing::trace!("activation of {} at {seconds:.9} s", running.machine.name());
 
         let memo = &self.snapshots.memo;
-        let mut fires = fires.into_iter();
+        let mut answers = answers.into_iter();
         let mut agrees = true;
-        let outcome = running.machine.activate(activation, &mut |name| {
-            agrees &= memo.add(key, Entry::Asks(name.into()));
-            let fires = fires.next().unwrap_or_else(|| fault_point(name));
-            key = key.then(&fires);
-            fires
+        let outcome = running.machine.activate(activation, &mut |question| {
+            agrees &= memo.add(key, Entry::Asks(question.clone()));
+            let answer = answers.next().unwrap_or_else(|| ask(question));
+            key = key.then(&answer);
+            answer
         })?;
         tracing::trace!("end of the activation {key:x?}");
         running.unsaved_work += began.elapsed();

@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 
-use super::activation::Outcome;
+use super::activation::{Outcome, Question};
 use super::cache::{Cache, Key};
 use super::lock;
 use super::tracees::Listings;
@@ -27,8 +27,8 @@ pub(super) struct Memo {
 /// What a host does after some inputs.
 #[derive(Clone)]
 pub(super) enum Entry {
-    /// It reaches this fault point. Whether that fires is its next input.
-    Asks(Arc<str>),
+    /// It asks this. The answer is its next input.
+    Asks(Question),
     /// It ends the activation, with this hash of its calls. A cold run leaves no more than that.
     Ends { calls: u64, outcome: Option<Arc<Outcome>> },
 }
@@ -60,7 +60,7 @@ impl Memo {
         let mut entries = lock(&self.entries);
         let is_new = match (entries.get(key), &entry) {
             (None, _) => true,
-            (Some(Entry::Asks(known)), Entry::Asks(name)) if known == name => false,
+            (Some(Entry::Asks(known)), Entry::Asks(question)) if known == question => false,
             (Some(Entry::Ends { calls: known, outcome }), Entry::Ends { calls, .. }) if known == calls => {
                 outcome.is_none()
             }

@@ -4,9 +4,9 @@ mod actions;
 mod startup;
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 
-use rumormill_core::plan::{Ending, STOP_TIMEOUT};
+use rumormill_core::plan::{Ending, STOP_TIMEOUT, Servers, SiteSet, Strike};
 use rumormill_core::property::Property;
 use rumormill_core::trace::{CLIENT, PROGRAM};
 use rumormill_core::{
@@ -16,7 +16,7 @@ use rumormill_kernel::driver::{Clocks, Driver, Input};
 use rumormill_sim::lock_step::wire::REFUSED;
 use serde_json::Value;
 
-use super::activation::{Activation, Birth, Cause, Outcome};
+use super::activation::{Activation, Birth, Cause, Outcome, Question};
 use super::client::Client;
 use super::declared::Ready;
 use super::events::{Body, Message, Timer};
@@ -32,6 +32,7 @@ use super::policy::{Fate, restart_delay};
 use super::programs::{Host, Programs};
 use super::shared_start::{self, Starting};
 use super::tail::Tail;
+use super::workload::Mix;
 use crate::HostState;
 use crate::maelstrom::simulated::{Cluster, Node, describe};
 use crate::process::excerpt;
@@ -52,6 +53,8 @@ pub struct Config {
     /// The host that is being debugged.
     pub(super) watch: Option<(u32, Arc<Watch>)>,
     last_id: AtomicU64,
+    /// What the run's seed has chosen of the workload.
+    mix: OnceLock<Mix>,
     /// What Maelstrom nodes share.
     pub(crate) cluster: Option<Cluster>,
 }
@@ -64,7 +67,16 @@ impl Config {
             .map(|it| Cluster::new(it, hosts.iter().map(|host| host.name.clone()).collect()));
         let lives = Arc::new(Mutex::new(Lives::new(Arc::clone(&programs))));
         let is_starting = Mutex::new(vec![false; hosts.len()]);
-        Self { programs, hosts, lives, is_starting, watch: None, last_id: AtomicU64::new(0), cluster }
+        Self {
+            programs,
+            hosts,
+            lives,
+            is_starting,
+            watch: None,
+            last_id: AtomicU64::new(0),
+            mix: OnceLock::new(),
+            cluster,
+        }
     }
 
     /// Lets the run reuse the activations and snapshots of others that do. The programs' real files must not change.
@@ -74,9 +86,9 @@ impl Config {
         self
     }
 
-    /// Whether one of our models judges the replies.
-    pub(super) fn has_model(&self) -> bool {
-        self.programs.workload.as_ref().is_some_and(|workload| workload.checker.is_some())
+    /// If one of our models judges the calls with this `f`, returns their name in that model.
+    pub(super) fn verb_in_model<'a>(&self, f: &'a str) -> Option<&'a str> {
+        self.programs.workload.as_ref()?.verb_in_model(f)
     }
 
     /// Returns a number that no other host of the run gets.
@@ -292,7 +304,11 @@ impl Supervised {
     }
 
     fn outcome_of(&self, cx: &Context<'_, Self>, activation: Activation) -> Outcome {
-        let outcome = lock(&cx.config.lives).activate(self.number, activation, &|name| cx.fault_point(name));
+        let answer = |question: &Question| match question {
+            Question::FaultPoint(name) => cx.fault_point(name).then_some(Strike::Fail),
+            Question::Site(site) => cx.visit_site(site),
+        };
+        let outcome = lock(&cx.config.lives).activate(self.number, activation, &answer);
         outcome.unwrap_or_else(|why| self.refuse(cx.config, &why))
     }
 
@@ -347,9 +363,12 @@ impl Supervised {
             if let Some(Starting { own_seed, .. }) =
                 self.starting.take_if(|starting| starting.is_over(clocks.monotonic, cx.situation().shared_start))
             {
-                self.outcome_of(cx, Activation { clocks: Clocks::default(), cause: Cause::Reseed(own_seed) });
+                self.outcome_of(cx, Activation::new(Clocks::default(), Cause::Reseed(own_seed)));
             }
-            let outcome = self.outcome_of(cx, Activation { clocks, cause });
+            // Seeds that watched other sites could not share their start.
+            let is_shared = self.starting.is_some() && cx.situation().incarnation == 0;
+            let watched = if is_shared { SiteSet::default() } else { cx.watched_sites() };
+            let outcome = self.outcome_of(cx, Activation { clocks, cause, watched });
             self.watch_startup(cx, &outcome);
             let Outcome { mut effects, lines, calls, fate, accepted, failure, is_busy, ended_jobs, .. } = outcome;
             if let Some(starting) = &mut self.starting {
@@ -496,7 +515,10 @@ impl Launch for Supervised {
         Err(ParameterError::Range { name: "protocol".into(), why: "only Programs::config can configure it".into() })
     }
 
-    fn init(_: &Config, Init { seat, rng, .. }: Init) -> Self {
+    fn init(config: &Config, Init { seat, rng, .. }: Init) -> Self {
+        if let Some(workload) = &config.programs.workload {
+            config.mix.get_or_init(|| workload.mix(rng.clone().next_u64()));
+        }
         Self::new(seat.peerid, rng)
     }
 
@@ -507,12 +529,19 @@ impl Launch for Supervised {
     fn operation(config: &Config, rng: &mut Rng, id: u64) -> Option<String> {
         match &config.cluster {
             Some(cluster) => Some(cluster.draw(rng, id)),
-            None => Some(config.programs.workload.as_ref()?.draw(rng, id)),
+            None => {
+                Some(config.programs.workload.as_ref()?.draw(config.mix.get().copied().unwrap_or_default(), rng, id))
+            }
         }
     }
 
     fn think_time(config: &Config) -> Option<Duration> {
-        config.programs.maelstrom.as_ref()?.think_time
+        config.programs.maelstrom.as_ref().map_or_else(|| config.mix.get()?.think_time, |it| it.think_time)
+    }
+
+    fn servers(config: &Config) -> Option<Servers> {
+        let final_calls = config.programs.workload.iter().flat_map(|it| it.final_calls()).collect();
+        Some(Servers { hazards: config.programs.hazards?, final_calls })
     }
 
     fn debug_view(&self) -> Option<String> {

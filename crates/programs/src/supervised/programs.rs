@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rumormill_core::coverage::hash;
+use rumormill_core::plan::Hazards;
 use rumormill_core::{ParameterError, Parameters};
 use rumormill_kernel::linux::{HOME, Machine, Tenant};
 
@@ -41,9 +42,10 @@ const ENVIRONMENT_BYTES: usize = 8 << 10;
 /// What a variable takes besides its name and value: a pointer, `=` and a zero.
 const VARIABLE_BYTES: usize = 10;
 
-/// Where a client finds the Python module `rumormill.client`.
+/// Where a client finds the Python modules `rumormill.client` and `rumormill.checks`.
 const PYTHON_FOLDER: &str = "/tmp/.python";
 const PYTHON_CLIENT: &str = include_str!("../../python/client.py");
+const PYTHON_CHECKS: &str = include_str!("../../python/checks.py");
 
 /// The programs of an experiment.
 pub struct Programs {
@@ -54,7 +56,8 @@ pub struct Programs {
     pub(super) maelstrom: Option<Settings>,
     pub(super) code: Option<Arc<Code>>,
     pub(super) has_power_cuts: bool,
-    has_disk_errors: bool,
+    /// Set for servers, at whose sites a nemesis aims.
+    pub(super) hazards: Option<Hazards>,
     /// The CPU time after which a thread that makes no system call is in an endless loop.
     pub(super) timeout: Duration,
     pub(super) memo: Arc<Memo>,
@@ -122,7 +125,7 @@ impl Programs {
             maelstrom: None,
             code: None,
             has_power_cuts: false,
-            has_disk_errors: false,
+            hazards: None,
             timeout,
             memo: Arc::new(Memo::new(SNAPSHOT_BYTES)),
             runners: Runners::default(),
@@ -135,15 +138,15 @@ impl Programs {
     /// # Errors
     /// When they are invalid.
     pub fn servers(arguments: serde_json::Value, folder: &Path, timeout: Duration) -> Result<Arc<Self>, String> {
-        let Servers { mut hosts, workload, power_cuts, disk_errors } = Servers::read(arguments)?;
+        let Servers { mut hosts, workload, power_cuts, disk_errors, damaged_files } = Servers::read(arguments)?;
         for host in &mut hosts {
             host.copies =
                 Copies::read(&host.files, folder).map_err(|why| format!("the files of {}: {why}", host.name))?;
         }
         let workload = workload.map(|text| Workload::new(&text, folder, timeout));
         let workload = workload.transpose().map_err(|why| format!("workload: {why}"))?;
-        let (has_power_cuts, has_disk_errors) = (power_cuts.unwrap_or(true), disk_errors);
-        Ok(Arc::new(Self { workload, has_power_cuts, has_disk_errors, ..Self::new(hosts, folder, timeout) }))
+        let (has_power_cuts, hazards) = (power_cuts.unwrap_or(true), Some(Hazards { disk_errors, damaged_files }));
+        Ok(Arc::new(Self { workload, has_power_cuts, hazards, ..Self::new(hosts, folder, timeout) }))
     }
 
     /// Reads the arguments of `maelstrom(..)`.
@@ -301,6 +304,7 @@ impl Programs {
             [("__init__", ""), ("client", PYTHON_CLIENT)]
                 .map(|(name, it)| (format!("{PYTHON_FOLDER}/rumormill/{name}.py"), it.into()))
         });
+        let checks = declared.client.then(|| (format!("{PYTHON_FOLDER}/rumormill/checks.py"), PYTHON_CHECKS.into()));
         let mut files: Vec<_> = system.chain(python.into_iter().flatten()).collect();
         for (path, file) in &declared.files {
             if let File::Text(text) = file {
@@ -334,9 +338,9 @@ impl Programs {
             environment: environment.iter().map(|(name, value)| format!("{name}={value}")).collect(),
             files,
             copies: declared.copies.clone(),
-            system_files: etc::identity(name, declared.user()?),
+            system_files: etc::identity(name, declared.user()?).into_iter().chain(checks).collect(),
             disk_bytes: declared.disk_bytes()?,
-            has_disk_errors: self.has_disk_errors,
+            has_disk_errors: self.hazards.is_some_and(|hazards| hazards.disk_errors),
             is_root: declared.user()? == accounts::ROOT,
             is_client: declared.client,
             has_jitter: self.code.is_some(),

@@ -7,7 +7,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex};
 use std::thread::{JoinHandle, ThreadId};
 
-use super::activation::{Outcome, Task};
+use super::activation::{Answer, Outcome, Question, Task};
 use super::cores::Pin;
 use super::lock;
 use super::machine::Machine;
@@ -19,13 +19,13 @@ use super::watchdog::{Progress, TICK, Watch};
 enum Request {
     Perform(Ticket, Vec<Task>),
     Visit(Ticket, Box<dyn FnOnce(&mut Machine) + Send>),
-    Fires(bool),
+    Answer(Answer),
     Remove(Ticket),
     Quit,
 }
 
 enum Reply {
-    FaultPoint(String),
+    Question(Question),
     Done(Result<Box<Outcome>, String>),
 }
 
@@ -112,12 +112,12 @@ impl Lease {
         }
     }
 
-    pub fn perform(&self, tasks: Vec<Task>, fault_point: &mut dyn FnMut(&str) -> bool) -> Result<Outcome, String> {
+    pub fn perform(&self, tasks: Vec<Task>, ask: &mut dyn FnMut(&Question) -> Answer) -> Result<Outcome, String> {
         let (requests, replies) = &*lock(&self.runner.channels);
         _ = requests.send(Request::Perform(self.ticket, tasks));
         loop {
             match self.receive(replies).ok_or("has lost its supervisor")? {
-                Reply::FaultPoint(name) => _ = requests.send(Request::Fires(fault_point(&name))),
+                Reply::Question(question) => _ = requests.send(Request::Answer(ask(&question))),
                 Reply::Done(result) => return result.map(|outcome| *outcome),
             }
         }
@@ -131,8 +131,9 @@ impl Drop for Lease {
 }
 
 fn serve(mut machines: Machines, is_pinned: bool, requests: &Receiver<Request>, replies: &Sender<Reply>) {
-    let mut fault_point = |name: &str| {
-        replies.send(Reply::FaultPoint(name.into())).is_ok() && matches!(requests.recv(), Ok(Request::Fires(true)))
+    let mut ask = |question: &Question| {
+        replies.send(Reply::Question(question.clone())).ok()?;
+        if let Ok(Request::Answer(answer)) = requests.recv() { answer } else { None }
     };
     let mut pin = None;
     loop {
@@ -141,7 +142,7 @@ fn serve(mut machines: Machines, is_pinned: bool, requests: &Receiver<Request>, 
                 if is_pinned {
                     pin.get_or_insert_with(Pin::new);
                 }
-                _ = replies.send(Reply::Done(machines.perform(ticket, tasks, &mut fault_point).map(Box::new)));
+                _ = replies.send(Reply::Done(machines.perform(ticket, tasks, &mut ask).map(Box::new)));
             }
             Ok(Request::Visit(ticket, visit)) => _ = machines.get(ticket).map(visit),
             Ok(Request::Remove(ticket)) => {
@@ -149,7 +150,7 @@ fn serve(mut machines: Machines, is_pinned: bool, requests: &Receiver<Request>, 
                 // Between runs, Linux may find a core that other programs leave free.
                 pin.take_if(|_| machines.is_idle());
             }
-            Ok(Request::Quit | Request::Fires(_)) | Err(_) => return,
+            Ok(Request::Quit | Request::Answer(_)) | Err(_) => return,
         }
     }
 }

@@ -44,7 +44,7 @@ impl Template {
         let mut program = Program::of(Some(harness));
         let mut processes = Processes::new(Tracees::new(tools), None);
         processes.start(PID)?;
-        let mut guest = Running { program: &mut program, processes: &mut processes, fault_point: &mut |_| false };
+        let mut guest = Running { program: &mut program, processes: &mut processes, ask: &mut |_| None };
         kernel.start_command(&mut guest, PID, &host.command, &host.environment).map_err(|_| "it cannot be executed")?;
 
         let fork = loop {

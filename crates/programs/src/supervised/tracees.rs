@@ -4,6 +4,7 @@
 
 mod core_file;
 mod exec;
+mod functions;
 mod handlers;
 mod image;
 mod instructions;
@@ -59,13 +60,14 @@ pub(super) struct Tools {
     progress: Arc<Progress>,
     listings: Listings,
     clocks: sys::SharedClocks,
+    functions: functions::Functions,
 }
 
 impl Tools {
     /// Makes the calling thread a supervisor.
     pub fn new(progress: Arc<Progress>, listings: Listings) -> std::io::Result<Self> {
         sys::set_cpuid_faults(true);
-        Ok(Self { progress, listings, clocks: sys::SharedClocks::new()? })
+        Ok(Self { progress, listings, clocks: sys::SharedClocks::new()?, functions: Default::default() })
     }
 }
 
@@ -196,6 +198,10 @@ impl Tracees {
         self.threads.get(&id).map_or(0, |thread| thread.process)
     }
 
+    pub fn borrows_memory(&mut self, id: Tid) -> bool {
+        self.process_of(id).is_ok_and(|process| process.borrows_memory)
+    }
+
     fn process_of(&mut self, id: Tid) -> nix::Result<&mut Process> {
         let pid = self.thread(id)?.process;
         self.processes.get_mut(&pid).ok_or(Errno::ESRCH)
@@ -319,6 +325,9 @@ impl Tracer for Tracees {
     }
 
     fn map(&mut self, id: Tid, source: &Source, request: MapRequest) -> Result<u64, i32> {
+        if request.protection & libc::PROT_EXEC as u32 != 0 {
+            raw(self.process_of(id))?.switch_points.edition = None;
+        }
         raw(self.map_file(id, source, request))
     }
 

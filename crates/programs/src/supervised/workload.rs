@@ -17,8 +17,16 @@ use script::Script;
 mod script;
 
 pub(super) struct Workload {
-    pub checker: Option<Checker>,
+    /// Our models, each with its name in the user's file. That of a sole one is empty.
+    models: Vec<(String, Checker)>,
     own: Option<Own>,
+}
+
+/// What one run has chosen of a user's workload, as in swarm testing (Groce et al., ISSTA 2012).
+#[derive(Clone, Copy, Default)]
+pub(super) struct Mix {
+    seed: u64,
+    pub think_time: Option<Duration>,
 }
 
 /// A user's file.
@@ -32,8 +40,8 @@ struct Own {
 /// What such a file defines.
 #[derive(Deserialize)]
 struct Contents {
-    model: Option<String>,
-    has_operation: bool,
+    models: Vec<(String, String)>,
+    final_calls: Vec<Value>,
     /// The name and the description of each check.
     checks: Vec<(String, String)>,
 }
@@ -41,7 +49,7 @@ struct Contents {
 impl Workload {
     pub fn new(text: &str, folder: &Path, timeout: Duration) -> Result<Self, String> {
         if !text.ends_with(".py") {
-            return Ok(Self { checker: Some(text.parse()?), own: None });
+            return Ok(Self { models: vec![(String::new(), text.parse()?)], own: None });
         }
         let path = folder.join(text);
         if !path.is_file() {
@@ -49,11 +57,14 @@ impl Workload {
         }
         let mut script = Script::start(text, &path, timeout)?;
         let contents: Contents = script.ask(&json!(["describe"]))?;
-        let checker = contents.model.as_deref().map(str::parse::<Checker>).transpose();
-        let mut checker = checker.map_err(|why| format!("the model of {text}: {why}"))?;
-        checker.iter_mut().for_each(|checker| checker.has_other_operations = true);
+        let model = |(name, model): &(String, String)| {
+            let mut checker: Checker = model.parse().map_err(|why| format!("the model of {text}: {why}"))?;
+            checker.prefix = Some(if name.is_empty() { String::new() } else { format!("{name}.") });
+            Ok((name.clone(), checker))
+        };
+        let models = contents.models.iter().map(model).collect::<Result<_, String>>()?;
         let file = (text.into(), path.display().to_string());
-        Ok(Self { checker, own: Some(Own { file, script: Arc::new(script.into()), contents }) })
+        Ok(Self { models, own: Some(Own { file, script: Arc::new(script.into()), contents }) })
     }
 
     /// Returns the name and the path of the user's file.
@@ -61,20 +72,40 @@ impl Workload {
         self.own.as_ref().map(|own| own.file.clone())
     }
 
-    pub fn draw(&self, rng: &mut Rng, id: u64) -> String {
-        let own = self.own.as_ref().filter(|own| own.contents.has_operation);
-        let drawn = own.map_or(Ok(Value::Null), |own| lock(&own.script).ask(&json!(["operation", rng.next_u64(), id])));
-        match (drawn, &self.checker) {
-            (Ok(Value::Null), Some(checker)) => checker.draw(rng, id),
-            (Ok(call), _) => format!("#{id} {call}"),
+    pub fn verb_in_model<'a>(&self, f: &'a str) -> Option<&'a str> {
+        self.models.iter().rev().find_map(|(_, checker)| f.strip_prefix(checker.prefix.as_deref().unwrap_or_default()))
+    }
+
+    pub fn final_calls(&self) -> impl Iterator<Item = String> {
+        self.own.iter().flat_map(|own| &own.contents.final_calls).map(Value::to_string)
+    }
+
+    /// A mistake in the file is reported with the first call, which draws the mix again.
+    pub fn mix(&self, seed: u64) -> Mix {
+        let seconds = self.own.as_ref().and_then(|own| lock(&own.script).ask(&json!(["choose_mix", seed])).ok()?);
+        Mix { seed, think_time: seconds.map(Duration::from_secs_f64) }
+    }
+
+    pub fn draw(&self, mix: Mix, rng: &mut Rng, id: u64) -> String {
+        let Some(own) = &self.own else { return self.models[0].1.draw(rng, id) };
+        match lock(&own.script).ask::<Value>(&json!(["operation", mix.seed, rng.next_u64(), id])) {
+            Ok(drawn) if let Some((_, model)) = self.models.iter().find(|(name, _)| drawn == *name) => {
+                model.draw(rng, id)
+            }
+            Ok(call) => format!("#{id} {call}"),
             // Only a host can end the search, so the error goes to the client as a call.
-            (Err(why), _) => format!("#{id} {}", json!({ "f": REFUSED, "value": why })),
+            Err(why) => format!("#{id} {}", json!({ "f": REFUSED, "value": why })),
         }
     }
 
     pub fn properties(&self) -> impl Iterator<Item = Property<Supervised>> {
         let own = self.own.iter().flat_map(|own| own.contents.checks.iter().map(|check| own.property(check)));
-        self.checker.iter().map(Checker::property).chain(own)
+        let named = |(name, checker): &(String, Checker)| {
+            let mut property = checker.property();
+            property.name = crate::lock_step::intern(name).ok().filter(|it| !it.is_empty()).unwrap_or(property.name);
+            property
+        };
+        self.models.iter().map(named).chain(own)
     }
 }
 

@@ -11,6 +11,8 @@ pub(super) struct ActiveClients {
     until: u64,
     timeout: u64,
     peers: Vec<u32>,
+    /// Whether the peers are client programs, each of which performs one call at a time.
+    are_programs: bool,
     /// The maximum think time between two calls, drawn once per seed.
     pause: u64,
     /// For each client: the time of its next call, and the id of its pending operation.
@@ -19,8 +21,9 @@ pub(super) struct ActiveClients {
 }
 
 impl ActiveClients {
-    pub(super) fn new(clients: &Clients, from: u64, seed: u64, peers: u32) -> Self {
+    pub(super) fn new(clients: &Clients, from: u64, seed: u64, peers: u32, are_programs: bool) -> Self {
         Self {
+            are_programs,
             from,
             until: from + nanos(clients.duration),
             timeout: nanos(clients.timeout),
@@ -53,9 +56,13 @@ impl ActiveClients {
         call: &mut dyn FnMut(u32, &mut Rng) -> Option<u64>,
     ) -> Option<()> {
         self.pause = run_view.think_time().map_or(self.pause, |mean| nanos(mean).saturating_mul(2).max(1));
-        for client in self.clients.iter_mut().filter(|(next, _)| *next <= time && *next < self.until) {
+        let has_own_peer = self.are_programs && self.clients.len() >= self.peers.len();
+        let is_due = |(next, _): &(u64, _)| *next <= time && *next < self.until;
+        for (index, client) in self.clients.iter_mut().enumerate().filter(|(_, client)| is_due(client)) {
+            let drawn = self.rng.choose(&self.peers);
+            let called = if has_own_peer { self.peers.iter().cycle().nth(index) } else { drawn };
             // A connection to a peer that is down is refused at once.
-            let Some(&peer) = self.rng.choose(&self.peers).filter(|&&peer| run_view.is_up(peer)) else {
+            let Some(&peer) = called.filter(|&&peer| run_view.is_up(peer)) else {
                 *client = (time + 1 + self.rng.below(self.pause), None);
                 continue;
             };

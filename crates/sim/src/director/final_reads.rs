@@ -37,6 +37,8 @@ const REFUSALS_MAX: u32 = 3;
 pub(super) struct ActiveFinalReads {
     plan: FinalReads,
     peers: Vec<u32>,
+    /// The reads that the workload asks for. Without any, they are guessed from its calls.
+    pub(super) declared: Vec<String>,
     /// Those of `peers` that have declared themselves clients of the service.
     clients: BTreeMap<u32, Client>,
     /// Whether the reads wait for the other entries of an adaptive plan. In a concrete plan they keep their time.
@@ -90,6 +92,7 @@ impl ActiveFinalReads {
     pub(super) fn new(plan: FinalReads, at: u64, is_postponed: bool, seed: u64, peers: u32) -> Self {
         Self {
             peers: plan.peers.resolve(seed, peers),
+            declared: Vec::new(),
             clients: BTreeMap::new(),
             plan,
             is_postponed,
@@ -211,7 +214,7 @@ impl ActiveFinalReads {
     fn plan_goals(&mut self, run_view: &dyn RunView) -> VecDeque<Goal> {
         let requests = run_view.requests();
         self.next_id = self.next_id.max(goals::last_id(&requests) + 1);
-        let mut goals = goals::plan(&requests, &self.answers, &mut self.rng, run_view);
+        let mut goals = goals::plan(&requests, &self.declared, &self.answers, &mut self.rng, run_view);
         goals.extend(self.clients.keys().map(|&client| Goal::Reply(client)));
         goals
     }

@@ -16,9 +16,6 @@ const KEYS_MAX: usize = 32;
 /// The number of operations that are drawn to learn what a workload has, or to find one of a kind.
 const SAMPLES: usize = 48;
 
-/// The call of the `queue` workload that takes an element.
-const DEQUEUE: &str = r#"{"f":"dequeue","value":null}"#;
-
 /// A queue can seem empty while a broker has yet to deliver, so it is drained after this many such answers in a row.
 const EMPTIES: u32 = 4;
 
@@ -33,7 +30,7 @@ pub(super) enum Goal {
     /// have only some of the keys.
     Server { peer: u32, read: Option<String> },
     /// Dequeues until a queue has been empty this many more times, and at most `elements_left` elements.
-    Drain { empties_left: u32, elements_left: usize },
+    Drain { dequeue: String, empties_left: u32, elements_left: usize },
     /// This client ends any call in any way.
     Reply(u32),
 }
@@ -49,7 +46,7 @@ impl Goal {
 
     /// Takes in the reply to a call that has succeeded, and returns whether the goal is met.
     pub(super) fn is_met_by(&mut self, reply: &str) -> bool {
-        let Self::Drain { empties_left, elements_left } = self else { return true };
+        let Self::Drain { empties_left, elements_left, .. } = self else { return true };
         if serde_json::from_str::<Value>(reply).is_ok_and(|reply| reply["value"].is_null()) {
             *empties_left -= 1;
         } else {
@@ -67,8 +64,7 @@ impl Goal {
     /// Returns the text of a call for this round, or `None` if the protocol has no operations.
     pub(super) fn text(&self, id: u64, round: usize, rng: &mut Rng, run_view: &dyn RunView) -> Option<String> {
         match self {
-            Self::Read { operation, .. } => Some(format!("#{id} {operation}")),
-            Self::Drain { .. } => Some(format!("#{id} {DEQUEUE}")),
+            Self::Read { operation, .. } | Self::Drain { dequeue: operation, .. } => Some(format!("#{id} {operation}")),
             Self::Server { read: Some(operation), .. } if round.is_multiple_of(2) => Some(format!("#{id} {operation}")),
             Self::Other { kinds, .. } if !kinds.is_empty() => {
                 let mut drawn = (0..SAMPLES).map_while(|_| run_view.operation(rng, id));
@@ -84,8 +80,18 @@ fn operation_of(text: &str) -> &str {
     calls::split(text).map_or(text, |(_, operation)| operation)
 }
 
+/// Returns the kind of an operation without the name of its model: `read` for `rows.read`.
+fn verb_of(operation: &str) -> String {
+    kind_of(operation).rsplit('.').next().unwrap_or_default().to_lowercase()
+}
+
 fn is_read(operation: &str) -> bool {
-    ["read", "get"].contains(&&*kind_of(operation).to_lowercase())
+    ["read", "get"].contains(&&*verb_of(operation))
+}
+
+/// Whether it is the call of the `queue` workload that takes an element.
+fn is_dequeue(operation: &str) -> bool {
+    verb_of(operation) == "dequeue" && operation.ends_with(r#"dequeue","value":null}"#)
 }
 
 /// Returns a number that no id of these requests exceeds. Calls that do not show their ids are numbered from 1.
@@ -96,7 +102,13 @@ pub(super) fn last_id(requests: &[&str]) -> u64 {
 
 /// Plans reads of what the `requests` have touched, one other operation, a success at each server, and the same reads again.
 /// The first reads show a loss before an update can hide it, and the last ones let a checker judge the updates.
-pub(super) fn plan(requests: &[&str], answers: &Answers, rng: &mut Rng, run_view: &dyn RunView) -> VecDeque<Goal> {
+pub(super) fn plan(
+    requests: &[&str],
+    declared: &[String],
+    answers: &Answers,
+    rng: &mut Rng,
+    run_view: &dyn RunView,
+) -> VecDeque<Goal> {
     let succeeded = &answers.peer_of;
     let calls: Vec<(u64, &str)> = requests.iter().rev().filter_map(|text| calls::split(text)).collect();
     let successes = || calls.iter().filter(|(id, _)| succeeded.contains_key(id)).map(|(_, operation)| *operation);
@@ -108,14 +120,20 @@ pub(super) fn plan(requests: &[&str], answers: &Answers, rng: &mut Rng, run_view
     let mut seen = BTreeSet::new();
     let reads = calls.iter().copied().chain(sampled).map(|(_, it)| it).filter(|it| seen.insert(*it) && is_read(it));
     let read = |it: &str| Goal::Read { operation: it.into(), has_succeeded: successes().any(|other| other == it) };
-    let mut reads: Vec<Goal> = reads.take(READS_MAX).map(read).collect();
-    let transaction = read_only_transaction(&calls);
-    reads.extend(transaction.map(|operation| Goal::Read { operation, has_succeeded: !succeeded.is_empty() }));
+    let mut reads: Vec<Goal> = reads.take(if declared.is_empty() { READS_MAX } else { 0 }).map(read).collect();
+    let transactions = BTreeSet::from_iter(calls.iter().map(|(_, it)| kind_of(it)).filter(|it| verb_of(it) == "txn"));
+    let transactions = transactions.iter().filter_map(|f| read_only_transaction(f, &calls));
+    let required = declared.iter().cloned().chain(transactions);
+    reads.extend(required.map(|operation| Goal::Read { operation, has_succeeded: !succeeded.is_empty() }));
 
     // Each dequeue with an unknown outcome excuses one lost element, so other calls find out whether the queue is back.
-    let is_queue = samples.iter().any(|text| operation_of(text) == DEQUEUE);
-    let drain = is_queue.then_some(Goal::Drain { empties_left: EMPTIES, elements_left: 2 * (calls.len() + SAMPLES) });
-    let others = samples.iter().map(|text| operation_of(text)).filter(|it| !is_read(it) && *it != DEQUEUE);
+    let operations = calls.iter().map(|(_, it)| *it).chain(samples.iter().map(|text| operation_of(text)));
+    let drain = BTreeSet::from_iter(operations.filter(|it| is_dequeue(it))).into_iter().map(|dequeue| Goal::Drain {
+        dequeue: dequeue.into(),
+        empties_left: EMPTIES,
+        elements_left: 2 * (calls.len() + SAMPLES),
+    });
+    let others = samples.iter().map(|text| operation_of(text)).filter(|it| !is_read(it) && !is_dequeue(it));
     let kinds = Vec::from_iter(others.map(kind_of).collect::<BTreeSet<_>>());
     let has_succeeded = !succeeded.is_empty() && (calls.is_empty() || successes().any(|it| !is_read(it)));
     let other = (reads.is_empty() || !kinds.is_empty()).then_some(Goal::Other { kinds, has_succeeded });
@@ -126,9 +144,9 @@ pub(super) fn plan(requests: &[&str], answers: &Answers, rng: &mut Rng, run_view
 }
 
 /// Returns a transaction that reads the keys of calls such as `{"f":"txn","value":[["append",1,7]]}`.
-fn read_only_transaction(calls: &[(u64, &str)]) -> Option<String> {
+fn read_only_transaction(f: &str, calls: &[(u64, &str)]) -> Option<String> {
     let transactions = calls.iter().filter_map(|(_, it)| serde_json::from_str::<Value>(it).ok());
-    let steps = transactions.filter(|it| it["f"] == "txn").filter_map(|it| it["value"].as_array().cloned()).flatten();
+    let steps = transactions.filter(|it| it["f"] == f).filter_map(|it| it["value"].as_array().cloned()).flatten();
     let mut reads: Vec<Value> = Vec::new();
     for step in steps.take(8 * KEYS_MAX) {
         // Elle's workloads abbreviate their steps, and `multi-register` does not.
@@ -137,5 +155,5 @@ fn read_only_transaction(calls: &[(u64, &str)]) -> Option<String> {
             reads.push(read);
         }
     }
-    (!reads.is_empty()).then(|| json!({ "f": "txn", "value": reads }).to_string())
+    (!reads.is_empty()).then(|| json!({ "f": f, "value": reads }).to_string())
 }

@@ -4,9 +4,10 @@ use std::ops::Range;
 use std::time::Duration;
 
 use rumormill_core::coverage::hash;
-use rumormill_core::plan::{Conditions, DiskFate, Fault, FaultKind, Intercept, Messages, Nemesis, Peers};
+use rumormill_core::plan::{Conditions, DiskFate, Fault, FaultKind, Hazards, Intercept, Messages, Nemesis, Peers};
 use rumormill_core::{Rng, time::nanos};
 
+use super::aims::{Aims, Targets};
 use super::episodes::Episodes;
 use super::ghosts::{GhostCommand, Ghosts};
 use super::schedulers::{draw_scheduler, scheduler_conditions};
@@ -30,6 +31,9 @@ pub(super) struct ActiveNemesis {
     reactions: Vec<(u64, Option<Reaction>, u64)>,
     episodes: Option<Episodes>,
     ghosts: Ghosts,
+    /// Set if the peers are servers, which have sites.
+    targets: Option<Targets>,
+    pub(super) aims: Aims,
     /// The time of the next spontaneous fault.
     next_random: u64,
     /// Scheduled faults, with their times and targets.
@@ -56,6 +60,8 @@ impl ActiveNemesis {
             swarm: SwarmConfig::default(),
             reactions: Vec::new(),
             episodes: None,
+            targets: None,
+            aims: Aims::default(),
             next_random: 0,
             injections: Vec::new(),
             recoveries: Vec::new(),
@@ -63,6 +69,11 @@ impl ActiveNemesis {
             killed: 0,
             is_over: false,
         }
+    }
+
+    /// Lets it aim at the sites of servers, from its next reseeding on.
+    pub(super) fn aiming(self, hazards: Option<Hazards>, seed: u64) -> Self {
+        Self { targets: hazards.map(|hazards| Targets::new(hazards, &self.victims, seed)), ..self }
     }
 
     pub(super) fn window(&self) -> Range<u64> {
@@ -82,8 +93,11 @@ impl ActiveNemesis {
         self.injections.clear();
         self.episodes = None;
         self.next_random = time + self.rng.below(2 * self.swarm.gap);
+        if let Some(targets) = &self.targets {
+            self.aims = Aims::draw(seed, &self.nemesis, targets, time..self.window.end);
+        }
         // In half of the branches, inject nothing after the initial faults, so the protocol runs on undisturbed.
-        if focus.is_some() && self.rng.chance(0.5) {
+        if focus.is_some() && self.rng.chance(0.5) || self.aims.is_alone {
             self.swarm.reactivity = 0.0;
             self.next_random = self.window.end;
         }
@@ -135,6 +149,7 @@ impl ActiveNemesis {
     pub(super) fn due(&self) -> Option<u64> {
         let pending = self.injections.iter().map(|(at, ..)| *at).chain(self.recoveries.iter().map(|(at, _)| *at));
         let pending = pending.chain(self.episodes.as_ref().and_then(Episodes::due));
+        let pending = pending.chain(self.aims.crashes.iter().map(|(at, ..)| *at));
         let faults = (!self.is_over).then(|| pending.fold(self.next_random.min(self.window.end), u64::min));
         faults.into_iter().chain(self.ghosts.due()).min()
     }
@@ -164,6 +179,10 @@ impl ActiveNemesis {
                 peers.iter().for_each(|&peer| self.ghosts.signal(&mut self.rng, time, peer, None));
             }
             out.push((time, fault));
+        }
+        for (_, injection, target) in Vec::from_iter(self.aims.crashes.extract_if(.., |(at, ..)| *at <= time)) {
+            let length = self.length(time, injection);
+            self.inject(time, injection.action, length, target, run_view, out);
         }
         if self.next_random <= time {
             self.next_random = time + 1 + self.rng.below(2 * self.swarm.gap);
@@ -234,7 +253,7 @@ impl ActiveNemesis {
 
     pub(super) fn fires(&self, time: u64, peer: u32, point: &str) -> bool {
         // The window of a nemesis that starts with the run begins at 1 ns, but peers boot at time zero.
-        self.window.contains(&time.max(1)) && self.swarm.fires(time, peer, point)
+        self.window.contains(&time.max(1)) && !self.aims.is_alone && self.swarm.fires(time, peer, point)
     }
 
     /// Samples a duration around `injection.length`, rounded up to milliseconds and capped at the fault window's end.

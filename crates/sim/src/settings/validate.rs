@@ -109,6 +109,11 @@ impl Settings {
                 span(&format!("{field}.within"), reads.within)?;
                 self.peers(&format!("{field}.peers"), &reads.peers)
             }
+            Fault::Strike { peers, site, strike } => {
+                strike.check_at(site).or_else(|why| wrong(&why))?;
+                span(&format!("{field}.strike"), strike.length().unwrap_or_default())?;
+                self.peers(&format!("{field}.peers"), peers)
+            }
             Fault::SetCommand { command, .. } if command.is_empty() => wrong("the command is empty"),
             Fault::SetCommand { peers, .. } | Fault::AwaitReady { peers } => {
                 self.peers(&format!("{field}.peers"), peers)

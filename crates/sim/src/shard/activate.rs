@@ -57,6 +57,8 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 first: self.first,
                 peers: self.shared.peers,
                 fault_point: &|name| self.fault_points.reach(time, number, name, self.director.as_deref()),
+                watched_sites: &|| self.fault_points.watched(time, number, self.director.as_deref()),
+                visit_site: &|site| self.fault_points.visit(time, number, site, self.director.as_deref()),
                 clock_steps: &|| if is_skewed { clock::steps(&self.timeline, &self.happened, number) } else { 0 },
                 command: &|| crate::faults::command_of(&self.timeline, &self.happened, number),
                 has_read: false.into(),

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-use rumormill_core::plan::Situation;
+use rumormill_core::plan::{SiteSet, Situation, Strike};
 use rumormill_core::trace::{
     CLIENT, COMMAND_SUCCEEDED, COMPLETED, GAVE_UP, Kind, LABEL, OMITTED, POSITION, PROGRAM, RANGES, REACHED, READY,
     ranges_text, related_text,
@@ -212,6 +212,8 @@ pub(crate) struct ShardHost<'a, W> {
     pub(crate) first: u32,
     pub(crate) peers: u32,
     pub(crate) fault_point: &'a dyn Fn(&str) -> bool,
+    pub(crate) watched_sites: &'a dyn Fn() -> SiteSet,
+    pub(crate) visit_site: &'a dyn Fn(&str) -> Option<Strike>,
     pub(crate) clock_steps: &'a dyn Fn() -> i64,
     pub(crate) command: &'a dyn Fn() -> Option<Vec<String>>,
     /// Whether the handler has read its disk.
@@ -265,6 +267,14 @@ impl<W> Host for ShardHost<'_, W> {
 
     fn fault_point(&self, name: &str) -> bool {
         (self.fault_point)(name)
+    }
+
+    fn watched_sites(&self) -> SiteSet {
+        (self.watched_sites)()
+    }
+
+    fn visit_site(&self, site: &str) -> Option<Strike> {
+        (self.visit_site)(site)
     }
 
     fn clock_steps(&self, _: PeerId) -> i64 {

@@ -1,20 +1,21 @@
-//! Cooperative fault points, at which a protocol asks whether to take a rare path.
+//! Cooperative fault points, at which a protocol asks whether to take a rare path, and the sites of servers.
 //!
 //! A [`Fault::FaultPoint`] is not an event. It stays armed from its time until a handler reaches the point, and counts
 //! as applied only then. When a nemesis makes a point fire, that fault is added to the timeline afterwards, with the
-//! time of the activation. A run of the concrete plan therefore has the same digest and trace.
+//! time of the activation. A run of the concrete plan therefore has the same digest and trace. All of this also
+//! holds for a [`Fault::Strike`] and its site.
 
 use std::cell::RefCell;
 use std::sync::Arc;
 
-use rumormill_core::plan::Fault;
+use rumormill_core::plan::{Fault, SiteSet, Strike};
 use rumormill_core::trace::Kind;
 
 use super::activate::Trigger;
 use super::buffer::{Effect, Observed};
 use super::observer::Hook;
 use super::{CauseOf, Shard};
-use crate::director::{Director, one};
+use crate::director::{Aimed, Director, one};
 use crate::event::Layout;
 use crate::faults::ScheduledFault;
 use crate::machine::Simulable;
@@ -24,8 +25,19 @@ use crate::recording::Recording;
 pub(crate) struct FaultPoints {
     /// The faults that have not fired, with their timeline indices, in time order.
     armed: Vec<(u32, Arc<ScheduledFault>)>,
-    /// The points that have fired in the current activation, each with the timeline index of its fault if it was armed.
-    fired: RefCell<Vec<(String, Option<u32>)>>,
+    /// The points that have fired in the current activation, and the sites that it has visited.
+    visits: RefCell<Vec<(String, Verdict)>>,
+}
+
+/// What happens at a visit.
+#[derive(Clone, Copy)]
+enum Verdict {
+    Nothing,
+    /// The fault with this timeline index.
+    Armed(u32),
+    /// A nemesis fires the point, or strikes at the site.
+    Fired,
+    Aimed(Aimed),
 }
 
 impl FaultPoints {
@@ -38,18 +50,52 @@ impl FaultPoints {
         self.armed.is_empty()
     }
 
+    fn armed_for(&self, time: u64, peer: u32) -> impl Iterator<Item = (u32, &Fault)> {
+        let due = self.armed.iter().take_while(move |(_, scheduled)| scheduled.at <= time);
+        due.filter(move |(_, scheduled)| scheduled.names(peer)).map(|(place, scheduled)| (*place, &scheduled.fault))
+    }
+
+    fn has_visited(&self, name: &str) -> bool {
+        self.visits.borrow().iter().any(|(visited, _)| visited == name)
+    }
+
     /// Returns whether the point that a handler has reached fires.
     pub(super) fn reach(&self, time: u64, peer: u32, point: &str, director: Option<&Director>) -> bool {
-        let mut fired = self.fired.borrow_mut();
-        if fired.iter().any(|(name, _)| name == point) {
-            return false;
-        }
-        let armed = self.armed.iter().take_while(|(_, scheduled)| scheduled.at <= time).find(|(_, scheduled)| {
-            matches!(&scheduled.fault, Fault::FaultPoint { name, .. } if name == point) && scheduled.names(peer)
-        });
-        let fires = armed.is_some() || director.is_some_and(|director| director.fires(time, peer, point));
-        fired.extend(fires.then(|| (point.into(), armed.map(|(place, _)| *place))));
-        fires
+        let is_its = |fault: &Fault| matches!(fault, Fault::FaultPoint { name, .. } if name == point);
+        let verdict = match self.armed_for(time, peer).find(|(_, fault)| is_its(fault)) {
+            _ if self.has_visited(point) => return false,
+            Some((place, _)) => Verdict::Armed(place),
+            None if director.is_some_and(|director| director.fires(time, peer, point)) => Verdict::Fired,
+            None => return false,
+        };
+        self.visits.borrow_mut().push((point.into(), verdict));
+        true
+    }
+
+    fn armed_strikes(&self, time: u64, peer: u32) -> impl Iterator<Item = (u32, &str, Strike)> {
+        self.armed_for(time, peer).filter_map(|(place, fault)| match fault {
+            Fault::Strike { site, strike, .. } => Some((place, &**site, *strike)),
+            _ => None,
+        })
+    }
+
+    pub(super) fn watched(&self, time: u64, peer: u32, director: Option<&Director>) -> SiteSet {
+        let aimed = director.map(|director| director.watched_sites(time, peer)).unwrap_or_default();
+        self.armed_strikes(time, peer).map(|(_, site, _)| SiteSet::around(site)).fold(aimed, SiteSet::union)
+    }
+
+    /// Returns what strikes a host at the site to which it has come.
+    pub(super) fn visit(&self, time: u64, peer: u32, site: &str, director: Option<&Director>) -> Option<Strike> {
+        let (verdict, strike) = match self.armed_strikes(time, peer).find(|(_, armed, _)| *armed == site) {
+            _ if self.has_visited(site) => return None,
+            Some((place, _, strike)) => (Verdict::Armed(place), Some(strike)),
+            None => match director?.aim_at(time, peer, site) {
+                Some(aimed) => (Verdict::Aimed(aimed), Some(aimed.strike)),
+                None => (Verdict::Nothing, None),
+            },
+        };
+        self.visits.borrow_mut().push((site.into(), verdict));
+        strike
     }
 }
 
@@ -58,24 +104,41 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// effects.
     #[inline]
     pub(super) fn record_fault_points(&mut self, trigger: &Trigger<CauseOf<P, F>>) {
-        if !self.fault_points.fired.get_mut().is_empty() {
+        if !self.fault_points.visits.get_mut().is_empty() {
             self.record_fired(trigger.time, trigger.index);
         }
     }
 
     #[cold]
     fn record_fired(&mut self, time: u64, index: usize) {
-        for (position, (name, place)) in self.fault_points.fired.take().into_iter().enumerate() {
-            if F::Recorder::ON {
-                let text = format!("the fault point {name:?} fires");
-                let note = Observed { kind: Kind::Note, name: String::new(), text, value: 0, community: "" };
-                self.effects.insert(position, Effect::Observe(Box::new(note)));
+        let peer = self.first + index as u32;
+        let mut notes = 0;
+        for (name, verdict) in self.fault_points.visits.take() {
+            if !matches!(verdict, Verdict::Fired) {
+                let aimed = if let Verdict::Aimed(aimed) = verdict { Some(aimed) } else { None };
+                self.direct(|director, _| director.visited(time, peer, &name, aimed));
             }
-            let place = place.unwrap_or_else(|| {
-                let fault = Fault::FaultPoint { peers: one(self.first + index as u32), name };
-                self.add_fault(Arc::new(ScheduledFault::new(time, fault, self.shared.seed, self.shared.peers)));
+            let mut add = |at, fault| {
+                self.add_fault(Arc::new(ScheduledFault::new(at, fault, self.shared.seed, self.shared.peers)));
                 self.timeline.len() as u32 - 1
-            });
+            };
+            let place = match verdict {
+                Verdict::Nothing => continue,
+                Verdict::Armed(place) => place,
+                Verdict::Fired => add(time, Fault::FaultPoint { peers: one(peer), name: name.clone() }),
+                Verdict::Aimed(Aimed { strike, armed_at, .. }) => {
+                    add(armed_at, Fault::Strike { peers: one(peer), site: name.clone(), strike })
+                }
+            };
+            if F::Recorder::ON {
+                let text = match &self.timeline[place as usize].fault {
+                    Fault::Strike { strike, .. } => format!("{strike} {name}"),
+                    _ => format!("the fault point {name:?} fires"),
+                };
+                let note = Observed { kind: Kind::Note, name: String::new(), text, value: 0, community: "" };
+                self.effects.insert(notes, Effect::Observe(Box::new(note)));
+                notes += 1;
+            }
             self.fault_points.armed.retain(|(other, _)| *other != place);
             let cause = self.record_fault(time, place as usize);
             self.notify(&Trigger { time, index, cause }, Hook::Fired(place as usize));

@@ -65,7 +65,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     pub(super) fn record_fault(&mut self, time: u64, place: usize) -> CauseOf<P, F> {
         self.happened[place] = true;
         match &self.timeline[place].fault {
-            Fault::Intercept { .. } | Fault::FaultPoint { .. } => self.disturb(time, Disturbance::Minor),
+            Fault::Intercept { .. } | Fault::FaultPoint { .. } | Fault::Strike { .. } => {
+                self.disturb(time, Disturbance::Minor)
+            }
             fault if is_disturbance(fault) => self.disturb(time, Disturbance::Major),
             _ => {}
         }

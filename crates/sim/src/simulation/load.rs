@@ -172,7 +172,7 @@ fn restore_head<P: Simulable, F: Layout<P>>(engine: &mut Engine<P, F>, head: Hea
             head.timeline.iter().filter(|(_, fault, happened)| *fault == Fault::Wait && !happened).count() as u32;
         shard.happened = head.timeline.iter().map(|(_, _, happened)| *happened).collect();
         for (place, (_, fault, happened)) in (0..).zip(&head.timeline) {
-            if matches!(fault, Fault::FaultPoint { .. }) && !happened {
+            if fault.waits_for_a_visit() && !happened {
                 shard.fault_points.arm(place, &timeline[place as usize]);
             }
         }

@@ -100,7 +100,9 @@ impl Kernel {
 
 impl Context<'_> {
     fn disk_fails(&mut self, node: Node, fault_point: &str) -> bool {
-        self.kernel.can_fail(node) && self.guest.fault_point(fault_point)
+        let is_filled = fault_point == DISK_FULL && self.kernel.clocks.monotonic < self.kernel.disk_full_until;
+        is_filled && !self.kernel.files.inode(node).is_volatile
+            || self.kernel.can_fail(node) && self.guest.fault_point(fault_point)
     }
 
     /// Fails if the disk lacks this much space.

@@ -8,8 +8,20 @@ use crate::linux::{DISK_ERROR, Guest};
 #[derive(Clone)]
 pub enum SyncJob {
     All,
-    Node(Node),
+    /// With the position in the journal at which it began.
+    Node(Node, u64),
     Range(Node, Range<usize>),
+    /// One that a fault has struck.
+    Failing(Node),
+}
+
+impl SyncJob {
+    pub fn node(&self) -> Option<Node> {
+        match *self {
+            Self::All => None,
+            Self::Node(node, _) | Self::Range(node, _) | Self::Failing(node) => Some(node),
+        }
+    }
 }
 
 impl Kernel {
@@ -20,9 +32,16 @@ impl Kernel {
                     self.write_back_all(guest);
                     self.files.sync(None);
                 }
-                SyncJob::Node(node) => {
+                SyncJob::Node(node, began) => {
                     self.prepare_sync(guest, node, 0..usize::MAX)?;
-                    self.files.sync(Some(node));
+                    // Nobody knows when a store to a mapping was made, so it counts as early enough.
+                    let is_mapped = self.inodes.get(&node).is_some_and(|inode| inode.mirror.is_some());
+                    self.files.end_sync(node, if is_mapped { u64::MAX } else { began });
+                }
+                SyncJob::Failing(node) => {
+                    self.write_back(guest, node, 0..usize::MAX);
+                    self.files.fail_sync(node);
+                    return Err(libc::EIO);
                 }
                 SyncJob::Range(node, ref range) => {
                     self.prepare_sync(guest, node, range.clone())?;
@@ -47,7 +66,7 @@ impl Kernel {
 pub fn sys_fsync(cx: &mut Context<'_>, fd: Fd) -> Result {
     let file = cx.file(fd)?;
     ensure(matches!(file.kind, Kind::Regular(_) | Kind::Directory), EINVAL)?;
-    cx.syncs.push(SyncJob::Node(cx.kernel.node_of(file.id).ok_or(EINVAL)?));
+    cx.syncs.push(SyncJob::Node(cx.kernel.node_of(file.id).ok_or(EINVAL)?, cx.kernel.files.position()));
     Ok(())
 }
 

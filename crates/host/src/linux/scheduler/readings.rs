@@ -15,7 +15,7 @@ const STICKINESS_MIN: f64 = 0.8;
 /// By how many nanoseconds readings may delay a timer. This is Linux's default: see `PR_SET_TIMERSLACK`.
 const SLACK: u64 = 50_000;
 
-const READINGS: [i64; 3] = [libc::SYS_clock_gettime, libc::SYS_gettimeofday, libc::SYS_time];
+pub(super) const READINGS: [i64; 3] = [libc::SYS_clock_gettime, libc::SYS_gettimeofday, libc::SYS_time];
 
 impl Kernel {
     /// Returns how many readings need no call, and whether the next one ends the thread's turn.

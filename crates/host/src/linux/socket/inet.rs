@@ -1,6 +1,7 @@
 //! TCP and UDP sockets, whose state is in the [network](crate::net): see ip(7) and ipv6(7).
 
 mod ancillary;
+mod listing;
 mod settings;
 
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
@@ -168,14 +169,14 @@ impl Family for Inet {
         if self.is_stream {
             return match cx.kernel.network.send(self.id, message.data, None) {
                 Err(EAGAIN) => cx.block_sender(file, file.id),
-                result => Ok(result?),
+                result => Ok(result.inspect(|_| cx.visit_send(self.id))?),
             };
         }
         let to = (!message.to.is_empty()).then(|| self.destination(cx.kernel, message.to)).transpose()?;
         ensure(to.is_none_or(|to| to.port() != 0), EINVAL)?;
         let destination = to.or_else(|| cx.kernel.network.getpeername(self.id).ok());
         let marks = ancillary::marks(cx.kernel, file, destination, message.control)?;
-        Ok(cx.kernel.network.send_datagram(self.id, message.data, to, marks)?)
+        Ok(cx.kernel.network.send_datagram(self.id, message.data, to, marks).inspect(|_| cx.visit_send(self.id))?)
     }
 
     fn receive(&self, cx: &mut Context<'_>, file: File, length: usize, peeks: bool) -> Result<Incoming> {

@@ -18,7 +18,7 @@ const COMMAND_SECONDS_MAX: u64 = 60;
 impl Machine {
     fn look<T>(&mut self, look: impl FnOnce(&Kernel, &mut Running<'_>) -> T) -> T {
         let Self { state: State { kernel, program, .. }, processes, .. } = self;
-        look(kernel, &mut Running { program, processes, fault_point: &mut |_| false })
+        look(kernel, &mut Running { program, processes, ask: &mut |_| None })
     }
 
     pub fn state(&mut self) -> HostState {
@@ -38,7 +38,7 @@ impl Machine {
         let start = self.state.kernel.clocks();
         let activate = |machine: &mut Self, time: u64, cause| {
             let clocks = Clocks { monotonic: time, realtime: start.realtime + time.saturating_sub(start.monotonic) };
-            machine.activate(Activation { clocks, cause }, &mut |_| false)
+            machine.activate(Activation::new(clocks, cause), &mut |_| None)
         };
         if !is_up {
             activate(self, start.monotonic, Cause::Input(Input::Kill))?;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use nix::errno::Errno;
 use nix::libc;
@@ -10,7 +11,7 @@ use nix::sys::ptrace;
 use rumormill_kernel::linux::{Step, Tid};
 
 use super::spin::Found;
-use super::{RealId, Tracees};
+use super::{RealId, Tracees, regions};
 
 /// The instruction `int3`.
 const BREAKPOINT: u8 = 0xcc;
@@ -22,6 +23,10 @@ pub struct SwitchPoints {
     originals: Rc<BTreeMap<u64, (usize, u8)>>,
     /// How often the process has come to each, or `None` if it is removed.
     passes: BTreeMap<u64, Option<u32>>,
+    /// The sites of those that are a server's [functions](crate::supervised::function_sites).
+    sites: Rc<BTreeMap<u64, Arc<str>>>,
+    /// Which choice of functions it has, unless it has loaded more code since.
+    pub edition: Option<u64>,
 }
 
 impl SwitchPoints {
@@ -49,6 +54,37 @@ impl Tracees {
             addresses.map(|(index, address)| Ok((address, (index, swap(process.real, address, BREAKPOINT)?))));
         process.switch_points.originals = Rc::new(originals.collect::<nix::Result<_>>()?);
         Ok(())
+    }
+
+    /// Sets breakpoints at these groups of the functions in a thread's process. Earlier ones stay.
+    pub fn break_at_functions(&mut self, id: Tid, groups: u64, edition: u64) -> nix::Result<()> {
+        let (real, tools) = (self.thread(id)?.real, Rc::clone(&self.tools));
+        let process = self.process_of(id)?;
+        let points = &mut process.switch_points;
+        if process.borrows_memory || points.edition.replace(edition) == Some(edition) {
+            return Ok(());
+        }
+        let regions = regions::read(real, "maps").map_err(|_| Errno::ESRCH)?;
+        for region in regions.iter().filter(|region| region.access == "r-xp") {
+            let mapped = region.offset..region.offset + region.length();
+            let functions = tools.functions.of(&region.path);
+            for function in functions.iter().filter(|it| it.group & groups != 0 && mapped.contains(&it.offset)) {
+                let address = region.range.start + function.offset - region.offset;
+                let original = swap(real, address, BREAKPOINT)?;
+                if original != BREAKPOINT {
+                    Rc::make_mut(&mut points.originals).insert(address, (0, original));
+                    Rc::make_mut(&mut points.sites).insert(address, Arc::clone(&function.site));
+                    points.passes.remove(&address);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the site of the function at whose breakpoint a thread stands.
+    pub fn function_at(&mut self, id: Tid) -> Option<Arc<str>> {
+        let address = self.thread(id).ok()?.registers.rip;
+        self.process_of(id).ok()?.switch_points.sites.get(&address).cloned()
     }
 
     /// If a thread's `SIGTRAP` is that of a switch point, moves the thread back to it.

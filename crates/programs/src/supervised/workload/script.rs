@@ -70,7 +70,7 @@ impl Script {
         loop {
             let clocks = Clocks { monotonic: self.now, realtime: self.now };
             let Outcome { lines, effects, failure, .. } =
-                self.lives.activate(HOST, Activation { clocks, cause }, &|_| false)?;
+                self.lives.activate(HOST, Activation::new(clocks, cause), &|_| None)?;
             for (stream, line) in lines.into_iter().filter(|(_, line)| !line.is_empty()) {
                 if stream == 1 {
                     return Ok(line);

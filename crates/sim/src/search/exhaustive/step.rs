@@ -278,6 +278,8 @@ impl Model<'_> {
             first: rest.peer,
             peers: self.settings.peers,
             fault_point: &fault_point,
+            watched_sites: &Default::default,
+            visit_site: &|_| None,
             clock_steps: &|| 0,
             command: &|| None,
             situation: Default::default(),

@@ -38,7 +38,9 @@ impl Explainer<'_> {
             Some(Fault::FileSystem(_) | Fault::EventLimit { .. } | Fault::SharedStart { .. }) => false,
             Some(Fault::AwaitReady { .. }) => false,
             Some(Fault::Wait | Fault::DropInFlight | Fault::Link { .. } | Fault::Conditions(_)) => false,
-            Some(Fault::Sessions { .. } | Fault::FaultPoint { .. } | Fault::Reseed { .. }) => false,
+            Some(Fault::Sessions { .. } | Fault::FaultPoint { .. } | Fault::Strike { .. } | Fault::Reseed { .. }) => {
+                false
+            }
             Some(Fault::Intercept { action, .. }) => {
                 !matches!(action, Intercept::DropNext | Intercept::DelayNext(_) | Intercept::DuplicateNext(_))
             }

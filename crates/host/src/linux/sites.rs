@@ -1,0 +1,179 @@
+//! Names the [sites](SiteSet) to which threads come, and carries out what strikes them there.
+//!
+//! A visit without a strike changes nothing, so a run is the same whichever sites are watched.
+
+use rumormill_core::plan::{SiteKind, SiteSet, Strike, template_of};
+use rumormill_core::time::nanos;
+
+use super::file::SyncJob;
+use super::file::regular::Regular;
+use super::prelude::*;
+use super::wait::{State, Then, Wait};
+use super::{Call, Completion};
+use crate::net::SocketId;
+
+/// While a thread is slow, it is late after each call by up to this part of that time.
+const SLOW_STEPS: u64 = 50;
+
+/// What has struck a thread, and what it has done last. Its times are monotonic ones.
+#[derive(Clone, Copy, Default)]
+pub struct Pace {
+    pub stalled_until: Option<u64>,
+    slow_until: u64,
+    delay_max: u64,
+    /// Its last three calls, which tell the places apart from which a program makes the same call.
+    calls: [&'static str; 3],
+}
+
+impl Kernel {
+    /// Sets the sites at which the guest is asked whether a fault strikes.
+    pub fn watch_sites(&mut self, sites: SiteSet) {
+        self.watched = sites;
+    }
+
+    fn site_path(&self, node: Node) -> String {
+        template_of(&self.files.name(node))
+    }
+}
+
+/// Turns the description of a change, such as `write 5 bytes at 0 of /host/7.log`, into a site.
+fn site_of_change(text: &str) -> Option<String> {
+    let (verb, rest) = text.split_once(' ')?;
+    let paths = match verb {
+        "write" => rest.split_once(" of ")?.1,
+        "resize" => rest.rsplit_once(" to ")?.0,
+        "create" | "link" | "rename" | "remove" => rest,
+        _ => return None,
+    };
+    Some(format!("after {verb} {}", template_of(paths)))
+}
+
+impl Context<'_> {
+    fn watches(&self, kind: SiteKind) -> bool {
+        self.kernel.watched.groups(kind) != 0
+    }
+
+    /// Carries out a strike that any site can have, and returns it.
+    fn visit(&mut self, site: &str) -> Option<Strike> {
+        let strike = self.kernel.watched.contains(site).then(|| self.guest.visit_site(site))??;
+        self.suffer(strike);
+        Some(strike)
+    }
+
+    pub(super) fn suffer(&mut self, strike: Strike) {
+        let length = strike.length().map_or(0, nanos);
+        let end = self.kernel.clocks.monotonic + length;
+        match strike {
+            Strike::Stall(_) => self.stall_until(end),
+            Strike::Slow(_) => {
+                self.thread_mut().pace.slow_until = end;
+                self.thread_mut().pace.delay_max = length / SLOW_STEPS;
+            }
+            Strike::Freeze(_) => self.kernel.scheduler.freeze = Some(length.max(1)),
+            Strike::FillDisk(_) => self.kernel.disk_full_until = end,
+            Strike::Fail | Strike::FlipBit(_) | Strike::Truncate(_) => {}
+        }
+    }
+
+    fn stall_until(&mut self, time: u64) {
+        let thread = self.thread_mut();
+        let end = match &mut thread.state {
+            State::Waiting(Wait { deadline, then: Then::Sync(..), .. }) => deadline,
+            _ => &mut thread.pace.stalled_until,
+        };
+        *end = Some(time).max(*end);
+        self.kernel.scheduler.review_at(time);
+    }
+
+    /// Visits the sites of a call that has its result. The journal had this many `records` before it.
+    pub(super) fn visit_sites_of(&mut self, call: Call, records: usize) {
+        if self.watches(SiteKind::Write) || self.watches(SiteKind::Metadata) {
+            let changes = self.kernel.files.journal.iter().skip(records);
+            if let Some(site) = changes.rev().find_map(|record| site_of_change(record.text())) {
+                self.visit(&site);
+            }
+        }
+        match &self.thread().state {
+            State::Waiting(Wait { then: Then::Sync(jobs, _), .. }) => self.visit_sync_start(jobs[0].node()),
+            &State::Ready(Completion::Return(fd @ 0..)) if [libc::SYS_open, libc::SYS_openat].contains(&call.0) => {
+                self.visit_open(Fd(fd as i32));
+            }
+            _ => {}
+        }
+        let Pace { calls: [_, first, second], slow_until, delay_max, .. } = self.thread().pace;
+        self.thread_mut().pace.calls = [first, second, call.name()];
+        if self.watches(SiteKind::Call) && !first.is_empty() {
+            self.visit(&format!("after the calls {first}, {second}, {}", call.name()));
+        }
+        if self.kernel.clocks.monotonic < slow_until {
+            let delay = self.kernel.scheduler.rng.below(delay_max + 1);
+            self.stall_until(slow_until.min(self.kernel.clocks.monotonic + delay));
+        }
+    }
+
+    fn visit_sync_start(&mut self, node: Option<Node>) {
+        let is_on_disk = |node: &Node| !self.kernel.files.inode(*node).is_volatile;
+        if let Some(node) = node.filter(|node| self.watches(SiteKind::BeforeSync) && is_on_disk(node))
+            && self.visit(&format!("before fsync {}", self.kernel.site_path(node))) == Some(Strike::Fail)
+            && let State::Waiting(Wait { then: Then::Sync(jobs, _), .. }) = &mut self.thread_mut().state
+        {
+            jobs[0] = SyncJob::Failing(node);
+        }
+    }
+
+    pub(super) fn visit_sync_end(&mut self, node: Option<Node>) {
+        if let Some(node) = node.filter(|_| self.watches(SiteKind::AfterSync)) {
+            self.visit(&format!("after fsync {}", self.kernel.site_path(node)));
+        }
+    }
+
+    /// The site has the port of the service, since that of its client differs each time.
+    pub(super) fn visit_send(&mut self, socket: SocketId) {
+        if !self.watches(SiteKind::Send) {
+            return;
+        }
+        let network = &mut self.kernel.network;
+        let site = match (network.getsockname(socket), network.getpeername(socket)) {
+            (_, Ok(remote)) if remote.ip().to_canonical().is_loopback() => return,
+            (Ok(local), Ok(remote)) if !network.listens_at(local.port()) => format!("to port {}", remote.port()),
+            (Ok(local), _) => format!("from port {}", local.port()),
+            (Err(_), _) => return,
+        };
+        self.visit(&format!("after send {site}"));
+    }
+
+    fn visit_open(&mut self, fd: Fd) {
+        let file = self.watches(SiteKind::Open).then(|| self.file(fd).ok()).flatten();
+        let Some(File { kind: Kind::Regular(Regular(node)), .. }) = file else { return };
+        let inode = self.kernel.files.inode(node);
+        // The files with which a host starts, such as its configuration, have no time.
+        let is_data = !inode.is_volatile && inode.origin.is_none() && self.kernel.files.modified(node) > 0;
+        if is_data
+            && inode.contents.size() > 0
+            && let Some(strike) = self.visit(&format!("after open {}", self.kernel.site_path(node)))
+        {
+            _ = self.damage(node, strike);
+        }
+    }
+
+    fn damage(&mut self, node: Node, strike: Strike) -> Result {
+        let (Strike::FlipBit(place) | Strike::Truncate(place)) = strike else { return Ok(()) };
+        // Logs are often allocated in advance, and nothing reads their zeros.
+        let chunks = self.kernel.files.inode(node).contents.chunks();
+        let last_used = chunks.filter_map(|(start, bytes)| Some(start + bytes.iter().rposition(|it| *it != 0)?)).last();
+        let offset = (place / u8::BITS) as usize % (last_used.unwrap_or(0) + 1);
+        let what = if let Strike::FlipBit(_) = strike {
+            let mut byte = self.read_node(node, offset, 1)?;
+            byte[0] ^= 1 << (place % u8::BITS);
+            self.update_memory(node, |memory| memory.write(node, offset, &byte))?;
+            self.kernel.files.write(node, offset as u64, &byte);
+            "has a wrong bit in"
+        } else {
+            self.resize(node, offset)?;
+            "now ends before"
+        };
+        self.kernel.files.sync_range(node, offset..offset + 1);
+        self.kernel.losses.push(format!("{} {what} byte {offset}", self.kernel.files.name(node)));
+        Ok(())
+    }
+}

@@ -1,0 +1,291 @@
+//! Aims a nemesis's faults at the [sites](rumormill_core::plan::SiteSet) of servers.
+//!
+//! A run draws a few campaigns, each of which strikes some kinds of sites in one way. Every site gets about the same
+//! share of a campaign, however often it is visited. So a rename that happens once is hit as often as all commits together.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use rumormill_core::Rng;
+use rumormill_core::coverage::hash;
+use rumormill_core::plan::SiteKind::{AfterSync, BeforeSync, Call, Function, Metadata, Open, Send, Write};
+use rumormill_core::plan::{FaultKind, Hazards, Nemesis, SiteKind, SiteSet, Strike};
+use rumormill_core::time::nanos;
+
+use super::log_uniform;
+use super::swarm::{Action, Injection};
+use crate::peers::Sparse;
+
+const MILLISECOND: u64 = 1_000_000;
+
+/// Shrinking moves a visit a little. So a strike is armed this much early, and a crash comes in the middle of a freeze
+/// of twice this length.
+const LEEWAY: u64 = 10 * MILLISECOND;
+
+/// The sites at which a host can go down. Only its files and its packets outlive it, so the moment before one of these
+/// is as good as the moment after the previous one.
+const LASTING: [&[SiteKind]; 6] = [
+    &[BeforeSync, AfterSync, Write, Metadata, Send],
+    &[BeforeSync, AfterSync, Metadata],
+    &[BeforeSync, Write],
+    &[BeforeSync, AfterSync],
+    &[AfterSync, Metadata],
+    &[Send],
+];
+
+/// The probability of a stall at a visit of a function. A host reports only the first few, so these are not spread over time.
+const FUNCTION_CHANCE: f64 = 0.3;
+
+/// What a campaign does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Aim {
+    Crash,
+    Pause,
+    StalledSync,
+    StallAtCall,
+    StallAtFunction,
+    SlowThread,
+    FailedSync,
+    FullDisk,
+    Damage,
+}
+
+#[derive(Clone)]
+struct Campaign {
+    aim: Aim,
+    sites: SiteSet,
+    from: u64,
+    /// The number of strikes that it expects in the whole time of the nemesis, and how many more it may make.
+    expected: u64,
+    remaining: u64,
+    /// The typical duration of its faults.
+    length: u64,
+    /// For the hash of each site: the number of visits, and the time of the last.
+    visits: Sparse<(u64, u64)>,
+}
+
+/// The decision to strike at a visit.
+#[derive(Clone, Copy)]
+pub(crate) struct Aimed {
+    pub(crate) strike: Strike,
+    /// A time since which no host has come to the site.
+    pub(crate) armed_at: u64,
+    /// Which nemesis, and which of its campaigns, has decided.
+    salt: u64,
+    campaign: usize,
+}
+
+/// The campaigns of one run or branch.
+#[derive(Clone, Default)]
+pub(super) struct Aims {
+    campaigns: Vec<Campaign>,
+    /// Whether the run has no other faults, which cost time and can mask these.
+    pub(super) is_alone: bool,
+    /// The crashes that the nemesis has yet to take, with their times and targets.
+    pub(super) crashes: Vec<(u64, Injection, u32)>,
+    victims: Vec<u32>,
+    /// The minority whose files may be damaged.
+    fragile: Vec<u32>,
+    duration: u64,
+    salt: u64,
+}
+
+/// The hosts that a nemesis can aim at. They are the same in all branches of a run.
+#[derive(Clone)]
+pub(super) struct Targets {
+    hazards: Hazards,
+    victims: Vec<u32>,
+    fragile: Vec<u32>,
+}
+
+impl Targets {
+    pub(super) fn new(hazards: Hazards, victims: &[u32], seed: u64) -> Self {
+        let mut fragile = victims.to_vec();
+        Rng::new(seed).shuffle(&mut fragile);
+        fragile.truncate(if hazards.damaged_files { victims.len().saturating_sub(1) / 2 } else { 0 });
+        Self { hazards, victims: victims.into(), fragile }
+    }
+
+    /// Returns the aims that a nemesis allows, each as often as it is to be drawn.
+    fn aims(&self, kinds: &[FaultKind]) -> Vec<Aim> {
+        let may_crash = kinds.iter().any(|it| *it == FaultKind::Crash || FaultKind::PARTS_OF_CRASH.contains(it));
+        let may_pause = kinds.contains(&FaultKind::Pause);
+        let weights = [
+            (Aim::Crash, may_crash, 5),
+            (Aim::Pause, may_pause && self.victims.len() > 1, 2),
+            (Aim::StalledSync, may_pause, 1),
+            (Aim::StallAtCall, may_pause, 2),
+            (Aim::StallAtFunction, may_pause, 2),
+            (Aim::SlowThread, may_pause, 1),
+            (Aim::FailedSync, self.hazards.disk_errors, 3),
+            (Aim::FullDisk, self.hazards.disk_errors, 1),
+            (Aim::Damage, !self.fragile.is_empty(), 4),
+        ];
+        let off = std::env::var("AIMS_OFF").unwrap_or_default(); // ABLATION
+        let weights =
+            weights.map(|(aim, is, weight)| (aim, is && off != "all" && !off.contains(&format!("{aim:?}")), weight)); // ABLATION
+        let allowed = weights.into_iter().filter(|(_, is_allowed, _)| *is_allowed);
+        allowed.flat_map(|(aim, _, weight)| std::iter::repeat_n(aim, weight)).collect()
+    }
+}
+
+/// Returns about this many of the 64 groups of sites.
+fn some_groups(rng: &mut Rng, count: u64) -> u64 {
+    (0..count).fold(0, |groups, _| groups | 1 << rng.below(u64::BITS.into()))
+}
+
+impl Campaign {
+    fn draw(rng: &mut Rng, aim: Aim, window: &Range<u64>, duration: u64) -> Self {
+        let lasting = LASTING[rng.below(LASTING.len() as u64) as usize];
+        // The kinds of sites, the range of the number of strikes, and the parts of `duration` that one lasts.
+        let (kinds, (fewest, most), (shortest, longest)): (&[SiteKind], _, _) = match aim {
+            Aim::Crash => (lasting, (2, 8), (100, 3)),
+            Aim::Pause => (lasting, (2, 8), (20, 2)),
+            Aim::StalledSync => (&[BeforeSync], (2, 16), (100, 2)),
+            Aim::StallAtCall => (&[Call], (16, 128), (500, 15)),
+            Aim::StallAtFunction => (&[Function], (16, 64), (500, 25)),
+            Aim::SlowThread => (&[Call], (2, 16), (20, 2)),
+            Aim::FailedSync => (&[BeforeSync], (2, 5), (1, 1)),
+            Aim::FullDisk => (&[Write, Metadata], (1, 4), (100, 4)),
+            Aim::Damage => (&[Open], (2, 8), (1, 1)),
+        };
+        let groups = match kinds {
+            [Call] => {
+                let count = log_uniform(rng, 4, 64);
+                some_groups(rng, count)
+            }
+            [Function] => some_groups(rng, 3),
+            _ => u64::MAX,
+        };
+        let starts_late = aim == Aim::StallAtFunction && rng.chance(0.7);
+        let wait = if starts_late { rng.below((window.end - window.start) * 3 / 4 + 1) } else { 0 };
+        let expected = log_uniform(rng, fewest, most);
+        Self {
+            aim,
+            sites: SiteSet::new(kinds, groups),
+            from: window.start + wait,
+            expected,
+            remaining: 2 * expected,
+            length: log_uniform(rng, duration / shortest, duration / longest),
+            visits: Sparse::default(),
+        }
+    }
+
+    fn is_active(&self, time: u64) -> bool {
+        self.remaining > 0 && time >= self.from
+    }
+
+    /// Returns the probability of a strike at a site that has had this many visits before.
+    fn chance(&self, time: u64, visits: u64, duration: u64) -> f64 {
+        if self.aim == Aim::StallAtFunction {
+            return FUNCTION_CHANCE;
+        }
+        // What a server does first also gets a share.
+        let mean_gap = (time - self.from + duration / 10) as f64 / (visits + 1) as f64;
+        let strikes_per_site = self.expected as f64 / (self.visits.len() + 1) as f64;
+        (strikes_per_site * mean_gap / duration as f64).min(0.5)
+    }
+
+    fn draw_length(&self, rng: &mut Rng) -> u64 {
+        (self.length / 2 + rng.below(self.length + 1)).next_multiple_of(MILLISECOND)
+    }
+
+    fn draw_strike(&self, rng: &mut Rng, time_left: u64) -> Strike {
+        let length = Duration::from_nanos(self.draw_length(rng).min(time_left - time_left % MILLISECOND));
+        let place = rng.below(1 << 30) as u32;
+        match self.aim {
+            Aim::Crash => Strike::Freeze(Duration::from_nanos(2 * LEEWAY)),
+            Aim::Pause => Strike::Freeze(length),
+            Aim::StalledSync | Aim::StallAtCall | Aim::StallAtFunction => Strike::Stall(length),
+            Aim::SlowThread => Strike::Slow(length),
+            Aim::FailedSync => Strike::Fail,
+            Aim::FullDisk => Strike::FillDisk(length),
+            Aim::Damage if rng.chance(0.7) => Strike::FlipBit(place),
+            Aim::Damage => Strike::Truncate(place),
+        }
+    }
+}
+
+impl Aims {
+    /// Draws the campaigns for what is left of a nemesis's window.
+    pub(super) fn draw(seed: u64, nemesis: &Nemesis, targets: &Targets, window: Range<u64>) -> Self {
+        let rng = &mut Rng::new(hash(&("aims", seed)));
+        let allowed = targets.aims(&nemesis.kinds);
+        let count = if window.is_empty() { 0 } else { [0, 1, 1, 1, 2, 2, 3][rng.below(7) as usize] };
+        let mut chosen: Vec<Aim> = (0..count).filter_map(|_| rng.choose(&allowed).copied()).collect();
+        let may_crash = allowed.contains(&Aim::Crash);
+        // Most files are opened and read only at a start.
+        if may_crash && chosen.contains(&Aim::Damage) && !chosen.contains(&Aim::Crash) {
+            chosen.push(Aim::Crash);
+        }
+        let duration = nanos(nemesis.duration);
+        let mut aims = Self {
+            campaigns: chosen.iter().map(|aim| Campaign::draw(rng, *aim, &window, duration)).collect(),
+            is_alone: !chosen.is_empty() && rng.chance(0.6),
+            crashes: Vec::new(),
+            victims: targets.victims.clone(),
+            fragile: targets.fragile.clone(),
+            duration,
+            salt: rng.next_u64(),
+        };
+        // What has gone wrong on a disk shows only once no host has it in memory.
+        let blackout_chance = if chosen.contains(&Aim::FailedSync) { 0.8 } else { 0.15 };
+        if may_crash && !chosen.is_empty() && rng.chance(blackout_chance) {
+            let time = window.end - 1 - rng.below((window.end - window.start).div_ceil(4));
+            let reboot = Injection { action: Action::Reboot, length: 1 };
+            aims.crashes.extend(targets.victims.iter().map(|peer| (time, reboot, *peer)));
+        }
+        aims
+    }
+
+    fn concerns(&self, campaign: &Campaign, time: u64, peer: u32) -> bool {
+        let peers = if campaign.aim == Aim::Damage { &self.fragile } else { &self.victims };
+        campaign.is_active(time) && peers.contains(&peer)
+    }
+
+    pub(super) fn watched(&self, time: u64, peer: u32) -> SiteSet {
+        let campaigns = self.campaigns.iter().filter(|campaign| self.concerns(campaign, time, peer));
+        campaigns.map(|campaign| campaign.sites).fold(SiteSet::default(), SiteSet::union)
+    }
+
+    /// Decides whether to strike at a visit. No strike lasts beyond `end`.
+    pub(super) fn decide(&self, time: u64, peer: u32, site: &str, end: u64) -> Option<Aimed> {
+        let rng = &mut Rng::new(hash(&(self.salt, time, peer, site)));
+        self.campaigns.iter().enumerate().find_map(|(index, campaign)| {
+            let (visits, last_visit) = campaign.visits.get(&hash(site)).copied().unwrap_or_default();
+            // A plan has no way to name the second visit at one instant.
+            let is_possible = last_visit < time && time + 2 * LEEWAY < end;
+            let is_target = self.concerns(campaign, time, peer) && campaign.sites.contains(site);
+            (is_possible && is_target && rng.chance(campaign.chance(time, visits, self.duration))).then(|| Aimed {
+                strike: campaign.draw_strike(rng, end - time),
+                armed_at: time.saturating_sub(LEEWAY).max(last_visit + 1).max(campaign.from),
+                salt: self.salt,
+                campaign: index,
+            })
+        })
+    }
+
+    /// Counts a visit, and plans the crashes that follow the decision at it.
+    pub(super) fn visited(&mut self, time: u64, peer: u32, site: &str, aimed: Option<Aimed>) {
+        for campaign in self.campaigns.iter_mut().filter(|it| it.is_active(time) && it.sites.contains(site)) {
+            let (visits, last_visit) = campaign.visits.entry(hash(site)).or_default();
+            *visits += 1;
+            *last_visit = time;
+        }
+        let Some(aimed) = aimed.filter(|aimed| aimed.salt == self.salt) else { return };
+        let campaign = &mut self.campaigns[aimed.campaign];
+        campaign.remaining = campaign.remaining.saturating_sub(1);
+        if campaign.aim != Aim::Crash {
+            return;
+        }
+        let rng = &mut Rng::new(hash(&(self.salt, time, peer)));
+        let share_of_others = [0.0, 0.0, 0.0, 0.5, 1.0][rng.below(5) as usize];
+        for &victim in &self.victims {
+            if victim == peer || rng.chance(share_of_others) {
+                let action = if rng.chance(0.4) { Action::Reboot } else { Action::Crash };
+                let at = time + if victim == peer { LEEWAY } else { 1 };
+                self.crashes.push((at, Injection { action, length: campaign.draw_length(rng) }, victim));
+            }
+        }
+    }
+}

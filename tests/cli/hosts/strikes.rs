@@ -1,0 +1,119 @@
+//! Faults that strike at the sites of programs, in a plan and from a nemesis.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use super::{Log, rumormill, write};
+use crate::support::{CommandOutput, folder};
+
+fn compile(folder: &Path) {
+    fs::write(folder.join("strikes.c"), include_str!("strikes.c")).unwrap();
+    let status = Command::new("cc").args(["-pthread", "strikes.c", "-o", "strikes"]).current_dir(folder).status();
+    assert!(status.unwrap().success());
+}
+
+fn explore(folder: &Path, [name, version]: [&str; 2], faults: &str) -> CommandOutput {
+    write(folder, &format!(r#"[host("db", ["./strikes", "{name}", "{version}"])]"#), faults);
+    rumormill(folder, "explore t.star --seeds 1..40 --no-guidance --json")
+}
+
+/// Finds the bug of a program, and returns the saved plan after replaying it. The correct version must pass.
+fn find(name: &str, faults: &str) -> String {
+    let folder = folder();
+    compile(folder.path());
+    explore(folder.path(), [name, "correct"], faults).expect(0);
+    let found = explore(folder.path(), [name, "broken"], faults).expect(1).json();
+    let file = found["failure"]["file"].as_str().unwrap();
+    rumormill(folder.path(), &format!("run --no-record --json {file}")).expect(1).expect_stdout(&["SIGABRT"]);
+    let text = fs::read_to_string(folder.path().join(file)).unwrap();
+    text.lines().filter(|line| line.trim_start().starts_with("at(")).collect()
+}
+
+#[test]
+fn a_nemesis_kills_a_host_between_two_rare_calls() {
+    let plan = find("replace", r#"at("0s", nemesis("1s", kinds = ["sigkill"], settle = "20ms"))"#);
+    assert!(plan.contains(r#""after remove /host/state", "freeze""#), "{plan}");
+}
+
+#[test]
+fn a_nemesis_stalls_a_thread_between_two_system_calls() {
+    let plan = find("increment", r#"at("0s", nemesis("1s", kinds = ["pause"], settle = "20ms"))"#);
+    assert_eq!(plan.matches("strike(").count(), 1, "{plan}");
+    assert!(plan.contains("before the function ") && plan.contains(r#" of strikes", "stall""#), "{plan}");
+}
+
+#[test]
+fn a_sync_does_not_cover_a_write_that_follows_its_start() {
+    let faults = r#"at("0s", strike("db", "before fsync /host/log", "stall", during = "20ms")),
+        at("1s", crash(1)), at("1s", restart(1)), at("2s", wait())"#;
+    assert!(find("group", faults).contains("crash("));
+}
+
+#[test]
+fn a_stall_holds_one_thread_and_a_freeze_all_of_them() {
+    let host =
+        r#"[host("db", sh("(sleep 1; echo other) & sleep 0.1; touch 17.log; mv 17.log 18.log; echo moved; wait"))]"#;
+    for (action, moved, other) in [("stall", 3, 1), ("freeze", 3, 3)] {
+        let site = "after rename /host/#.log to /host/#.log";
+        let faults = format!(r#"at("0s", strike("db", "{site}", "{action}", during = "3s")), at("9s", wait())"#);
+        let log = Log::of(folder().path(), host, &faults);
+        log.assert_seconds("moved", &[moved]);
+        log.assert_seconds("other", &[other]);
+    }
+}
+
+#[test]
+fn a_slow_thread_is_late_only_for_its_time() {
+    let host = r#"[host("db", sh("for i in $(seq 500); do echo >>log; done; echo ended"))]"#;
+    let faults = r#"at("0s", strike("db", "after create /host/log", "slow", during = "2s")), at("9s", wait())"#;
+    Log::of(folder().path(), host, faults).assert_seconds("ended", &[2]);
+}
+
+#[test]
+fn a_sync_fails_once_and_a_disk_is_full_for_a_while() {
+    let host =
+        r#"[host("db", sh("for i in 0 1 2 3 4; do echo >>log || echo full; sync log || echo failed; sleep 1; done"))]"#;
+    let faults = r#"at("500ms", strike("db", "before fsync /host/log", "fail")),
+        at("1500ms", strike("db", "after write /host/log", "fill_disk", during = "1500ms")), at("9s", wait())"#;
+    let log = Log::of(folder().path(), host, faults);
+    log.assert_seconds("failed", &[1]);
+    log.assert_seconds("full", &[3]);
+}
+
+#[test]
+fn damage_is_durable() {
+    let host = r#"[host("db", sh("sleep 1; echo $(cat data)"), setup = sh("sleep 0.1; echo abc >data"))]"#;
+    for (action, contents) in [("flip_bit", "acc"), ("truncate", "a")] {
+        let faults = format!(
+            r#"at("0s", strike("db", "after open /host/data", "{action}", place = 8)),
+            at("2s", crash(1)), at("2s", restart(1)), at("9s", wait())"#
+        );
+        Log::of(folder().path(), host, &faults).assert_seconds(contents, &[1, 3]);
+    }
+}
+
+#[test]
+fn a_nemesis_damages_files_only_on_request() {
+    let folder = folder();
+    let script = r#"sh("while read line <data && test $line = abc; do sleep 0.2; done; exit 9")"#;
+    for (count, option, code) in [(3, "False", 0), (3, "True", 1), (2, "True", 2)] {
+        let hosts = format!(r#"hosts({count}, {script}, setup = sh("sleep 0.1; echo abc >data"))"#);
+        let nemesis = r#"at("0s", nemesis("1s", kinds = ["pause"], settle = "10ms"))"#;
+        write(folder.path(), &format!("{hosts}, damaged_files = {option}"), nemesis);
+        rumormill(folder.path(), "explore t.star --seeds 1..8").expect(code);
+    }
+}
+
+#[test]
+fn a_strike_that_cannot_happen_is_refused() {
+    let folder = folder();
+    for (arguments, why) in [
+        (r#""fsync log", "stall", during = "1s""#, "must start with: before fsync, after fsync"),
+        (r#""after write /host/log", "fail""#, "must start with: before fsync"),
+        (r#""before fsync /host/log", "stall""#, "during = \"1s\""),
+    ] {
+        write(folder.path(), r#"[host("db", ["true"])]"#, &format!(r#"at("0s", strike("db", {arguments}))"#));
+        rumormill(folder.path(), "run t.star").expect(2).expect_stderr(&[why]);
+    }
+}
