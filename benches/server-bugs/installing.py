@@ -87,14 +87,15 @@ def install_server(version: Version, root: Path) -> None:
                 wrap(foreign, root)
 
 
-def mirror() -> str:
-    """The Debian archive that this machine uses, as opposed to that of security updates or of a vendor."""
+def mirror(release: str) -> str:
+    """Where this machine gets Debian's main archive, or for a release like "trixie-security" that of its updates."""
+    label = "Debian-Security" if release.endswith("-security") else "Debian"
     targets = output_of("apt-get", "indextargets", "--no-release-info", "--format", "$(REPO_URI)").split()
-    labelled = output_of("apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian").split()
+    labelled = output_of("apt-get", "indextargets", "--format", "$(REPO_URI)", f"Label: {label}").split()
     # Labels are known only after `apt-get update`.
-    candidates = labelled or [it for it in targets if it.endswith("/debian/")]
+    candidates = labelled or [it for it in targets if it.endswith(f"/{label.lower()}/")]
     if not candidates:
-        raise Unavailable("apt's sources have no Debian mirror")
+        raise Unavailable(f"apt's sources have no mirror of {label}")
     return candidates[0]
 
 
@@ -106,7 +107,10 @@ class Apt:
         for folder in ("lists/partial", "cache/archives/partial", "empty"):
             (state / folder).mkdir(parents=True)
         (state / "status").touch()
-        (state / "sources.list").write_text(f"deb [signed-by={KEYRING}] {mirror()} {release} main\n")
+        # Security updates and backports depend on the libraries of their base release.
+        suites = sorted({release, release.partition("-")[0]})
+        sources = [f"deb [signed-by={KEYRING}] {mirror(suite)} {suite} main\n" for suite in suites]
+        (state / "sources.list").write_text("".join(sources))
         settings = {
             "Dir::Etc::sourcelist": state / "sources.list",
             "Dir::Etc::sourceparts": state / "empty",
@@ -118,7 +122,7 @@ class Apt:
             "Acquire::Languages": "none",
             "Acquire::AllowInsecureRepositories": "false",
             "APT::Get::AllowUnauthenticated": "false",
-            "APT::Default-Release": "",
+            "APT::Default-Release": release,
             "APT::Update::Error-Mode": "any",
         }
         # The machine's hooks would work on the machine's own state.
