@@ -13,6 +13,7 @@ use rumormill_core::{Rng, time::nanos};
 
 mod aims;
 mod answers;
+mod chains;
 mod clients;
 mod episodes;
 mod final_reads;
@@ -315,6 +316,9 @@ impl Director {
             }
         }
         self.nemeses.iter_mut().for_each(|nemesis| nemesis.wake(time, run_view, &mut self.decided));
+        for burst in self.nemeses.iter_mut().flat_map(|nemesis| nemesis.bursts.drain(..)) {
+            self.clients.iter_mut().for_each(|clients| clients.hurry(time, burst));
+        }
         let mut call = |peer, rng: &mut Rng| {
             let id = self.next_operation;
             let text = run_view.operation(rng, id)?;
@@ -476,6 +480,10 @@ impl Director {
         let aimed = self.role_faults.iter().map(|(at, it)| Timed { at: Duration::from_nanos(*at), fault: it.clone() });
         self.missed.iter().cloned().chain(aimed).chain(self.triggers.iter().map(Armed::entry))
     }
+}
+
+fn pick<T: Copy, const N: usize>(rng: &mut Rng, options: [T; N]) -> T {
+    options[rng.below(N as u64) as usize]
 }
 
 /// Samples a log-uniform duration between `low` and `high`.

@@ -5,6 +5,14 @@ use rumormill_core::{Rng, time::nanos};
 
 use super::{RunView, log_uniform};
 
+/// Calls without pauses between them, which an episode asks for.
+#[derive(Clone, Copy)]
+pub(super) struct Burst {
+    /// The peer that gets the first call, and half of the others.
+    pub(super) peer: u32,
+    pub(super) calls: u32,
+}
+
 #[derive(Clone)]
 pub(super) struct ActiveClients {
     from: u64,
@@ -17,6 +25,8 @@ pub(super) struct ActiveClients {
     pause: u64,
     /// For each client: the time of its next call, and the id of its pending operation.
     clients: Vec<(u64, Option<u64>)>,
+    /// What is left of the latest burst, and whether its first call has been made.
+    burst: Option<(Burst, bool)>,
     rng: Rng,
 }
 
@@ -30,6 +40,7 @@ impl ActiveClients {
             peers: clients.peers.resolve(seed, peers),
             pause: 0,
             clients: vec![(from, None); clients.count as usize],
+            burst: None,
             rng: Rng::new(seed),
         }
     }
@@ -40,6 +51,15 @@ impl ActiveClients {
         self.pause = log_uniform(&mut self.rng, duration / 200, duration / 10);
         for (next, _) in self.clients.iter_mut().filter(|(_, waiting)| waiting.is_none()) {
             *next = time.max(self.from) + self.rng.below(self.pause);
+        }
+    }
+
+    /// Begins a burst with a client that is idle, or else with the next to become so. None gets a second call in flight.
+    pub(super) fn hurry(&mut self, time: u64, burst: Burst) {
+        self.burst = Some((burst, false));
+        let mut idle = self.clients.iter_mut().filter(|(next, waiting)| waiting.is_none() && *next < self.until);
+        if let Some((next, _)) = idle.next() {
+            *next = time.max(self.from);
         }
     }
 
@@ -59,7 +79,12 @@ impl ActiveClients {
         let has_own_peer = self.are_programs && self.clients.len() >= self.peers.len();
         let is_due = |(next, _): &(u64, _)| *next <= time && *next < self.until;
         for (index, client) in self.clients.iter_mut().enumerate().filter(|(_, client)| is_due(client)) {
-            let drawn = self.rng.choose(&self.peers);
+            let mut drawn = self.rng.choose(&self.peers);
+            if let Some((Burst { peer, calls }, has_begun)) = self.burst.take() {
+                let is_aimed = !has_begun || self.rng.chance(0.5);
+                drawn = self.peers.iter().find(|it| is_aimed && **it == peer).or(drawn);
+                self.burst = (calls > 1).then(|| (Burst { peer, calls: calls - 1 }, true));
+            }
             let called = if has_own_peer { self.peers.iter().cycle().nth(index) } else { drawn };
             // A connection to a peer that is down is refused at once.
             let Some(&peer) = called.filter(|&&peer| run_view.is_up(peer)) else {
@@ -74,7 +99,8 @@ impl ActiveClients {
 
     pub(super) fn completed(&mut self, time: u64, id: u64) {
         if let Some(client) = self.clients.iter_mut().find(|(_, waiting)| *waiting == Some(id)) {
-            *client = (time + 1 + self.rng.below(self.pause), None);
+            let pause = if self.burst.is_some() { 0 } else { self.rng.below(self.pause) };
+            *client = (time + 1 + pause, None);
         }
     }
 }

@@ -3,6 +3,8 @@
 //! An episode begins at a signal, such as a sent message. It may capture messages near that event as
 //! [ghosts](super::ghosts), then crashes, isolates or pauses the peers involved, and delivers the ghosts once that has had
 //! its effect. Most runs also keep a sample of all messages as ghosts, which arrive when their receiver restarts or changes.
+//!
+//! Clients may call just after a fault or a recovery, and an episode may begin a [chain](super::chains).
 
 use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
@@ -10,10 +12,32 @@ use rumormill_core::plan::{FaultKind, Nemesis};
 use rumormill_core::rng::mix;
 use rumormill_core::time::nanos;
 
+use super::chains::Chain;
+use super::clients::Burst;
 use super::ghosts::{Ghosts, Release, WaitsFor};
 use super::swarm::{Action, Injection};
-use super::{InFlight, log_uniform};
+use super::{InFlight, log_uniform, pick};
 use crate::peers::Sparse;
+
+/// What an episode does at one time.
+#[derive(Clone, Copy)]
+pub(super) enum Step {
+    /// A fault, with its target.
+    Inject(Injection, u32),
+    Call(Burst),
+    /// Ends the faults that are in effect, and delivers the ghosts, within this many nanoseconds.
+    Resolve(u64),
+}
+
+/// The peer that has given a signal, and the receiver of its message or else any peer.
+#[derive(Clone, Copy)]
+struct Scene {
+    time: u64,
+    peer: u32,
+    other: u32,
+    /// The kind of the message.
+    kind: Option<&'static str>,
+}
 
 /// Chooses the signals at which episodes begin, and the faults of each.
 #[derive(Clone)]
@@ -31,14 +55,23 @@ pub(super) struct Episodes {
     salt: u64,
     /// The faults that the nemesis may inject at a peer.
     actions: Vec<Action>,
+    /// The requests that the nemesis may send.
+    requests: usize,
+    /// The probabilities that an episode begins a chain, that a fault has a clock change, and that it has calls.
+    chaining: f64,
+    skewing: f64,
+    calling: f64,
+    /// The probability that a ghost's receiver restarts just before it arrives.
+    rebooting: f64,
+    chain: Chain,
     may_delay: bool,
     may_duplicate: bool,
     duration: u64,
     peers: u32,
     /// The number of occurrences of each signal, and of each kind of message to each peer.
     occurrences: Sparse<f64>,
-    /// The faults of the episodes that have begun, with their times and targets.
-    scheduled: Vec<(u64, Injection, u32)>,
+    /// The steps of the episodes that have begun, with their times.
+    scheduled: Vec<(u64, Step)>,
     captures: Vec<Capture>,
 }
 
@@ -58,10 +91,6 @@ struct Capture {
     release: Release,
 }
 
-fn pick<T: Copy, const N: usize>(rng: &mut Rng, options: [T; N]) -> T {
-    options[rng.below(N as u64) as usize]
-}
-
 impl Episodes {
     /// Plans a few episodes, of which the first begins at `earliest` or later.
     pub(super) fn draw(rng: &mut Rng, nemesis: &Nemesis, earliest: u64, peers: u32) -> Self {
@@ -74,7 +103,9 @@ impl Episodes {
             FaultKind::Loss => &[Action::Drop],
             _ => &[],
         });
-        let [may_delay, may_duplicate] = [FaultKind::Delay, FaultKind::Duplicate].map(|it| nemesis.kinds.contains(&it));
+        let actions: Vec<Action> = actions.copied().collect();
+        let [may_delay, may_duplicate, may_skew] =
+            [FaultKind::Delay, FaultKind::Duplicate, FaultKind::Clock].map(|it| nemesis.kinds.contains(&it));
         Self {
             remaining: 1 + rng.below(4),
             earliest,
@@ -82,7 +113,13 @@ impl Episodes {
             sampling: pick(rng, [0.0, 0.3, 1.0, 2.0]),
             delayed: if may_delay { pick(rng, [0.0, 0.0, 0.1, 0.3]) } else { 0.0 },
             salt: rng.next_u64(),
-            actions: actions.copied().collect(),
+            requests: nemesis.requests.len(),
+            chaining: pick(rng, [0.0, 0.5, 1.0]),
+            skewing: if may_skew { pick(rng, [0.0, 0.0, 0.5]) } else { 0.0 },
+            calling: pick(rng, [0.0, 0.4, 0.9]),
+            rebooting: if actions.contains(&Action::Reboot) { pick(rng, [0.0, 0.3, 0.8]) } else { 0.0 },
+            chain: Chain::draw(rng, nanos(nemesis.duration), &actions, may_delay || may_duplicate),
+            actions,
             may_delay,
             may_duplicate,
             duration: nanos(nemesis.duration),
@@ -97,11 +134,10 @@ impl Episodes {
         self.scheduled.iter().map(|(at, ..)| *at).min()
     }
 
-    /// Takes a fault that is due, with its target.
-    pub(super) fn take_due(&mut self, time: u64) -> Option<(Injection, u32)> {
-        let place = self.scheduled.iter().position(|(at, ..)| *at <= time)?;
-        let (_, injection, target) = self.scheduled.remove(place);
-        Some((injection, target))
+    /// Takes a step that is due.
+    pub(super) fn take_due(&mut self, time: u64) -> Option<Step> {
+        let place = self.scheduled.iter().position(|(at, _)| *at <= time)?;
+        Some(self.scheduled.remove(place).1)
     }
 
     /// Counts an occurrence, and returns true with probability `weight / n` at the nth. Frequent events, such as
@@ -112,26 +148,76 @@ impl Episodes {
         rng.chance(weight / *count)
     }
 
-    /// May begin an episode at a signal of `peer`, which is identified by its hash.
+    /// May begin an episode, or continue a chain, at a signal of `peer`, which is identified by its hash.
     pub(super) fn signal(&mut self, rng: &mut Rng, time: u64, peer: u32, signal: u64, flight: Option<InFlight>) {
-        if self.remaining == 0 || !self.sample(rng, signal, self.eagerness) || time < self.earliest {
+        let is_link = self.chaining > 0.0 && self.chain.continues_at(time, peer, signal);
+        if !is_link && (self.remaining == 0 || !self.sample(rng, signal, self.eagerness) || time < self.earliest) {
             return;
         }
-        let (duration, peers) = (self.duration, self.peers);
-        let any_peer = |rng: &mut Rng| 1 + rng.below(peers.into()) as u32;
-        let other = flight.map_or_else(|| any_peer(rng), |flight| flight.to);
-        // Each fault follows the end or the start of the previous one.
+        let other = flight.map_or_else(|| self.any_peer(rng), |flight| flight.to);
+        let scene = Scene { time, peer, other, kind: flight.map(|flight| flight.kind) };
+        if is_link {
+            self.add_link(rng, scene);
+        } else if rng.chance(self.chaining) && self.chain.begin(rng) {
+            self.remaining -= 1;
+            self.earliest = time + self.duration / 2;
+            self.add_link(rng, scene);
+        } else {
+            self.remaining -= 1;
+            self.add_episode(rng, scene);
+        }
+    }
+
+    fn any_peer(&self, rng: &mut Rng) -> u32 {
+        1 + rng.below(self.peers.into()) as u32
+    }
+
+    fn any_of(&self, rng: &mut Rng, Scene { peer, other, .. }: Scene) -> u32 {
+        let third = self.any_peer(rng);
+        pick(rng, [peer, peer, other, other, third])
+    }
+
+    /// Schedules a fault, perhaps with a clock change and calls around it, and returns its end.
+    fn add_fault(&mut self, rng: &mut Rng, scene: Scene, start: u64, fault: Injection, target: u32) -> u64 {
+        let (Injection { action, length }, duration) = (fault, self.duration);
+        let length = if action == Action::Reboot { 1 } else { length };
+        if rng.chance(self.skewing) {
+            let skew = Injection { action: Action::Clock, length: length + log_uniform(rng, duration / 25, duration) };
+            self.scheduled.push((start, Step::Inject(skew, self.any_of(rng, scene))));
+        }
+        self.scheduled.push((start, Step::Inject(Injection { action, length }, target)));
+        if rng.chance(self.calling) {
+            let edge = pick(rng, [start, start + length]);
+            let delay = if rng.chance(0.3) { 1 } else { log_uniform(rng, duration / 1000, duration / 8) };
+            self.add_call(rng, scene, edge + delay);
+        }
+        start + length
+    }
+
+    /// Schedules calls of the clients, or one of the nemesis's requests.
+    fn add_call(&mut self, rng: &mut Rng, scene: Scene, time: u64) {
+        let peer = self.any_of(rng, scene);
+        let step = if self.requests > 0 && rng.chance(0.5) {
+            let action = Action::Request(rng.below(self.requests as u64) as usize);
+            Step::Inject(Injection { action, length: 1 }, peer)
+        } else {
+            Step::Call(Burst { peer, calls: pick(rng, [1, 2, 4, 8]) })
+        };
+        self.scheduled.push((time, step));
+    }
+
+    /// Schedules up to three faults, each of which follows the end or the start of the previous one.
+    fn add_episode(&mut self, rng: &mut Rng, scene: Scene) {
+        let (time, duration) = (scene.time, self.duration);
         let (mut start, mut end) = (time, time);
         for _ in 0..pick(rng, [0, 1, 1, 1, 1, 2, 2, 3]) {
             let Some(&action) = rng.choose(&self.actions) else { break };
             let from = if rng.chance(0.7) { end } else { start };
             start = from + if rng.chance(0.3) { 1 } else { log_uniform(rng, duration / 200, duration / 8) };
-            let length = if action == Action::Reboot { 1 } else { log_uniform(rng, duration / 25, duration / 2) };
-            let third = any_peer(rng);
-            self.scheduled.push((start, Injection { action, length }, pick(rng, [peer, peer, other, other, third])));
-            end = end.max(start + length);
+            let length = log_uniform(rng, duration / 25, duration / 2);
+            let target = self.any_of(rng, scene);
+            end = end.max(self.add_fault(rng, scene, start, Injection { action, length }, target));
         }
-        self.remaining -= 1;
         self.earliest = time + rng.below(end - time + duration / 10 + 1);
         if (self.may_delay || self.may_duplicate) && (end == time || rng.chance(0.85)) {
             let ready = match rng.below(6) {
@@ -140,20 +226,32 @@ impl Episodes {
                 1 | 2 => end - rng.below((end - start) / 2 + 1),
                 _ => end,
             };
-            let capture = self.draw_capture(rng, time, ready, (peer, other), flight.map(|flight| flight.kind));
+            let capture = self.draw_capture(rng, scene, ready);
             self.captures.push(capture);
         }
     }
 
-    /// Selects messages near a signal of `peer`. If that signal is a message, `other` and `kind` describe it.
-    fn draw_capture(
-        &self,
-        rng: &mut Rng,
-        time: u64,
-        ready: u64,
-        (peer, other): (u32, u32),
-        kind: Option<&'static str>,
-    ) -> Capture {
+    /// Schedules one link of a chain. What it suspends stays so until a later link resolves it, or for a long time.
+    fn add_link(&mut self, rng: &mut Rng, scene: Scene) {
+        let (time, duration) = (scene.time, self.duration);
+        let link = self.chain.take_link(rng, time);
+        let start = time + if rng.chance(0.8) { 1 } else { log_uniform(rng, duration / 1000, duration / 20) };
+        let length = log_uniform(rng, duration / 5, duration);
+        if link.resolves {
+            let spread = if rng.chance(0.7) { 0 } else { log_uniform(rng, duration / 1000, duration / 20) };
+            self.scheduled.push((start, Step::Resolve(spread)));
+        }
+        if let Some(action) = link.action {
+            let target = if rng.chance(0.5) { scene.peer } else { self.any_of(rng, scene) };
+            self.add_fault(rng, scene, start, Injection { action, length }, target);
+        } else {
+            let capture = self.draw_capture(rng, scene, time + length);
+            self.captures.push(capture);
+        }
+    }
+
+    /// Selects messages near a signal.
+    fn draw_capture(&self, rng: &mut Rng, Scene { time, peer, other, kind }: Scene, ready: u64) -> Capture {
         let (from, to, kind, remaining) = match rng.below(8) {
             0 | 1 => (Some(peer), Some(other), kind, 1),
             2 => (Some(peer), None, kind, 8),
@@ -181,7 +279,14 @@ impl Episodes {
             salt: rng.next_u64(),
             until: ready.min(time + log_uniform(rng, self.duration / 100, self.duration / 3)),
             remaining,
-            release: Release { ready, waits_for, spread, repeats, pause: self.duration / 10 },
+            release: Release {
+                ready,
+                waits_for,
+                reboots: rng.chance(self.rebooting),
+                spread,
+                repeats,
+                pause: self.duration / 10,
+            },
         }
     }
 
@@ -193,6 +298,7 @@ impl Episodes {
             let release = Release {
                 ready: time + log_uniform(rng, duration / 100, duration / 2),
                 waits_for: WaitsFor::RareEvent,
+                reboots: rng.chance(self.rebooting / 2.0),
                 spread: if rng.chance(0.6) { 0 } else { log_uniform(rng, duration / 2000, duration / 20) },
                 repeats: if self.may_duplicate { 2 } else { 0 },
                 pause: duration / 10,

@@ -32,6 +32,8 @@ pub(super) struct Release {
     /// The earliest time.
     pub(super) ready: u64,
     pub(super) waits_for: WaitsFor,
+    /// Whether the awaited signal makes the receiver restart, so that the ghost meets only what it has made durable.
+    pub(super) reboots: bool,
     /// The longest time from the awaited event to the delivery.
     pub(super) spread: u64,
     /// The number of further deliveries.
@@ -95,10 +97,12 @@ impl Ghosts {
     }
 
     /// Schedules the ghosts that wait for a signal of `peer`, identified by its hash. `None` stands for a restart.
-    pub(super) fn signal(&mut self, rng: &mut Rng, time: u64, peer: u32, signal: Option<u64>) {
+    /// Returns whether the peer is to restart at once.
+    pub(super) fn signal(&mut self, rng: &mut Rng, time: u64, peer: u32, signal: Option<u64>) -> bool {
         if self.waiting.is_empty() {
-            return;
+            return false;
         }
+        let mut reboots = false;
         // The probability that this event releases a ghost that waits for a rare one.
         let probability = signal.map_or(0.5, |signal| {
             let count = self.occurrences.entry(signal ^ mix(peer.into())).or_default();
@@ -112,9 +116,19 @@ impl Ghosts {
                 WaitsFor::RareEvent => probability > 0.0 && rng.chance(probability),
             };
             if peer == flight.to && *due == u64::MAX && time >= release.ready && is_awaited() {
-                *due = time + 1 + rng.below(release.spread + 1);
+                reboots |= std::mem::take(&mut release.reboots) && signal.is_some();
+                *due = time + if reboots { STEP } else { 1 } + rng.below(release.spread + 1);
                 self.first_due = self.first_due.min(*due);
             }
+        }
+        reboots
+    }
+
+    /// Delivers all ghosts within `spread` nanoseconds of `time`, whatever they wait for.
+    pub(super) fn hasten(&mut self, rng: &mut Rng, time: u64, spread: u64) {
+        for Ghost { flight, due, .. } in &mut self.waiting {
+            *due = (*due).min(time.max(flight.arrives) + 1 + rng.below(spread + 1));
+            self.first_due = self.first_due.min(*due);
         }
     }
 

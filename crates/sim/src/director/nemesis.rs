@@ -8,7 +8,8 @@ use rumormill_core::plan::{Conditions, DiskFate, Fault, FaultKind, Hazards, Inte
 use rumormill_core::{Rng, time::nanos};
 
 use super::aims::{Aims, Targets};
-use super::episodes::Episodes;
+use super::clients::Burst;
+use super::episodes::{Episodes, Step};
 use super::ghosts::{GhostCommand, Ghosts};
 use super::schedulers::{draw_scheduler, scheduler_conditions};
 use super::swarm::{Action, Injection, Reaction, SwarmConfig};
@@ -31,6 +32,8 @@ pub(super) struct ActiveNemesis {
     reactions: Vec<(u64, Option<Reaction>, u64)>,
     episodes: Option<Episodes>,
     ghosts: Ghosts,
+    /// The calls that episodes have asked for, until the director passes them on.
+    pub(super) bursts: Vec<Burst>,
     /// Set if the peers are servers, which have sites.
     targets: Option<Targets>,
     pub(super) aims: Aims,
@@ -60,6 +63,7 @@ impl ActiveNemesis {
             swarm: SwarmConfig::default(),
             reactions: Vec::new(),
             episodes: None,
+            bursts: Vec::new(),
             targets: None,
             aims: Aims::default(),
             next_random: 0,
@@ -176,7 +180,7 @@ impl ActiveNemesis {
         for (_, fault) in self.recoveries.extract_if(.., |(at, _)| *at <= time) {
             if let Fault::Restart { peers: Peers::Numbers(peers), .. } = &fault {
                 self.down.retain(|peer| !peers.contains(peer));
-                peers.iter().for_each(|&peer| self.ghosts.signal(&mut self.rng, time, peer, None));
+                peers.iter().for_each(|&peer| _ = self.ghosts.signal(&mut self.rng, time, peer, None));
             }
             out.push((time, fault));
         }
@@ -199,10 +203,25 @@ impl ActiveNemesis {
                 self.injections.push((again, injection, target));
             }
         }
-        while let Some((injection, target)) = self.episodes.as_mut().and_then(|episodes| episodes.take_due(time)) {
-            let length = Duration::from_nanos(injection.length.min(self.window.end - time));
-            self.inject(time, injection.action, length, target, run_view, out);
+        while let Some(step) = self.episodes.as_mut().and_then(|episodes| episodes.take_due(time)) {
+            match step {
+                Step::Inject(Injection { action, length }, target) => {
+                    let length = Duration::from_nanos(length.min(self.window.end - time));
+                    self.inject(time, action, length, target, run_view, out);
+                }
+                Step::Call(burst) => self.bursts.push(burst),
+                Step::Resolve(spread) => self.resolve(time, spread),
+            }
         }
+    }
+
+    /// Brings all recoveries and ghosts forward to within `spread` nanoseconds of `time`, but after a reboot at that time.
+    fn resolve(&mut self, time: u64, spread: u64) {
+        let time = time + 1;
+        for (at, _) in &mut self.recoveries {
+            *at = (*at).min(time + 1 + self.rng.below(spread + 1));
+        }
+        self.ghosts.hasten(&mut self.rng, time, spread);
     }
 
     pub(super) fn watches_signals(&self, time: u64) -> bool {
@@ -215,7 +234,9 @@ impl ActiveNemesis {
             return;
         }
         let signal = hash(&signal);
-        self.ghosts.signal(&mut self.rng, time, peer, Some(signal));
+        if self.ghosts.signal(&mut self.rng, time, peer, Some(signal)) {
+            self.injections.push((time + 1, Injection { action: Action::Reboot, length: 1 }, peer));
+        }
         if let Some(episodes) = &mut self.episodes {
             episodes.signal(&mut self.rng, time, peer, signal, flight);
             if flight.is_some_and(|flight| episodes.capture(&mut self.rng, time, flight, &mut self.ghosts)) {

@@ -1,0 +1,92 @@
+//! Chains of [episodes](super::episodes), for bugs that need several faults in turn.
+//!
+//! A fault's consequences, such as an election or a takeover, come at times that no draw would hit. They show as *news*:
+//! a signal that has not occurred for a while. So each further link of a chain waits for news. One link suspends a peer
+//! or some messages, and a later one disturbs the others and lets them go on.
+
+use rumormill_core::Rng;
+use rumormill_core::rng::mix;
+
+use super::swarm::Action;
+use super::{log_uniform, pick};
+use crate::peers::Sparse;
+
+#[derive(Clone)]
+pub(super) struct Chain {
+    /// A signal is news after this many nanoseconds without it.
+    silence: u64,
+    /// Whether it is enough that its peer has not given it.
+    is_per_peer: bool,
+    /// The time of each signal's last occurrence.
+    last_seen: Sparse<u64>,
+    /// The faults that the nemesis allows, each once. `None` stands for ghosts.
+    means: Vec<Option<Action>>,
+    /// The one that most links repeat, as in restarts of one peer after another.
+    theme: Option<Action>,
+    /// The links that are left, and the news that pass before the next.
+    remaining: u32,
+    patience: u64,
+    /// The time of the previous link, and whether what it has suspended still is.
+    previous: u64,
+    is_suspended: bool,
+}
+
+/// What happens at one signal.
+pub(super) struct Link {
+    /// A fault, or `None` for ghosts.
+    pub(super) action: Option<Action>,
+    /// Whether the earlier faults end, and the ghosts arrive, just after its own fault has begun.
+    pub(super) resolves: bool,
+}
+
+impl Chain {
+    pub(super) fn draw(rng: &mut Rng, duration: u64, actions: &[Action], has_ghosts: bool) -> Self {
+        let mut means: Vec<_> = actions.iter().copied().map(Some).chain(has_ghosts.then_some(None)).collect();
+        means.dedup();
+        Self {
+            silence: log_uniform(rng, duration / 50, duration / 5),
+            is_per_peer: rng.chance(0.5),
+            last_seen: Sparse::default(),
+            means,
+            theme: None,
+            remaining: 0,
+            patience: 0,
+            previous: 0,
+            is_suspended: false,
+        }
+    }
+
+    /// Begins a chain, unless the nemesis has no means for one.
+    pub(super) fn begin(&mut self, rng: &mut Rng) -> bool {
+        let Some(&theme) = rng.choose(&self.means) else { return false };
+        (self.theme, self.remaining, self.is_suspended) = (theme, pick(rng, [2, 3, 4, 8]), false);
+        true
+    }
+
+    /// Records a signal, and returns whether the next link happens at it.
+    pub(super) fn continues_at(&mut self, time: u64, peer: u32, signal: u64) -> bool {
+        let key = if self.is_per_peer { signal ^ mix(peer.into()) } else { signal };
+        let is_news = self.last_seen.insert(key, time).is_none_or(|last| time - last >= self.silence);
+        if !is_news || self.remaining == 0 || time == self.previous {
+            return false;
+        }
+        self.patience = self.patience.saturating_sub(1);
+        self.patience == 0
+    }
+
+    pub(super) fn take_link(&mut self, rng: &mut Rng, time: u64) -> Link {
+        let resolves = self.is_suspended && rng.chance(0.7);
+        // What is resumed most often goes wrong with a peer that has just lost its memory.
+        let action = match rng.choose(&self.means) {
+            _ if resolves && self.means.contains(&Some(Action::Reboot)) && rng.chance(0.5) => Some(Action::Reboot),
+            Some(&other) if rng.chance(0.4) => other,
+            _ => self.theme,
+        };
+        self.is_suspended = self.is_suspended && !resolves || action != Some(Action::Reboot);
+        self.remaining -= 1;
+        self.previous = time;
+        let most_news = pick(rng, [4, 10]);
+        self.patience = 1 + rng.below(most_news);
+        Link { action, resolves }
+    }
+}
