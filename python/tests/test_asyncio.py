@@ -181,6 +181,28 @@ def test_a_run_waits_for_a_failed_task_to_be_awaited_even_if_there_always_is_one
     assert run(experiment(WORKERS, 'at("1s", wait())'))["outcome"] == "completed"
 
 
+CANCELS = """
+async def work():
+    {}
+
+class Node(Host):
+    must_return = True
+
+    async def main(self):
+        task = asyncio.create_task(work())
+        await asyncio.sleep(1)
+        assert not task.cancel()
+        {}
+"""
+
+
+def test_cancelling_a_failed_task_discards_only_an_exception_that_was_raised_on_purpose(experiment):
+    with pytest.raises(AssertionError, match="KeyError: 'term'"):
+        run(experiment(CANCELS.format("dict()['term']", "pass")))
+    for work, afterwards in [("raise KeyError('term')", "pass"), ("dict()['term']", "await error_of(task)")]:
+        assert run(experiment(CANCELS.format(work, afterwards)))["outcome"] == "completed"
+
+
 def test_a_later_crash_does_not_hide_a_failed_task(experiment):
     source = WORKERS.replace("while True", "while False")
     with pytest.raises(AssertionError, match=r"(?s)awaited for 30 s.*the job is bad"):

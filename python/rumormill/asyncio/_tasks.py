@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import _thread
 import asyncio
+import dis
 import gc
 import sys
 import time
@@ -23,6 +24,9 @@ GRACE_SECONDS = 30
 # While this target is not met, the run does not complete.
 TARGET = "failed tasks awaited"
 
+# What the interpreter raises at a mistake in a program.
+SLIPS = (AttributeError, IndexError, KeyError, NameError, TypeError, UnboundLocalError, ZeroDivisionError)
+
 
 class Failure(NamedTuple):
     noticed: float
@@ -36,6 +40,15 @@ def all_tasks() -> Iterable[Any]:
     if sys.version_info >= (3, 14):
         return [it for it in gc.get_objects() if isinstance(it, asyncio.Task)]
     return list(module.get("_scheduled_tasks", module.get("_all_tasks", ())))
+
+
+def is_slip(error: BaseException) -> bool:
+    """Whether an exception shows a mistake, and is not one that the program raises on purpose."""
+    innermost = error.__traceback__
+    while innermost and innermost.tb_next:
+        innermost = innermost.tb_next
+    is_raised = innermost and dis.opname[innermost.tb_frame.f_code.co_code[innermost.tb_lasti]] == "RAISE_VARARGS"
+    return type(error) is AssertionError or type(error) in SLIPS and not is_raised
 
 
 class FailedTasks:
@@ -63,6 +76,9 @@ class FailedTasks:
 
     def notice(self, task: Any) -> Failure:
         function, error = getattr(task.get_coro(), "__qualname__", "a coroutine"), type(task._exception).__name__
+        if is_slip(task._exception):
+            # All that `cancel` does to a task that has ended is to discard its exception, which suits only expected ones.
+            task.cancel = lambda msg=None: False
         if (function, error) not in self.handled_kinds:
             self.cx.note(f"the task {function} has ended with {error}, and is not awaited yet")
             # Wakes a host that has nothing else to do.
