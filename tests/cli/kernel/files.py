@@ -16,6 +16,27 @@ def mode(path):
 
 
 @case
+def openat2_keeps_a_path_within_its_restrictions():
+    def open_how(path, resolve, flags=os.O_RDONLY, mode=0, size=24):
+        return os.read(c(437, start, path.encode(), longs(flags, mode, resolve, 1), size), 9)
+
+    no_mounts, no_magic, no_links, beneath, in_root = 1, 2, 4, 8, 16
+    os.makedirs("d/e")
+    new("f", b"outer")
+    inner = new("d/f", b"inner")
+    for name, target in [("near", "e/../f"), ("up", "../f"), ("absolute", "/f")]:
+        os.symlink(target, f"d/{name}")
+    start = os.open("d", os.O_RDONLY)
+    for path in ["f", "e/../f", "../f", "near", "up", "absolute", "/dev/null", f"/proc/self/fd/{inner}"]:
+        see([attempt(open_how, path, it) for it in (0, no_magic, no_links, beneath, in_root)])
+    see([attempt(open_how, path, no_mounts) for path in ("near", "/dev/null")])
+    see([attempt(open_how, "new", beneath, os.O_RDWR | os.O_CREAT, 0o600), mode("d/new")])
+    see([attempt(open_how, "f", it) for it in (beneath | in_root, 1 << 20)])
+    see([attempt(open_how, "f", 0, mode=0o600), attempt(open_how, "f", 0, os.O_PATH | os.O_RDWR)])
+    see([attempt(open_how, "f", 0, size=it) for it in (16, 32)])
+
+
+@case
 def modes():
     os.umask(0o027)
     new(mode=0o666)

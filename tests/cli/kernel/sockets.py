@@ -29,6 +29,21 @@ def connected(listener):
 
 
 @case
+def proc_lists_tcp_sockets_by_their_inodes():
+    listener = bound()
+    client, server = connected(listener)
+    client.send(b"abc")
+    events(server, select.POLLIN)
+    others = [socket.socket(), bound(SOCK_DGRAM)]
+    with open("/proc/net/tcp") as table:
+        rows = {fields[9]: fields[1:5] for fields in map(str.split, table)}
+    for it in [listener, server]:
+        local, remote, state, queues = rows[str(os.fstat(it.fileno()).st_ino)]
+        see([local == f"0100007F:{it.getsockname()[1]:04X}", remote.partition(":")[0], state, queues])
+    see([str(os.fstat(it.fileno()).st_ino) in rows for it in others])
+
+
+@case
 def the_life_of_a_connection():
     fresh = socket.socket()
     see([events(fresh), attempt(fresh.recv, 1), attempt(fresh.send, b"x"), attempt(fresh.shutdown, socket.SHUT_RD)])

@@ -15,6 +15,8 @@ use crate::net::SocketId;
 /// While a thread is slow, it is late after each call by up to this part of that time.
 const SLOW_STEPS: u64 = 50;
 
+const OPENS: [i64; 3] = [libc::SYS_open, libc::SYS_openat, libc::SYS_openat2];
+
 /// What has struck a thread, and what it has done last. Its times are monotonic ones.
 #[derive(Clone, Copy, Default)]
 pub struct Pace {
@@ -95,7 +97,7 @@ impl Context<'_> {
         }
         match &self.thread().state {
             State::Waiting(Wait { then: Then::Sync(jobs, _), .. }) => self.visit_sync_start(jobs[0].node()),
-            &State::Ready(Completion::Return(fd @ 0..)) if [libc::SYS_open, libc::SYS_openat].contains(&call.0) => {
+            &State::Ready(Completion::Return(fd @ 0..)) if OPENS.contains(&call.0) => {
                 self.visit_open(Fd(fd as i32));
             }
             _ => {}

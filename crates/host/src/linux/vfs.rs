@@ -12,7 +12,7 @@ use super::file::inotify::Changes;
 use super::memory::Mirror;
 use super::prelude::*;
 use crate::fs::Owner;
-pub use resolve::{Follow, Resolved};
+pub use resolve::{Follow, Resolved, Restrictions};
 
 #[derive(Clone, PartialEq, Eq)]
 pub enum Place {

@@ -1,5 +1,7 @@
 //! Lists a host's sockets.
 
+use std::net::SocketAddr;
+
 use super::{Kind, Network, Phase, Socket, SocketId};
 use crate::state::SocketState;
 
@@ -8,6 +10,11 @@ impl Network {
         let accepts = |socket: &&Socket| matches!(socket.kind, Kind::Listener { .. } | Kind::Datagram(_));
         let mut addresses = self.sockets.values().filter(accepts).filter_map(|socket| socket.local);
         addresses.any(|local| local.port() == port && (self.hosts == 1 || !local.ip().is_loopback()))
+    }
+
+    /// Returns a socket's local and remote address.
+    pub(crate) fn ends(&self, id: SocketId) -> [Option<SocketAddr>; 2] {
+        self.sockets.get(&id).map_or([None; 2], |socket| [socket.local, socket.remote])
     }
 
     pub(crate) fn states(&self) -> Vec<SocketState> {

@@ -48,6 +48,8 @@ pub const FILES: &[(&str, Item)] = &[
     ("/proc/net/dev", Fixed(NETWORK_DEVICES)),
     ("/proc/net/if_inet6", OfMachine(|it| interfaces::list_v6(it))),
     ("/proc/net/route", Fixed(ROUTES)),
+    ("/proc/net/tcp", OfMachine(|it| it.list_tcp(false))),
+    ("/proc/net/tcp6", OfMachine(|it| it.list_tcp(true))),
     ("/proc/stat", OfMachine(statistics)),
     ("/proc/swaps", Fixed("Filename\t\t\t\tType\t\tSize\t\tUsed\t\tPriority\n")),
     ("/proc/sys/crypto/fips_enabled", Fixed("0\n")),

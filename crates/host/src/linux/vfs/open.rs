@@ -1,12 +1,23 @@
 //! open(2) and memfd_create(2).
 
-use super::{Access, Follow, Place};
+use super::{Access, Follow, Place, Restrictions};
 use crate::fs::{FileType, Inode, ROOT};
 use crate::linux::file::device::Device;
 use crate::linux::file::inotify::Changes;
 use crate::linux::file::regular::Regular;
 use crate::linux::prelude::*;
 use crate::linux::synthetic::Item;
+
+/// The flags that have a meaning together with `O_PATH`.
+const PATH_FLAGS: OpenFlags =
+    OpenFlags::O_PATH.union(OpenFlags::O_CLOEXEC).union(OpenFlags::O_DIRECTORY).union(OpenFlags::O_NOFOLLOW);
+
+#[derive(Clone, Copy)]
+struct How {
+    flags: OpenFlags,
+    mode: u32,
+    restrictions: Restrictions,
+}
 
 pub fn sys_open(cx: &mut Context<'_>, path: Text, flags: OpenFlags, mode: u32) -> Result<Fd> {
     sys_openat(cx, Fd::HERE, path, flags, mode)
@@ -17,15 +28,37 @@ pub fn sys_creat(cx: &mut Context<'_>, path: Text, mode: u32) -> Result<Fd> {
 }
 
 pub fn sys_openat(cx: &mut Context<'_>, directory: Fd, path: Text, flags: OpenFlags, mode: u32) -> Result<Fd> {
-    let flags = match flags.contains(OpenFlags::O_PATH) {
-        true => flags & (OpenFlags::O_PATH | OpenFlags::O_CLOEXEC | OpenFlags::O_DIRECTORY | OpenFlags::O_NOFOLLOW),
-        false => flags | OpenFlags::O_LARGEFILE,
+    open_descriptor(cx, directory, path, How { flags, mode, restrictions: Restrictions::empty() })
+}
+
+/// Unlike `openat`, it refuses what it would have to ignore. `open_how` is three words, and later ones must be zero.
+pub fn sys_openat2(cx: &mut Context<'_>, directory: Fd, path: Text, how: Pointer<u64>, size: usize) -> Result<Fd> {
+    ensure(size <= PAGE_BYTES, E2BIG)?;
+    let [flags, mode, restrictions, ref later @ ..] = cx.read_array(how, size / size_of::<u64>())?[..] else {
+        return Err(EINVAL.into());
     };
-    let file = cx.resume_fifo().unwrap_or_else(|| open(cx, directory, path, flags, mode))?;
+    ensure(later.iter().all(|word| *word == 0), E2BIG)?;
+    let flags = u32::try_from(flags).ok().and_then(OpenFlags::from_bits).ok_or(EINVAL)?;
+    let restrictions = u32::try_from(restrictions).ok().and_then(Restrictions::from_bits).ok_or(EINVAL)?;
+    let creates = flags.contains(OpenFlags::O_CREAT) || flags.contains(OpenFlags::O_TMPFILE);
+    ensure(mode <= if creates { 0o7777 } else { 0 }, EINVAL)?;
+    ensure(!flags.contains(OpenFlags::O_PATH) || PATH_FLAGS.contains(flags), EINVAL)?;
+    ensure(!restrictions.contains(Restrictions::SCOPES), EINVAL)?;
+    // The caller must then try again without this flag.
+    ensure(!restrictions.contains(Restrictions::RESOLVE_CACHED), EAGAIN)?;
+    open_descriptor(cx, directory, path, How { flags, mode: mode as u32, restrictions })
+}
+
+fn open_descriptor(cx: &mut Context<'_>, directory: Fd, path: Text, how: How) -> Result<Fd> {
+    let flags = match how.flags.contains(OpenFlags::O_PATH) {
+        true => how.flags & PATH_FLAGS,
+        false => how.flags | OpenFlags::O_LARGEFILE,
+    };
+    let file = cx.resume_fifo().unwrap_or_else(|| open(cx, directory, path, How { flags, ..how }))?;
     cx.install(file.id, flags)
 }
 
-fn open(cx: &mut Context<'_>, directory: Fd, path: Text, flags: OpenFlags, mode: u32) -> Result<File> {
+fn open(cx: &mut Context<'_>, directory: Fd, path: Text, How { flags, mode, restrictions }: How) -> Result<File> {
     let creates = flags.contains(OpenFlags::O_CREAT);
     let is_exclusive = creates && flags.contains(OpenFlags::O_EXCL);
     ensure(!creates || !flags.contains(OpenFlags::O_DIRECTORY), EINVAL)?;
@@ -37,7 +70,7 @@ fn open(cx: &mut Context<'_>, directory: Fd, path: Text, flags: OpenFlags, mode:
         (false, true) => Follow::BeforeSlash,
         (false, false) => Follow::Always,
     };
-    let resolved = cx.resolve(directory, &path, follow)?;
+    let resolved = cx.resolve_within(directory, &path, follow, restrictions)?;
     ensure(!creates || !resolved.has_trailing_slash, EISDIR)?;
     let Some(place) = resolved.place else {
         ensure(creates, ENOENT)?;

@@ -1,5 +1,7 @@
 //! Follows a path: see path_resolution(7).
 
+use std::mem::discriminant;
+
 use super::{Access, Place};
 use crate::fs::{FileType, NAME_MAX, ROOT};
 use crate::linux::context::lower_of;
@@ -19,6 +21,30 @@ pub enum Follow {
     UnlessSlash,
     /// As by the calls that change a directory's entries.
     Never,
+}
+
+flags! {
+    /// What a path must not lead through: see openat2(2).
+    Restrictions, unknown: Some(EINVAL);
+    RESOLVE_NO_XDEV, RESOLVE_NO_MAGICLINKS, RESOLVE_NO_SYMLINKS, RESOLVE_BENEATH, RESOLVE_IN_ROOT, RESOLVE_CACHED,
+}
+
+impl Restrictions {
+    /// Each keeps a path within the directory at which it starts.
+    pub const SCOPES: Self = Self::RESOLVE_BENEATH.union(Self::RESOLVE_IN_ROOT);
+}
+
+/// The state of following one path, with the targets of its links.
+struct Walk {
+    restrictions: Restrictions,
+    root: Place,
+    links: u32,
+}
+
+impl Walk {
+    fn forbid(&self, restrictions: Restrictions, errno: Errno) -> Result {
+        ensure(!self.restrictions.intersects(restrictions), errno)
+    }
 }
 
 /// A path whose last name may be missing.
@@ -61,17 +87,32 @@ impl Context<'_> {
     }
 
     pub fn resolve(&mut self, directory: Fd, path: &[u8], follow: Follow) -> Result<Resolved> {
-        ensure(!path.is_empty(), ENOENT)?;
-        let start = if path.starts_with(b"/") { self.process().root.clone() } else { self.place_at(directory)? };
-        self.walk(start, path, follow, &mut 0)
+        self.resolve_within(directory, path, follow, Restrictions::empty())
     }
 
-    fn walk(&mut self, start: Place, path: &[u8], follow: Follow, links: &mut u32) -> Result<Resolved> {
-        let mut directory = if path.starts_with(b"/") { self.process().root.clone() } else { start };
+    pub fn resolve_within(
+        &mut self,
+        directory: Fd,
+        path: &[u8],
+        follow: Follow,
+        restrictions: Restrictions,
+    ) -> Result<Resolved> {
+        ensure(!path.is_empty(), ENOENT)?;
+        let is_scoped = restrictions.intersects(Restrictions::SCOPES);
+        let root = if is_scoped { self.place_at(directory)? } else { self.process().root.clone() };
+        let start = if path.starts_with(b"/") { root.clone() } else { self.place_at(directory)? };
+        self.walk(start, path, follow, &mut Walk { restrictions, root, links: 0 })
+    }
+
+    fn walk(&mut self, mut directory: Place, path: &[u8], follow: Follow, walk: &mut Walk) -> Result<Resolved> {
+        if path.starts_with(b"/") {
+            walk.forbid(Restrictions::RESOLVE_BENEATH, libc::EXDEV)?;
+            directory = walk.root.clone();
+        }
         let mut names = path.split(|byte| *byte == b'/').filter(|name| !name.is_empty());
         let last = names.next_back().unwrap_or(b".");
         for name in names {
-            directory = self.step_to(directory, name, Some(Follow::Always), links)?.place.ok_or(ENOENT)?;
+            directory = self.step_to(directory, name, Some(Follow::Always), walk)?.place.ok_or(ENOENT)?;
         }
         let has_trailing_slash = path.ends_with(b"/");
         let follows = match (follow, has_trailing_slash) {
@@ -79,23 +120,33 @@ impl Context<'_> {
             (Follow::UnlessSlash, false) => Some(follow),
             _ => None,
         };
-        let mut resolved = self.step_to(directory, last, follows, links)?;
+        let mut resolved = self.step_to(directory, last, follows, walk)?;
         resolved.has_trailing_slash |= has_trailing_slash;
         Ok(resolved)
     }
 
     /// `follows` is the rule for the target of a link, if one is to be followed.
-    fn step_to(&mut self, directory: Place, name: &[u8], follows: Option<Follow>, links: &mut u32) -> Result<Resolved> {
+    fn step_to(&mut self, directory: Place, name: &[u8], follows: Option<Follow>, walk: &mut Walk) -> Result<Resolved> {
         let mut place = self.child(&directory, name)?;
+        if name == b".." && directory == walk.root {
+            walk.forbid(Restrictions::RESOLVE_BENEATH, libc::EXDEV)?;
+            place = Some(directory.clone());
+        }
         if let Some(follow) = follows
             && let Some(link) = place.as_ref().and_then(|place| self.link_at(place))
         {
-            *links += 1;
-            ensure(*links <= LINKS_MAX, ELOOP)?;
+            walk.links += 1;
+            ensure(walk.links <= LINKS_MAX, ELOOP)?;
+            walk.forbid(Restrictions::RESOLVE_NO_SYMLINKS, ELOOP)?;
             match link {
-                Link::Text(target) => return self.walk(directory, &target, follow, links),
+                Link::Text(target) => return self.walk(directory, &target, follow, walk),
                 Link::Magic(target) => place = Some(target),
             }
+            walk.forbid(Restrictions::RESOLVE_NO_MAGICLINKS, ELOOP)?;
+            walk.forbid(Restrictions::SCOPES, libc::EXDEV)?;
+        }
+        if place.as_ref().is_some_and(|place| discriminant(place) != discriminant(&directory)) {
+            walk.forbid(Restrictions::RESOLVE_NO_XDEV, libc::EXDEV)?;
         }
         Ok(Resolved { directory, name: name.into(), place, has_trailing_slash: false })
     }
