@@ -208,3 +208,13 @@ fn a_new_project_passes_and_loses_a_write_without_its_syncs() {
     rumormill(&project, "explore my-db --seeds 1..2 --no-guidance").expect(0).expect_stdout(&["valid_history"]);
     rumormill(&project, "explore my-db --fsync no").expect(1).expect_stdout(&["lost", "/host/data/"]);
 }
+
+#[test]
+fn a_host_that_may_abort_is_still_blamed_for_another_crash() {
+    let folder = folder();
+    for (signal, may_abort, code) in [("ABRT", "True", 0), ("ABRT", "False", 1), ("SEGV", "True", 1)] {
+        let host = format!(r#"[host("db", sh("kill -{signal} $$"), restart = "on-failure", may_abort = {may_abort})]"#);
+        write(folder.path(), &host, r#"at("1s", wait())"#);
+        rumormill(folder.path(), "run t.star --no-record").expect(code);
+    }
+}

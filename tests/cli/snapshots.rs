@@ -82,6 +82,19 @@ fn seeds_share_a_start_unless_told_otherwise_and_differ_after_it() {
     }
 }
 
+#[test]
+fn a_shared_start_outlasts_the_writes_of_its_setup_and_of_other_seeds() {
+    let folder = folder();
+    let fill = |megabytes: u32| format!("dd if=/dev/zero of=scratch bs=1M count={megabytes}");
+    let (setup, command) = (format!("{}; rm scratch", fill(20)), format!("sleep 1; {}; sleep 9", fill(4)));
+    let host = format!("host('a', ['sh', '-c', '{command}'], setup = ['sh', '-c', '{setup}'])");
+    let faults = "at('0s', shared_start('500ms')), at('2s', wait())";
+    write(folder.path(), 1, &format!("servers([{host}]), allow = ['idle']"), faults);
+    // Seed 8 has the start of seed 1. The outcomes of starts get 16 MiB, and so do all others.
+    let search = logged(folder.path(), "debug", &SEARCH.replace("..21", "..8 --snapshot-memory=128MiB")).expect(0);
+    assert!(search.err.contains("restored a in") && !search.err.contains("ran again"), "{}", search.err);
+}
+
 /// Writes an experiment with Maelstrom nodes that lose elements of their set, and are killed at times.
 fn forgetful(folder: &Path) {
     let command =

@@ -69,6 +69,8 @@ pub struct FileSystem {
     position: u64,
     /// The size of the records since the last checkpoint.
     journal_bytes: u64,
+    /// Whether changes get no records, until the next checkpoint.
+    is_unrecorded: bool,
     last_node: Node,
     /// The time of further changes, which the caller sets.
     pub now: u64,
@@ -87,6 +89,7 @@ impl FileSystem {
             owner,
             position: 0,
             journal_bytes: 0,
+            is_unrecorded: false,
             last_node: TMP,
             now: 0,
             journal: Vec::new(),

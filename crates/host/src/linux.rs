@@ -173,6 +173,17 @@ impl Kernel {
         self.files.sync(None);
     }
 
+    /// Begins a set-up. One that is interrupted begins anew, so only its result needs to be in the journal.
+    pub fn begin_setup(&mut self) {
+        self.files.stop_recording();
+    }
+
+    /// Makes the result of a set-up durable.
+    pub fn end_setup(&mut self) {
+        self.sync();
+        self.files.write_checkpoint();
+    }
+
     /// Records a difference from a full Linux, which summaries and explanations then name.
     fn omit(&mut self, text: String) {
         if self.omissions.len() < OMISSIONS_MAX && self.omissions.insert(text.clone()) {

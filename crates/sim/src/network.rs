@@ -30,6 +30,9 @@ pub(crate) struct Network {
     seed: u64,
     /// Has the seed of the earliest messages.
     pub(crate) start: plan::SharedStart,
+    /// For servers: the first packet that the latest sender has sent at its instant. Their draws depend on the time, and
+    /// not on the number of earlier packets, so that removing one call from a run leaves the timing of the others.
+    burst: Option<Packet>,
     model: Model,
     /// The default conditions, for links without an override.
     conditions: Conditions,
@@ -116,6 +119,7 @@ impl Network {
         let mut network = Self {
             seed: mix(seed ^ 0x6e65_7477_6f72_6b21),
             start: plan::SharedStart { seed, until: 0 },
+            burst: None,
             model: Model::new(&plan.latency),
             conditions: plan.conditions,
             plain: false,
@@ -133,6 +137,10 @@ impl Network {
 
     pub(crate) fn sharing(self, start: Option<plan::SharedStart>) -> Self {
         Self { start: start.map_or(self.start, |it| plan::SharedStart { seed: mix(!it.seed), ..it }), ..self }
+    }
+
+    pub(crate) fn draw_by_time(&mut self) {
+        self.burst = Some(Packet { time: 0, from: 0, to: 0, sequence: 0, bytes: 0 });
     }
 
     /// Applies a network fault, and ignores any other fault.
@@ -201,6 +209,10 @@ impl Network {
     /// Decides whether and when a message arrives.
     #[inline]
     pub(crate) fn fate(&mut self, packet: Packet) -> Fate {
+        if let Some(first) = self.burst.as_mut().filter(|first| (first.time, first.from) != (packet.time, packet.from))
+        {
+            *first = packet;
+        }
         let (latency, draw) = self.latency(packet);
         if self.plain || packet.from == packet.to {
             return Fate::Arrives(packet.time + latency);
@@ -217,7 +229,11 @@ impl Network {
     #[inline]
     fn latency(&self, packet: Packet) -> (u64, Rng) {
         let seed = if packet.time < self.start.until { self.start.seed } else { self.seed };
-        let mut draw = Rng::new(seed ^ (u64::from(packet.from) << 32 | u64::from(packet.sequence)));
+        let (seed, sequence) = match &self.burst {
+            Some(first) => (mix(seed ^ mix(packet.time)), packet.sequence.wrapping_sub(first.sequence)),
+            None => (seed, packet.sequence),
+        };
+        let mut draw = Rng::new(seed ^ (u64::from(packet.from) << 32 | u64::from(sequence)));
         (self.model.latency(&mut draw, packet.from, packet.to), draw)
     }
 

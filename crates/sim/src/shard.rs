@@ -200,6 +200,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             sessions::Sessions::of(&settings.plan),
             Network::new(shared.seed, &settings.plan.network).sharing(shared.shared_start),
         );
+        if shared.file_system.is_some() && P::tested_servers(&config).is_some() {
+            network.draw_by_time();
+        }
         if sessions.is_some() {
             network.retransmits = true;
             cells.iter_mut().for_each(|cell| cell.meta.set(INTERCEPTED, true));

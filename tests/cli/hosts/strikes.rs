@@ -103,6 +103,11 @@ fn a_nemesis_damages_files_only_on_request() {
         write(folder.path(), &format!("{hosts}, damaged_files = {option}"), nemesis);
         rumormill(folder.path(), "explore t.star --seeds 1..8").expect(code);
     }
+    let text = fs::read_to_string(folder.path().join("t.star")).unwrap().replace("hosts(2", "hosts(3");
+    let text = text.replace("faults =", r#"parameters = [flag("damaged_files", False)], faults ="#);
+    fs::write(folder.path().join("t.star"), text).unwrap();
+    rumormill(folder.path(), "explore t.star --seeds 1..8").expect(0);
+    rumormill(folder.path(), "explore t.star --seeds 1..8 --set damaged_files=true").expect(1);
 }
 
 #[test]

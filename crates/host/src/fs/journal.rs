@@ -109,6 +109,9 @@ impl FileSystem {
 
     fn append(&mut self, event: &Event, text: &str, is_awaited: bool) {
         self.position += 1;
+        if self.is_unrecorded {
+            return;
+        }
         let key = match self.position {
             position @ ..10_000_000 => format!("{position:07} {text}"),
             // A colon sorts after the digits.
@@ -120,7 +123,13 @@ impl FileSystem {
         self.journal.push(Record { key, value, is_awaited });
     }
 
-    pub(super) fn write_checkpoint(&mut self) {
+    /// Leaves all changes to the next checkpoint. Until then a crash loses them, synced or not.
+    pub(crate) fn stop_recording(&mut self) {
+        self.is_unrecorded = true;
+    }
+
+    pub(crate) fn write_checkpoint(&mut self) {
+        self.is_unrecorded = false;
         self.disk.collect_garbage(&self.current);
         let mut current = self.current.clone();
         let shared_pages = self.current.nodes().into_iter().filter_map(|node| {

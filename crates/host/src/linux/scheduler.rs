@@ -4,6 +4,7 @@ mod jitter;
 mod readings;
 
 use rumormill_core::Rng;
+use rumormill_core::rng::mix;
 
 use super::prelude::*;
 use super::wait::{State, Then, Unfinished, Wait};
@@ -43,6 +44,10 @@ const POLL_DELAY_MAX: u64 = 10 * MILLISECOND;
 #[derive(Clone)]
 pub struct Scheduler {
     pub rng: Rng,
+    /// What `rng` began with.
+    seed: u64,
+    /// The time from which the draws [last began](Kernel::draw_by_time), and those for the disk since then.
+    instant: Option<(u64, Rng)>,
     stickiness: f64,
     pub jitter: Option<Jitter>,
     /// The thread that has just run, unless it has given up its turn.
@@ -67,10 +72,12 @@ pub struct Scheduler {
 
 impl Scheduler {
     pub fn new(rng: &mut Rng, is_preemptive: bool) -> Self {
-        let own_rng = Rng::new(rng.next_u64());
+        let seed = rng.next_u64();
         let stickiness = STICKINESS[rng.below(STICKINESS.len() as u64) as usize];
         Self {
-            rng: own_rng,
+            rng: Rng::new(seed),
+            seed,
+            instant: None,
             stickiness: if is_preemptive { stickiness } else { 1.0 },
             jitter: None,
             last: None,
@@ -87,11 +94,13 @@ impl Scheduler {
     }
 
     pub fn reseed(&mut self, rng: &mut Rng) {
-        Self { rng: self.rng, stickiness: self.stickiness, .. } = Self::new(rng, self.stickiness < 1.0);
+        Self { rng: self.rng, seed: self.seed, instant: self.instant, stickiness: self.stickiness, .. } =
+            Self::new(rng, self.stickiness < 1.0);
     }
 
     pub fn draw_sync_time(&mut self) -> u64 {
-        SYNC_TIME.start + self.rng.below(SYNC_TIME.end - SYNC_TIME.start)
+        let rng = self.instant.as_mut().map_or(&mut self.rng, |(_, of_disk)| of_disk);
+        SYNC_TIME.start + rng.below(SYNC_TIME.end - SYNC_TIME.start)
     }
 
     /// Says that something is due at this monotonic time.
@@ -113,6 +122,16 @@ fn back_off(round: u32, max: u64) -> u64 {
 }
 
 impl Kernel {
+    /// Makes the next choices depend on the time, and not on how many came before. Then a race still happens after
+    /// shrinking has removed unrelated work.
+    pub fn draw_by_time(&mut self, time: u64) {
+        let scheduler = &mut self.scheduler;
+        if scheduler.instant.as_ref().is_none_or(|(last, _)| *last != time) {
+            scheduler.rng = Rng::new(mix(scheduler.seed ^ mix(time)));
+            scheduler.instant = Some((time, Rng::new(scheduler.rng.next_u64())));
+        }
+    }
+
     /// Runs the threads until all of them wait, or the host stands still.
     pub(super) fn run_threads(&mut self, guest: &mut dyn Guest) -> Result<(), Stop> {
         if self.clocks.monotonic >= self.scheduler.busy_until {

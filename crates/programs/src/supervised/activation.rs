@@ -26,11 +26,13 @@ pub(super) struct Activation {
     pub clocks: Clocks,
     pub cause: Cause,
     pub watched: SiteSet,
+    /// Whether it belongs to a start that seeds share.
+    pub is_shared: bool,
 }
 
 impl Activation {
     pub fn new(clocks: Clocks, cause: Cause) -> Self {
-        Self { clocks, cause, watched: SiteSet::default() }
+        Self { clocks, cause, watched: SiteSet::default(), is_shared: false }
     }
 }
 

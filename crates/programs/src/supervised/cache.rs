@@ -9,7 +9,7 @@ use xxhash_rust::xxh3::Xxh3Default;
 const ENTRY_BYTES: usize = 192;
 
 /// Stands for a sequence of inputs. A collision would give a wrong result, so it has 128 bits.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct Key(u128);
 
 impl Key {

@@ -42,6 +42,7 @@ pub(super) struct Declared {
     pub client: bool,
     pub restart: Restart,
     pub may_die: bool,
+    pub may_abort: bool,
     pub user: Option<String>,
     pub disk_size: Option<String>,
     /// The real files that `files` names.
@@ -79,11 +80,6 @@ impl Servers {
         if servers.workload.is_some() != hosts.iter().any(|host| host.client) {
             return Err(
                 "a workload, such as \"register\", and a host with client = True need each other; add both".into()
-            );
-        }
-        if servers.damaged_files && hosts.iter().filter(|host| !host.client).count() < 3 {
-            return Err(
-                "damaged_files hits only a minority, so it needs three servers; for fewer, use strike(..)".into()
             );
         }
         servers.order_starts()?;

@@ -17,7 +17,7 @@ use super::declared::Ready;
 use super::guest::{Program, Running};
 use super::harness::{Harness, Role};
 use super::hosted::Code;
-use super::job::{ENDING_SIGNALS, Job, JobEnd};
+use super::job::{ENDING_SIGNALS, Job, JobEnd, Purpose};
 use super::policy::{Fate, Restart};
 use super::programs::Host;
 use super::snapshot_cache::SnapshotCache;
@@ -145,7 +145,7 @@ impl Machine {
         let result = self.run(input, ask, &mut outcome);
         let State { kernel, program, .. } = &mut self.state;
         if ends_setup {
-            kernel.sync();
+            kernel.end_setup();
         }
         program.watch.iter().for_each(|watch| watch.pass_on_calls(kernel, activation.clocks));
         match result {
@@ -180,6 +180,9 @@ impl Machine {
 
     fn start_job(&mut self, job: Job, outcome: &mut Outcome) -> Result<(), String> {
         let Self { state: State { host, kernel, program, first_pid, jobs, .. }, processes, .. } = self;
+        if matches!(job.purpose, Purpose::Setup) {
+            kernel.begin_setup();
+        }
         let pid = kernel.free_pid(*first_pid);
         processes.start(pid)?;
         let mut guest = Running { program, processes, ask: &mut |_| None };
@@ -217,7 +220,10 @@ impl Machine {
     }
 
     fn set_clocks(&mut self, clocks: Clocks) {
-        let State { kernel, program, .. } = &mut self.state;
+        let State { host, kernel, program, is_of_0_1_2, .. } = &mut self.state;
+        if host.draws_by_time && !*is_of_0_1_2 {
+            kernel.draw_by_time(clocks.monotonic);
+        }
         kernel.set_clocks(clocks);
         let [_, monotonic] = kernel.shown_clocks();
         program.time.counter = monotonic.max(program.time.counter);

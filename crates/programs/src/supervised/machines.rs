@@ -4,7 +4,7 @@
 //! taken during such a repetition, since it shows that these inputs recur, and at the end of a shared start. New work takes
 //! none: after a `fork`, each first store to a page costs a fault.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -35,6 +35,8 @@ pub(super) struct Ticket {
 pub(super) struct Machines {
     running: BTreeMap<Ticket, Running>,
     snapshots: Rc<SnapshotCache>,
+    /// The shared starts that have been saved. One that is saved again has had to be repeated.
+    saved_starts: BTreeSet<Key>,
     tools: Rc<Tools>,
     /// The code of all hosts, if they share it, and the host on which its template starts.
     hosted: Option<(Arc<Code>, Host)>,
@@ -53,7 +55,14 @@ struct Running {
 impl Machines {
     pub fn new(memo: Arc<Memo>, tools: Tools, hosted: Option<(Arc<Code>, Host)>) -> Self {
         let snapshots = Rc::new(SnapshotCache::new(memo));
-        Self { running: BTreeMap::new(), snapshots, tools: Rc::new(tools), hosted, templates: BTreeMap::new() }
+        Self {
+            running: BTreeMap::new(),
+            snapshots,
+            saved_starts: BTreeSet::new(),
+            tools: Rc::new(tools),
+            hosted,
+            templates: BTreeMap::new(),
+        }
     }
 
     pub fn is_idle(&self) -> bool {
@@ -89,6 +98,10 @@ impl Machines {
                 let is_worth_it = running.unsaved_work >= spacing * running.snapshot_cost.max(WORK_MIN);
                 if (is_repeating || ends_shared_start) && is_worth_it {
                     running.save(&self.snapshots, task.before);
+                    if ends_shared_start && !self.saved_starts.insert(task.before) {
+                        let why = "the starts that seeds share need more than --snapshot-memory";
+                        note_obstacle(&self.snapshots, running.machine.name(), why.into());
+                    }
                 }
             }
             // The simulator has already moved past the questions of the earlier tasks.
@@ -157,9 +170,9 @@ impl Machines {
 
         let memo = &self.snapshots.memo;
         let mut answers = answers.into_iter();
-        let mut agrees = true;
+        let (mut agrees, is_shared) = (true, activation.is_shared);
         let outcome = running.machine.activate(activation, &mut |question| {
-            agrees &= memo.add(key, Entry::Asks(question.clone()));
+            agrees &= memo.add(key, Entry::Asks(question.clone()), is_shared);
             let answer = answers.next().unwrap_or_else(|| ask(question));
             key = key.then(&answer);
             answer
@@ -167,7 +180,7 @@ impl Machines {
         tracing::trace!("end of the activation {key:x?}");
         running.unsaved_work += began.elapsed();
         let kept = (!ticket.is_cold).then(|| Arc::new(outcome.clone()));
-        if agrees && memo.add(key, Entry::Ends { calls: outcome.calls, outcome: kept }) {
+        if agrees && memo.add(key, Entry::Ends { calls: outcome.calls, outcome: kept }, is_shared) {
             return Ok(outcome);
         }
         Err(format!(

@@ -10,7 +10,8 @@ use super::cache::{Cache, Key};
 use super::lock;
 use super::tracees::Listings;
 
-/// Outcomes get this part of the memory. Some are kept under any budget, since they also reveal nondeterminism.
+/// The outcomes of shared starts get this part of the memory, and so do all others. Apart, one seed's own work cannot
+/// evict the start of the next. Some are kept under any budget, since they also reveal nondeterminism.
 const OUTCOMES_SHARE: usize = 8;
 const OUTCOME_BYTES_MIN: usize = 16 << 20;
 
@@ -18,10 +19,22 @@ pub(super) struct Memo {
     pub budget: usize,
     /// The number of threads that have snapshots of their own.
     pub supervisors: AtomicUsize,
-    entries: Mutex<Cache<Entry>>,
+    entries: Mutex<Entries>,
     pub listings: Listings,
     /// Why a snapshot has failed, by the host's name.
     pub obstacles: Mutex<BTreeMap<String, String>>,
+}
+
+#[derive(Default)]
+struct Entries {
+    shared: Cache<Entry>,
+    own: Cache<Entry>,
+}
+
+impl Entries {
+    fn get(&mut self, key: Key) -> Option<&Entry> {
+        self.shared.get(key).or_else(|| self.own.get(key))
+    }
 }
 
 /// What a host does after some inputs.
@@ -46,7 +59,7 @@ impl Memo {
 
     /// Returns the memory for the snapshots of one supervisor.
     pub fn snapshot_budget(&self) -> usize {
-        (self.budget - self.budget / OUTCOMES_SHARE) / self.supervisors.load(Relaxed).max(1)
+        (self.budget - 2 * (self.budget / OUTCOMES_SHARE)) / self.supervisors.load(Relaxed).max(1)
     }
 
     pub fn get(&self, key: Key) -> Option<Entry> {
@@ -55,7 +68,7 @@ impl Memo {
 
     /// Adds what a host has done, and returns whether that agrees with earlier runs.
     #[must_use]
-    pub fn add(&self, key: Key, entry: Entry) -> bool {
+    pub fn add(&self, key: Key, entry: Entry, is_shared: bool) -> bool {
         let bytes = if let Entry::Ends { outcome: Some(outcome), .. } = &entry { outcome.bytes() } else { 0 };
         let mut entries = lock(&self.entries);
         let is_new = match (entries.get(key), &entry) {
@@ -67,7 +80,8 @@ impl Memo {
             _ => return false,
         };
         if is_new {
-            entries.insert(key, entry, bytes, OUTCOME_BYTES_MIN.max(self.budget / OUTCOMES_SHARE));
+            let cache = if is_shared { &mut entries.shared } else { &mut entries.own };
+            cache.insert(key, entry, bytes, OUTCOME_BYTES_MIN.max(self.budget / OUTCOMES_SHARE));
         }
         true
     }

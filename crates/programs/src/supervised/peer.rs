@@ -1,11 +1,13 @@
 //! A host as the simulator sees it: a peer that forwards its inputs to the thread that traces its program.
 
 mod actions;
+mod config;
+mod novelty;
 mod startup;
 
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, Weak};
+use std::sync::{Arc, Mutex, Weak};
 
+use rumormill_core::coverage::hash;
 use rumormill_core::plan::{Ending, STOP_TIMEOUT, Servers, SiteSet, Strike};
 use rumormill_core::property::Property;
 use rumormill_core::trace::{CLIENT, PROGRAM};
@@ -22,7 +24,6 @@ use super::declared::Ready;
 use super::events::{Body, Message, Timer};
 use super::harness::{REMARKS, REPORTS};
 use super::hosted::Reaction;
-use super::inspect::Watch;
 use super::job::{Action, Job, JobEnd, Purpose};
 use super::lives::Lives;
 use super::lock;
@@ -32,70 +33,16 @@ use super::policy::{Fate, restart_delay};
 use super::programs::{Host, Programs};
 use super::shared_start::{self, Starting};
 use super::tail::Tail;
-use super::workload::Mix;
 use crate::HostState;
-use crate::maelstrom::simulated::{Cluster, Node, describe};
+use crate::maelstrom::simulated::{Node, describe};
 use crate::process::excerpt;
+pub use config::Config;
 
 /// Threads wake at multiples of this many nanoseconds, which saves the events of short sleeps.
 const TIMER_SLACK: u64 = 500_000;
 
 /// The most exits of one activation that become notes.
 const NOTES_MAX: usize = 200;
-
-/// The configuration of one run, with its processes.
-pub struct Config {
-    pub(super) programs: Arc<Programs>,
-    pub(super) hosts: Vec<Host>,
-    lives: Arc<Mutex<Lives>>,
-    /// For each host, whether those that start after it must still wait.
-    is_starting: Mutex<Vec<bool>>,
-    /// The host that is being debugged.
-    pub(super) watch: Option<(u32, Arc<Watch>)>,
-    last_id: AtomicU64,
-    /// What the run's seed has chosen of the workload.
-    mix: OnceLock<Mix>,
-    /// What Maelstrom nodes share.
-    pub(crate) cluster: Option<Cluster>,
-}
-
-impl Config {
-    pub(super) fn new(programs: Arc<Programs>, hosts: Vec<Host>) -> Self {
-        let cluster = programs
-            .maelstrom
-            .as_ref()
-            .map(|it| Cluster::new(it, hosts.iter().map(|host| host.name.clone()).collect()));
-        let lives = Arc::new(Mutex::new(Lives::new(Arc::clone(&programs))));
-        let is_starting = Mutex::new(vec![false; hosts.len()]);
-        Self {
-            programs,
-            hosts,
-            lives,
-            is_starting,
-            watch: None,
-            last_id: AtomicU64::new(0),
-            mix: OnceLock::new(),
-            cluster,
-        }
-    }
-
-    /// Lets the run reuse the activations and snapshots of others that do. The programs' real files must not change.
-    #[must_use]
-    pub fn reusing(self) -> Self {
-        lock(&self.lives).is_cold = self.programs.memo.budget == 0;
-        self
-    }
-
-    /// If one of our models judges the calls with this `f`, returns their name in that model.
-    pub(super) fn verb_in_model<'a>(&self, f: &'a str) -> Option<&'a str> {
-        self.programs.workload.as_ref()?.verb_in_model(f)
-    }
-
-    /// Returns a number that no other host of the run gets.
-    pub(crate) fn next_id(&self) -> u64 {
-        self.last_id.fetch_add(1, Ordering::Relaxed) + 1
-    }
-}
 
 /// A peer that is an unmodified program.
 pub struct Supervised {
@@ -116,6 +63,7 @@ pub struct Supervised {
     starting: Option<Starting>,
     startup: startup::Startup,
     commands: actions::Commands,
+    novelty: novelty::Novelty,
     /// Where its machine is, once it has started.
     lives: Weak<Mutex<Lives>>,
     /// The calls that a client has yet to get.
@@ -154,6 +102,7 @@ impl Supervised {
             starting: None,
             startup: Default::default(),
             commands: Default::default(),
+            novelty: Default::default(),
             lives: Weak::new(),
             input: String::new(),
             reports: Vec::new(),
@@ -319,6 +268,10 @@ impl Supervised {
     /// Ends the previous life, and returns what the next begins with.
     fn birth(&mut self, cx: &mut Context<'_, Self>) -> Birth {
         let mut rng = self.rng.clone();
+        // What a power cut tears must not depend on the earlier ones, which shrinking removes.
+        if self.host(cx.config).draws_by_time && !is_of_0_1_2(cx) && cx.situation().incarnation > 0 {
+            rng = Rng::new(hash(&(cx.config.seed.get(), self.number, cx.monotonic().as_nanos())));
+        }
         let power_cut_seed = cx.config.programs.has_power_cuts.then(|| rng.next_u64());
         // Release 0.1.2 drew a number here, and its saved failures need those that follow.
         rng.next_u64();
@@ -357,6 +310,7 @@ impl Supervised {
             self.refuse(config, why);
         }
         let clocks = self.driver.clocks(cx, timer);
+        self.novelty.clear();
         while let Some(cause) =
             cause.take().or_else(|| self.continue_startup(cx, clocks.monotonic)).or_else(|| self.take_input(clocks))
         {
@@ -368,8 +322,11 @@ impl Supervised {
             // Seeds that watched other sites could not share their start.
             let is_shared = self.starting.is_some() && cx.situation().incarnation == 0;
             let watched = if is_shared { SiteSet::default() } else { cx.watched_sites() };
-            let outcome = self.outcome_of(cx, Activation { clocks, cause, watched });
+            let outcome = self.outcome_of(cx, Activation { clocks, cause, watched, is_shared });
             self.watch_startup(cx, &outcome);
+            if config.programs.hazards.is_some() && self.client.is_none() {
+                self.novelty.add(&outcome);
+            }
             let Outcome { mut effects, lines, calls, fate, accepted, failure, is_busy, ended_jobs, .. } = outcome;
             if let Some(starting) = &mut self.starting {
                 starting.is_busy = is_busy;
@@ -516,8 +473,9 @@ impl Launch for Supervised {
     }
 
     fn init(config: &Config, Init { seat, rng, .. }: Init) -> Self {
+        let seed = *config.seed.get_or_init(|| rng.clone().next_u64());
         if let Some(workload) = &config.programs.workload {
-            config.mix.get_or_init(|| workload.mix(rng.clone().next_u64()));
+            config.mix.get_or_init(|| workload.mix(seed));
         }
         Self::new(seat.peerid, rng)
     }
@@ -541,7 +499,7 @@ impl Launch for Supervised {
 
     fn servers(config: &Config) -> Option<Servers> {
         let final_calls = config.programs.workload.iter().flat_map(|it| it.final_calls()).collect();
-        Some(Servers { hazards: config.programs.hazards?, final_calls })
+        Some(Servers { hazards: config.hazards?, final_calls })
     }
 
     fn debug_view(&self) -> Option<String> {

@@ -24,6 +24,8 @@ pub(super) struct Policy {
     pub restart: Restart,
     /// Whether crashes, errors and having no process left are accepted.
     pub may_die: bool,
+    /// Whether `SIGABRT` counts as an exit with an error, and not as a crash.
+    pub may_abort: bool,
     /// Whether the run has no workload, so that the program is its own test and may provoke crashes.
     pub is_own_judge: bool,
 }
@@ -42,7 +44,7 @@ pub(super) struct Fate {
 impl Policy {
     /// Returns why the end of a process fails the run, if it does. A program that is being stopped may exit as it likes.
     pub fn failure(self, exit: Exit, is_stopping: bool) -> Option<String> {
-        match exit.crash_signal() {
+        match exit.crash_signal().filter(|signal| !self.may_abort || *signal != "SIGABRT") {
             _ if self.may_die || self.is_own_judge && exit.is_examined() => None,
             Some(signal) => Some(format!("{exit} ({signal})")),
             None if exit.fails_the_command() && !is_stopping && self.restart == Restart::No => Some(exit.to_string()),

@@ -90,6 +90,8 @@ pub(super) struct Host {
     pub is_root: bool,
     pub is_client: bool,
     pub has_jitter: bool,
+    /// Whether its random choices depend on their times, and not on their order.
+    pub draws_by_time: bool,
     pub policy: Policy,
 }
 
@@ -255,7 +257,15 @@ impl Programs {
         };
         let hosts =
             (0..names.len()).map(|index| self.host(&names, index, parameters).map_err(|why| wrong("protocol", why)));
-        Ok(Config::new(Arc::clone(self), hosts.collect::<Result<_, _>>()?))
+        let mut config = Config::new(Arc::clone(self), hosts.collect::<Result<_, _>>()?);
+        if let Some(hazards) = &mut config.hazards {
+            hazards.damaged_files = parameters.flag("damaged_files").unwrap_or(hazards.damaged_files);
+            if hazards.damaged_files && self.numbers(false).len() < 3 {
+                let why = "hits only a minority, so it needs three servers; for fewer, use strike(..)";
+                return Err(wrong("damaged_files", why.into()));
+            }
+        }
+        Ok(config)
     }
 
     fn declared(&self, number: u32) -> &Declared {
@@ -344,9 +354,11 @@ impl Programs {
             is_root: declared.user()? == accounts::ROOT,
             is_client: declared.client,
             has_jitter: self.code.is_some(),
+            draws_by_time: self.hazards.is_some(),
             policy: Policy {
                 restart: declared.restart,
                 may_die: declared.may_die,
+                may_abort: declared.may_abort,
                 is_own_judge: self.workload.is_none() && !self.are_nodes(),
             },
         })

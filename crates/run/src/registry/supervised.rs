@@ -225,6 +225,7 @@ impl Runnable for Entry {
         let [warm, cold] = [&self.programs; 2].map(Arc::clone);
         let subject = Subject::new(self.chosen(names))
             .configured_by(move |it| warm.config(it).map(Config::reusing), &self.programs.properties())
+            .with_derived_coverage(self.programs.coverage())
             .audited_by::<Supervised>(move |it| cold.config(it));
         Some(subject.sampling(&RUNTIME_PROPERTIES).in_own_processes(no_fields).hiding_idle_steps())
     }

@@ -37,7 +37,7 @@ const LASTING: [&[SiteKind]; 6] = [
 const FUNCTION_CHANCE: f64 = 0.3;
 
 /// What a campaign does.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Aim {
     Crash,
     Pause,
@@ -121,9 +121,6 @@ impl Targets {
             (Aim::FullDisk, self.hazards.disk_errors, 1),
             (Aim::Damage, !self.fragile.is_empty(), 4),
         ];
-        let off = std::env::var("AIMS_OFF").unwrap_or_default(); // ABLATION
-        let weights =
-            weights.map(|(aim, is, weight)| (aim, is && off != "all" && !off.contains(&format!("{aim:?}")), weight)); // ABLATION
         let allowed = weights.into_iter().filter(|(_, is_allowed, _)| *is_allowed);
         allowed.flat_map(|(aim, _, weight)| std::iter::repeat_n(aim, weight)).collect()
     }
@@ -139,7 +136,7 @@ impl Campaign {
         let lasting = LASTING[rng.below(LASTING.len() as u64) as usize];
         // The kinds of sites, the range of the number of strikes, and the parts of `duration` that one lasts.
         let (kinds, (fewest, most), (shortest, longest)): (&[SiteKind], _, _) = match aim {
-            Aim::Crash => (lasting, (2, 8), (100, 3)),
+            Aim::Crash => (lasting, (2, 6), (100, 3)),
             Aim::Pause => (lasting, (2, 8), (20, 2)),
             Aim::StalledSync => (&[BeforeSync], (2, 16), (100, 2)),
             Aim::StallAtCall => (&[Call], (16, 128), (500, 15)),
@@ -157,7 +154,8 @@ impl Campaign {
             [Function] => some_groups(rng, 3),
             _ => u64::MAX,
         };
-        let starts_late = aim == Aim::StallAtFunction && rng.chance(0.7);
+        // Early crashes would keep a server from ever getting to its later work, and functions are watched only briefly.
+        let starts_late = matches!(aim, Aim::Crash | Aim::StallAtFunction) && rng.chance(0.6);
         let wait = if starts_late { rng.below((window.end - window.start) * 3 / 4 + 1) } else { 0 };
         let expected = log_uniform(rng, fewest, most);
         Self {
@@ -215,9 +213,11 @@ impl Aims {
         let mut chosen: Vec<Aim> = (0..count).filter_map(|_| rng.choose(&allowed).copied()).collect();
         let may_crash = allowed.contains(&Aim::Crash);
         // Most files are opened and read only at a start.
-        if may_crash && chosen.contains(&Aim::Damage) && !chosen.contains(&Aim::Crash) {
+        if may_crash && chosen.contains(&Aim::Damage) {
             chosen.push(Aim::Crash);
         }
+        chosen.sort();
+        chosen.dedup();
         let duration = nanos(nemesis.duration);
         let mut aims = Self {
             campaigns: chosen.iter().map(|aim| Campaign::draw(rng, *aim, &window, duration)).collect(),

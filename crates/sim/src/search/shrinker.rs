@@ -4,6 +4,7 @@
 //! and is still live without faults. This ensures that the shrunk run passes once the protocol is fixed.
 
 mod calls;
+mod coarse;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -38,6 +39,9 @@ const DELAYS_MAX: usize = 100;
 
 /// If the violation occurs within this many events, the shrinker does not look for an earlier one.
 const SHORT_RUN: u64 = 100;
+
+/// If a search of hosts has needed this many runs, shrinking cannot afford to find the failure anew.
+const RARE_RUNS: u64 = 3;
 
 /// The parameters besides `peers` that shrinking may reduce. Reducing others, such as a quorum size, could add a bug.
 pub const WORKLOAD_SIZES: [&str; 3] = ["clients", "calls", "operations"];
@@ -184,9 +188,16 @@ impl Shrinker<'_> {
             self.purpose = Purpose::Audit;
         }
         self.needs_liveness = self.is_live_without_faults(&original);
-        if !(self.search.subject.reuses_work() && self.retry_with_few_calls()) {
+        let has_hosts = self.search.subject.reuses_work();
+        let is_rare = has_hosts && !self.search.subject.has_races && search_events > RARE_RUNS * self.report.events;
+        if is_rare {
+            self.retry_smaller(RETRY_EVENTS.0);
+        } else if !(has_hosts && self.retry_with_few_calls()) {
             self.retry_smaller(search_events.clamp(RETRY_EVENTS.0, RETRY_EVENTS.1));
             self.retry_earlier();
+        }
+        if has_hosts {
+            self.shrink_coarsely();
         }
         // Remove peers first: the failure is most likely to persist while all faults are still present.
         self.reduce_size();

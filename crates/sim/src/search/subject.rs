@@ -56,6 +56,7 @@ pub struct Subject {
     /// Whether explanations omit the timers and TCP control segments that have no visible effect.
     pub(super) hides_idle_steps: bool,
     pub(super) has_races: bool,
+    is_coverage_derived: bool,
 }
 
 type SearchChannel = dyn Fn() -> Option<Exchange<'static>> + Send + Sync;
@@ -109,6 +110,7 @@ impl Subject {
             isolate: None,
             hides_idle_steps: false,
             has_races: false,
+            is_coverage_derived: false,
             unchecked,
             own,
             audit: Checks::new(checks.properties.clone()),
@@ -280,6 +282,13 @@ impl Subject {
         subject.sampling(&RUNTIME_PROPERTIES)
     }
 
+    /// Like [`Subject::with_coverage`], for states that nobody has designed. They guide as the changes of fields do.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_derived_coverage<P: Simulate>(self, coverage: Vec<Coverage<P>>) -> Self {
+        Self { is_coverage_derived: true, ..self.with_coverage(coverage) }
+    }
+
     /// Overrides `Launch::coverage`. `P` must be the subject's protocol.
     #[must_use]
     pub fn with_coverage<P: Simulate>(self, coverage: Vec<Coverage<P>>) -> Self {
@@ -310,7 +319,7 @@ impl Subject {
     }
 
     pub(super) fn has_abstract_states(&self) -> bool {
-        self.coverage.iter().any(|item| matches!(item.probe, Probe::States(_)))
+        !self.is_coverage_derived && self.coverage.iter().any(|item| matches!(item.probe, Probe::States(_)))
     }
 
     pub(crate) fn names(&self) -> Vec<&'static str> {
