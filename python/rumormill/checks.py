@@ -41,11 +41,13 @@ class Call(Protocol):
 
 
 def some_of(weights: Mapping[str, float], always: Iterable[str] = ()) -> dict[str, float]:
-    """Draws a seed's operations: those in `always` and about half of the others, each with a changed weight."""
+    """Draws a seed's operations: those in `always` and some of the others, each with a changed weight."""
     required = set(always)
     if unknown := required - weights.keys():
         raise ValueError(f"{sorted(unknown)} have no weights")
-    names = [name for name in weights if name in required or random.random() < 0.5]
+    # A race needs several calls of one kind at once, so some seeds have few kinds.
+    share = random.choice([0.2, 0.5, 0.5])
+    names = [name for name in weights if name in required or random.random() < share]
     return {name: weights[name] * random.choice(_WEIGHT_FACTORS) for name in names or [one_of(weights)]}
 
 

@@ -51,6 +51,26 @@ fn postgres_loses_rows_only_without_syncs() {
     assert_needs_its_syncs("postgres", "initdb", 1, "--fsync=off");
 }
 
+/// Asserts that one run of a general workload passes, with evidence for a check.
+fn assert_workload_passes(experiment: &str, program: &str, options: &str, check: &str) {
+    let Some(path) = path_with(program) else { return };
+    let experiment = root().join("examples/workloads").join(experiment);
+    let report = command(&path, &experiment, &format!("run --no-record --json {options}")).expect(0).json();
+    assert_eq!(report["activity"]["runs"]["with_success"], 1, "{report:#}");
+    let lists_it = |key: &str| report[key].as_array().unwrap().contains(&check.into());
+    assert!(lists_it("checks") && !lists_it("vacuous"), "{report:#}");
+}
+
+#[test]
+fn the_general_workload_of_sqlite_runs() {
+    assert_workload_passes("sql/sqlite.star", "python3", "--seed=1", "check_durable");
+}
+
+#[test]
+fn the_general_workload_of_redis_runs() {
+    assert_workload_passes("redis/redis.star", "redis-server", "--faults=none", "check_exact_copies");
+}
+
 #[test]
 fn etcd_is_linearizable_unless_its_reads_are_serializable() {
     if !is_full() {

@@ -39,7 +39,7 @@ const SOURCES: [&str; 13] = [
 fn source_groups() -> Result<Vec<Vec<PathBuf>>> {
     let workloads = fs::read_dir(root().join("examples/workloads")).context("cannot list examples/workloads")?;
     let mut folders = workloads.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
-    folders.retain(|folder| folder.join("workload.py").is_file());
+    folders.retain(|folder| folder.is_dir());
     folders.sort();
     folders.push("benches/server-bugs".into());
     let apart = folders.into_iter().map(|folder| vec!["python/rumormill".into(), folder]);

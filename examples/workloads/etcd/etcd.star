@@ -57,5 +57,9 @@ experiment(
         "batch_interval": ["100ms", "1s"],
     },
     network = latency(uniform = ("200us", "2ms")),
-    faults = [at("0s", nemesis("5s", settle = "500ms")), at("0s", clients(len(CLIENTS), "5500ms", timeout = "3s"))],
+    faults = [
+        at("0s", shared_start(seeds = 8)),
+        at("0s", nemesis("5s", settle = "500ms")),
+        at("0s", clients(len(CLIENTS), "5500ms", timeout = "3s")),
+    ],
 )

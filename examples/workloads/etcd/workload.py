@@ -30,7 +30,7 @@ FEATURES: dict[str, tuple[float, dict[str, float], list[str]]] = {
 
 INSPECTIONS = [("inspect", {"keys": KEYS, "at": at, "timeout": 1}) for at in range(MOST_MEMBERS)]
 # Nobody renews a lease any more, so one that never expires violates `recovers`.
-final_calls = [*INSPECTIONS, ("await_expiry", {"timeout": 1}), ("delete", {"keys": "a", "timeout": 1}), *INSPECTIONS]
+final_calls = [*INSPECTIONS, ("await_expiry", {"timeout": 1})]
 
 
 class Mix(NamedTuple):

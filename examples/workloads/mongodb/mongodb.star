@@ -33,6 +33,7 @@ experiment(
     explore = {"checkpoint_seconds": [3, 60]},
     network = latency(uniform = ("1ms", "5ms")),
     faults = [
+        at("0s", shared_start(seeds = 8)),
         at("1s", nemesis("8s", settle = "1s")),
         at("0s", clients(3, "10s", timeout = "8s")),
         at("0s", final_reads(within = "3m")),

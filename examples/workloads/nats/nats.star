@@ -33,6 +33,7 @@ def faults(p):
     has_power_cuts = p.power_cuts == "yes" or (p.power_cuts == "if-synced" and p.sync == "always")
     crashes = ["crash"] if has_power_cuts else ["sigkill", "shutdown"]
     return [
+        at("0s", shared_start(seeds = 8)),
         # The streams of a real cluster are old enough to be on its disks.
         at("0s", run_command(SERVERS, ["sync"])),
         # An election takes 4 to 9 s, which no setting shortens.
@@ -56,6 +57,7 @@ experiment(
         choice("sync", "default", choices = ["default", "always"], help = "JetStream's sync_interval"),
         choice("power_cuts", "if-synced", choices = ["if-synced", "yes", "no"], help = "Whether servers lose power"),
         choice("retention", "workqueue", choices = ["workqueue", "interest", "limits"], help = "The queue's policy"),
+        flag("damaged_files", False, help = "Whether the files of one server get wrong bits, or lose their ends"),
     ],
     explore = {"sync": ["default", "always"], "retention": ["workqueue", "interest", "limits"]},
     network = latency(uniform = ("1ms", "5ms")),

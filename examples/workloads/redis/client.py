@@ -8,6 +8,7 @@ from collections.abc import Callable
 from typing import Any
 
 from cluster import PORT, SLOTS, Cluster, Command, Refused, fields_of, slot_of
+from workload import OLD_ELEMENT, TAGS
 
 from rumormill.client import Failed, serve
 
@@ -90,6 +91,14 @@ class Client(Cluster):
             raise Failed
         self.ask(self.nodes[node], *line.split())
 
+    def move_replica(self, tag: str, to: str) -> None:
+        """Gives a replica of one shard to another."""
+        informant = random.choice(self.nodes)
+        replicas, primary = self.shard(informant, tag)[1:], self.shard(informant, to)[0]
+        if not replicas:
+            raise Failed
+        self.ask(random.choice(replicas), "CLUSTER", "REPLICATE", self.ask(primary, "CLUSTER", "MYID"))
+
     def reshard(self, tag: str, to: str) -> None:
         """Moves a slot to the shard of another tag, in the steps that the manual of CLUSTER SETSLOT gives."""
         if not self.is_operator:
@@ -120,10 +129,13 @@ class Client(Cluster):
             for earlier in self.nodes[:index]:
                 self.ask(node, "CLUSTER", "MEET", earlier, PORT)
         wait_until(lambda: self.all_report(self.nodes, "CLUSTER INFO", "cluster_slots_ok", str(SLOTS)))
+        wait_until(lambda: self.all_report(self.nodes, "CLUSTER INFO", "cluster_state", "ok"))
+        for tag in TAGS:
+            self.append(tag, OLD_ELEMENT)
         for primary, replica in zip(primaries, replicas, strict=True):
             self.ask(replica, "CLUSTER", "REPLICATE", self.ask(primary, "CLUSTER", "MYID"))
         wait_until(lambda: self.all_report(replicas, "INFO replication", "master_link_status", "up"))
-        wait_until(lambda: self.all_report(self.nodes, "CLUSTER INFO", "cluster_state", "ok"))
+        wait_until(lambda: self.all_report(replicas, "INFO persistence", "aof_rewrite_in_progress", "0"))
 
 
 if __name__ == "__main__":

@@ -13,11 +13,10 @@ aof-use-rdb-preamble {preamble}
 auto-aof-rewrite-min-size 8kb
 cluster-enabled yes
 cluster-node-timeout 1000
-cluster-replica-validity-factor 0
 cluster-require-full-coverage no
 repl-backlog-size 16kb
 repl-diskless-sync {diskless_sync}
-repl-diskless-sync-delay 0
+repl-diskless-sync-delay {sync_delay}
 repl-diskless-load {diskless_load}
 repl-ping-replica-period 1
 repl-timeout 3
@@ -37,7 +36,7 @@ exec {server}-server redis.conf
 """
 
 def faults(p):
-    calls = [at("0s", clients(2, "6s", timeout = "2s"))]
+    calls = [at("0s", shared_start(seeds = 8)), at("0s", clients(2, "6s", timeout = "2s"))]
     return calls if p.faults == "none" else calls + [at("500ms", nemesis("5s", settle = "1s"))]
 
 experiment(
@@ -56,12 +55,14 @@ experiment(
         choice("faults", "all", choices = ["all", "none"], help = "Without faults, no write may be lost at all"),
         choice("preamble", "yes", choices = ["yes", "no"], help = "aof-use-rdb-preamble"),
         choice("diskless_sync", "yes", choices = ["yes", "no"], help = "repl-diskless-sync"),
+        count("sync_delay", 0, help = "repl-diskless-sync-delay"),
         choice("diskless_load", "disabled", choices = ["disabled", "swapdb"], help = "repl-diskless-load"),
     ],
     explore = {
         "faults": ["all", "all", "all", "none"],
         "preamble": ["yes", "no"],
         "diskless_sync": ["yes", "no"],
+        "sync_delay": [0, 2],
         "diskless_load": ["disabled", "swapdb"],
     },
     network = latency(uniform = ("1ms", "5ms")),

@@ -14,6 +14,8 @@ NODES = 6
 TAGS = ["b", "c", "a"]
 # This tag's slot is resharded. An interrupted move needs an operator's repair, so less is checked for it.
 MOVING = "moving"
+# The set-up appends this in each shard, before it has a replica.
+OLD_ELEMENT = -1
 
 # `@` stands for the hash tag, `#` for the call's id, and `?` for a small number.
 WRITES = [
@@ -42,6 +44,7 @@ class Mix(NamedTuple):
     writes: list[str]
     maintenance: list[str]
     reshards: bool
+    moves_replicas: bool
 
 
 def mix() -> Mix:
@@ -50,17 +53,20 @@ def mix() -> Mix:
     # A replica need not know that its primary is moving a slot, so an operator does not fail over meanwhile.
     reshards = random.random() < 0.4
     maintenance = [it for it in UPKEEP + ([] if reshards else FAILOVERS) if random.random() < 0.4]
-    return Mix(tags, writes, maintenance, reshards)
+    return Mix(tags, writes, maintenance, reshards, moves_replicas=random.random() < 0.5)
 
 
 def operation(id: int, mix: Mix) -> tuple[str, dict[str, object]]:
     weights = {"append": 8, "read": 3, "change": 8, "peek": 2}
-    weights |= {"maintain": 2 * bool(mix.maintenance), "reshard": mix.reshards}
+    weights |= {"maintain": 2 * bool(mix.maintenance), "reshard": mix.reshards, "move_replica": mix.moves_replicas}
     (f,) = random.choices(list(weights), list(weights.values()))
     if f == "maintain":
         return f, {"node": random.randrange(NODES), "line": random.choice(mix.maintenance)}
     if f == "reshard":
         return f, {"tag": MOVING, "to": random.choice(TAGS)}
+    if f == "move_replica":
+        source, target = random.sample(TAGS, 2)
+        return f, {"tag": source, "to": target}
     tag = random.choice(mix.tags)
     if f == "change":
         templates = random.choices(mix.writes, k=random.randint(1, 3))
@@ -97,12 +103,21 @@ def check_maintenance_loses_nothing(history: History) -> None:
         assert read.result["has_faults"], f"lost without a fault: {append}, {read}"
 
 
+def check_old_data_survives(history: History) -> None:
+    """A failover loses only recent writes: a replica that has never had its primary's data is not elected."""
+    # A forced failover skips that test.
+    forced = [it for it in history if it.f == "maintain" and it.value["line"].endswith(("FORCE", "TAKEOVER"))]
+    for read, _ in reads_with_appends(history):
+        if read.value["tag"] != MOVING and not any(it.type != "fail" and it.start < read.end for it in forced):
+            assert OLD_ELEMENT in read.result["ids"], f"a key that is older than all replicas has vanished: {read}"
+
+
 def check_applied_once(history: History) -> None:
     """A write takes effect at most once, and not at all if it is refused."""
     for read, appends in reads_with_appends(history):
         ids = read.result["ids"]
         assert len(ids) == len(set(ids)), f"an element is there twice: {read}"
-        unexpected = set(ids) - {it.value["id"] for it in appends if it.type != "fail"}
+        unexpected = set(ids) - {OLD_ELEMENT} - {it.value["id"] for it in appends if it.type != "fail"}
         assert not unexpected, f"{sorted(unexpected)} was refused or never appended: {read}"
 
 

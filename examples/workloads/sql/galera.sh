@@ -7,13 +7,10 @@ done
 set -- --defaults-file="$(dirname "$0")/mariadb.cnf" --wsrep-on --wsrep-provider="$provider" "$@"
 
 if [ ! -e started ]; then
-    # All members begin with the same rows, as if from one backup, which spares them a state transfer.
-    cluster=11111111-1111-1111-1111-111111111111
-    printf 'version: 2.1\nuuid: %s\nseqno: 1\nsafe_to_bootstrap: 1\n' $cluster >data/grastate.dat
     touch started
     sync
     [ "$(uname -n)" != a ] || set -- "$@" --wsrep-new-cluster
-    exec mariadbd "$@" --wsrep-start-position=$cluster:1
+    exec mariadbd "$@"
 fi
 
 mariadbd "$@" --wsrep-recover 2>/run/recovery.log || { cat /run/recovery.log; exit 1; }

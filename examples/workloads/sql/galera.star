@@ -67,6 +67,7 @@ experiment(
     explore = SETTINGS,
     network = latency(uniform = ("200us", "4ms")),
     faults = [
+        at("0s", shared_start(seeds = 32)),
         at("0s", clients(len(SESSIONS), "4s", timeout = "2s")),
         at("1s", nemesis("3s", settle = "100ms")),
         at("0s", final_reads(within = "20s")),

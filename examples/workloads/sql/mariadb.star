@@ -31,5 +31,12 @@ experiment(
     ],
     explore = dict(SETTINGS, binary_log = BINARY_LOG),
     network = latency(uniform = ("100us", "2ms")),
-    faults = [at("0s", clients(len(SESSIONS), "3s", timeout = "2s")), at("1s", nemesis("2s", settle = "100ms"))],
+    faults = [
+        at("0s", shared_start(seeds = 16)),
+        at("0s", clients(len(SESSIONS), "3s", timeout = "2s")),
+        # With one server, faults of the network would only keep the clients idle.
+        # A server that keeps crashing gets little done, so at first it is left alone, and then it only stalls.
+        at("1s", nemesis("1s", kinds = ["pause"], settle = "0s")),
+        at("2s", nemesis("1s", kinds = ["crash", "pause", "clock"], settle = "100ms")),
+    ],
 )

@@ -44,5 +44,9 @@ experiment(
     parameters = [choice(name, values[0], choices = values) for name, values in SETTINGS.items()],
     explore = SETTINGS,
     network = latency(uniform = ("100us", "2ms")),
-    faults = [at("0s", clients(len(SESSIONS), "3s", timeout = "2s")), at("500ms", nemesis("2500ms", settle = "100ms"))],
+    faults = [
+        at("0s", shared_start(seeds = 32)),
+        at("0s", clients(len(SESSIONS), "3s", timeout = "2s")),
+        at("500ms", nemesis("2500ms", settle = "100ms")),
+    ],
 )

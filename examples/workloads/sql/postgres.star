@@ -39,5 +39,12 @@ experiment(
     parameters = [choice(name, values[0], choices = values) for name, values in SETTINGS.items()],
     explore = SETTINGS,
     network = latency(uniform = ("100us", "2ms")),
-    faults = [at("0s", clients(len(SESSIONS), "3s", timeout = "2s")), at("1s", nemesis("2s", settle = "100ms"))],
+    faults = [
+        at("0s", shared_start(seeds = 32)),
+        at("0s", clients(len(SESSIONS), "5s", timeout = "2s")),
+        # With one server, faults of the network would only keep the clients idle.
+        # A server that keeps crashing gets little done, so at first it is left alone, and then it only stalls.
+        at("1500ms", nemesis("1500ms", kinds = ["pause"], settle = "0s")),
+        at("3s", nemesis("2s", kinds = ["crash", "pause", "clock"], settle = "100ms")),
+    ],
 )

@@ -9,7 +9,7 @@ import psycopg2  # type: ignore[import-not-found, import-untyped, unused-ignore]
 from schema import ACCOUNTS
 from session import Aborted, Damage, Error, Rows, Session
 
-TIMEOUT = 1.5
+TIMEOUT = 0.7
 
 # SQLSTATEs, from the manual's appendix "PostgreSQL Error Codes".
 ROLLED_BACK = ("40001", "40P01")
@@ -18,6 +18,8 @@ LOCK_NOT_AVAILABLE = "55P03"
 
 # Concurrent changes of the catalogue can fail with these internal errors, and do no harm.
 CATALOGUE_RACES = ("tuple concurrently", "could not open relation with OID", "cache lookup failed")
+# A checkpoint that meets a full or failing disk is reported as an internal error too.
+HARMLESS = (*CATALOGUE_RACES, "checkpoint request failed")
 
 PLANS = [
     "set local enable_seqscan = off; set local enable_indexscan = on; set local enable_bitmapscan = off",
@@ -77,7 +79,7 @@ class Postgres(Session):
             self.suspects_orphans |= error.pgcode == LOCK_NOT_AVAILABLE
             if self.connection.closed or not error.pgcode:
                 self.close()
-            if error.pgcode in DAMAGED and not any(race in text for race in CATALOGUE_RACES):
+            if error.pgcode in DAMAGED and not any(it in text for it in HARMLESS):
                 raise Damage(text) from error
             raise (Aborted if error.pgcode in ROLLED_BACK else Error)(text) from error
         self.changed_rows = cursor.rowcount

@@ -23,16 +23,19 @@ experiment(
             ),
             hosts(SESSIONS, ["python3", "sqlite_relay.py"], client = True),
         ],
+        # No `disk_errors`: SQLite reports a read that fails with EIO as a malformed database.
         workload = "sqlite_workload.py",
-        disk_errors = True,
     ),
     parameters = [choice(name, values[0], choices = values) for name, values in SETTINGS.items()],
     # The three rollback modes share most of their code, so together they get half of the seeds.
     explore = dict(SETTINGS, journal_mode = ["wal", "wal"] + SETTINGS["journal_mode"]),
     network = latency(uniform = ("100us", "1ms")),
     faults = [
-        at("0s", clients(len(SESSIONS), "2s", timeout = "2s")),
+        at("0s", shared_start(seeds = 8)),
+        at("0s", clients(len(SESSIONS), "4s", timeout = "2s")),
         # The network is no part of SQLite.
-        at("0s", nemesis("2s", kinds = ["crash", "pause"], settle = "100ms")),
+        # A server that keeps crashing gets little done, so at first it only stalls.
+        at("0s", nemesis("3s", kinds = ["pause"], settle = "0s")),
+        at("3s", nemesis("1s", kinds = ["crash", "pause"], settle = "100ms")),
     ],
 )

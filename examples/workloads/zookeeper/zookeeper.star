@@ -7,6 +7,7 @@ ZOOKEEPER = [
     "-Xmx64m",
     "-XX:TieredStopAtLevel=1",
     "-XX:+UseSerialGC",
+    "-XX:+UnlockDiagnosticVMOptions",
     "-XX:-BytecodeVerificationRemote",
     "-Dorg.slf4j.simpleLogger.defaultLogLevel={log_level}",
     "-Dzookeeper.jmx.log4j.disable=true",
@@ -55,6 +56,7 @@ experiment(
     explore = {"snap_count": [10, 100, 100000], "snapshot_size_factor": ["0.33", "100"], "purge_hours": [0, 1]},
     network = latency(uniform = ("200us", "2ms")),
     faults = [
+        at("0s", shared_start(seeds = 8)),
         # ZooKeeper syncs neither its first snapshot nor its folders. Linux would write them back within 30 s.
         at("0s", run_command(SERVERS, ["sync"])),
         at("100ms", nemesis("6s", settle = "500ms")),

@@ -1,0 +1,87 @@
+"""Each check of examples/workloads/nats accepts one history, and rejects a similar one."""
+
+import math
+import runpy
+import sys
+from pathlib import Path
+from unittest.mock import patch
+
+import pytest
+
+from rumormill._workload import Operation
+
+FOLDER = Path(__file__).parents[2] / "examples/workloads/nats"
+with patch.object(sys, "path", [str(FOLDER), *sys.path]), patch.dict(sys.modules):
+    WORKLOAD = runpy.run_path(str(FOLDER / "workload.py"))
+CHECKS = {name.removeprefix("check_"): it for name, it in WORKLOAD.items() if name.startswith("check_")}
+
+
+def history(calls):
+    """One call follows another. A result of "info" or "fail" is the call's type."""
+    return [
+        Operation(id, f, value, result, None, id, math.inf if result == "info" else id + 0.5)
+        if result in ("info", "fail")
+        else Operation(id, f, value, "ok", result, id, id + 0.5)
+        for id, (f, value, result) in enumerate(calls)
+    ]
+
+
+def publish(text, seq, stream="log", **more):
+    return (
+        "publish",
+        {"stream": stream, "key": "k", "text": text, **more},
+        seq if seq in ("info", "fail") else {"seq": seq},
+    )
+
+
+def update(expected, seq):
+    return "update", {"stream": "kv", "key": "k", "text": "u"}, {"seq": seq, "expected": expected}
+
+
+def read(*messages, stream="log"):
+    return "read", {"stream": stream}, {"replica": "a", "messages": messages}
+
+
+def purge(seq, result=None):
+    return "purge", {"stream": "log", "seq": seq, "key": None}, result
+
+
+def take(answer, confirmed=True):
+    return "take", {"answer": answer}, {"text": "job", "confirmed": confirmed}
+
+
+def drain(*texts):
+    return "drain", {}, texts
+
+
+X, JOB = publish("x", 2), publish("job", 1, "jobs")
+PUTS = [publish(text, seq, "kv") for seq, text in enumerate("xyz", 1)]
+
+CASES = [
+    ("streams_remain", [("inspect", {}, "current")], [("inspect", {}, "stream not found")]),
+    ("durable", [publish("x", "info"), read()], [X, read()]),
+    ("durable", [X, purge(3, "info"), read()], [X, purge(2), read()]),
+    ("durable", [X, publish("y", "info", size=127_000), read()], [X, publish("y", "info", size=9), read()]),
+    ("durable", [*PUTS, read((2, "y"), (3, "z"), stream="kv")], [*PUTS, read((3, "z"), stream="kv")]),
+    ("replicas_agree", [read((1, "marker")), X, read((2, "x"))], [read((2, "marker")), read((2, "x"))]),
+    ("ordered", [X, publish("y", 3)], [X, publish("y", 2)]),
+    ("ordered", [X, JOB], [X, publish("y", 1)]),
+    ("stored_once", [publish("x", "info"), read((2, "x"))], [publish("x", "fail"), read((2, "x"))]),
+    ("stored_once", [X, read((2, "x"))], [X, read((2, "x"), (3, "x"))]),
+    ("removals_hold", [X, purge(3, "info"), read((2, "x"))], [X, purge(3), read((2, "x"))]),
+    ("updates_are_atomic", [*PUTS, update(3, 4)], [*PUTS, update(2, 4)]),
+    ("jobs_are_delivered", [JOB, take("+ACK", False), drain()], [JOB, take("-NAK"), drain()]),
+    ("acknowledgements_hold", [JOB, take("+ACK", False), drain("job")], [JOB, take("+ACK"), drain("job")]),
+]
+
+
+@pytest.mark.parametrize(("name", "accepted", "rejected"), CASES)
+def test_check(name, accepted, rejected):
+    for check in CHECKS.values():
+        check(history(accepted))
+    with pytest.raises(AssertionError):
+        CHECKS[name](history(rejected))
+
+
+def test_each_check_has_a_case():
+    assert {name for name, *_ in CASES} == CHECKS.keys()
