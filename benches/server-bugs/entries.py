@@ -16,6 +16,10 @@ import tomllib
 from measuring import ROOT
 
 
+def property_of(violation: str) -> str:
+    return violation.removeprefix("violates ").partition(":")[0]
+
+
 @dataclass(frozen=True)
 class Version:
     name: str
@@ -38,8 +42,10 @@ class Bug:
     source: str
     experiment: str
     affected: str
+    # The properties that it violates.
+    checks: Sequence[str]
     # A regular expression, which is looked for in "violates PROPERTY: TEXT". A dot also matches a line break.
-    symptom: str
+    symptom: str = ""
     # What was chosen with this bug in view.
     chosen: str = ""
     fixed: str | None = None
@@ -50,7 +56,7 @@ class Bug:
     held_out: bool = False
 
     def matches(self, violation: str) -> bool:
-        return re.search(self.symptom, violation, re.DOTALL) is not None
+        return property_of(violation) in self.checks and re.search(self.symptom, violation, re.DOTALL) is not None
 
 
 @dataclass(frozen=True)

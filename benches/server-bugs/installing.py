@@ -156,8 +156,13 @@ def wrap(programs: Sequence[Path], root: Path) -> None:
     if loader is None:
         raise Unavailable(f"{programs[0].name} lacks libraries, and its packages have no loader for x86-64")
     (root / WRAPPERS).mkdir()
+    (root / "loaders").mkdir()
     for program in programs:
-        command = [str(loader), "--library-path", ":".join(map(str, folders)), str(program)]
+        # A process is named after the file that it executes, and scripts look for it by that name.
+        alias = root / "loaders" / program.name
+        alias.unlink(missing_ok=True)
+        alias.symlink_to(loader)
+        command = [str(alias), "--library-path", ":".join(map(str, folders)), str(program)]
         script = root / WRAPPERS / program.name
         script.write_text(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n')
         script.chmod(0o755)

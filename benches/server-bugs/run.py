@@ -12,11 +12,11 @@ import sys
 import tempfile
 import time
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from entries import Bug, Catalogue, Hunt, load
+from entries import Bug, Catalogue, Hunt, load, property_of
 from installing import Unavailable, install
 from measuring import ROOT, RUMORMILL, TARGET, is_installed, row, skip, table
 from searching import Failure, Outcome, Subject, violation_of
@@ -63,7 +63,7 @@ def cell(text: str) -> str:
 
 
 def causes(failures: Sequence[Failure]) -> str:
-    counts = Counter(it.violation.removeprefix("violates ").partition(":")[0] for it in failures)
+    counts = Counter(property_of(it.violation) for it in failures)
     return ", ".join(f"{count} of `{name}`" for name, count in counts.items())
 
 
@@ -109,8 +109,8 @@ class Benchmark:
         print(f"searching in {folder}", file=sys.stderr)
         return Subject(ROOT / experiment, arguments, self.installed[version], folder)
 
-    def search(self, subject: Subject, is_wanted: Callable[[str], bool], budget: int) -> Outcome:
-        outcome = subject.search(is_wanted, self.options.first_seed, budget, self.options.shrink_budget)
+    def search(self, subject: Subject, bug: Bug | None, budget: int) -> Outcome:
+        outcome = subject.search(bug, self.options.first_seed, budget, self.options.shrink_budget)
         self.has_errors |= outcome.error is not None
         return outcome
 
@@ -133,7 +133,7 @@ class Benchmark:
             return f"{bug.fixed}: skipped", False
         arguments = bug.arguments if bug.fixed_arguments is None else bug.fixed_arguments
         subject = self.subject(f"fixed-{bug.number}", bug.experiment, bug.fixed, arguments)
-        outcome = self.search(subject, bug.matches, self.options.fixed_budget)
+        outcome = self.search(subject, bug, self.options.fixed_budget)
         words = verdict(outcome, "**has the symptom**", "lacks the symptom" if outcome.others else "passes")
         has_passed = not (outcome.find or outcome.others or outcome.error)
         return f"{bug.fixed}: {words} ({outcome.cpu:.0f} s, {outcome.seeds} seeds)", has_passed
@@ -143,7 +143,7 @@ class Benchmark:
         if bug.affected not in self.installed:
             return Result([*head, "skipped", "", "", "", "", ""])
         subject = self.subject(f"bug-{bug.number}", bug.experiment, bug.affected, bug.arguments)
-        outcome = self.search(subject, bug.matches, self.options.budget)
+        outcome = self.search(subject, bug, self.options.budget)
         figures, is_sound = self.replay(subject, outcome)
         keeps_symptom = outcome.find is not None and bug.matches(violation_of(outcome.find.shrunk))
         words = verdict(outcome, "found" if keeps_symptom else "found, but shrunk to another symptom", "missed")
@@ -170,7 +170,7 @@ class Benchmark:
         if hunt.version not in self.installed:
             return [*head, "skipped", "", "", "", ""]
         subject = self.subject("hunt", hunt.experiment, hunt.version, hunt.arguments)
-        outcome = self.search(subject, lambda _: True, self.options.budget)
+        outcome = self.search(subject, None, self.options.budget)
         violation = cell(violation_of(outcome.find.shrunk)) if outcome.find else ""
         return [*head, verdict(outcome, violation, "passes"), *self.replay(subject, outcome)[0]]
 

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from entries import Bug, property_of
 from measuring import RUMORMILL
 from metered import Metered
 
@@ -45,6 +46,7 @@ class Outcome:
     find: Failure | None = None
     # The failures with other symptoms.
     others: list[Failure] = field(default_factory=list)
+    skipped_checks: list[str] = field(default_factory=list)
     # Why it is neither a find nor a pass.
     error: str | None = None
 
@@ -83,9 +85,10 @@ class Subject:
         self.folder.mkdir(parents=True, exist_ok=True)
         return contextlib.closing(Metered([RUMORMILL, *arguments, "--threads=1", "--json"], self.variables, output))
 
-    def search(self, is_wanted: Callable[[str], bool], first_seed: int, budget: float, shrinking: float) -> Outcome:
-        """Goes on past other failures until a wanted one is found. Only that one is shrunk."""
+    def search(self, bug: Bug | None, first_seed: int, budget: float, shrinking: float) -> Outcome:
+        """Goes on past other failures until one has the bug's symptom. Only that one is shrunk."""
         outcome = Outcome()
+        is_wanted = bug.matches if bug else lambda _: True
         while outcome.cpu < budget:
             report, failure = self.explore(outcome, is_wanted, first_seed, budget, shrinking)
             if failure is None:
@@ -95,6 +98,10 @@ class Subject:
                 outcome.find = failure
                 break
             outcome.others.append(failure)
+            # An old version has other bugs too, and a user would look past them.
+            name = property_of(failure.violation)
+            if bug and name not in bug.checks and name in report["checked"]:
+                outcome.skipped_checks.append(name)
             # A failure in a branch can belong to a seed before the last one that was tried.
             first_seed = max(failure.shrunk["seed"] + 1, first_seed + report["held"])
         if not outcome.seeds and not outcome.error:
@@ -107,6 +114,7 @@ class Subject:
         """Runs one `explore`, and adds its work to `outcome`. Returns its report, and a failure within the budget."""
         output = self.folder / f"from-seed-{first_seed}.json"
         options = [f"--seeds={first_seed}..{LAST_SEED}", f"--failures={self.folder}", *self.arguments]
+        options += [f"--skip-check={name}" for name in outcome.skipped_checks]
         with self.start(output, "explore", str(self.experiment), *options) as command:
             announcement = next(filter(None, map(ANNOUNCEMENT.search, command.run_for(budget - outcome.cpu))), None)
             searching_cpu, is_in_time = command.cpu, bool(announcement) or command.has_ended

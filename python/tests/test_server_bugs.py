@@ -24,6 +24,8 @@ if sys.argv[1] == "run":
 signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
 seed = int(sys.argv[3].removeprefix("--seeds=").partition(".")[0])
 report = {"held": 0, "summary": {"branches": 0}, "failure": None, "nondeterminism": None, "inconclusive": None}
+report["checked"] = ["order", "durable"]
+print(*sys.argv, file=sys.stderr)
 if os.environ.get("BROKEN") and seed <= 2:
     comment = "x with seed 1 violates {property}: {text}".format(**violation(seed))
     with open("saved.star", "w") as file:
@@ -50,6 +52,7 @@ number = 1
 title = "A loss"
 source = "link"
 experiment = "examples/servers/redis.star"
+checks = ["durable"]
 """
 
 
@@ -72,11 +75,13 @@ def benchmark(tmp_path):
     return start
 
 
-def test_a_find_has_the_symptom_replays_and_is_fixed(benchmark):
+def test_a_find_has_the_symptom_replays_and_is_fixed(benchmark, tmp_path):
     ended = benchmark('affected = "old"\nfixed = "new"\nsymptom = "durable.*frame 2"', "--check")
     assert ended.returncode == 0, ended.stderr
     assert "| found; other symptoms: 1 of `order` |" in ended.stdout
     assert "| 2 of 2 | new: passes (" in ended.stdout
+    (log,) = tmp_path.glob("bug-1-*/from-seed-2.log")
+    assert "--skip-check=order" in log.read_text()
 
 
 def test_other_symptoms_are_no_find(benchmark):
