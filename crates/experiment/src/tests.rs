@@ -207,7 +207,17 @@ fn resource_limits_stop_runaway_evaluation() {
     }
     let chain = format!("x = 1{}", " + 1".repeat(250));
     assert!(read(&chain).unwrap_err().contains("does not call experiment()"));
-    assert!(read(&"#".repeat(70_000)).unwrap_err().contains("has 70000 bytes"));
+    assert!(read(&"#".repeat(1_100_000)).unwrap_err().contains("has 1100000 bytes"));
+}
+
+#[test]
+fn a_plan_can_have_the_calls_of_a_long_run() {
+    let call = format!("at('1s 5ms', request(peers(1), '{}')),\n", "x".repeat(150));
+    let faults = call.repeat(5_000);
+    let source =
+        format!("experiment(title = 't', protocol = 'flood', parameters = [count('peers', 2)], faults = [{faults}])");
+    let experiment = Experiment::read("t", source, None).unwrap();
+    assert_eq!(experiment.resolve(&Values::new()).unwrap().plan.faults.len(), 5_000);
 }
 
 #[test]

@@ -9,8 +9,8 @@ use super::rewrite::rewrite;
 use super::scan::scan;
 use crate::Problem;
 
-/// Maximum size of an experiment file, in bytes.
-pub(super) const BYTES_MAX: usize = 64 << 10;
+/// Maximum size of an experiment file, in bytes. A failure that is saved before it is shrunk has thousands of calls.
+pub(super) const BYTES_MAX: usize = 1 << 20;
 
 /// The limit on an expression's estimated nesting depth: the number of tokens since the last comma or newline, summed
 /// over all open brackets. It is high enough for any experiment and low enough to prevent a stack overflow.

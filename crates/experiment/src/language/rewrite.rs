@@ -34,9 +34,7 @@ pub(super) fn rewrite(source: &str, dialect: &Dialect) -> String {
             (Token::Dot, [(_, Token::Identifier(name), _), (_, Token::OpeningRound, open), ..])
                 if GROWING.contains(&name.as_str()) =>
             {
-                // In a method chain, the last method call becomes the outermost function call.
-                let first = edits.iter().position(|(range, _)| *range == (*operand..*operand)).unwrap_or(edits.len());
-                edits.insert(first, (*operand..*operand, format!("_{name}(")));
+                edits.push((*operand..*operand, format!("_{name}(")));
                 edits.push((start..*open, format!(", {}", "\n".repeat(source[start..*open].matches('\n').count()))));
             }
             (Token::OpeningRound | Token::OpeningSquare | Token::OpeningCurly, _) => operands.push(end),
@@ -60,6 +58,8 @@ pub(super) fn rewrite(source: &str, dialect: &Dialect) -> String {
         previous = (token, end);
     }
     edits.push((previous.1..previous.1, closing.into()));
+    // In a method chain, the last method call becomes the outermost function call.
+    edits.reverse();
     edits.sort_by_key(|(range, _)| (range.start, range.end));
     let (mut out, mut done) = (String::new(), 0);
     for (range, text) in edits {
