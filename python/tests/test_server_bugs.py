@@ -1,4 +1,4 @@
-"""The runner of benches/server-bugs, with a stand-in for the binary."""
+"""The runner of benches/server-bugs, with a stand-in for the binary, and with one real bug."""
 
 import os
 import subprocess
@@ -56,9 +56,9 @@ checks = ["durable"]
 """
 
 
-def run(*arguments, **variables):
+def run(*arguments, timeout=120, **variables):
     command = [sys.executable, "-B", RUNNER, *arguments]
-    return subprocess.run(command, env={**os.environ, **variables}, capture_output=True, text=True, timeout=120)
+    return subprocess.run(command, env={**os.environ, **variables}, capture_output=True, text=True, timeout=timeout)
 
 
 @pytest.fixture
@@ -121,3 +121,12 @@ def test_a_mistake_in_the_catalogue_names_its_file(benchmark):
 def test_the_shipped_catalogue_is_valid():
     ended = run("--list")
     assert ended.returncode == 0, ended.stderr
+
+
+def test_the_default_search_finds_the_lost_update_of_mariadb(tmp_path):
+    options = ["--check", "--fixed-budget=0", "--replays=1", f"--results={tmp_path}"]
+    ended = run("15", *options, timeout=1200, RUMORMILL_BENCH_PROGRAM=os.environ.get("RUMORMILL", "rumormill"))
+    if ended.stdout.startswith("skipped: "):
+        pytest.skip(ended.stdout.splitlines()[0])
+    assert ended.returncode == 0, ended.stdout + ended.stderr
+    assert "1 of 1 found, and 1 confirmed" in ended.stdout

@@ -235,12 +235,11 @@ class Client:
             return self.lost_lease(lease, error)
         return {"lease": lease, "found": True}
 
-    def lock(self) -> Json:
-        """Returns the leases that were in line when the lock was granted."""
-        # An attempt that fails can release the lock at any later time, so its lease is then abandoned.
-        lease, self.lease = self.own_lease(), 0
+    def lock(self, lease: int, ttl: int) -> Json:
+        """Takes the lock under a new lease. Returns the leases that were in line when it was granted."""
+        self.member.post("lease/grant", ID=lease, TTL=ttl)
         reply = self.member.post("lock/lock", name=encode("/lock"), lease=lease)
-        self.lease, self.lock_key = lease, reply["key"]
+        self.lock_key = reply["key"]
         line = self.member.post("kv/range", key=encode("/lock/"), range_end=encode("/lock0"), revision=revision(reply))
         waiting = sorted(line.get("kvs", []), key=lambda it: int(it["create_revision"]))
         return {"holder": lease, "of": revision(reply), "line": [int(it["lease"]) for it in waiting]}
@@ -249,9 +248,7 @@ class Client:
         key, self.lock_key = self.lock_key, ""
         if not key:
             raise Failed
-        lease, self.lease = self.lease, 0
         self.member.post("lock/unlock", key=key)
-        self.lease = lease
 
     def compact(self, back: int, physical: bool) -> Json:
         self.member.post("kv/compaction", revision=self.past(back), physical=physical)

@@ -14,6 +14,8 @@ from rumormill.checks import Call, Log, Read, View, assert_agreement, assert_mon
 KEYS = "abcdefgh"
 MOST_MEMBERS = 3
 FIRST_LEARNER_PORT = 10000
+# A lock is meant to block, so a client waits for as long as the holder's lease can last.
+LOCK_TIMEOUT = 2.5
 TESTS = {"EQUAL": operator.eq, "NOT_EQUAL": operator.ne, "GREATER": operator.gt, "LESS": operator.lt}
 
 # A seed uses some features. Each has a weight, the weights of its calls, and the calls that it cannot do without.
@@ -21,7 +23,7 @@ FEATURES: dict[str, tuple[float, dict[str, float], list[str]]] = {
     "keys": (20, {"put": 4, "get": 3, "delete": 2, "txn": 3, "inspect": 0.2}, ["put", "get"]),
     "watches": (8, {"watch": 2, "poll": 3, "progress": 1, "resume": 0.5}, ["watch", "poll"]),
     "leases": (10, {"grant": 1, "attach": 2, "renew": 4, "revoke": 0.3}, ["grant", "attach"]),
-    "locks": (1, {"grant": 1, "lock": 1, "unlock": 2}, ["grant", "lock", "unlock"]),
+    "locks": (2, {"lock": 1, "unlock": 4}, ["lock", "unlock"]),
     "compaction": (1.5, {"compact": 1}, []),
     "maintenance": (0.7, {"defragment": 3, "snapshot": 1, "move_leader": 2}, []),
     "membership": (0.5, {"add_learner": 1, "remove_learner": 1}, ["add_learner", "remove_learner"]),
@@ -65,7 +67,7 @@ def think_time(mix: Mix) -> float:
 def operation(id: int, mix: Mix) -> tuple[str, dict[str, Any]]:
     f = one_of(mix.calls[one_of(mix.features)])
     route = {"at": random.randrange(MOST_MEMBERS)} if random.random() < mix.roaming else {}
-    return f, {**arguments(f, id, mix), **route, "timeout": mix.timeout}
+    return f, {**arguments(f, id, mix), **route, "timeout": LOCK_TIMEOUT if f == "lock" else mix.timeout}
 
 
 def arguments(f: str, id: int, mix: Mix) -> dict[str, Any]:
@@ -91,6 +93,8 @@ def arguments(f: str, id: int, mix: Mix) -> dict[str, Any]:
             return {"keys": keys, "back": random.choice([None, back, back, -back])}
         case "grant":
             return {"lease": id + 1, "ttl": random.randint(1, 2), "replaces": random.random() < mix.lease_turnover}
+        case "lock":
+            return {"lease": id + 1, "ttl": random.randint(1, 2)}
         case "compact":
             return {"back": back, "physical": random.random() < 0.5}
         case "move_leader":

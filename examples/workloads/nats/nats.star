@@ -39,7 +39,8 @@ def faults(p):
         # An election takes 4 to 9 s, which no setting shortens.
         at("2s", nemesis("25s", kinds = crashes + ["partition", "pause", "loss", "delay"], settle = "5s")),
         at("0s", clients(len(CLIENTS), "28s", timeout = "5s")),
-        at("0s", final_reads(within = "3m")),
+        # Clients that drained the queue together would take each other's jobs.
+        at("0s", final_reads(within = "2m", peers = CLIENTS[:1])),
     ]
 
 experiment(

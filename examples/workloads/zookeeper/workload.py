@@ -133,12 +133,14 @@ def check_durable(history: History) -> None:
 
 def check_agreement(history: History) -> None:
     """All servers go through the same trees, also after writes with unknown outcomes."""
+    promised = {path for it in acknowledged(history) for path in created(it, "append")}
     witnesses: dict[str, Call] = {}
     views = []
     for call in having(history, "children"):
         children = dict.fromkeys(call.result["children"], "exists")
         for path, witness in witnesses.items():
-            assert path in children, f"{cite(call)} lacks {path}, which {cite(witness)} has"
+            kind = "acknowledged" if path[:-COUNTER_DIGITS] in promised else "unacknowledged"
+            assert path in children, f"{cite(call)} lacks the {kind} node {path}, which {cite(witness)} has"
         witnesses = {it: call for it in children if it.startswith("/n")}
         views.append(View(call, f"the root at zxid {zxid(call):#x}", children, call.result["at"]))
     for call in having(history, "node"):
