@@ -13,17 +13,17 @@ fn compile(folder: &Path) {
     assert!(status.unwrap().success());
 }
 
-fn explore(folder: &Path, [name, version]: [&str; 2], faults: &str) -> CommandOutput {
+fn explore(folder: &Path, [name, version]: [&str; 2], faults: &str, seeds: u32) -> CommandOutput {
     write(folder, &format!(r#"[host("db", ["./strikes", "{name}", "{version}"])]"#), faults);
-    rumormill(folder, "explore t.star --seeds 1..40 --no-guidance --json")
+    rumormill(folder, &format!("explore t.star --seeds 1..{seeds} --no-guidance --json"))
 }
 
 /// Finds the bug of a program, and returns the saved plan after replaying it. The correct version must pass.
 fn find(name: &str, faults: &str) -> String {
     let folder = folder();
     compile(folder.path());
-    explore(folder.path(), [name, "correct"], faults).expect(0);
-    let found = explore(folder.path(), [name, "broken"], faults).expect(1).json();
+    explore(folder.path(), [name, "correct"], faults, 60).expect(0);
+    let found = explore(folder.path(), [name, "broken"], faults, 200).expect(1).json();
     let file = found["failure"]["file"].as_str().unwrap();
     rumormill(folder.path(), &format!("run --no-record --json {file}")).expect(1).expect_stdout(&["SIGABRT"]);
     let text = fs::read_to_string(folder.path().join(file)).unwrap();
