@@ -19,7 +19,7 @@ class Primary(Postgres):
 
     def attempt(self, id: int, f: str, value: Any) -> tuple[str, object]:
         # A standby may lag, but shows only whole transactions.
-        return (self.standby if f == "bank.read" else super()).attempt(id, f, value)
+        return self.standby.attempt(id, f, value) if f == "bank.read" else super().attempt(id, f, value)
 
     def compare(self) -> list[str]:
         contents = self.contents()

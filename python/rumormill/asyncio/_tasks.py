@@ -48,7 +48,7 @@ def is_slip(error: BaseException) -> bool:
     while innermost and innermost.tb_next:
         innermost = innermost.tb_next
     is_raised = innermost and dis.opname[innermost.tb_frame.f_code.co_code[innermost.tb_lasti]] == "RAISE_VARARGS"
-    return type(error) is AssertionError or type(error) in SLIPS and not is_raised
+    return type(error) is AssertionError or (type(error) in SLIPS and not is_raised)
 
 
 class FailedTasks:
@@ -77,7 +77,7 @@ class FailedTasks:
     def notice(self, task: Any) -> Failure:
         function, error = getattr(task.get_coro(), "__qualname__", "a coroutine"), type(task._exception).__name__
         if is_slip(task._exception):
-            # All that `cancel` does to a task that has ended is to discard its exception, which suits only expected ones.
+            # `cancel` would only discard the exception, which is right for expected ones alone.
             task.cancel = lambda msg=None: False
         if (function, error) not in self.handled_kinds:
             self.cx.note(f"the task {function} has ended with {error}, and is not awaited yet")
