@@ -46,8 +46,6 @@ class Bug:
     checks: Sequence[str]
     # A regular expression, which is looked for in "violates PROPERTY: TEXT". A dot also matches a line break.
     symptom: str = ""
-    # What was chosen with this bug in view.
-    chosen: str = ""
     fixed: str | None = None
     arguments: Sequence[str] = ()
     # These replace `arguments` for the fixed version.
