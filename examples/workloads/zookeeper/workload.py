@@ -19,12 +19,12 @@ COUNTER_DIGITS = 10
 STEPS = {"append": 3, "create": 2, "set": 3, "delete": 1, "ephemeral": 1}
 CALLS = {"write": 10, "multi": 4, "cas": 3, "get": 6, "children": 1, "sync": 1, "close": 0.3, "abandon": 0.2}
 
-PATIENCE = {"timeout": 1, "lifetime": 2}
+TIMEOUTS = {"timeout": 1, "lifetime": 2}
 final_calls = [
-    *[("inspect", {"at": at, **PATIENCE}) for at in range(SERVERS)],
-    *[("get", {"path": path, "watch": False, "at": at, **PATIENCE}) for at in range(SERVERS) for path in PATHS],
+    *[("inspect", {"at": at, **TIMEOUTS}) for at in range(SERVERS)],
+    *[("get", {"path": path, "watch": False, "at": at, **TIMEOUTS}) for at in range(SERVERS) for path in PATHS],
     # All sessions end by now, so an ephemeral node that stays violates `recovers`.
-    *[("await_expiry", {"at": at, **PATIENCE}) for at in range(SERVERS)],
+    *[("await_expiry", {"at": at, **TIMEOUTS}) for at in range(SERVERS)],
 ]
 
 

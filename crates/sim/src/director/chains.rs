@@ -20,12 +20,12 @@ pub(super) struct Chain {
     /// The time of each signal's last occurrence.
     last_seen: Sparse<u64>,
     /// The faults that the nemesis allows, each once. `None` stands for ghosts.
-    means: Vec<Option<Action>>,
-    /// The one that most links repeat, as in restarts of one peer after another.
-    theme: Option<Action>,
-    /// The links that are left, and the news that pass before the next.
+    allowed: Vec<Option<Action>>,
+    /// The fault that most links repeat, as in restarts of one peer after another.
+    repeated: Option<Action>,
+    /// The links that are left, and the number of news until the next.
     remaining: u32,
-    patience: u64,
+    news_to_wait: u64,
     /// The time of the previous link, and whether what it has suspended still is.
     previous: u64,
     is_suspended: bool,
@@ -41,25 +41,25 @@ pub(super) struct Link {
 
 impl Chain {
     pub(super) fn draw(rng: &mut Rng, duration: u64, actions: &[Action], has_ghosts: bool) -> Self {
-        let mut means: Vec<_> = actions.iter().copied().map(Some).chain(has_ghosts.then_some(None)).collect();
-        means.dedup();
+        let mut allowed: Vec<_> = actions.iter().copied().map(Some).chain(has_ghosts.then_some(None)).collect();
+        allowed.dedup();
         Self {
             silence: log_uniform(rng, duration / 50, duration / 5),
             is_per_peer: rng.chance(0.5),
             last_seen: Sparse::default(),
-            means,
-            theme: None,
+            allowed,
+            repeated: None,
             remaining: 0,
-            patience: 0,
+            news_to_wait: 0,
             previous: 0,
             is_suspended: false,
         }
     }
 
-    /// Begins a chain, unless the nemesis has no means for one.
+    /// Begins a chain, unless the nemesis has no fault for one.
     pub(super) fn begin(&mut self, rng: &mut Rng) -> bool {
-        let Some(&theme) = rng.choose(&self.means) else { return false };
-        (self.theme, self.remaining, self.is_suspended) = (theme, pick(rng, [2, 3, 4, 8]), false);
+        let Some(&repeated) = rng.choose(&self.allowed) else { return false };
+        (self.repeated, self.remaining, self.is_suspended) = (repeated, pick(rng, [2, 3, 4, 8]), false);
         true
     }
 
@@ -70,23 +70,23 @@ impl Chain {
         if !is_news || self.remaining == 0 || time == self.previous {
             return false;
         }
-        self.patience = self.patience.saturating_sub(1);
-        self.patience == 0
+        self.news_to_wait = self.news_to_wait.saturating_sub(1);
+        self.news_to_wait == 0
     }
 
     pub(super) fn take_link(&mut self, rng: &mut Rng, time: u64) -> Link {
         let resolves = self.is_suspended && rng.chance(0.7);
         // What is resumed most often goes wrong with a peer that has just lost its memory.
-        let action = match rng.choose(&self.means) {
-            _ if resolves && self.means.contains(&Some(Action::Reboot)) && rng.chance(0.5) => Some(Action::Reboot),
+        let action = match rng.choose(&self.allowed) {
+            _ if resolves && self.allowed.contains(&Some(Action::Reboot)) && rng.chance(0.5) => Some(Action::Reboot),
             Some(&other) if rng.chance(0.4) => other,
-            _ => self.theme,
+            _ => self.repeated,
         };
         self.is_suspended = self.is_suspended && !resolves || action != Some(Action::Reboot);
         self.remaining -= 1;
         self.previous = time;
         let most_news = pick(rng, [4, 10]);
-        self.patience = 1 + rng.below(most_news);
+        self.news_to_wait = 1 + rng.below(most_news);
         Link { action, resolves }
     }
 }
