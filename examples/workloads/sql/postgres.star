@@ -29,7 +29,7 @@ experiment(
                 setup = ["sh", "postgres_setup.sh"],
                 ready = "ready to accept connections",
                 restart = "on-failure",
-                may_die = True,
+                may_abort = True,
             ),
             hosts(SESSIONS, ["python3", "postgres_client.py"], client = True),
         ],
