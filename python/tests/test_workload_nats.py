@@ -1,29 +1,9 @@
 """Each check of examples/workloads/nats accepts one history, and rejects a similar one."""
 
-import math
-import runpy
-import sys
-from pathlib import Path
-from unittest.mock import patch
-
 import pytest
+from workload_checks import history, load
 
-from rumormill._workload import Operation
-
-FOLDER = Path(__file__).parents[2] / "examples/workloads/nats"
-with patch.object(sys, "path", [str(FOLDER), *sys.path]), patch.dict(sys.modules):
-    WORKLOAD = runpy.run_path(str(FOLDER / "workload.py"))
-CHECKS = {name.removeprefix("check_"): it for name, it in WORKLOAD.items() if name.startswith("check_")}
-
-
-def history(calls):
-    """One call follows another. A result of "info" or "fail" is the call's type."""
-    return [
-        Operation(id, f, value, result, None, id, math.inf if result == "info" else id + 0.5)
-        if result in ("info", "fail")
-        else Operation(id, f, value, "ok", result, id, id + 0.5)
-        for id, (f, value, result) in enumerate(calls)
-    ]
+WORKLOAD, CHECKS = load("nats")
 
 
 def publish(text, seq, stream="log", **more):
