@@ -13,6 +13,12 @@ use crate::command::{Runner, cargo, find, npm, root, target};
 const MIROS: [(&str, &[&str]); 2] =
     [("miros", &["miros==4.2.1"]), ("miros_rabbitmq", &["miros-rabbitmq==0.2.0", "pika==0.13.1"])];
 
+/// Antithesis's Python SDK, whose assertions the Rust tests read. It is installed beside the clients of the servers.
+const ANTITHESIS: &str = "antithesis==0.4.0";
+
+/// Debian's client of PostgreSQL, which `examples/compose/jobs` packs into an image.
+const PSYCOPG: &str = "/usr/lib/python3/dist-packages/psycopg2";
+
 /// A script that succeeds if Python's C headers are installed. A dependency of miros-rabbitmq needs them.
 const HAS_HEADERS: &str = "import os, sysconfig; os.stat(sysconfig.get_path('include') + '/Python.h')";
 
@@ -170,7 +176,7 @@ fn redis_clients(runner: &mut Runner) -> Result<()> {
     let (source, folder) = (root().join("tests/servers/clients"), redis_clients_folder());
     let python = virtual_environment(runner, "redis-clients")?;
     let pip = ["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--requirement"];
-    runner.run(Command::new(python).args(pip).arg(source.join("requirements.txt")))?;
+    runner.run(Command::new(python).args(pip).arg(source.join("requirements.txt")).arg(ANTITHESIS))?;
     for name in ["package.json", "package-lock.json"] {
         fs::copy(source.join(name), folder.join(name)).with_context(|| format!("cannot copy {name}"))?;
     }
@@ -206,6 +212,7 @@ fn missing_packages(needs: Needs) -> Vec<&'static str> {
         ("redis-server", needs.rust && lacks("redis-server")),
         ("rabbitmq-server", needs.rust && !Path::new("/usr/lib/rabbitmq/bin/rabbitmq-server").exists()),
         ("postgresql", needs.rust && cfg!(target_os = "linux") && !has_postgres()),
+        ("python3-psycopg2", needs.servers && !Path::new(PSYCOPG).exists()),
         ("g++", needs.rust && lacks("c++")),
         ("gdb", needs.rust && cfg!(target_os = "linux") && lacks("gdb")),
         ("tshark", needs.rust && cfg!(target_os = "linux") && lacks("tshark")),

@@ -35,6 +35,9 @@ const SOURCES: [&str; 13] = [
     "crates/cli/src/new/python/protocol.py",
 ];
 
+/// The examples that import `pack.py`. Each has its own `make_images` module.
+const COMPOSE_EXAMPLES: [&str; 2] = ["examples/compose/jobs", "examples/compose/small"];
+
 /// Returns the sources of each run of mypy. It refuses two modules of one name, such as the `client` of each workload.
 fn source_groups() -> Result<Vec<Vec<PathBuf>>> {
     let workloads = fs::read_dir(root().join("examples/workloads")).context("cannot list examples/workloads")?;
@@ -43,7 +46,8 @@ fn source_groups() -> Result<Vec<Vec<PathBuf>>> {
     folders.sort();
     folders.push("benches/server-bugs".into());
     let apart = folders.into_iter().map(|folder| vec!["python/rumormill".into(), folder]);
-    Ok([SOURCES.map(PathBuf::from).to_vec()].into_iter().chain(apart).collect())
+    let compose = COMPOSE_EXAMPLES.map(|folder| vec![PathBuf::from("examples/compose/pack.py"), folder.into()]);
+    Ok([SOURCES.map(PathBuf::from).to_vec()].into_iter().chain(apart).chain(compose).collect())
 }
 
 /// Installs the Python development tools and pyipv8, then installs our own package as a user would.
