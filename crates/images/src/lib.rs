@@ -1,0 +1,18 @@
+//! Container images as read-only trees of files, unpacked once into a cache.
+//!
+//! The formats are those of the OCI Image Format Specification 1.1 and of `docker save`. The cache stores the contents
+//! of files under numbers, and their names in an index. No path or link in an archive ever becomes a real path.
+
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+mod config;
+mod image;
+mod tree;
+#[cfg(feature = "unpack")]
+mod unpack;
+
+pub use config::{Config, HealthCheck};
+pub use image::Image;
+pub use tree::{Entry, Kind};
+#[cfg(feature = "unpack")]
+pub use unpack::{Cache, Cached};
