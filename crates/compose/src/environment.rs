@@ -1,0 +1,61 @@
+//! A service's variables, from `environment` and `env_file`.
+
+use crate::env_file::{self, Variables};
+use crate::error::Result;
+use crate::node::Node;
+use crate::notes::Notes;
+use crate::project::Context;
+use crate::{files, keys};
+
+pub(crate) fn read(service: &Node, context: &Context) -> Result<Variables> {
+    let mut declared = Variables::new();
+    let mut unset = Vec::new();
+    for entry in service.pairs_at("environment", &['='])? {
+        if entry.key.is_empty() {
+            continue;
+        }
+        if !entry.is_null() {
+            declared.insert(entry.key.clone(), entry.text()?.to_owned());
+        } else if let Some(value) = (context.lookup)(&entry.key) {
+            declared.insert(entry.key, value);
+        } else {
+            unset.push(entry.key);
+        }
+    }
+    let mut variables = Variables::new();
+    for item in service.items_at("env_file") {
+        add_file(item, &declared, &mut variables, context)?;
+    }
+    // By the specification, `environment` wins over the files even where it is empty or undefined.
+    for name in unset {
+        variables.remove(&name);
+    }
+    variables.extend(declared);
+    Ok(variables)
+}
+
+fn add_file(item: &Node, declared: &Variables, variables: &mut Variables, context: &Context) -> Result<()> {
+    if item.is_map() {
+        keys::ENV_FILE.check(item, context.notes)?;
+    }
+    let written = item.short_or("path")?.text()?;
+    let path = context.paths.resolve(written, item)?;
+    if !path.exists() {
+        return match item.flag_at("required")? {
+            Some(false) => Ok(()),
+            _ => Err(item.error(format!("{written} does not exist"), "create it, or add required: false")),
+        };
+    }
+    let text = files::read(&path)?;
+    let outer = |name: &str| (context.lookup)(name).or_else(|| declared.get(name).cloned());
+    let notes = Notes::default();
+    let parsed = match item.get("format") {
+        None => env_file::parse(&text, &outer, variables, &notes),
+        Some(format) if format.text()? == "raw" => env_file::parse_raw(&text, &outer, variables),
+        Some(format) => return Err(format.expected("raw, or no format")),
+    };
+    for note in notes.into_texts(written) {
+        context.notes.add(item.line, note);
+    }
+    parsed.map_err(|error| error.in_file(&path))
+}

@@ -1,0 +1,113 @@
+//! What a service becomes, and its form in JSON.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr};
+use std::ops::Not;
+
+use serde::Serialize;
+
+#[derive(Clone, Default, Serialize)]
+pub(crate) struct Host {
+    pub name: String,
+    pub image: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub image_folder: Option<String>,
+    /// Always false, since `{host}` has no meaning in a Compose file.
+    pub placeholders: bool,
+    /// `None` keeps the image's, and an empty list clears it. So does `command`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub entrypoint: Option<Vec<String>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub command: Option<Vec<String>>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub environment: BTreeMap<String, String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub groups: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub working_dir: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub hostname: Option<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub aliases: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub address: Option<Ipv4Addr>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub extra_hosts: BTreeMap<String, IpAddr>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub restart: Option<Restart>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stop_signal: Option<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub after: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub after_start: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub after_exit: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ready: Option<Ready>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub post_start: Vec<Vec<String>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub mounts: Vec<Mount>,
+    #[serde(skip_serializing_if = "Not::not")]
+    pub is_server: bool,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
+}
+
+impl Host {
+    pub(crate) fn add_alias(&mut self, alias: String) {
+        if alias != self.name && !self.aliases.contains(&alias) {
+            self.aliases.push(alias);
+        }
+    }
+}
+
+#[derive(Clone, Copy, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Restart {
+    No,
+    OnFailure,
+    Always,
+}
+
+#[derive(Clone, Serialize)]
+#[serde(untagged)]
+pub(crate) enum Ready {
+    #[serde(serialize_with = "as_false")]
+    Disabled,
+    /// Times are in seconds. What is absent comes from the image.
+    Check {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        command: Option<Vec<String>>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        interval: Option<f64>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        timeout: Option<f64>,
+    },
+}
+
+#[derive(Clone, Serialize)]
+pub(crate) struct Mount {
+    pub target: String,
+    /// `None` is an anonymous volume.
+    #[serde(flatten)]
+    pub content: Option<Content>,
+    #[serde(skip_serializing_if = "Not::not")]
+    pub read_only: bool,
+}
+
+#[derive(Clone, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Content {
+    Volume(String),
+    Source(String),
+    Text(String),
+    Tmpfs(bool),
+}
+
+fn as_false<S: serde::Serializer>(serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_bool(false)
+}

@@ -1,0 +1,121 @@
+//! Substitutes variables, by the section "Interpolation" of the specification.
+
+use crate::error::{Error, Result};
+use crate::node::{Node, Value};
+use crate::notes::Notes;
+
+/// Defaults that are nested more deeply are refused.
+const DEPTH_MAX: usize = 32;
+/// A file whose substitutions add up to more is refused. Each line of an env file can double a value.
+const SUBSTITUTED_BYTES_MAX: usize = 16 << 20;
+
+pub(crate) type Lookup<'a> = &'a dyn Fn(&str) -> Option<String>;
+
+/// The substitutions in one file.
+pub(crate) struct Interpolation<'a> {
+    notes: &'a Notes,
+    line: u32,
+    substituted_bytes: usize,
+}
+
+impl<'a> Interpolation<'a> {
+    pub(crate) fn new(notes: &'a Notes) -> Self {
+        Self { notes, line: 0, substituted_bytes: 0 }
+    }
+
+    /// Substitutes in all values. Keys stay as they are.
+    pub(crate) fn tree(&mut self, node: &mut Node, lookup: Lookup) -> Result<()> {
+        match &mut node.value {
+            Value::Null => {}
+            Value::Text(text) => *text = self.text(text, node.line, lookup)?,
+            Value::List(children) | Value::Map(children) => {
+                children.iter_mut().try_for_each(|child| self.tree(child, lookup))?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) fn text(&mut self, text: &str, line: u32, lookup: Lookup) -> Result<String> {
+        self.line = line;
+        self.expand(text, lookup, 0)
+    }
+
+    fn expand(&mut self, mut rest: &str, lookup: Lookup, depth: usize) -> Result<String> {
+        if depth > DEPTH_MAX {
+            let what = format!("variables are nested more than {DEPTH_MAX} deep");
+            return Err(Error::new(self.line, what, "move some defaults to .env"));
+        }
+        let mut expanded = String::new();
+        while let Some((before, after)) = rest.split_once('$') {
+            let (value, tail) = if let Some(inner) = after.strip_prefix('{') {
+                let end = closing_brace(inner).ok_or_else(|| self.invalid(inner))?;
+                (self.evaluate(&inner[..end], lookup, depth)?, &inner[end + 1..])
+            } else if let Some((name, tail)) = split_name(after) {
+                (self.evaluate(name, lookup, depth)?, tail)
+            } else {
+                ("$".to_owned(), after.strip_prefix('$').unwrap_or(after))
+            };
+            self.substituted_bytes += value.len();
+            if self.substituted_bytes > SUBSTITUTED_BYTES_MAX {
+                let what = format!("variables expand to more than {} MiB", SUBSTITUTED_BYTES_MAX >> 20);
+                return Err(Error::new(self.line, what, "mount large values as files"));
+            }
+            expanded.extend([before, &value]);
+            rest = tail;
+        }
+        Ok(expanded + rest)
+    }
+
+    /// Evaluates what stands between `${` and `}`.
+    fn evaluate(&mut self, expression: &str, lookup: Lookup, depth: usize) -> Result<String> {
+        let (name, modifier) = split_name(expression).ok_or_else(|| self.invalid(expression))?;
+        let value = lookup(name);
+        if modifier.is_empty() {
+            if value.is_none() {
+                self.notes.add(self.line, format!("the variable {name} is not set, and counts as empty"));
+            }
+            return Ok(value.unwrap_or_default());
+        }
+        // With a colon, an empty variable counts as unset.
+        let (modifier, value) = match modifier.strip_prefix(':') {
+            Some(modifier) => (modifier, value.filter(|value| !value.is_empty())),
+            None => (modifier, value),
+        };
+        let (operator, operand) = modifier.split_at_checked(1).ok_or_else(|| self.invalid(expression))?;
+        match (operator, value) {
+            ("-" | "?", Some(value)) => Ok(value),
+            ("-", None) | ("+", Some(_)) => self.expand(operand, lookup, depth + 1),
+            ("+", None) => Ok(String::new()),
+            ("?", None) => {
+                let reason = self.expand(operand, lookup, depth + 1)?;
+                let separator = if reason.is_empty() { "" } else { ": " };
+                let what = format!("the variable {name} needs a value{separator}{reason}");
+                Err(Error::new(self.line, what, "set it in the environment or in .env"))
+            }
+            _ => Err(self.invalid(expression)),
+        }
+    }
+
+    fn invalid(&self, expression: &str) -> Error {
+        let what = format!("invalid substitution at \"${{{expression:.40}\"");
+        Error::new(self.line, what, "write ${NAME} or ${NAME:-default}, or $$ for a dollar sign")
+    }
+}
+
+fn split_name(text: &str) -> Option<(&str, &str)> {
+    let end = text.find(|next: char| !next.is_ascii_alphanumeric() && next != '_').unwrap_or(text.len());
+    let is_name = end > 0 && !text.starts_with(|first: char| first.is_ascii_digit());
+    is_name.then(|| text.split_at(end))
+}
+
+/// The brace that matches one before `text`. If they do not balance, Compose takes the last.
+fn closing_brace(text: &str) -> Option<usize> {
+    let mut open = 1;
+    for (index, brace) in text.match_indices(['{', '}']) {
+        open += if brace == "{" { 1 } else { -1 };
+        if open == 0 {
+            return Some(index);
+        }
+    }
+    text.rfind('}')
+}

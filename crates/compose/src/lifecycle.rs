@@ -1,0 +1,102 @@
+//! What follows a service's start: hooks, health checks, restarts and the signal that stops it.
+
+use crate::error::Result;
+use crate::host::{Host, Ready, Restart};
+use crate::node::{Node, Value};
+use crate::notes::Notes;
+use crate::project::Context;
+use crate::{environment, keys, words};
+
+/// Linux's signals, in the order of their numbers from 1.
+const SIGNALS: &str = "HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM STKFLT CHLD CONT STOP \
+    TSTP TTIN TTOU URG XCPU XFSZ VTALRM PROF WINCH IO PWR SYS";
+
+/// The command of a hook, which must run as the service's own does.
+pub(crate) fn hook(hook: &Node, host: &Host, context: &Context) -> Result<Vec<String>> {
+    keys::HOOK.check(hook, context.notes)?;
+    let variables = environment::read(hook, context)?;
+    // Without `user`, the service runs as its image's. That is unknown here, but root by Docker's default.
+    let user = hook.text_at("user")?;
+    let assumes_root = host.user.is_none() && matches!(user.as_deref(), Some("root" | "0" | "root:root" | "0:0"));
+    if assumes_root {
+        context.notes.add(hook.require("user")?.line, "post_start runs as the image's user, even if that is not root");
+    }
+    let differences = [
+        ("user", user.is_some() && user != host.user && !assumes_root),
+        ("working_dir", hook.text_at("working_dir")?.is_some_and(|folder| Some(folder) != host.working_dir)),
+        ("environment", variables.iter().any(|(name, value)| host.environment.get(name) != Some(value))),
+        ("privileged", hook.flag_at("privileged")? == Some(true)),
+    ];
+    if let Some((key, _)) = differences.into_iter().find(|(_, differs)| *differs) {
+        let what = format!("post_start.{key} differs from the service's, which is not supported");
+        return Err(hook.require(key)?.error(what, "move it from the hook to the service"));
+    }
+    let command = words::read(hook.require("command")?, context.notes)?;
+    if command.is_empty() {
+        return Err(hook.error("post_start has an empty command", "name a program, or remove the hook"));
+    }
+    Ok(command)
+}
+
+pub(crate) fn health_check(check: &Node, notes: &Notes) -> Result<Ready> {
+    keys::HEALTHCHECK.check(check, notes)?;
+    if check.flag_at("disable")? == Some(true) {
+        return Ok(Ready::Disabled);
+    }
+    let mut test = check.texts_at("test")?;
+    if let Some(Node { value: Value::Text(_), .. }) = check.get("test") {
+        test.insert(0, "CMD-SHELL".to_owned());
+    }
+    let command = match test.split_first().map(|(kind, words)| (kind.as_str(), words)) {
+        None => None,
+        Some(("NONE", _)) => return Ok(Ready::Disabled),
+        Some(("CMD", words @ [_, ..])) => Some(words.to_vec()),
+        Some(("CMD-SHELL", words @ [_, ..])) => Some([&["/bin/sh".to_owned(), "-c".to_owned()], words].concat()),
+        Some(_) => {
+            let advice = "write [CMD, program, ..], [CMD-SHELL, script] or [NONE]";
+            return Err(check.require("test")?.error("healthcheck.test has none of the three forms", advice));
+        }
+    };
+    Ok(Ready::Check { command, interval: seconds(check, "interval")?, timeout: seconds(check, "timeout")? })
+}
+
+fn seconds(check: &Node, key: &str) -> Result<Option<f64>> {
+    let Some(node) = check.get(key) else { return Ok(None) };
+    let duration = humantime::parse_duration(node.text()?).map_err(|_| node.expected("a time such as 5s or 1m30s"))?;
+    // To Docker, zero means the image's value.
+    Ok((!duration.is_zero()).then_some(duration.as_secs_f64()))
+}
+
+pub(crate) fn restart(service: &Node, notes: &Notes) -> Result<Option<Restart>> {
+    // By the specification, `restart` counts only without this policy.
+    if let Some(policy) = service.get("deploy").and_then(|deploy| deploy.get("restart_policy")) {
+        keys::RESTART_POLICY.check(policy, notes)?;
+        return policy.get("condition").map_or(Ok(Some(Restart::Always)), |node| restart_condition(node, notes));
+    }
+    service.get("restart").map_or(Ok(None), |node| restart_condition(node, notes))
+}
+
+fn restart_condition(node: &Node, notes: &Notes) -> Result<Option<Restart>> {
+    match node.text()? {
+        "" => Ok(None),
+        "no" | "none" | "false" => Ok(Some(Restart::No)),
+        "always" | "unless-stopped" | "any" => Ok(Some(Restart::Always)),
+        "on-failure" => Ok(Some(Restart::OnFailure)),
+        limited if limited.starts_with("on-failure:") => {
+            notes.ignore(node.line, "the limit on restarts");
+            Ok(Some(Restart::OnFailure))
+        }
+        _ => Err(node.expected("no, on-failure, always or unless-stopped")),
+    }
+}
+
+/// The full name of a signal that is given by name or number.
+pub(crate) fn signal(node: &Node) -> Result<String> {
+    let written = node.text()?.to_uppercase();
+    let written = written.strip_prefix("SIG").unwrap_or(&written);
+    let mut signals = SIGNALS.split(' ').zip(1_u8..);
+    match signals.find(|(name, number)| written == *name || written.parse() == Ok(*number)) {
+        Some((name, _)) => Ok(format!("SIG{name}")),
+        None => Err(node.expected("a standard signal, such as SIGINT")),
+    }
+}

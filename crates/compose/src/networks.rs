@@ -1,0 +1,111 @@
+//! The names and addresses of services, which all share one network.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, Ipv4Addr};
+
+use crate::error::Result;
+use crate::host::Host;
+use crate::keys;
+use crate::node::{Node, Value};
+use crate::project::Context;
+use crate::service::Service;
+
+const DEFAULT_NETWORK: &str = "default";
+
+/// Gives each service its aliases, address and extra hosts.
+pub(crate) fn connect(services: &mut [Service], context: &Context) -> Result<()> {
+    let mut owners = BTreeMap::new();
+    let mut memberships: Vec<BTreeSet<String>> = Vec::new();
+    for service in services {
+        let attachments = attachments(service.node)?;
+        for attachment in &attachments {
+            keys::ATTACHMENT.check(attachment, context.notes)?;
+            add_aliases(&mut service.host, service.node, attachment, context)?;
+            if attachment.text_at("ipv4_address")?.is_some() {
+                assign(service, attachment.require("ipv4_address")?, &mut owners)?;
+            }
+        }
+        let networks = attachments.into_iter().map(|attachment| attachment.key).collect();
+        if memberships.iter().any(|other| other.is_disjoint(&networks)) {
+            let place = service.node.get("networks").unwrap_or(service.node);
+            context.notes.ignore(place.line, "the separation of networks");
+        }
+        memberships.push(networks);
+        service.host.extra_hosts = extra_hosts(service.node, context)?;
+    }
+    Ok(())
+}
+
+fn attachments(service: &Node) -> Result<Vec<Node>> {
+    let mut attachments = service.pairs_at("networks", &[])?;
+    if attachments.is_empty() {
+        attachments.push(Node { key: DEFAULT_NETWORK.to_owned(), line: service.line, value: Value::Null });
+    }
+    Ok(attachments)
+}
+
+fn add_aliases(host: &mut Host, service: &Node, attachment: &Node, context: &Context) -> Result<()> {
+    let mut names = vec![host.name.clone()];
+    names.extend(service.text_at("container_name")?);
+    names.extend(attachment.texts_at("aliases")?);
+    for name in &names {
+        host.add_alias(name.clone());
+    }
+    // Docker's resolver also answers to each name with that of the network appended.
+    if let Some(network) = network_name(attachment, context)? {
+        for name in names.into_iter().chain(host.hostname.clone()) {
+            host.add_alias(format!("{name}.{network}"));
+        }
+    }
+    Ok(())
+}
+
+/// Docker's name for a network that the file declares.
+fn network_name(attachment: &Node, context: &Context) -> Result<Option<String>> {
+    let key = &attachment.key;
+    let definition = match context.definition("networks", key, attachment) {
+        Err(_) if key == DEFAULT_NETWORK => return Ok(None),
+        definition => definition?,
+    };
+    keys::NETWORK.check(definition, context.notes)?;
+    if let Some(external) = definition.get("external").filter(|external| external.is_map()) {
+        return external.text_at("name");
+    }
+    let is_external = definition.flag_at("external")? == Some(true);
+    let default = if is_external { key.clone() } else { format!("{}_{key}", context.name) };
+    Ok(Some(definition.text_at("name")?.unwrap_or(default)))
+}
+
+fn assign(service: &mut Service, written: &Node, owners: &mut BTreeMap<Ipv4Addr, String>) -> Result<()> {
+    let address = written.text()?.parse().map_err(|_| written.expected("an address such as 10.20.0.2"))?;
+    let name = &service.node.key;
+    if service.replicas > 1 {
+        return Err(written.error(format!("the replicas of {name} cannot share an address"), "remove ipv4_address"));
+    }
+    if service.host.address.replace(address).is_some_and(|earlier| earlier != address) {
+        return Err(written.error(format!("{name} has two addresses"), "keep one: all hosts share one network"));
+    }
+    match owners.insert(address, name.clone()) {
+        Some(owner) if owner != *name => {
+            Err(written.error(format!("{address} is also the address of {owner}"), "choose another"))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn extra_hosts(service: &Node, context: &Context) -> Result<BTreeMap<String, IpAddr>> {
+    let mut hosts = BTreeMap::new();
+    for entry in service.pairs_at("extra_hosts", &['=', ':'])? {
+        for text in entry.texts()? {
+            if text == "host-gateway" {
+                context.notes.ignore(entry.line, "host-gateway in extra_hosts");
+                continue;
+            }
+            let address: IpAddr = text.trim_matches(['[', ']']).parse().map_err(|_| entry.expected("an IP address"))?;
+            if *hosts.entry(entry.key.clone()).or_insert(address) != address {
+                context.notes.ignore(entry.line, "a name's second address in extra_hosts");
+            }
+        }
+    }
+    Ok(hosts)
+}

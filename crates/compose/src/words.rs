@@ -1,0 +1,64 @@
+//! Splits a command into words as Compose does.
+//!
+//! These are not a shell's rules: `#` starts no comment, a backslash escapes anything also in double quotes, and an
+//! operator ends the command.
+
+use crate::error::Result;
+use crate::node::{Node, Value};
+use crate::notes::Notes;
+
+/// The words of a list or a text.
+pub(crate) fn read(command: &Node, notes: &Notes) -> Result<Vec<String>> {
+    let Value::Text(text) = &command.value else { return command.texts() };
+    let Some((words, operator)) = split(text) else {
+        let what = format!("{} ends within quotes or after a backslash", command.key);
+        return Err(command.error(what, "close the quotes, or write a list of words"));
+    };
+    if let Some(operator) = operator {
+        notes.add(command.line, format!("{} ends at \"{operator}\", as in Compose; use sh -c", command.key));
+    }
+    Ok(words)
+}
+
+/// The words, and the operator that ended them, if any.
+fn split(text: &str) -> Option<(Vec<String>, Option<char>)> {
+    let mut words = Vec::new();
+    let mut word: Option<String> = None;
+    let mut closer = None;
+    let mut characters = text.chars();
+    while let Some(next) = characters.next() {
+        match (closer, next) {
+            (_, '\\') if closer != Some('\'') => word.get_or_insert_default().push(unescape(characters.next()?)),
+            (None, ' ' | '\t' | '\r' | '\n') => words.extend(word.take()),
+            (None, ';' | '&' | '|' | '<' | '>') => {
+                let is_descriptor = |word: &str| next == '>' && word.parse::<u32>().is_ok();
+                words.extend(word.filter(|word| !is_descriptor(word)));
+                return Some((words, Some(next)));
+            }
+            (None, '"' | '\'') => {
+                closer = Some(next);
+                word.get_or_insert_default();
+            }
+            (Some('"'), '"') | (Some('\''), '\'') => closer = None,
+            _ => {
+                // A command substitution stays one word, with its delimiters.
+                closer = match (closer, next) {
+                    (None, '`') => Some('`'),
+                    (None, '(') => Some(')'),
+                    _ => closer.filter(|closer| *closer != next),
+                };
+                word.get_or_insert_default().push(next);
+            }
+        }
+    }
+    words.extend(word);
+    closer.is_none().then_some((words, None))
+}
+
+fn unescape(escaped: char) -> char {
+    match escaped {
+        'n' => '\n',
+        't' => '\t',
+        other => other,
+    }
+}

@@ -1,0 +1,119 @@
+//! What each key becomes.
+
+use serde_json::json;
+
+use crate::{host, load, read, service};
+
+const SHOP: &str = include_str!("shop.yaml");
+
+#[test]
+fn services_become_hosts_in_the_files_order() {
+    let web = json!({
+        "name": "web", "image": "web:1", "placeholders": false,
+        "entrypoint": [], "command": ["serve", "--title", "Café {host}"], "post_start": [["warm", "up"]],
+        "environment": {"A": "b=c", "SET": "set"},
+        "user": "7:8", "groups": ["mail", "9"], "working_dir": "/app",
+        "restart": "always", "stop_signal": "SIGINT",
+        "is_server": true, "extra_hosts": {"one": "10.0.0.1", "two": "::1"},
+        "after": ["db"], "after_start": ["worker-1", "worker-2"], "after_exit": ["migrate"],
+        "notes": [
+            "compose.yaml:3,25: init is ignored",
+            "compose.yaml:14: ports is ignored",
+            "compose.yaml:29,32,35: the separation of networks is ignored",
+            "compose.yaml:33: build is ignored",
+            "compose.yaml:39: a service is left out, as COMPOSE_PROFILES names none of its profiles",
+        ],
+    });
+    let db = json!({
+        "name": "db", "image": "db", "placeholders": false,
+        "hostname": "primary", "address": "10.1.0.2",
+        "aliases": ["pg", "store", "db.shop_back", "pg.shop_back", "store.shop_back", "primary.shop_back", "sql"],
+        "ready": {"command": ["/bin/sh", "-c", "ping || exit 1"], "interval": 90.0, "timeout": 0.5},
+    });
+    let migrate = json!({"name": "migrate", "image": "shop-migrate", "placeholders": false, "ready": false});
+    let worker = |name| {
+        json!({
+            "name": name, "image": "app", "placeholders": false,
+            "aliases": ["worker"], "after_start": ["db"], "restart": "on-failure",
+        })
+    };
+    assert_eq!(load(SHOP).unwrap(), [web, db, migrate, worker("worker-1"), worker("worker-2")]);
+}
+
+#[test]
+fn a_file_from_windows_reads_the_same() {
+    assert_eq!(load(&format!("\u{feff}{}", SHOP.replace('\n', "\r\n"))).unwrap(), load(SHOP).unwrap());
+}
+
+#[test]
+fn variables_choose_the_profiles_and_the_projects_name() {
+    let variables = "COMPOSE_PROFILES=other, debug\nCOMPOSE_PROJECT_NAME=mine";
+    let hosts = read(&[("compose.yaml", SHOP), (".env", variables)]).unwrap();
+    assert_eq!(hosts[0]["after_start"][0], "debug");
+    assert_eq!(hosts[2]["image"], "mine-migrate");
+    assert_eq!(hosts[5]["name"], "debug");
+}
+
+#[test]
+fn the_files_folder_names_a_project_without_a_usable_name() {
+    let hosts = read(&[("My App/compose.yaml", "name: Зебо\nservices: {a: {build: .}}")]).unwrap();
+    assert_eq!(hosts[0]["image"], "myapp-a");
+    assert_eq!(hosts[0]["image_folder"], "My App");
+}
+
+#[test]
+fn a_health_check_leaves_the_rest_to_the_image() {
+    assert_eq!(host("healthcheck: {test: [CMD, a, b]}")["ready"], json!({"command": ["a", "b"]}));
+    assert_eq!(host("healthcheck: {interval: 2s, timeout: 0s}")["ready"], json!({"interval": 2.0}));
+    assert_eq!(host("healthcheck: {test: [NONE]}")["ready"], false);
+}
+
+#[test]
+fn volumes_configs_and_secrets_become_mounts() {
+    let text = service(
+        "volumes:
+      - data:/anonymous
+      - /anonymous/
+      - data:/named:z,ro
+      - ./x/../d/:/relative
+      - FOLDER/sub/d:/absolute
+      - bound:/bound
+      - ~/d:/tilde
+      - {type: bind, source: .., target: /long, read_only: true}
+    tmpfs: /run:size=1m
+    configs: [motd]
+    secrets: [key, {source: token, target: t}]
+volumes: {data: , bound: {driver_opts: {type: none, o: bind, device: ./d}}}
+configs: {motd: {content: is $SET}}
+secrets: {key: {file: key.pem}, token: {environment: SET}}",
+    );
+    let expected = json!([
+        {"target": "/anonymous"},
+        {"target": "/named", "volume": "data", "read_only": true},
+        {"target": "/relative", "source": "sub/d"},
+        {"target": "/absolute", "source": "sub/d"},
+        {"target": "/bound", "source": "sub/d"},
+        {"target": "/tilde", "source": "/nowhere/d"},
+        {"target": "/long", "source": ".", "read_only": true},
+        {"target": "/run", "tmpfs": true},
+        {"target": "/motd", "text": "is set", "read_only": true},
+        {"target": "/run/secrets/key", "source": "sub/key.pem", "read_only": true},
+        {"target": "/run/secrets/t", "text": "set", "read_only": true},
+    ]);
+    let hosts = read(&[("sub/compose.yaml", &text), ("sub/key.pem", ""), ("sub/d/file", "")]).unwrap();
+    assert_eq!(hosts[0]["mounts"], expected);
+    assert_eq!(host("volumes: [../beside:/b]")["mounts"][0]["source"], "../beside");
+}
+
+#[test]
+fn a_hook_for_root_runs_as_the_images_user_with_a_note() {
+    let host = host("post_start: [{command: x, user: root}]");
+    assert_eq!(host["post_start"], json!([["x"]]));
+    assert!(host["notes"][0].as_str().unwrap().contains("the image's user"));
+}
+
+#[test]
+fn an_override_file_is_noted() {
+    let hosts = read(&[("compose.yaml", &service("")), ("docker-compose.override.yml", "")]).unwrap();
+    assert!(hosts[0]["notes"][0].as_str().unwrap().starts_with("docker-compose.override.yml is not read"));
+}
