@@ -11,8 +11,8 @@ use rumormill_run::Registry;
 
 use crate::{Command, CommandResult, Context, Exit, Failure, Folders, Run, command::parsed, serve::LabArgs};
 use crate::{
-    branch, check, cluster, compare, debug, explore, help, list, maelstrom, new, options, output, recorded, reproduce,
-    run,
+    branch, check, cluster, compare, debug, explore, help, images, list, maelstrom, new, options, output, recorded,
+    reproduce, run,
 };
 
 /// Rumormill finds bugs in distributed protocols. It runs yours in a deterministic simulator under crashes, partitions
@@ -77,6 +77,7 @@ const BUILT_IN: &[(&str, &[(&str, Command)])] = &[
         "Other commands",
         &[
             ("list", Command::new::<list::ListArgs>()),
+            ("images", Command::new::<images::ImagesArgs>()),
             ("reproduce", Command::new::<reproduce::ReproduceArgs>()),
             ("completions", Command::new::<CompletionsArgs>()),
             ("peer", Command::new::<PeerArgs>()),

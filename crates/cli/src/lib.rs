@@ -38,6 +38,7 @@ mod exit;
 mod explore;
 mod help;
 mod history;
+mod images;
 pub mod interrupt;
 mod lab;
 mod list;

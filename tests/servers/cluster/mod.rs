@@ -1,5 +1,7 @@
 //! Searches, sweeps, peers and services on three hosts, with real Slurm and sshd.
 
+#[cfg(target_arch = "x86_64")]
+mod images;
 mod peers;
 mod services;
 mod slurm;

@@ -268,6 +268,10 @@ impl<'a> Coordinator<'a> {
         let (job, bar) = (self.results.job().clone(), &self.bar);
         let watch = |event: JobEvent<'_>| match event {
             JobEvent::Progress(runs) => show(bar, &job, runs, job.runs()),
+            JobEvent::CopyingImage { image, host } => {
+                bar.clear();
+                output::note(&format!("copying the image {image} to {host}"));
+            }
             JobEvent::Note(text) => {
                 bar.clear();
                 output::warning(text);

@@ -67,9 +67,14 @@ impl Sender {
     /// Sends a message, waiting while the queue is full. Connection errors are reported by the [`Receiver`].
     pub async fn send<T: Serialize>(&self, message: &T) {
         match postcard::to_stdvec(message) {
-            Ok(bytes) => _ = self.0.send(bytes).await,
+            Ok(bytes) => self.send_bytes(bytes).await,
             Err(error) => tracing::error!("cannot encode a message: {error}"),
         }
+    }
+
+    /// Like [`Sender::send`], for bulk data that needs no encoding.
+    pub async fn send_bytes(&self, bytes: Vec<u8>) {
+        _ = self.0.send(bytes).await;
     }
 }
 
@@ -79,8 +84,16 @@ impl Receiver {
     /// # Errors
     /// When the connection is closed, broken or silent, or the message is not a `T`.
     pub async fn recv<T: DeserializeOwned>(&mut self) -> io::Result<T> {
-        let bytes = self.0.recv().await.unwrap_or_else(|| Err(closed()))?;
+        let bytes = self.recv_bytes().await?;
         postcard::from_bytes(&bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+    }
+
+    /// Receives what [`Sender::send_bytes`] sent. This method is cancel safe.
+    ///
+    /// # Errors
+    /// When the connection is closed, broken or silent.
+    pub async fn recv_bytes(&mut self) -> io::Result<Vec<u8>> {
+        self.0.recv().await.unwrap_or_else(|| Err(closed()))
     }
 }
 

@@ -13,9 +13,9 @@ use rumormill_programs::python::Interpreter;
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
-use super::Job;
 use super::bundle::{Bundle, unpacked_path};
 use super::shard::Payload;
+use super::{Job, images};
 use crate::Workbench;
 use crate::registry::{INTERPRETER_PARAMETER, PROGRAM_PARAMETER};
 
@@ -34,6 +34,8 @@ pub(super) enum Report {
     /// The number of runs completed so far.
     Progress(u64),
     Done(Result<Payload, String>),
+    /// A request for the image that the job knows by this name.
+    NeedsImage(String),
 }
 
 impl Workbench {
@@ -71,10 +73,19 @@ impl Workbench {
         served
     }
 
-    async fn serve_shards(&self, channel: Channel, job: Result<Job, Problems>, copy: &Path, threads: u32) {
+    async fn serve_shards(&self, mut channel: Channel, job: Result<Job, Problems>, copy: &Path, threads: u32) {
         static RUNS: AtomicU64 = AtomicU64::new(0);
-        let Channel { sender, mut receiver } = channel;
-        while let Ok(number) = receiver.recv::<u32>().await {
+        while let Ok(number) = channel.receiver.recv::<u32>().await {
+            // The coordinator now waits for the result, so no shard's number can come between the chunks of an image.
+            let needed = job.as_ref().map(|job| job.images.clone()).unwrap_or_default();
+            let fetching = tokio::task::spawn_blocking(move || (images::fetch(&needed, &mut channel), channel));
+            let Ok((fetched, returned)) = fetching.await else { return };
+            channel = returned;
+            let Channel { sender, receiver } = &mut channel;
+            if let Err(why) = fetched {
+                sender.send(&Report::Done(Err(why))).await;
+                continue;
+            }
             let (workbench, job, copy, (done, result)) =
                 (self.clone(), job.clone(), copy.to_owned(), oneshot::channel());
             RUNS.store(0, Ordering::Relaxed);

@@ -1,7 +1,7 @@
 //! Runs a job's shards as a Slurm job array, through a folder on a shared file system.
 //!
 //! The folder contains `job.json` and copies of this executable and the job's files. `shards/` holds each shard's log,
-//! progress and result.
+//! progress and result. Images are in `images/` beside the folder, where later jobs find them.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -15,10 +15,11 @@ use rumormill_experiment::{Problem, Problems};
 use rumormill_net::cluster::{Cluster, ClusterError, Watchdog, slurm};
 use serde::{Deserialize, Serialize};
 
-use super::{EXTENSION, Job, JobEvent, Results, Shard, problem};
+use super::{EXTENSION, Job, JobEvent, Results, Shard, images, problem};
 use crate::Workbench;
 
 const FILE: &str = "job.json";
+const IMAGES: &str = "images";
 const PROGRAM: &str = "rumormill";
 
 /// The exit code of a task whose node cannot access the job's folder.
@@ -62,6 +63,7 @@ impl Workbench {
         let (job, bundle) = self.bundle_of(job, None)?;
         let create = || {
             fs::create_dir_all(parent)?;
+            images::export_to(&parent.join(IMAGES), &job.images)?;
             let folder = tempfile::Builder::new().prefix(&format!("{}-", job.name())).tempdir_in(parent)?;
             fs::create_dir(folder.path().join("shards"))?;
             bundle.unpack(&folder.path().join("files"))?;
@@ -87,6 +89,7 @@ impl Workbench {
             return Ok(());
         }
         array.job.select_python(array.cluster.remote_python.as_deref())?;
+        images::import_from(&folder.join("..").join(IMAGES), &array.job.images).map_err(problem)?;
         let count = || {
             let Ok(mut progress) = progress.lock() else { return };
             progress.0 += 1;

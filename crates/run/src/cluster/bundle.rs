@@ -1,14 +1,17 @@
-//! The files that are shipped with a job: the experiment, its data files, and its program's folder.
+//! The files that are shipped with a job: the experiment, its data files, its program's folder, and its mounts.
 
 use std::collections::BTreeMap;
 use std::fs::{self, Permissions};
 use std::io;
-use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::{Component, Path, PathBuf};
 
 use rumormill_experiment::{Experiment, Program, Values};
 use rumormill_programs::Invocation;
 use serde::{Deserialize, Serialize};
+
+use super::containers::{Containers, TABLE, archives_of, needs_folder};
+use super::images::Images;
 
 const BYTES_MAX: u64 = 256 << 20;
 const FILES_MAX: usize = 20_000;
@@ -16,12 +19,51 @@ const FILES_MAX: usize = 20_000;
 /// Subfolders that are not shipped with a program. Hidden folders and virtual environments are also skipped.
 const EXCLUDED_FOLDERS: [&str; 5] = ["__pycache__", "failures", "jobs", "runs", "target"];
 
+/// Where a bundle has the sources of mounts. They are apart from the other files, because hosts must see exact copies.
+const MOUNTS: &str = ".mounts";
+
+/// What a mount leaves out of the program's folder and its parents. It must equal the list of the supervisor's `binds`.
+const OWN_FOLDERS: [&str; 3] = ["failures", "runs", ".git"];
+
 /// The mode and contents of each file, keyed by its absolute path on the submitting machine.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Bundle {
     files: BTreeMap<PathBuf, (u32, Vec<u8>)>,
     /// The program's folder, which must exist even if it is empty.
     folder: Option<PathBuf>,
+    /// The mode of each folder in a mount.
+    mounted_folders: BTreeMap<PathBuf, u32>,
+    /// The target of each symbolic link in a mount.
+    mounted_links: BTreeMap<PathBuf, PathBuf>,
+}
+
+/// How much has been collected for a bundle.
+#[derive(Default)]
+struct Size {
+    bytes: u64,
+    files: usize,
+}
+
+impl Size {
+    fn add(&mut self, path: &Path, about: &fs::Metadata, advice: &str) -> io::Result<()> {
+        self.bytes += if about.is_file() { about.len() } else { 0 };
+        self.files += 1;
+        if self.bytes <= BYTES_MAX && self.files <= FILES_MAX {
+            return Ok(());
+        }
+        let limit = format!("{} MiB or {FILES_MAX} files", BYTES_MAX >> 20);
+        let what = format!("the files that travel with the job exceed {limit} at {}", path.display());
+        Err(io::Error::other(format!("{what}; {advice}")))
+    }
+}
+
+fn unreadable(path: &Path) -> impl Fn(io::Error) -> io::Error {
+    move |error| io::Error::new(error.kind(), format!("cannot read {}: {error}", path.display()))
+}
+
+/// The file that other hosts load. A Compose file travels as Starlark, with the submitter's variables filled in.
+pub(super) fn source_file(file: &Path, images: &Images) -> PathBuf {
+    if images.is_empty() { file.into() } else { file.with_extension("star") }
 }
 
 /// The absolute path of an experiment's file, if it has one.
@@ -66,11 +108,18 @@ fn named(experiment: &Experiment, values: &[Values]) -> Vec<PathBuf> {
     named
 }
 
-/// Hashes an experiment's source and the contents of the files that it references. Their paths are not hashed.
+/// Hashes an experiment's source, its images and the contents of the files that it references. Paths are not hashed.
 pub(super) fn fingerprint(experiment: &Experiment, values: &[Values]) -> io::Result<String> {
     let mut hash = blake3::Hasher::new();
     hash.update(experiment.source.as_bytes());
-    for path in named(experiment, values) {
+    let Containers { images, mounts } = Containers::of(experiment)?;
+    for digest in images.values() {
+        hash.update(digest.as_bytes());
+    }
+    // Mounted folders are left out: the job's own output may be in one.
+    let folder = experiment.program().map(|program| program.folder).unwrap_or_default();
+    let mounted_files = mounts.values().map(|source| folder.join(source)).filter(|path| path.is_file());
+    for path in named(experiment, values).into_iter().chain(mounted_files) {
         hash.update_reader(fs::File::open(path)?)?;
     }
     Ok(hash.finalize().to_hex()[..32].into())
@@ -92,31 +141,29 @@ pub(crate) fn unpacked_path(root: &Path, path: &Path) -> PathBuf {
 impl Bundle {
     /// Collects the files of an experiment that runs with these values.
     pub fn of(experiment: &Experiment, values: &[Values]) -> io::Result<Self> {
-        let folder = experiment.program().map(|program| program.folder);
-        let mut pending: Vec<PathBuf> = folder.clone().into_iter().chain(file_of(experiment)).collect();
-        pending.extend(named(experiment, values));
-        let (mut bundle, mut bytes, mut visited) = (Self { files: BTreeMap::new(), folder }, 0, 0);
+        let program = experiment.program();
+        let containers = Containers::of(experiment)?;
+        let mut bundle = Self { folder: program.as_ref().map(|it| it.folder.clone()), ..Self::default() };
+        let mut size = Size::default();
+        let mut pending: Vec<PathBuf> = file_of(experiment).into_iter().chain(named(experiment, values)).collect();
+        pending.extend(program.iter().filter(|it| needs_folder(it)).map(|it| it.folder.clone()));
+        // Images travel on their own, and only to the hosts that lack them.
+        let archives = program.as_ref().map(archives_of).unwrap_or_default();
         while let Some(path) = pending.pop() {
-            let named =
-                |error: io::Error| io::Error::new(error.kind(), format!("cannot read {}: {error}", path.display()));
             // Skip dangling symlinks.
             let Ok(about) = path.metadata() else { continue };
-            (bytes, visited) = (bytes + if about.is_file() { about.len() } else { 0 }, visited + 1);
-            if bytes > BYTES_MAX || visited > FILES_MAX {
-                return Err(io::Error::other(format!(
-                    "the files that travel with the job exceed {} MiB or {FILES_MAX} files at {}; give the program a \
-                     folder of its own",
-                    BYTES_MAX >> 20,
-                    path.display()
-                )));
-            }
+            size.add(&path, &about, "give the program a folder of its own")?;
             if about.is_dir() {
-                let entries = fs::read_dir(&path).map_err(named)?.flatten().map(|entry| entry.path());
-                pending.extend(entries.filter(|entry| is_bundled(entry)));
+                let entries = fs::read_dir(&path).map_err(unreadable(&path))?.flatten().map(|entry| entry.path());
+                pending.extend(entries.filter(|entry| is_bundled(entry) && !archives.contains(entry)));
             } else if about.is_file() {
-                let content = fs::read(&path).map_err(named)?;
+                let content = fs::read(&path).map_err(unreadable(&path))?;
                 bundle.files.insert(path, (about.permissions().mode() & 0o777 | 0o600, content));
             }
+        }
+        if let Some((program, file)) = program.zip(file_of(experiment)).filter(|_| !containers.is_empty()) {
+            bundle.files.insert(source_file(&file, &containers.images), (0o600, experiment.source.as_bytes().into()));
+            bundle.add_containers(containers, &program.folder, &mut size)?;
         }
         if let Some(cargo) = crate_of(experiment) {
             let executable = cargo.build()?;
@@ -129,14 +176,59 @@ impl Bundle {
         Ok(bundle)
     }
 
+    /// Adds the mounts, and the table that leads from the program's folder to their copies.
+    fn add_containers(&mut self, mut containers: Containers, folder: &Path, size: &mut Size) -> io::Result<()> {
+        let up_to_root: PathBuf = folder.components().skip(1).map(|_| Component::ParentDir).collect();
+        for source in containers.mounts.values_mut() {
+            let mut original = folder.join(&source);
+            // A missing source is also missing in the copy.
+            if let Ok(existing) = original.canonicalize() {
+                self.add_mount(&existing, folder, size)?;
+                original = existing;
+            }
+            *source = unpacked_path(&up_to_root.join(MOUNTS), &original);
+        }
+        self.files.insert(folder.join(TABLE), (0o600, serde_json::to_vec(&containers)?));
+        Ok(())
+    }
+
+    fn add_mount(&mut self, source: &Path, program_folder: &Path, size: &mut Size) -> io::Result<()> {
+        let mut pending = vec![source.to_path_buf()];
+        while let Some(path) = pending.pop() {
+            let about = path.symlink_metadata().map_err(unreadable(&path))?;
+            size.add(&path, &about, "mount less, or put the files into the image")?;
+            let copy = unpacked_path(Path::new(MOUNTS), &path);
+            let mode = about.permissions().mode();
+            if about.is_dir() {
+                let left_out: &[&str] = if program_folder.starts_with(&path) { &OWN_FOLDERS } else { &[] };
+                let entries = fs::read_dir(&path).map_err(unreadable(&path))?.flatten().map(|entry| entry.path());
+                pending.extend(entries.filter(|entry| !left_out.iter().any(|name| entry.ends_with(name))));
+                // The owner must be able to fill the copy, and to remove it.
+                self.mounted_folders.insert(copy, mode & 0o7777 | 0o700);
+            } else if about.is_symlink() {
+                self.mounted_links.insert(copy, path.read_link().map_err(unreadable(&path))?);
+            } else if about.is_file() {
+                self.files.insert(copy, (mode & 0o777, fs::read(&path).map_err(unreadable(&path))?));
+            }
+        }
+        Ok(())
+    }
+
     pub fn unpack(&self, root: &Path) -> io::Result<()> {
+        for (folder, mode) in &self.mounted_folders {
+            let folder = unpacked_path(root, folder);
+            fs::create_dir_all(&folder)?;
+            fs::set_permissions(&folder, Permissions::from_mode(*mode))?;
+        }
         self.folder.iter().try_for_each(|folder| fs::create_dir_all(unpacked_path(root, folder)))?;
         self.files.iter().try_for_each(|(path, (mode, content))| {
             let path = unpacked_path(root, path);
             fs::create_dir_all(rumormill_fs::parent(&path))?;
             fs::write(&path, content)?;
             fs::set_permissions(&path, Permissions::from_mode(*mode))
-        })
+        })?;
+        // Links come last, so that no file is written through one.
+        self.mounted_links.iter().try_for_each(|(link, target)| symlink(target, unpacked_path(root, link)))
     }
 }
 

@@ -9,6 +9,8 @@ use rumormill_programs::python::{self, Interpreter};
 use serde::{Deserialize, Serialize};
 
 use super::bundle::{self, Bundle};
+use super::containers::Containers;
+use super::images::Images;
 use super::problem;
 use crate::{Mode, Order, Sweep, Workbench};
 
@@ -47,6 +49,8 @@ pub struct Job {
     pub(super) fingerprint: String,
     /// The interpreter of a Python protocol.
     pub(super) python: Option<Interpreter>,
+    #[serde(default, skip_serializing_if = "Images::is_empty")]
+    pub(super) images: Images,
     values: Values,
     mode: Mode,
     check: Option<Vec<String>>,
@@ -76,6 +80,7 @@ impl Workbench {
             file: bundle::file_of(&experiment),
             fingerprint: String::new(),
             python: interpreter_of(&experiment),
+            images: Images::new(),
             values,
             mode,
             check,
@@ -89,6 +94,7 @@ impl Workbench {
             Some(sweep) => drop(self.check_sweep(&sweep)?),
             None => drop(self.prepare_search(order, *job.seeds.start())?),
         }
+        job.images = Containers::of(&experiment).map_err(problem)?.images;
         job.fingerprint = job.fingerprint_of(&experiment)?;
         Ok(job)
     }
@@ -103,7 +109,8 @@ impl Workbench {
         }
         let text = |path: PathBuf| path.to_string_lossy().into_owned();
         let originals = [Some(job.experiment.clone()), job.file.clone().map(text)].into_iter().flatten();
-        let copy = copy.zip(job.file.as_ref()).map(|(root, file)| text(bundle::unpacked_path(root, file)));
+        let shipped = job.file.as_ref().map(|file| bundle::source_file(file, &job.images));
+        let copy = copy.zip(shipped).map(|(root, file)| text(bundle::unpacked_path(root, &file)));
         let mut names = originals.filter(|_| may_use_original || copy.is_none()).chain(copy.clone());
         let matches_fingerprint = |name: &String| {
             self.gallery.find(name).is_ok_and(|found| job.fingerprint_of(&found).is_ok_and(|it| it == job.fingerprint))

@@ -7,6 +7,8 @@
 mod agent;
 mod array;
 mod bundle;
+mod containers;
+mod images;
 mod job;
 mod pool;
 mod shard;
@@ -21,6 +23,7 @@ pub use shard::{EXTENSION, Merged, Results, Shard};
 
 pub(crate) use agent::Task;
 pub(crate) use bundle::Bundle;
+pub(crate) use containers::localized;
 pub(crate) use job::interpreter_of;
 
 use crate::Workbench;

@@ -1,16 +1,18 @@
 //! Runs a job's shards on agents. An idle agent takes the next shard, and a lost host's shard is reassigned.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use rumormill_experiment::Problems;
-use rumormill_net::cluster::{Agent, Cluster, with_advice};
+use rumormill_net::cluster::{Agent, Channel, Cluster, with_advice};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use super::agent::{Report, Task};
+use super::images::{self, Images};
 use super::{Results, problem};
 use crate::Workbench;
 
@@ -27,6 +29,13 @@ pub enum JobEvent<'a> {
     Note(&'a str),
     /// Slurm's controller has stopped answering, with this error. The coordinator keeps waiting.
     Outage(&'a str),
+    /// A host lacks an image, and is being sent it.
+    CopyingImage {
+        /// The image, as the experiment names it.
+        image: &'a str,
+        /// The host's name.
+        host: &'a str,
+    },
 }
 
 impl Workbench {
@@ -66,6 +75,26 @@ impl Workbench {
     }
 }
 
+/// Passes on an agent's reports until it is lost, and sends it those of the job's images that it asks for.
+async fn listen(host: String, channel: Channel, images: Images, reports: mpsc::Sender<(String, io::Result<Report>)>) {
+    let Channel { sender, mut receiver } = channel;
+    let mut failed_transfer = None;
+    loop {
+        let report = match failed_transfer.take() {
+            Some(report) => report,
+            None => receiver.recv::<Report>().await,
+        };
+        let wanted = if let Ok(Report::NeedsImage(name)) = &report { images.get(name) } else { None };
+        let is_last = report.is_err();
+        if reports.send((host.clone(), report)).await.is_err() || is_last {
+            return;
+        }
+        if let Some(digest) = wanted {
+            failed_transfer = images::send(digest.clone(), &sender, &mut receiver).await;
+        }
+    }
+}
+
 async fn dispatch_shards(
     agents: Vec<Agent>,
     task: &Task,
@@ -77,17 +106,8 @@ async fn dispatch_shards(
     let mut hosts = BTreeMap::new();
     for Agent { host, channel, .. } in agents {
         channel.sender.send(task).await;
-        hosts.insert(host.clone(), (channel.sender, None::<(u32, u64)>));
-        let (report_sender, mut receiver) = (report_sender.clone(), channel.receiver);
-        readers.spawn(async move {
-            loop {
-                let report = receiver.recv::<Report>().await;
-                let is_last = report.is_err();
-                if report_sender.send((host.clone(), report)).await.is_err() || is_last {
-                    return;
-                }
-            }
-        });
+        hosts.insert(host.clone(), (channel.sender.clone(), None::<(u32, u64)>));
+        readers.spawn(listen(host, channel, results.job.images.clone(), report_sender.clone()));
     }
     loop {
         let mut waiting = results.missing();
@@ -110,6 +130,7 @@ async fn dispatch_shards(
                 results.insert(number, payload.map_err(failed)?);
                 *shard = None;
             }
+            (Ok(Report::NeedsImage(image)), _) => watch(JobEvent::CopyingImage { image: &image, host: &host }),
             (Ok(_), _) => {}
             (Err(error), _) if is_last => {
                 return Err(problem(format!(

@@ -1,0 +1,131 @@
+//! Brings a job's images into the cache of another host, unless they are there already.
+//!
+//! An agent asks its coordinator, which answers with chunks of the exported image and then an empty message. The tasks
+//! of a job array read the exports from a folder that all jobs share.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, Cursor, Read, Write};
+use std::path::{Path, PathBuf};
+
+use rumormill_images::Cache;
+use rumormill_net::cluster::{Channel, Receiver, Sender};
+use tokio::runtime::Handle;
+use tokio::sync::mpsc;
+
+use super::agent::Report;
+
+/// The digest of each image, by the experiment's name for it.
+pub(super) type Images = BTreeMap<String, String>;
+
+/// The export waits while this many chunks are unsent.
+const QUEUED_CHUNKS: usize = 4;
+
+fn export_file(folder: &Path, digest: &str) -> PathBuf {
+    folder.join(digest.replace(':', "-"))
+}
+
+/// Exports the images that no earlier job has left in `folder`.
+pub(super) fn export_to(folder: &Path, images: &Images) -> io::Result<()> {
+    for digest in images.values().filter(|digest| !export_file(folder, digest).exists()) {
+        fs::create_dir_all(folder)?;
+        let mut file = tempfile::NamedTempFile::new_in(folder)?;
+        Cache::of_user().and_then(|cache| cache.export(digest, &mut file)).map_err(io::Error::other)?;
+        file.as_file().sync_all()?;
+        file.persist(export_file(folder, digest))?;
+    }
+    Ok(())
+}
+
+/// Imports the images that this host lacks from the exports in `folder`.
+pub(super) fn import_from(folder: &Path, images: &Images) -> Result<(), String> {
+    for (name, digest) in images {
+        let cache = Cache::of_user()?;
+        if cache.has(digest) {
+            continue;
+        }
+        let path = export_file(folder, digest);
+        let file = File::open(&path).map_err(|error| format!("{error}; submit the job again"));
+        let imported = file.and_then(|mut file| cache.import(digest, name, &mut file));
+        imported.map_err(|why| format!("cannot import {}: {why}", path.display()))?;
+    }
+    Ok(())
+}
+
+/// Answers an agent's [`Report::NeedsImage`]. Returns what ends the agent's shard instead, if anything does.
+pub(super) async fn send(digest: String, sender: &Sender, receiver: &mut Receiver) -> Option<io::Result<Report>> {
+    let (upload, mut chunks) = mpsc::channel(QUEUED_CHUNKS);
+    let export = tokio::task::spawn_blocking(move || Cache::of_user()?.export(&digest, &mut Upload(upload)));
+    let forward = async {
+        while let Some(chunk) = chunks.recv().await {
+            sender.send_bytes(chunk).await;
+        }
+        export.await.map_err(|error| error.to_string())??;
+        sender.send_bytes(Vec::new()).await;
+        Ok(())
+    };
+    // The agent says nothing before the last message, so `recv` returns only if its host is lost.
+    tokio::select! {
+        biased;
+        sent = forward => sent.err().map(|why: String| Ok(Report::Done(Err(why)))),
+        lost = receiver.recv() => Some(lost),
+    }
+}
+
+/// Imports the images that this host lacks from its coordinator. Blocks, so it must not run on the runtime's thread.
+pub(super) fn fetch(images: &Images, channel: &mut Channel) -> Result<(), String> {
+    for (name, digest) in images {
+        let cache = Cache::of_user()?;
+        if cache.has(digest) {
+            continue;
+        }
+        let request = Some(Report::NeedsImage(name.clone()));
+        let mut download = Download { channel, request, chunk: Cursor::default(), has_ended: false };
+        let imported = cache.import(digest, name, &mut download);
+        // The rest of the answer must not be taken for the next message.
+        if download.request.is_none() {
+            io::copy(&mut download, &mut io::sink()).map_err(|error| error.to_string())?;
+        }
+        imported?;
+    }
+    Ok(())
+}
+
+struct Upload(mpsc::Sender<Vec<u8>>);
+
+impl Write for Upload {
+    fn write(&mut self, chunk: &[u8]) -> io::Result<usize> {
+        if !chunk.is_empty() {
+            self.0.blocking_send(chunk.to_vec()).map_err(|_| io::ErrorKind::BrokenPipe)?;
+        }
+        Ok(chunk.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+struct Download<'a> {
+    channel: &'a mut Channel,
+    /// Sent by the first read, under the cache's lock. Of several hosts that share a cache, only one thus asks.
+    request: Option<Report>,
+    chunk: Cursor<Vec<u8>>,
+    has_ended: bool,
+}
+
+impl Read for Download<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let runtime = Handle::current();
+        if let Some(request) = self.request.take() {
+            runtime.block_on(self.channel.sender.send(&request));
+        }
+        let is_used_up = self.chunk.position() == self.chunk.get_ref().len() as u64;
+        if is_used_up && !self.has_ended {
+            let chunk = runtime.block_on(self.channel.receiver.recv_bytes())?;
+            self.has_ended = chunk.is_empty();
+            self.chunk = Cursor::new(chunk);
+        }
+        self.chunk.read(buffer)
+    }
+}
