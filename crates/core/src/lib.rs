@@ -9,6 +9,8 @@
 //! (`docs/first-protocol.md`, also the front page of the `rumormill` crate) builds a protocol in sixty lines.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+#[doc(hidden)]
+pub mod assertions;
 mod bytes;
 mod byzantine;
 pub mod channels;

@@ -6,6 +6,8 @@ mod nemesis;
 mod network;
 mod sites;
 mod targeting;
+#[doc(hidden)]
+pub mod templates;
 pub mod words;
 
 use std::ops::Range;

@@ -119,6 +119,16 @@ pub const READY: &str = "ready";
 /// [hash](crate::coverage::hash) of the request's text.
 pub const COMMAND_SUCCEEDED: &str = "command succeeded";
 
+/// The name of the note which says that a host has started a command of a test template. Its value is the id of the
+/// call, and its text the command's name.
+pub const COMMAND_STARTED: &str = "command started";
+
+/// The name of the note with which a program says that the whole system is ready to be tested.
+pub const SETUP_COMPLETE: &str = "setup complete";
+
+/// The name of the note with which a program asks for a time without faults. Its value is that time in nanoseconds.
+pub const STOP_FAULTS: &str = "stop faults";
+
 /// The name of the note whose text is a system call or a facility that the simulated Linux has ignored or declined.
 pub const OMITTED: &str = "omitted";
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rumormill_core::plan::{Fault, FaultKind, Intercept, Messages, Peers, Servers, SiteSet, Timed, Trigger};
 use rumormill_core::rng::mix;
-use rumormill_core::trace::COMPLETED;
+use rumormill_core::trace::{COMPLETED, STOP_FAULTS};
 use rumormill_core::{Rng, time::nanos};
 
 mod aims;
@@ -20,16 +20,20 @@ mod final_reads;
 mod ghosts;
 mod goals;
 mod nemesis;
+mod quiet;
 mod readiness;
 mod schedulers;
 mod swarm;
+mod template;
 
 pub(crate) use aims::Aimed;
 use clients::ActiveClients;
 use final_reads::ActiveFinalReads;
 pub(crate) use ghosts::GhostCommand;
 use nemesis::ActiveNemesis;
+use quiet::Quiet;
 pub(crate) use readiness::Readiness;
+use template::{Closing, Drivers, Template};
 
 use crate::Settings;
 use crate::shard::buffer::Observed;
@@ -45,6 +49,8 @@ pub(crate) trait RunView {
     fn busy_until(&self, time: u64) -> u64;
     /// Returns whether a fault has not ended.
     fn has_active_faults(&self, time: u64) -> bool;
+    /// Returns whether the timeline has no fault in a period that begins now.
+    fn is_calm(&self, period: std::ops::Range<u64>) -> bool;
     /// Returns whether an event of this source is pending at the current `time`.
     fn is_pending(&self, time: u64, source: u32) -> bool;
     /// See [`Launch::operation`](rumormill_core::Launch::operation).
@@ -117,6 +123,9 @@ pub(crate) struct Director {
     triggers: Vec<Armed>,
     nemeses: Vec<ActiveNemesis>,
     clients: Vec<ActiveClients>,
+    template: Option<Template>,
+    drivers: Option<Drivers>,
+    quiet: Quiet,
     final_reads: Option<ActiveFinalReads>,
     next_operation: u64,
     /// The states that each peer is in.
@@ -157,11 +166,16 @@ impl Director {
     pub(crate) fn new(
         settings: &Settings,
         faults: &[&Timed],
-        readiness: Option<Readiness>,
+        mut readiness: Option<Readiness>,
         has_sessions: bool,
         servers: Option<Servers>,
     ) -> Self {
         let Settings { seed, peers, ref plan, .. } = *settings;
+        let template = servers.as_ref().and_then(|servers| Template::choose(&servers.commands, seed));
+        if let Some(readiness) = &mut readiness {
+            readiness.awaits_setup = servers.as_ref().is_some_and(|servers| servers.awaits_setup);
+            readiness.first = template.as_ref().and_then(Template::first);
+        }
         let mut director = Self {
             seed,
             peers,
@@ -174,6 +188,9 @@ impl Director {
             triggers: Vec::new(),
             nemeses: Vec::new(),
             clients: Vec::new(),
+            template,
+            drivers: None,
+            quiet: Quiet::default(),
             final_reads: None,
             next_operation: 1,
             roles: BTreeMap::new(),
@@ -187,8 +204,10 @@ impl Director {
         for &timed in faults {
             if let Fault::FinalReads(reads) = timed.fault.clone() {
                 let from = nanos(timed.at).max(1);
+                let closing = director.template.clone().map(|template| Closing::new(template, nanos(reads.within)));
                 let mut reads = ActiveFinalReads::new(reads, from, plan.is_adaptive(), seed, peers);
                 reads.declared.extend(director.servers.iter().flat_map(|servers| servers.final_calls.clone()));
+                reads.closing = closing;
                 director.final_reads = Some(reads);
             } else {
                 director.add(timed.clone());
@@ -205,8 +224,12 @@ impl Director {
         match fault {
             Fault::Nemesis(mut nemesis) => {
                 nemesis.kinds.retain(|&kind| !has_sessions || kind != FaultKind::Duplicate);
-                let nemesis = ActiveNemesis::new(nemesis, nanos(at), seed, peers, has_sessions);
+                let mut nemesis = ActiveNemesis::new(nemesis, nanos(at), seed, peers, has_sessions);
+                nemesis.suspend(from, self.quiet.until);
                 self.nemeses.push(nemesis.aiming(self.servers.as_ref().map(|servers| servers.hazards), seed));
+            }
+            Fault::Clients(clients) if let Some(template) = &self.template => {
+                self.drivers = Some(Drivers::new(template, &clients, from));
             }
             Fault::Clients(clients) => {
                 self.decided.push((nanos(at + clients.duration + clients.timeout), Fault::Wait));
@@ -251,6 +274,7 @@ impl Director {
         let mut streams = Rng::new(mix(seed ^ 0x6e65_6d65_7369_7321));
         self.nemeses.iter_mut().for_each(|nemesis| nemesis.reseed(streams.next_u64(), time, focus));
         self.clients.iter_mut().for_each(|clients| clients.reseed(streams.next_u64(), time));
+        self.drivers.iter_mut().for_each(|drivers| drivers.reseed(streams.next_u64(), time));
     }
 
     /// Makes every nemesis inject correlated faults until it is reseeded.
@@ -281,18 +305,32 @@ impl Director {
         self.final_reads.as_ref().is_some_and(ActiveFinalReads::has_given_up)
     }
 
+    pub(crate) fn is_in_final_reads(&self) -> bool {
+        self.final_reads.as_ref().is_some_and(|reads| reads.due().is_some() && reads.outstanding().is_none())
+    }
+
+    pub(crate) fn has_template(&self) -> bool {
+        self.template.is_some()
+    }
+
+    /// Returns the name of a template's closing command, if that has not ended in time.
+    pub(crate) fn unfinished_command(&self) -> Option<&str> {
+        self.final_reads.as_ref()?.closing.as_ref()?.unfinished()
+    }
+
     /// Returns the next time at which [`Director::wake`] has work to do.
     pub(crate) fn due(&self) -> Option<u64> {
         let other = match &self.readiness {
             Some(readiness) => readiness.deadline,
             None => self.final_reads.as_ref().and_then(ActiveFinalReads::due),
         };
-        self.adaptive_due().chain(other).min()
+        self.adaptive_due().chain(other).chain(self.quiet.due).min()
     }
 
     /// Returns the next time of each generator and aimed fault.
     fn adaptive_due(&self) -> impl Iterator<Item = u64> {
         let generators = self.nemeses.iter().map(ActiveNemesis::due).chain(self.clients.iter().map(ActiveClients::due));
+        let generators = generators.chain(self.drivers.iter().map(Drivers::due));
         generators.flatten().chain(self.role_faults.iter().map(|(at, _)| *at))
     }
 
@@ -315,6 +353,8 @@ impl Director {
                 self.missed.push(Timed { at: Duration::from_nanos(at), fault: aimed });
             }
         }
+        self.quiet.wake(time, run_view, &mut self.finals);
+        self.suspend_nemeses(time);
         self.nemeses.iter_mut().for_each(|nemesis| nemesis.wake(time, run_view, &mut self.decided));
         for burst in self.nemeses.iter_mut().flat_map(|nemesis| nemesis.bursts.drain(..)) {
             self.clients.iter_mut().for_each(|clients| clients.hurry(time, burst));
@@ -333,10 +373,18 @@ impl Director {
                     Some("the plan has clients, but the protocol does not implement Launch::operation".into());
             }
         }
+        if let Some(command) = self.drivers.as_mut().and_then(|it| it.wake(time, run_view, self.next_operation)) {
+            self.decided.push((time, template::call(&command, self.next_operation)));
+            self.next_operation += 1;
+        }
         match &mut self.readiness {
             Some(readiness) => self.failure = self.failure.take().or(readiness.expire(time)),
             None => self.wake_final_reads(time, run_view),
         }
+    }
+
+    fn suspend_nemeses(&mut self, time: u64) {
+        self.nemeses.iter_mut().for_each(|nemesis| nemesis.suspend(time, self.quiet.until));
     }
 
     fn wake_final_reads(&mut self, time: u64, run_view: &dyn RunView) {
@@ -369,16 +417,20 @@ impl Director {
 
     /// Returns whether [`Director::noted`] can react to a note of this name.
     pub(crate) fn watches_note(&self, name: &str) -> bool {
-        name == COMPLETED || self.final_reads.is_some() || self.readiness.is_some()
+        matches!(name, COMPLETED | STOP_FAULTS) || self.final_reads.is_some() || self.readiness.is_some()
     }
 
     /// Reacts to a note, such as the reply to a call.
     pub(crate) fn noted(&mut self, time: u64, peer: u32, note: &Observed) {
         if note.name == COMPLETED {
             self.clients.iter_mut().for_each(|clients| clients.completed(time, note.value));
+        } else if note.name == STOP_FAULTS && self.servers.is_some() {
+            self.quiet.ask(time, peer, note.value);
+            self.suspend_nemeses(time);
         }
+        self.drivers.iter_mut().for_each(|drivers| drivers.noted(time, peer, note));
         self.final_reads.iter_mut().for_each(|final_reads| final_reads.noted(time, peer, note));
-        if self.readiness.as_mut().is_some_and(|readiness| readiness.noted(peer, note)) {
+        if self.readiness.as_mut().is_some_and(|readiness| readiness.noted(time, peer, note, &mut self.finals)) {
             self.release(time);
         }
     }
@@ -441,7 +493,7 @@ impl Director {
     }
 
     fn nemeses_at(&self, time: u64) -> impl Iterator<Item = &ActiveNemesis> {
-        self.nemeses.iter().filter(move |nemesis| nemesis.window().contains(&time))
+        self.nemeses.iter().filter(move |nemesis| nemesis.is_active(time))
     }
 
     /// Returns the sites of a host at which a nemesis may strike.

@@ -32,6 +32,7 @@ use crate::{Report, Settings, Simulate};
 use remote::{Output, Task};
 
 mod activity;
+pub(crate) mod assertions;
 mod case;
 mod corpus;
 mod events;

@@ -143,6 +143,7 @@ pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
     director_due: Option<u64>,
     pub(crate) coverage: Option<Box<coverage::CoverageRecorder<P>>>,
     pub(crate) activity: Option<Box<activity::ActivityRecorder>>,
+    pub(crate) assertions: crate::search::assertions::Assertions,
     /// If set, collects random losses, delays and duplicates as per-message faults. If a base latency is given, any
     /// transit time beyond it counts as a delay.
     pub(crate) itemized: Option<(Vec<Timed>, Option<std::time::Duration>)>,
@@ -248,6 +249,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             director_due: None,
             coverage: None,
             activity: None,
+            assertions: Default::default(),
             itemized: None,
             parameters: settings.parameters.clone(),
             config,
@@ -323,6 +325,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             director_due: self.director_due,
             coverage: None,
             activity: None,
+            assertions: self.assertions.clone(),
             itemized: None,
         }
     }

@@ -6,7 +6,10 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use rumormill_core::Instant;
-use rumormill_core::trace::{CLIENT, COMMAND_SUCCEEDED, Event, Kind, OUTPUT, POSITION, PROGRAM, RANGES, READY};
+use rumormill_core::assertions::ASSERTION;
+use rumormill_core::trace::{
+    CLIENT, COMMAND_STARTED, COMMAND_SUCCEEDED, Event, Kind, OUTPUT, POSITION, PROGRAM, RANGES, READY,
+};
 use rumormill_core::view::NOTES;
 use serde::Serialize;
 
@@ -168,7 +171,18 @@ impl Timeline {
         if let Some(kind) = MarkKind::of(event.kind)
             && (kind != MarkKind::Note
                 || !(NOTES.contains(&&*event.name)
-                    || [POSITION, RANGES, CLIENT, PROGRAM, OUTPUT, READY, COMMAND_SUCCEEDED].contains(&&*event.name)))
+                    || [
+                        POSITION,
+                        RANGES,
+                        CLIENT,
+                        PROGRAM,
+                        OUTPUT,
+                        READY,
+                        COMMAND_SUCCEEDED,
+                        COMMAND_STARTED,
+                        ASSERTION,
+                    ]
+                    .contains(&&*event.name)))
         {
             // Classify client requests as notes, so that they cannot use up the limit on fault marks.
             let kind = if kind == MarkKind::Fault && event.name == "request" { MarkKind::Note } else { kind };

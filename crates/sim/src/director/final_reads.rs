@@ -15,6 +15,7 @@ use rumormill_core::{Duration, Rng, time::nanos};
 
 use super::answers::Answers;
 use super::goals::{self, Goal};
+use super::template::Closing;
 use super::{RunView, one};
 use crate::lock_step::wire::REFUSED;
 use crate::shard::buffer::Observed;
@@ -39,6 +40,8 @@ pub(super) struct ActiveFinalReads {
     peers: Vec<u32>,
     /// The reads that the workload asks for. Without any, they are guessed from its calls.
     pub(super) declared: Vec<String>,
+    /// What takes the place of the reads in a run of a test template.
+    pub(super) closing: Option<Closing>,
     /// Those of `peers` that have declared themselves clients of the service.
     clients: BTreeMap<u32, Client>,
     /// Whether the reads wait for the other entries of an adaptive plan. In a concrete plan they keep their time.
@@ -93,6 +96,7 @@ impl ActiveFinalReads {
         Self {
             peers: plan.peers.resolve(seed, peers),
             declared: Vec::new(),
+            closing: None,
             clients: BTreeMap::new(),
             plan,
             is_postponed,
@@ -137,6 +141,9 @@ impl ActiveFinalReads {
     }
 
     pub(super) fn noted(&mut self, time: u64, peer: u32, note: &Observed) {
+        if let Some(closing) = &mut self.closing {
+            return closing.noted(peer, note);
+        }
         match (note.name.as_str(), self.clients.get_mut(&peer)) {
             (name @ (COMPLETED | GAVE_UP), client) => {
                 client.into_iter().for_each(|it| (it.has_replied, it.silent_since) = (self.has_begun, None));
@@ -193,6 +200,11 @@ impl ActiveFinalReads {
                 return output;
             }
             (self.has_begun, output.begins) = (true, Some(Fault::FinalReads(self.plan.clone())));
+        }
+        if let Some(closing) = &mut self.closing {
+            self.due = closing.wake(time, run_view, &mut output.entries);
+            output.entries.extend(self.due.is_none().then_some(Fault::Wait));
+            return output;
         }
         let mut goals = self.goals.take().unwrap_or_else(|| self.plan_goals(run_view));
         while goals.front().is_some_and(|goal| self.is_needless(time, goal, run_view)) {

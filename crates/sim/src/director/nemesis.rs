@@ -47,6 +47,8 @@ pub(super) struct ActiveNemesis {
     down: Vec<u32>,
     killed: usize,
     is_over: bool,
+    /// A program has asked for no faults before this time.
+    quiet_until: u64,
 }
 
 impl ActiveNemesis {
@@ -72,6 +74,7 @@ impl ActiveNemesis {
             down: Vec::new(),
             killed: 0,
             is_over: false,
+            quiet_until: 0,
         }
     }
 
@@ -144,6 +147,18 @@ impl ActiveNemesis {
     pub(super) fn heal_by(&mut self, time: u64) {
         self.window.end = self.window.end.min(time);
         self.ghosts.deadline = self.window.end;
+    }
+
+    /// Heals all that it can, and causes no fault before `until`.
+    pub(super) fn suspend(&mut self, time: u64, until: u64) {
+        if until > self.quiet_until.max(time) {
+            self.quiet_until = until;
+            self.resolve(time, 0);
+        }
+    }
+
+    pub(super) fn is_active(&self, time: u64) -> bool {
+        self.window.contains(&time) && time >= self.quiet_until
     }
 
     pub(super) fn is_busy(&self) -> bool {
@@ -225,8 +240,7 @@ impl ActiveNemesis {
     }
 
     pub(super) fn watches_signals(&self, time: u64) -> bool {
-        self.window.contains(&time)
-            && (self.swarm.reactivity > 0.0 || self.episodes.is_some() || !self.ghosts.is_empty())
+        self.is_active(time) && (self.swarm.reactivity > 0.0 || self.episodes.is_some() || !self.ghosts.is_empty())
     }
 
     pub(super) fn signal(&mut self, time: u64, peer: u32, signal: Signal, flight: Option<InFlight>, out: &mut Decided) {
@@ -274,7 +288,7 @@ impl ActiveNemesis {
 
     pub(super) fn fires(&self, time: u64, peer: u32, point: &str) -> bool {
         // The window of a nemesis that starts with the run begins at 1 ns, but peers boot at time zero.
-        self.window.contains(&time.max(1)) && !self.aims.is_alone && self.swarm.fires(time, peer, point)
+        self.is_active(time.max(1)) && !self.aims.is_alone && self.swarm.fires(time, peer, point)
     }
 
     /// Samples a duration around `injection.length`, rounded up to milliseconds and capped at the fault window's end.
@@ -292,6 +306,9 @@ impl ActiveNemesis {
         run_view: &dyn RunView,
         out: &mut Decided,
     ) {
+        if time < self.quiet_until {
+            return;
+        }
         let is_victim = self.victims.binary_search(&target).is_ok() && run_view.is_up(target);
         let peers = one(target);
         let (fault, recovery) = match action {

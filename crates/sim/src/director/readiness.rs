@@ -5,11 +5,14 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use rumormill_core::plan::templates::Command;
 use rumormill_core::plan::words::span;
 use rumormill_core::plan::{Fault, Timed};
-use rumormill_core::trace::{OUTPUT, READY};
+use rumormill_core::trace::{COMPLETED, OUTPUT, READY, SETUP_COMPLETE};
 use rumormill_core::{Duration, escape, time::nanos};
 
+use super::Decided;
+use super::template::{FIRST_CALL, call};
 use crate::Settings;
 use crate::lock_step::wire::REFUSED;
 use crate::shard::buffer::Observed;
@@ -25,6 +28,10 @@ pub(crate) struct Readiness {
     /// That entry and those that it delays, in the order of their times.
     held: Vec<Timed>,
     starting: BTreeMap<u32, Starting>,
+    /// Whether some program has yet to say that the whole system is ready.
+    pub(super) awaits_setup: bool,
+    /// The first command of a test template, until it starts.
+    pub(super) first: Option<Command>,
     time_limit: Duration,
     /// The time limit, until it has passed.
     pub(super) deadline: Option<u64>,
@@ -59,17 +66,27 @@ impl Readiness {
         };
         let held = schedule.extract_if(.., is_held).cloned().collect();
         let time_limit = settings.time_limit;
-        Some(Self { from, held, starting: starting.collect(), time_limit, deadline: Some(nanos(time_limit)) })
+        Some(Self {
+            from,
+            held,
+            starting: starting.collect(),
+            awaits_setup: false,
+            first: None,
+            time_limit,
+            deadline: Some(nanos(time_limit)),
+        })
     }
 
     pub(super) fn held(&self) -> &[Timed] {
         &self.held
     }
 
-    /// Takes in a note, and returns whether all hosts are now ready.
-    pub(super) fn noted(&mut self, peer: u32, note: &Observed) -> bool {
+    /// Takes in a note, and returns whether the plan may now go on. The call of a first command goes to `calls`.
+    pub(super) fn noted(&mut self, time: u64, peer: u32, note: &Observed, calls: &mut Decided) -> bool {
         match (note.name.as_str(), self.starting.get_mut(&peer)) {
             (READY, Some(_)) if note.value == 1 => _ = self.starting.remove(&peer),
+            (COMPLETED, Some(_)) if note.value == FIRST_CALL => _ = self.starting.remove(&peer),
+            (SETUP_COMPLETE, _) => self.awaits_setup = false,
             (READY, Some(host)) => host.obstacle.clone_from(&note.text),
             (name @ ("" | OUTPUT), Some(Starting { last_lines, .. })) => {
                 // Such a note begins with the rest of the previous line.
@@ -80,7 +97,14 @@ impl Readiness {
             }
             _ => {}
         }
-        self.starting.is_empty()
+        if !self.starting.is_empty() || self.awaits_setup {
+            return false;
+        }
+        let Some(first) = self.first.take() else { return true };
+        calls.push((time + 1, call(&first, FIRST_CALL)));
+        self.starting
+            .insert(first.peer, Starting { obstacle: format!("{} has not ended", first.name), ..Starting::default() });
+        false
     }
 
     /// Returns by how much the plan is delayed if the last host gets ready at this time.
@@ -116,6 +140,12 @@ impl Readiness {
 
     fn timeout(&self) -> String {
         let limit = span(self.time_limit);
+        if self.starting.is_empty() && self.awaits_setup {
+            return format!(
+                "{REFUSED}all hosts have started, but after {limit} no program has reported setup_complete. Report it from an \
+                 entry point, or write an experiment with servers(.., setup_complete = False)"
+            );
+        }
         let Some(Starting { obstacle, last_lines }) = self.starting.values().find(|it| !it.obstacle.is_empty()) else {
             return format!(
                 "{REFUSED}await_ready() has waited for {limit}; it is for hosts of servers(..) that are up"

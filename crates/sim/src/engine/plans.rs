@@ -49,6 +49,10 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
                 *peers = Peers::Numbers(Vec::new());
             }
         }
+        // Without this, a run that has failed during its final reads would complete before them.
+        if self.shards[0].director.as_ref().is_some_and(|director| director.is_in_final_reads()) {
+            plan.faults.push(Timed { at: Duration::from_nanos(self.scheduler.now() + 1), fault: Fault::Wait });
+        }
         plan
     }
 

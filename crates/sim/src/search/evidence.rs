@@ -12,6 +12,7 @@ use rumormill_core::property::{Evidence, Gap, label, labels};
 use rumormill_core::time::nanos;
 use serde::{Deserialize, Serialize};
 
+use super::assertions::{Assertions, NOTHING_CHECKED};
 use super::{Handlers, Operations, Runs};
 use crate::engine::Engine;
 use crate::event::Layout;
@@ -66,7 +67,8 @@ impl Assessment {
             Gap::NoSuccess => with_success == 0 || unrecovered > 0,
             _ => matches!(gap, Gap::NoRecovery | Gap::Undecided),
         };
-        self.gaps.iter().find(|it| is_decisive(it.gap) && !allowed.contains(&it.gap))
+        let mut gaps = self.gaps.iter().filter(|it| !allowed.contains(&it.gap));
+        gaps.find(|it| is_decisive(it.gap) || it.text.starts_with(NOTHING_CHECKED))
     }
 
     pub(crate) fn of<P: Simulable, F: Layout<P>>(run: &Engine<P, F>) -> Self {
@@ -77,6 +79,7 @@ impl Assessment {
         let is_own = |name: &&str| *name != RECOVERS && built_in.iter().all(|property| property.name != *name);
         let own: Vec<&str> = names.iter().copied().filter(is_own).collect();
         (summary.properties, summary.vacuous) = names.iter().partition(|name| witnessed.is_seen(name));
+        witnessed.assertions.report_to(&mut summary);
         let mut gaps = find_gaps(if own.is_empty() { &names } else { &own }, &summary, &witnessed);
         gaps.retain(|_| run.shards[0].activity.is_some());
         let has_nemesis = run.settings.plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Nemesis(_)));
@@ -137,6 +140,11 @@ pub(super) struct Witnessed {
     undecided: Option<String>,
     /// A run that was abandoned, as its description and its JSON.
     pub(super) storm: Option<(String, String)>,
+    #[serde(default)]
+    pub(super) assertions: Assertions,
+    /// A test command that was to close a run, and did not end.
+    #[serde(default)]
+    unfinished: Option<String>,
 }
 
 /// An owned version of [`Evidence`]. The variants are ordered from weakest to strongest.
@@ -160,6 +168,11 @@ impl Witnessed {
             };
             self.keep(name.into(), best);
         }
+        self.assertions.add(&run.shards[0].assertions);
+        if let Some(command) = run.shards[0].director.as_ref().and_then(|director| director.unfinished_command()) {
+            self.unfinished
+                .get_or_insert_with(|| format!("{command} did not end in a run of seed {}", run.settings.seed));
+        }
         if let Some((name, why)) = run.shards[0].monitor.as_ref().and_then(|monitor| monitor.undecided.first()) {
             let (name, seed) = (label(name), run.settings.seed);
             self.undecided.get_or_insert_with(|| format!("{name} is undecided in a run of seed {seed}: {why}"));
@@ -171,6 +184,8 @@ impl Witnessed {
         self.needs = self.needs.take().or(other.needs);
         self.undecided = self.undecided.take().or(other.undecided);
         self.storm = self.storm.take().or(other.storm);
+        self.assertions.add(&other.assertions);
+        self.unfinished = self.unfinished.take().or(other.unfinished);
     }
 
     fn keep(&mut self, name: String, best: Best) {
@@ -198,8 +213,13 @@ pub(super) fn find_gaps(names: &[&str], summary: &Summary, witnessed: &Witnessed
     let runs = summary.activity.runs;
     let operations = lack_of_operations(summary, witnessed);
     let operations = operations.or_else(|| lack_of_recovery(runs)).or_else(|| lack_of_stakes(runs));
-    let mut gaps: Vec<Inconclusive> =
-        [undecided, storm, operations, lack_of_commands(summary), idleness(summary)].into_iter().flatten().collect();
+    let unfinished = witnessed.unfinished.as_ref().map(|what| {
+        let advice = "Let it fail after a timeout of its own or, if it is only slow, raise `within`";
+        Inconclusive::new(Gap::NoRecovery, &format!("{what}, so that run was not checked. {advice}"))
+    });
+    let assertions = witnessed.assertions.lack().map(|text| Inconclusive::new(Gap::NoEvidence, &text));
+    let gaps = [undecided, storm, unfinished, operations, lack_of_commands(summary), idleness(summary), assertions];
+    let mut gaps: Vec<Inconclusive> = gaps.into_iter().flatten().collect();
     // Each of the other gaps explains a lack of evidence, so that the user has to allow only one.
     if gaps.iter().all(|it| it.gap == Gap::Storm) && !names.is_empty() && !names.iter().any(|it| witnessed.is_seen(it))
     {

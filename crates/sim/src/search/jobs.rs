@@ -215,7 +215,7 @@ impl Worker<'_> {
         let Some(()) = advance(&mut run, Instant::ZERO, &mut |_| {}, self.is_over) else { return Ok(()) };
         reseed(&mut run, &reseeding);
         // Invariants seldom fail long after the faults, so most of these runs leave out the settling period.
-        let is_cut_short = self.search.subject.has_invariants() && !variant.is_multiple_of(4) && !window.is_empty();
+        let is_cut_short = self.may_cut_short(&run) && !variant.is_multiple_of(4) && !window.is_empty();
         let end =
             Instant::from_nanos(if is_cut_short { window.end + (window.end - window.start) / 10 } else { u64::MAX });
         run.shards[0].event_limit = events_max;
@@ -245,6 +245,11 @@ impl Worker<'_> {
             output.failure = Some(Failed::of(&run, Some(Duration::ZERO)));
         }
         Ok(())
+    }
+
+    /// Whether a part of a run checks enough. A test template makes most of its checks when its commands end.
+    fn may_cut_short(&self, run: &CheckedEngine) -> bool {
+        self.search.subject.has_invariants() && !run.shards[0].director.as_ref().is_some_and(|it| it.has_template())
     }
 
     /// Returns a property that is a reason not to cut this run short. A history, for example, is checked only at the
@@ -333,8 +338,7 @@ impl Worker<'_> {
         let (hits, faulty_events) = (take_hits(run), run.events());
         // Checking liveness means running the branch to its end, which is expensive. If there are also invariants to
         // check, spend at most a quarter of the events on it.
-        let is_due = !self.search.subject.has_invariants()
-            || 4 * output.healing_events <= output.totals.events && rng.chance(0.25);
+        let is_due = !self.may_cut_short(run) || 4 * output.healing_events <= output.totals.events && rng.chance(0.25);
         let suspect = (!is_due).then(|| self.suspect(run, output)).flatten();
         if is_due || suspect.is_some() {
             run.shards[0].coverage = None;

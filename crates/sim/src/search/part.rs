@@ -156,6 +156,7 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() ->
             _ => summary.assertions.push((coverage.name, corpus.runs(item))),
         }
     }
+    witnessed.assertions.report_to(&mut summary);
     let finding = failure.and_then(|failure| match failure {
         Failed::Run(run) => {
             let community = search.settings_of(run.settings.seed).community;

@@ -3,12 +3,14 @@
 //! A candidate is accepted only if it fails in the same way, recovers from every fault that the original recovers from,
 //! and is still live without faults. This ensures that the shrunk run passes once the protocol is fixed.
 
+mod assertions;
 mod calls;
 mod coarse;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use rumormill_core::assertions::{ASSERTIONS, FAILS_AT};
 use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Latency, Nemesis, Peers, Plan, Timed};
 use rumormill_core::{Instant, Outcome, Value};
 
@@ -118,6 +120,12 @@ pub(super) fn cost(report: &Report) -> u64 {
     report.events.max(report.messages.sent) + report.faults + report.messages.bytes / 16 + 20
 }
 
+/// Returns the name of the program's assertion that has failed. Each counts as a property of its own.
+fn failed_assertion(report: &Report) -> Option<&str> {
+    let violation = report.violations.iter().find(|violation| violation.property == ASSERTIONS)?;
+    Some(violation.text.split_once(FAILS_AT)?.0)
+}
+
 /// The default of [`Search::smaller`].
 pub(super) fn smaller(settings: &Settings) -> Vec<Settings> {
     let with = |peers: u32, divisor: u64| {
@@ -190,7 +198,9 @@ impl Shrinker<'_> {
         self.needs_liveness = self.is_live_without_faults(&original);
         let has_hosts = self.search.subject.reuses_work();
         let is_rare = has_hosts && !self.search.subject.has_races && search_events > RARE_RUNS * self.report.events;
-        if is_rare {
+        if failed_assertion(&self.report).is_some() {
+            self.shrink_assertion(is_rare);
+        } else if is_rare {
             self.retry_smaller(RETRY_EVENTS.0);
         } else if !(has_hosts && self.retry_with_few_calls()) {
             self.retry_smaller(search_events.clamp(RETRY_EVENTS.0, RETRY_EVENTS.1));
@@ -258,6 +268,7 @@ impl Shrinker<'_> {
         report.outcome == self.report.outcome
             && report.refusal().is_none()
             && panic_location(report) == panic_location(&self.report)
+            && failed_assertion(report) == failed_assertion(&self.report)
             && self.property.as_ref().is_none_or(|wanted| violated.any(|name| name == wanted))
     }
 

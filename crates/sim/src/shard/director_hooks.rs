@@ -73,6 +73,15 @@ impl<P: Simulable, F: Layout<P>> RunView for Shard<P, F> {
             || self.cells.iter().any(|cell| cell.meta.is(AWAY | STOPPING))
     }
 
+    fn is_calm(&self, period: std::ops::Range<u64>) -> bool {
+        let end = |entry: &ScheduledFault| match &entry.fault {
+            Fault::Strike { strike, .. } => entry.at + strike.length().map_or(0, nanos),
+            _ => entry.end(),
+        };
+        let mut faults = self.timeline.iter().filter(|it| is_disturbance(&it.fault) && it.at <= self.shared.time_limit);
+        !faults.any(|it| it.at <= period.end && end(it) >= period.start) && !self.has_active_faults(period.start)
+    }
+
     fn is_pending(&self, time: u64, source: u32) -> bool {
         self.calendar.has_open(time, source)
     }

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use rumormill_core::assertions::ASSERTION;
 use rumormill_core::trace::Kind;
 use rumormill_core::{Measure, PeerId, Wire, time::nanos};
 
@@ -33,6 +34,9 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 let number = self.first + trigger.index as u32;
                 if observed.kind == Kind::Note && self.director.iter().any(|it| it.watches_note(&observed.name)) {
                     self.direct(|director, _| director.noted(trigger.time, number, &observed));
+                }
+                if observed.kind == Kind::Note && observed.name == ASSERTION {
+                    self.assertions.noted(&observed.text, observed.value);
                 }
                 if let Some(activity) = self.activity.as_mut().filter(|_| observed.kind == Kind::Note) {
                     activity.noted(number, &observed);

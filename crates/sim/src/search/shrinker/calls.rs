@@ -50,7 +50,7 @@ impl Shrinker<'_> {
     }
 
     /// Runs an adaptive plan with new random numbers, and accepts the run if it fails.
-    fn retry(&mut self, adaptive: &Settings) -> bool {
+    pub(super) fn retry(&mut self, adaptive: &Settings) -> bool {
         let reseeding = Reseeding { time: 0, seed: self.tries.into(), focus: None, has_episodes: false };
         let run = self.run(adaptive, Instant::MAX, |run| reseed(run, &reseeding));
         let plan = run.filter(|run| self.fails(&run.report())).map(|run| run.concrete_plan());

@@ -1,0 +1,56 @@
+//! The test template of one run: which commands it has, and how they become calls.
+//!
+//! The first command is part of the [start](super::readiness), [`Drivers`] take the place of clients, and a [`Closing`]
+//! command that of the final reads. Only the drivers' calls are in a concrete plan, so shrinking removes only those.
+
+mod closing;
+mod drivers;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use rumormill_core::Rng;
+use rumormill_core::coverage::hash;
+use rumormill_core::plan::Fault;
+use rumormill_core::plan::templates::{Command, Role};
+use serde_json::json;
+
+use super::one;
+pub(super) use closing::Closing;
+pub(super) use drivers::Drivers;
+
+/// The id of the call of the first command. Those of other calls begin at 1.
+pub(super) const FIRST_CALL: u64 = 0;
+
+#[derive(Clone)]
+pub(super) struct Template {
+    commands: Arc<[Command]>,
+    seed: u64,
+}
+
+impl Template {
+    /// Seeds take the templates in turn.
+    pub(super) fn choose(all: &[Command], seed: u64) -> Option<Self> {
+        let names: BTreeSet<&String> = all.iter().map(|command| &command.template).collect();
+        let name = names.iter().nth(seed.checked_rem(names.len() as u64)? as usize)?;
+        Some(Self { commands: all.iter().filter(|command| command.template == **name).cloned().collect(), seed })
+    }
+
+    /// Returns random numbers that depend on nothing but the run's seed, and so are the same in a concrete plan.
+    fn rng(&self, purpose: &str) -> Rng {
+        Rng::new(hash(&(purpose, self.seed)))
+    }
+
+    fn with_role(&self, is_wanted: impl Fn(Role) -> bool) -> Vec<Command> {
+        self.commands.iter().filter(|command| is_wanted(command.role)).cloned().collect()
+    }
+
+    pub(super) fn first(&self) -> Option<Command> {
+        self.rng("first").choose(&self.with_role(|role| role == Role::First)).cloned()
+    }
+}
+
+pub(super) fn call(command: &Command, id: u64) -> Fault {
+    let text = format!("#{id} {}", json!({ "f": command.name, "template": command.template }));
+    Fault::Request { peers: one(command.peer), text }
+}
