@@ -14,6 +14,7 @@ mod image;
 mod inode;
 mod journal;
 mod listing;
+mod mounts;
 mod overlay;
 mod paths;
 mod power_cut;
@@ -27,13 +28,15 @@ use crate::Errno;
 pub use contents::Contents;
 pub(crate) use contents::PAGE_BYTES;
 use durability::Disk;
-pub(crate) use image::Entry;
 use image::Image;
+pub(crate) use image::{Change, Entry};
 pub(crate) use inode::{Attributes, FileTime, Inode};
 pub use inode::{FileType, Owner};
 use journal::Event;
 pub use journal::Record;
 pub use listing::Listed;
+pub(crate) use mounts::volume_of;
+pub use mounts::{Mount, Volume};
 pub(crate) use overlay::NoLower;
 pub use overlay::{Lower, LowerFile};
 
@@ -63,6 +66,7 @@ pub struct FileSystem {
     disk: Disk,
     /// The nodes of the lower layer that have been looked up, and not changed.
     lower: BTreeMap<Node, Inode>,
+    mounts: mounts::Mounts,
     /// The host's user, who owns the files that it starts with.
     owner: Owner,
     /// The number of records so far.
@@ -86,6 +90,7 @@ impl FileSystem {
             current: Image::new(owner),
             disk: Disk::new(Image::new(owner)),
             lower: BTreeMap::new(),
+            mounts: Default::default(),
             owner,
             position: 0,
             journal_bytes: 0,
@@ -172,13 +177,18 @@ impl FileSystem {
         let contents: usize =
             self.current.nodes().into_iter().map(|node| self.inode(node).contents.memory_bytes()).sum();
         let inodes = 2 * self.current.len() + self.lower.len();
+        let contents = contents + self.mounts.volumes.bytes() as usize;
         // An unsynced write has its own data, and keeps what it has replaced.
         contents + 2 * self.disk.dirty_bytes as usize + 2 * inodes * size_of::<Inode>()
     }
 
     /// Returns a node of either layer. One that has been freed looks like an empty file without a name.
     pub(crate) fn inode(&self, node: Node) -> &Inode {
-        self.current.get(node).or_else(|| self.lower.get(&node)).unwrap_or(Inode::FREED)
+        self.known(node).unwrap_or(Inode::FREED)
+    }
+
+    fn known(&self, node: Node) -> Option<&Inode> {
+        self.current.get(node).or_else(|| self.lower.get(&node)).or_else(|| self.mounts.volumes.get(node))
     }
 
     /// Returns a directory's entries in the host's own layer, without `.` and `..`.
@@ -208,7 +218,8 @@ impl FileSystem {
     /// Returns a node and the directories above it. The count is bounded, because lost renames can leave a cycle.
     pub(crate) fn ancestors(&self, node: Node) -> impl Iterator<Item = Node> {
         let parent = |node: &Node| (*node != ROOT).then(|| self.inode(*node).parent());
-        std::iter::successors(Some(node), parent).take(self.current.len() + self.lower.len() + 1)
+        std::iter::successors(Some(node), parent)
+            .take(self.current.len() + self.lower.len() + self.mounts.volumes.len() + 1)
     }
 
     /// Returns the absolute path that a node was last given.

@@ -24,4 +24,4 @@ pub const MILLISECOND: u64 = 1_000_000;
 pub const SECOND: u64 = 1_000 * MILLISECOND;
 
 /// The date at which a run starts, 1 January 2025, as the time since 1970.
-const EPOCH: u64 = 1_735_689_600 * SECOND;
+pub const EPOCH: u64 = 1_735_689_600 * SECOND;

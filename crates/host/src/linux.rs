@@ -9,7 +9,9 @@
 mod abi;
 mod boot;
 mod calls;
+mod container;
 mod context;
+pub mod elf;
 mod file;
 mod guest;
 mod inspect;
@@ -17,6 +19,7 @@ mod memory;
 mod prelude;
 mod process;
 mod scheduler;
+mod sharing;
 mod signal;
 mod sites;
 mod socket;
@@ -39,12 +42,14 @@ use crate::driver::{Clocks, Effects, Input};
 use crate::fs::{FileSystem, Node};
 use crate::net::Network;
 pub use boot::{DISK_BYTES, HOME, InitialFile, JOB_STREAMS, Machine, Remains, Tenant};
+pub use container::Container;
 pub use file::DESCRIPTORS_PER_HOST;
 pub use guest::{
-    Call, ClockPage, Completion, Executable, Guest, Handler, MapRequest, NewThread, SharedMemory, Source, Spawn, Step,
-    Stop, Tracer,
+    Call, ClockPage, Completion, Executable, Guest, Handler, Layout, MapRequest, NewThread, SharedMemory, Source,
+    Spawn, Step, Stop, Tracer,
 };
 pub use process::{Exit, Heritage, Pid, Tid};
+pub use sharing::VolumeUpdate;
 pub use strace::Names;
 use table::Table;
 pub use time::{CLOCK_READ_MAX, JIFFY};
@@ -55,6 +60,11 @@ pub const SPLIT_WRITE: &str = "TCP splits a write";
 pub const DISK_FULL: &str = "the disk is full";
 /// The fault point at which a read or an `fsync` fails with `EIO`.
 pub const DISK_ERROR: &str = "the disk fails";
+
+/// What programs write to this file is not stored. The guest gets it at once, so that no fault or truncation loses it.
+pub const REPORT_FILE: &str = "/run/antithesis/sdk.jsonl";
+/// The stream with which it gets that.
+pub const REPORT_STREAM: u8 = 7;
 
 /// The most omissions that a host reports. Some name a path, so a program could cause any number.
 const OMISSIONS_MAX: usize = 32;
@@ -80,6 +90,7 @@ pub struct Kernel {
     inodes: Table<Node, vfs::ActiveInode>,
     timers: Table<time::TimerKey, time::Timer>,
     ipc: memory::Ipc,
+    sharing: sharing::Sharing,
     omissions: BTreeSet<String>,
     /// What the caller has yet to take.
     new_omissions: Vec<String>,
@@ -147,7 +158,7 @@ impl Kernel {
     /// Returns the monotonic time at which it must run again at the latest.
     #[must_use]
     pub fn deadline(&self) -> Option<u64> {
-        self.next_deadline().into_iter().chain(self.network.deadline()).min()
+        self.next_deadline().into_iter().chain(self.network.deadline()).chain(self.next_look_at_volumes()).min()
     }
 
     /// Whether all threads have ended.
@@ -182,6 +193,11 @@ impl Kernel {
     pub fn end_setup(&mut self) {
         self.sync();
         self.files.write_checkpoint();
+    }
+
+    fn is_report_file(&self, node: Node) -> bool {
+        let path = REPORT_FILE.as_bytes();
+        path.ends_with(self.files.inode(node).name()) && self.files.path_of(node) == path
     }
 
     /// Records a difference from a full Linux, which summaries and explanations then name.

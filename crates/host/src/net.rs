@@ -24,8 +24,8 @@ use rumormill_core::{Bytes, Rng};
 
 use crate::Errno;
 pub(crate) use address::BROADCAST;
-pub use address::address_of;
-use address::{host_of, unspecified};
+use address::unspecified;
+pub use address::{Addresses, address_of};
 pub use options::Options;
 pub(crate) use options::{DEFAULT_BUFFER, Tuning};
 use packet::Body;
@@ -46,6 +46,7 @@ pub struct Network {
     has_served: bool,
     host: u32,
     hosts: u32,
+    pub(crate) addresses: Addresses,
     /// The monotonic time in nanoseconds.
     now: u64,
     pub(crate) rng: Rng,
@@ -143,6 +144,7 @@ impl Network {
             has_served: false,
             host,
             hosts,
+            addresses: Addresses::default(),
             now: 0,
             rng,
             sockets: BTreeMap::new(),
@@ -198,7 +200,7 @@ impl Network {
     }
 
     fn is_own(&self, address: IpAddr) -> bool {
-        address.is_loopback() || host_of(address) == Some(self.host)
+        address.is_loopback() || self.addresses.host_of(address) == Some(self.host)
     }
 
     pub fn listen(&mut self, id: SocketId, backlog: usize) -> Result<(), Errno> {

@@ -18,7 +18,7 @@ impl FileSystem {
     pub(crate) fn add(&mut self, entry: Entry, mut inode: Inode) -> Node {
         self.copy_up(entry.0);
         inode.is_volatile = self.inode(entry.0).is_volatile;
-        let node = self.last_node + 1;
+        let node = self.next_node(entry.0);
         let text = format!("create {}", self.describe(&entry));
         let change = Change::Entries { node, is_directory: inode.is_directory(), removed: None, added: Some(entry) };
         let naming = Event::Change(change, text.clone(), self.now);
@@ -28,7 +28,7 @@ impl FileSystem {
 
     /// Creates a node that is in no directory. Its entry only describes it.
     pub(crate) fn add_unnamed(&mut self, inode: Inode) -> Node {
-        let node = self.last_node + 1;
+        let node = self.next_node(inode.parent());
         let text = format!("create {}", self.describe(&inode.entry));
         self.record(Event::Create(node, inode.into(), None), &text);
         node
@@ -59,6 +59,7 @@ impl FileSystem {
     pub(crate) fn release(&mut self, node: Node) {
         if self.inode(node).links == 0 {
             self.current.free(node);
+            self.mounts.volumes.free(node);
         }
     }
 

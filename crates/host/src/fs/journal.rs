@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::durability::{Disk, Unsynced};
 use super::image::{Change, Image};
-use super::{Contents, FileSystem, Inode, Node, Owner};
+use super::{Contents, FileSystem, Inode, Node, Owner, volume_of};
 
 /// A checkpoint replaces the journal once that exceeds twice the live data by this much.
 const JOURNAL_SLACK_BYTES: u64 = 128 << 20;
@@ -70,6 +70,21 @@ pub(super) enum Event {
     Checkpoint(Box<Checkpoint>),
     /// An `fsync` that began before this many of the unsynced changes, and so does not cover them.
     OvertakenSync(Node, usize),
+    /// An event of a [volume](super::Volume). Only its description is here, for sites and explanations.
+    InVolume,
+}
+
+impl Event {
+    /// Returns the one node that it is about.
+    fn subject(&self) -> Option<Node> {
+        match *self {
+            Self::Change(ref change, ..) => Some(change.subject()),
+            Self::Sync(node) => node,
+            Self::FailedSync(node) | Self::SyncRange(node, _) | Self::OvertakenSync(node, _) => Some(node),
+            Self::Create(node, ..) | Self::CopyUp(node, _) | Self::CopyContents(node, _) => Some(node),
+            Self::StrictPowerCut(_) | Self::PowerCut(_) | Self::Checkpoint(_) | Self::InVolume => None,
+        }
+    }
 }
 
 #[derive(Serialize, Deserialize)]
@@ -97,6 +112,11 @@ impl FileSystem {
 
     /// Adds an event to the journal, and applies it. Returns what a power cut has lost.
     pub(super) fn record(&mut self, event: Event, text: &str) -> Vec<String> {
+        if let Some(node) = event.subject().filter(|node| volume_of(*node).is_some()) {
+            self.append(&Event::InVolume, text, false);
+            self.record_in_volume(node, event);
+            return Vec::new();
+        }
         let is_awaited =
             !matches!(event, Event::Change(..) | Event::Create(..) | Event::CopyUp(..) | Event::CopyContents(..));
         self.append(&event, text, is_awaited);
@@ -203,6 +223,7 @@ impl FileSystem {
                 }
             }
             Event::Checkpoint(checkpoint) => self.restore(*checkpoint),
+            Event::InVolume => {}
         }
         Vec::new()
     }

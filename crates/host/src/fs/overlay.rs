@@ -27,6 +27,7 @@ pub trait Lower {
 }
 
 /// A node of the lower layer. It has nothing that depends on when or by whom the node was installed.
+#[derive(Clone, Hash)]
 pub enum LowerFile {
     /// A regular file.
     Regular {
@@ -41,6 +42,31 @@ pub enum LowerFile {
     Directory(u32),
     /// A symbolic link, with its target.
     SymbolicLink(Vec<u8>),
+}
+
+impl LowerFile {
+    pub(super) fn inode(&self, path: &[u8], owner: Owner) -> Inode {
+        let origin = Some(path.into());
+        match *self {
+            Self::Regular { mode, size, modified } => Inode {
+                contents: Contents::hole(size),
+                origin,
+                ..Inode::new(FileType::Regular, mode, owner, modified - FileTime::from(EPOCH))
+            },
+            Self::Directory(mode) => Inode { origin, ..Inode::new(FileType::Directory, mode, owner, 0) },
+            Self::SymbolicLink(ref target) => Inode::new(FileType::SymbolicLink, 0o777, owner, 0).pointing_to(target),
+        }
+    }
+
+    /// Returns its type.
+    #[must_use]
+    pub fn kind(&self) -> FileType {
+        match self {
+            Self::Regular { .. } => FileType::Regular,
+            Self::Directory(_) => FileType::Directory,
+            Self::SymbolicLink(_) => FileType::SymbolicLink,
+        }
+    }
 }
 
 /// An empty lower layer.
@@ -60,12 +86,12 @@ impl Lower for NoLower {
     }
 }
 
-fn join(directory: &[u8], name: &[u8]) -> Vec<u8> {
+pub(super) fn join(directory: &[u8], name: &[u8]) -> Vec<u8> {
     [directory.strip_suffix(b"/").unwrap_or(directory), b"/", name].concat()
 }
 
 /// The number depends only on the path, so it is the same in each life of the host.
-fn node_at(path: &[u8]) -> Node {
+pub(super) fn node_at(path: &[u8]) -> Node {
     FIRST_LOWER_NODE + hash(path) % FIRST_LOWER_NODE
 }
 
@@ -89,12 +115,15 @@ impl FileSystem {
 
     /// Looks a name up in both layers of a directory.
     pub(crate) fn child(&mut self, lower: &mut dyn Lower, directory: Node, name: &[u8]) -> Result<Option<Node>, Errno> {
+        let mounted = self.enter_mount(directory, name);
         let parent = self.inode(directory);
-        if let Some(node) = parent.entries.get(name) {
-            return Ok(Some(*node));
-        }
-        let Some(origin) = parent.origin.as_ref().filter(|_| !parent.hidden.contains(name)) else { return Ok(None) };
-        let path = join(origin, name);
+        let path = match (mounted, parent.entries.get(name), &parent.origin) {
+            (Some((_, node)), ..) if self.known(node).is_some() => return Ok(Some(node)),
+            (Some((path, _)), ..) => path,
+            (None, Some(node), _) => return Ok(Some(*node)),
+            (None, None, Some(origin)) if !parent.hidden.contains(name) => join(origin, name),
+            (None, None, _) => return Ok(None),
+        };
         let node = node_at(&path);
         if self.lower.contains_key(&node) {
             return Ok(Some(node));
@@ -105,17 +134,7 @@ impl FileSystem {
         };
         // The ordinary user owns everything, so that a server can use its package's folders without any privilege.
         let owner = if self.owner == Owner::ROOT { owner } else { self.owner };
-        let inode = match file {
-            LowerFile::Regular { mode, size, modified } => Inode {
-                contents: Contents::hole(size),
-                origin: Some(path),
-                ..Inode::new(FileType::Regular, mode, owner, modified - FileTime::from(EPOCH))
-            },
-            LowerFile::Directory(mode) => {
-                Inode { origin: Some(path), ..Inode::new(FileType::Directory, mode, owner, 0) }
-            }
-            LowerFile::SymbolicLink(target) => Inode::new(FileType::SymbolicLink, 0o777, owner, 0).pointing_to(&target),
-        };
+        let inode = file.inode(&path, owner);
         let is_volatile = parent.is_volatile;
         self.lower.insert(node, Inode { links: 1, entry: (directory, name.into()), is_volatile, ..inode });
         Ok(Some(node))
@@ -134,6 +153,9 @@ impl FileSystem {
             }
         }
         entries.extend(inode.entries.iter().map(|(name, node)| (name.clone(), (*node, self.inode(*node).kind))));
+        for (mount, name, node) in self.mounts_in(directory) {
+            entries.extend(lower.describe(&mount.path).map(|(file, _)| (name.into(), (node, file.kind()))));
+        }
         entries
     }
 

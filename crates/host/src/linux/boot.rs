@@ -8,10 +8,10 @@ use rumormill_core::Rng;
 use super::prelude::*;
 use super::process::{Process, Thread};
 use super::scheduler::{Jitter, Scheduler};
-use super::{Guest, NewThread};
+use super::{Container, Guest, NewThread};
 use crate::driver::{Boot, Clocks};
 use crate::fs::{FileSystem, Owner, ROOT, Record};
-use crate::net::Network;
+use crate::net::{Addresses, Network};
 
 /// The folder in which a whole program starts.
 pub const HOME: &str = "/host";
@@ -63,6 +63,10 @@ pub enum Tenant {
         is_root: bool,
         /// Whether threads are sometimes late, as on a busy machine, and epoll lists ready files in any order.
         has_jitter: bool,
+        /// Set if the lower layer is an image, which then has all files. `is_root` must be set too.
+        container: Option<Arc<Container>>,
+        /// The addresses of all hosts.
+        addresses: Addresses,
     },
     /// Threads in a real process that all hosts share. They have no children, signal handlers or mapped files.
     Threads {
@@ -91,12 +95,19 @@ impl Machine {
         matches!(self.tenant, Tenant::Programs { .. })
     }
 
+    pub(super) fn container(&self) -> Option<Arc<Container>> {
+        if let Tenant::Programs { container, .. } = &self.tenant { container.clone() } else { None }
+    }
+
     fn owner(&self) -> Owner {
         if matches!(self.tenant, Tenant::Programs { is_root: true, .. }) { Owner::ROOT } else { Owner::USER }
     }
 
     fn initial_files(&self, boot: &Boot) -> FileSystem {
         let model = boot.situation.file_system;
+        if let Some(container) = self.container() {
+            return container.initial_files(model);
+        }
         let Tenant::Programs { files, copies, .. } = &self.tenant else {
             return FileSystem::new(&[], self.owner(), model);
         };
@@ -150,6 +161,7 @@ impl Kernel {
             inodes: Table::default(),
             timers: Table::default(),
             ipc: Default::default(),
+            sharing: Default::default(),
             omissions: BTreeSet::new(),
             new_omissions: Vec::new(),
             losses,
@@ -157,6 +169,9 @@ impl Kernel {
             refusal: remains.refusal,
             call_log: None,
         };
+        if let Tenant::Programs { addresses, .. } = &kernel.machine.tenant {
+            kernel.network.addresses = addresses.clone();
+        }
         if let Tenant::Programs { has_jitter: true, .. } = kernel.machine.tenant {
             kernel.scheduler.jitter = Some(Jitter::draw(&mut rng));
         }
@@ -219,7 +234,12 @@ impl Kernel {
     ) -> Result<(), Errno> {
         let bytes = |words: &[String]| words.iter().map(|word| word.as_bytes().to_vec()).collect::<Vec<_>>();
         let mut cx = Context::new(self, guest, pid, pid);
-        let path = command.first().ok_or(ENOENT)?.as_bytes();
+        let mut path = command.first().ok_or(ENOENT)?.clone();
+        if let Some(container) = cx.kernel.machine.container() {
+            cx.enter(&container).map_err(Error::errno)?;
+            path = cx.search_path(&path, environment).map_err(Error::errno)?;
+        }
+        let path = path.as_bytes();
         let place = cx.find(Fd::HERE, path, AtFlags::empty());
         place.and_then(|place| cx.exec(place, path, bytes(command), bytes(environment))).map_err(Error::errno)
     }

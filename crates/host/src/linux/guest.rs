@@ -187,6 +187,8 @@ pub struct Spawn {
 pub struct Executable {
     /// Where its bytes are.
     pub source: Source,
+    /// Set if the real kernel would look for the dynamic loader in another root.
+    pub layout: Option<Layout>,
     /// The path that the caller has named, for `AT_EXECFN`.
     pub path: Vec<u8>,
     /// Its arguments, starting with its name.
@@ -197,6 +199,19 @@ pub struct Executable {
     pub random: Vec<u8>,
     /// The types and values of further entries that replace those of the auxiliary vector.
     pub auxiliary: Vec<(u64, u64)>,
+}
+
+/// What the real kernel reads of an executable before it maps it.
+#[derive(Clone, Hash)]
+pub struct Layout {
+    /// The size of the file.
+    pub size: u64,
+    /// The ELF header.
+    pub header: super::elf::Header,
+    /// The program headers.
+    pub segments: Vec<super::elf::Segment>,
+    /// The dynamic loader, if the program has one.
+    pub loader: Option<Source>,
 }
 
 /// A call of a signal handler.

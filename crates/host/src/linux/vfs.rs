@@ -61,7 +61,7 @@ impl Kernel {
         }
     }
 
-    fn free_if_unused(&mut self, node: Node) {
+    pub(super) fn free_if_unused(&mut self, node: Node) {
         if self.files.inode(node).links == 0 && !self.inodes.contains_key(&node) {
             self.announce_to_self(node, Changes::IN_DELETE_SELF);
             self.files.release(node);
@@ -89,13 +89,20 @@ impl Context<'_> {
         ensure(Access::from_bits_truncate(granted).contains(wanted), EACCES)
     }
 
+    /// Nobody changes a read-only mount, not even root.
+    fn check_mount(&self, node: Node, wanted: Access) -> Result {
+        ensure(!wanted.contains(Access::W_OK) || !self.kernel.files.is_read_only(node), libc::EROFS)
+    }
+
     pub fn check_access(&self, node: Node, wanted: Access) -> Result {
+        self.check_mount(node, wanted)?;
         let inode = self.kernel.files.inode(node);
         let mode = status::type_bits(inode.kind) | inode.attributes.mode;
         self.check_mode(mode, inode.attributes.owner, wanted, self.credentials().effective())
     }
 
     pub fn check_place(&self, place: &Place, wanted: Access, asker: Owner) -> Result {
+        place.node().map_or(Ok(()), |node| self.check_mount(node, wanted))?;
         let abi::Stat { mode, user, group, .. } = self.status(place)?;
         self.check_mode(mode, Owner { user, group }, wanted, asker)
     }

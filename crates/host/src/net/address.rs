@@ -1,22 +1,46 @@
 //! The addresses of hosts. Host number 1 is `10.0.0.1` and `fd00::1`.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::sync::Arc;
 
 const FIRST_V4: u32 = 10 << 24;
 const FIRST_V6: u128 = 0xfd << 120;
 
-/// Returns a host's IPv4 or IPv6 address.
+/// The IPv4 addresses of all hosts, if some have chosen theirs.
+#[derive(Clone, Default, Hash)]
+pub struct Addresses(Arc<[Ipv4Addr]>);
+
+impl Addresses {
+    /// A host without a choice gets a free address after the lowest chosen one, so that it is in the same subnet.
+    #[must_use]
+    pub fn new(chosen: &[Option<Ipv4Addr>]) -> Self {
+        let Some(lowest) = chosen.iter().flatten().min() else { return Self::default() };
+        let later = (1..).map(|step| Ipv4Addr::from_bits(lowest.to_bits().wrapping_add(step)));
+        let mut free = later.filter(|address| !chosen.contains(&Some(*address)));
+        Self(chosen.iter().filter_map(|choice| choice.or_else(|| free.next())).collect())
+    }
+
+    /// Returns a host's IPv4 or IPv6 address.
+    #[must_use]
+    pub fn of(&self, host: u32, is_v6: bool) -> IpAddr {
+        let chosen = self.0.get(host.wrapping_sub(1) as usize).filter(|_| !is_v6);
+        chosen.map_or_else(|| address_of(host, is_v6), |address| (*address).into())
+    }
+
+    /// Returns the number that a host with this address would have.
+    pub(super) fn host_of(&self, address: IpAddr) -> Option<u32> {
+        match address {
+            IpAddr::V4(address) if self.0.is_empty() => u32::from(address).checked_sub(FIRST_V4),
+            IpAddr::V4(address) => self.0.iter().position(|it| *it == address).map(|index| index as u32 + 1),
+            IpAddr::V6(address) => u128::from(address).checked_sub(FIRST_V6)?.try_into().ok(),
+        }
+    }
+}
+
+/// Returns a host's default IPv4 or IPv6 address.
 #[must_use]
 pub fn address_of(host: u32, is_v6: bool) -> IpAddr {
     if is_v6 { Ipv6Addr::from(FIRST_V6 + u128::from(host)).into() } else { Ipv4Addr::from(FIRST_V4 + host).into() }
-}
-
-/// Returns the number that a host with this address would have.
-pub(super) fn host_of(address: IpAddr) -> Option<u32> {
-    match address {
-        IpAddr::V4(address) => u32::from(address).checked_sub(FIRST_V4),
-        IpAddr::V6(address) => u128::from(address).checked_sub(FIRST_V6)?.try_into().ok(),
-    }
 }
 
 pub(super) fn loopback(is_v6: bool) -> IpAddr {

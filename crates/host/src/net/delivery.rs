@@ -2,7 +2,6 @@
 
 use std::net::SocketAddr;
 
-use super::address::{address_of, host_of};
 use super::packet::{Body, Flag, Marks, Packet, Segment};
 use super::tcp::{Connection, State};
 use super::{Datagram, Kind, Network, Owner, Socket, SocketId, Tuning, Wake};
@@ -36,8 +35,8 @@ impl Network {
 
     /// Handles a packet from another host.
     pub fn receive(&mut self, host: u32, Packet { is_v6, source_port, destination_port, body }: Packet) {
-        let from = (address_of(host, is_v6), source_port).into();
-        self.deliver(from, (address_of(self.host, is_v6), destination_port).into(), body);
+        let from = (self.addresses.of(host, is_v6), source_port).into();
+        self.deliver(from, (self.addresses.of(self.host, is_v6), destination_port).into(), body);
     }
 
     /// Moves what connections have to send to the outbox. `splits` decides whether to cut new data into two segments.
@@ -75,7 +74,7 @@ impl Network {
     }
 
     pub(super) fn emit(&mut self, from: SocketAddr, to: SocketAddr, body: Body) {
-        match host_of(to.ip()).filter(|_| !self.is_own(to.ip())) {
+        match self.addresses.host_of(to.ip()).filter(|_| !self.is_own(to.ip())) {
             Some(host) => self.emit_to(host, from, to, body),
             None => self.looped.push_back((from, to, body)),
         }
@@ -189,7 +188,7 @@ mod tests {
     fn old_duplicates_do_not_open_a_connection_again() {
         let [mut client, mut server] = [1, 2].map(|host| Network::new(host, 2, Rng::new(host.into())));
         let (socket, listener) = (client.socket(false, true), server.socket(false, true));
-        let address = (address_of(2, false), 80).into();
+        let address = (crate::net::address_of(2, false), 80).into();
         server.bind(listener, address).and(server.listen(listener, 8)).unwrap();
         assert_eq!(client.connect(socket, address), Err(libc::EINPROGRESS));
         let mut sent = exchange(&mut client, &mut server);

@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use libc::{EACCES, EADDRINUSE, EADDRNOTAVAIL, EINVAL, ENETUNREACH};
 
-use super::address::{address_of, host_of, is_broadcast, is_group, loopback, unspecified};
+use super::address::{is_broadcast, is_group, loopback, unspecified};
 use super::tcp::State;
 use super::{Kind, Network, Owner, Socket, SocketId};
 use crate::{Errno, SECOND};
@@ -117,7 +117,7 @@ impl Network {
 
     /// Whether an address is that of one host of the run.
     pub(super) fn is_reachable(&self, address: IpAddr) -> bool {
-        let is_host = host_of(address).is_some_and(|host| (1..=self.hosts).contains(&host));
+        let is_host = self.addresses.host_of(address).is_some_and(|host| (1..=self.hosts).contains(&host));
         is_host || address.is_unspecified() || address.is_loopback()
     }
 
@@ -132,7 +132,7 @@ impl Network {
         let mut from = self.bind_if_unbound(id)?;
         if from.ip().is_unspecified() || is_group(from.ip()) {
             let is_v6 = to.is_ipv6();
-            from.set_ip(if to.ip().is_loopback() { loopback(is_v6) } else { address_of(self.host, is_v6) });
+            from.set_ip(if to.ip().is_loopback() { loopback(is_v6) } else { self.addresses.of(self.host, is_v6) });
         }
         match from {
             _ if from.is_ipv6() != to.is_ipv6() || !self.is_own(from.ip()) => Err(ENETUNREACH),

@@ -108,6 +108,10 @@ impl Kernel {
         }
     }
 
+    pub(in crate::linux) fn watched_nodes(&self) -> impl Iterator<Item = Node> {
+        self.open.inotifies.values().flat_map(|inotify| inotify.watches.keys().copied())
+    }
+
     /// Returns `IN_ISDIR` for a directory.
     pub(in crate::linux) fn directory_mark(&self, node: Node) -> Changes {
         if self.files.inode(node).is_directory() { Changes::IN_ISDIR } else { Changes::empty() }
@@ -143,6 +147,9 @@ impl Kernel {
     }
 
     pub(super) fn announce_close(&mut self, node: Node, flags: OpenFlags) {
+        if flags.writes() && self.files.shared_volume_of(node).is_some() {
+            self.sharing.closed.push(node);
+        }
         if !flags.contains(OpenFlags::O_PATH) {
             self.announce(node, if flags.writes() { Changes::IN_CLOSE_WRITE } else { Changes::IN_CLOSE_NOWRITE });
         }

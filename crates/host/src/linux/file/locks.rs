@@ -5,6 +5,7 @@ use std::ops::Range;
 use rumormill_core::coverage::hash;
 
 use super::Description;
+use crate::fs::volume_of;
 use crate::linux::abi::RecordLock;
 use crate::linux::prelude::*;
 use crate::linux::vfs::Place;
@@ -23,6 +24,26 @@ pub enum Holder {
     Description(FileId),
     /// The same with `flock`, whose locks conflict only with each other.
     Flock(FileId),
+    /// Something on another host that mounts the file's volume.
+    Host {
+        number: u32,
+        is_flock: bool,
+    },
+}
+
+impl Holder {
+    fn is_flock(self) -> bool {
+        matches!(self, Self::Flock(_) | Self::Host { is_flock: true, .. })
+    }
+}
+
+/// A lock as the other hosts of a volume know it.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub struct SharedLock {
+    node: Node,
+    range: Range<usize>,
+    is_exclusive: bool,
+    is_flock: bool,
 }
 
 /// An inode. Devices, pipes and sockets have one too, although it is on no disk.
@@ -46,7 +67,7 @@ impl Locks {
     fn conflict(&self, wanted: &Lock) -> Option<Lock> {
         let conflicts = |held: &&Lock| {
             held.holder != wanted.holder
-                && matches!(held.holder, Holder::Flock(_)) == matches!(wanted.holder, Holder::Flock(_))
+                && held.holder.is_flock() == wanted.holder.is_flock()
                 && (held.is_exclusive || wanted.is_exclusive)
                 && held.range.start < wanted.range.end
                 && wanted.range.start < held.range.end
@@ -105,6 +126,38 @@ impl Kernel {
     pub(super) fn release_locks_of_file(&mut self, file: FileId) {
         for holder in [Holder::Description(file), Holder::Flock(file)] {
             self.unlock(self.lockable(file), holder, &(0..NO_END));
+        }
+    }
+
+    fn locks_in(&self, volume: u32) -> impl Iterator<Item = (Node, &Lock)> {
+        let nodes = self.open.locks.iter().filter_map(move |(inode, locks)| match *inode {
+            Lockable::Node(node) if volume_of(node) == Some(volume) => Some((node, locks)),
+            _ => None,
+        });
+        nodes.flat_map(|(node, locks)| locks.0.iter().map(move |lock| (node, lock)))
+    }
+
+    pub(in crate::linux) fn own_locks_in(&self, volume: u32) -> Vec<SharedLock> {
+        let own = self.locks_in(volume).filter(|(_, lock)| !matches!(lock.holder, Holder::Host { .. }));
+        let shared = |(node, lock): (Node, &Lock)| SharedLock {
+            node,
+            range: lock.range.clone(),
+            is_exclusive: lock.is_exclusive,
+            is_flock: lock.holder.is_flock(),
+        };
+        own.map(shared).collect()
+    }
+
+    /// Replaces the locks that another host holds in a volume.
+    pub(in crate::linux) fn set_locks_of(&mut self, host: u32, volume: u32, locks: &[SharedLock]) {
+        for (node, holder) in Vec::from_iter(self.locks_in(volume).map(|(node, lock)| (node, lock.holder))) {
+            if matches!(holder, Holder::Host { number, .. } if number == host) {
+                self.unlock(Lockable::Node(node), holder, &(0..NO_END));
+            }
+        }
+        for SharedLock { node, range, is_exclusive, is_flock } in locks.iter().cloned() {
+            let lock = Lock { holder: Holder::Host { number: host, is_flock }, range, is_exclusive };
+            self.open.locks.entry(Lockable::Node(node)).or_default().0.push(lock);
         }
     }
 

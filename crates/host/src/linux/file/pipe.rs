@@ -257,6 +257,7 @@ impl Kernel {
 impl Context<'_> {
     /// fifo(7): an end waits for the other. Without blocking, a reader goes ahead and a writer fails.
     pub fn open_fifo(&mut self, node: Node, flags: OpenFlags) -> Result<File> {
+        self.kernel.check_not_foreign(node)?;
         let file = self.kernel.open_pipe(PipeId::Fifo(node), flags);
         self.await_partner(file)
     }

@@ -36,6 +36,10 @@ impl Operations for Regular {
         if data.is_empty() {
             return Ok(0);
         }
+        if cx.kernel.is_report_file(node) {
+            cx.guest.output(crate::linux::REPORT_STREAM, data);
+            return Ok(data.len());
+        }
         // pwrite(2) lists as a bug that `O_APPEND` overrides the offset.
         let size = cx.kernel.size_of(node);
         let start = if file.flags.contains(OpenFlags::O_APPEND) { size } else { cx.kernel.start_of(file, offset) };
@@ -138,7 +142,7 @@ impl Context<'_> {
     /// Prepares for changes of a file's contents. A real file is copied to the host's own layer.
     pub fn make_writable(&mut self, node: Node) -> Result {
         self.kernel.check_not_running(node)?;
-        if self.kernel.files.inode(node).origin.is_some() {
+        if self.kernel.files.inode(node).origin.is_some() && !self.kernel.is_report_file(node) {
             self.check_space(self.kernel.size_of(node) as u64)?;
             self.kernel.files.copy_contents(lower_of(self.guest), node)?;
         }

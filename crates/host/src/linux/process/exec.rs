@@ -101,10 +101,9 @@ impl Context<'_> {
         environment: Vec<Vec<u8>>,
     ) -> Result {
         let node = self.find_executable(place, path, &mut arguments)?;
-        // The real kernel would take the dynamic loader from outside the new root.
-        if self.process().root != Place::Node(ROOT) {
-            return refuse("execve after chroot");
-        }
+        // The real kernel would take the dynamic loader from the real root.
+        let has_own_root = self.kernel.machine.container().is_some() || self.process().root != Place::Node(ROOT);
+        let (layout, loader) = has_own_root.then(|| self.read_layout(node)).transpose()?.unzip();
         let mut ids = self.credentials().clone();
         let may_gain = !self.process().settings.has_no_new_privileges;
         ids.execute(may_gain.then_some(&self.kernel.files.inode(node).attributes));
@@ -119,9 +118,12 @@ impl Context<'_> {
         let tid = self.tid;
         self.with_source(node, |tracer, source| {
             let environment = environment.clone();
-            tracer.exec(tid, &Executable { source, path: path.into(), arguments, environment, random, auxiliary })
+            tracer
+                .exec(tid, &Executable { source, layout, path: path.into(), arguments, environment, random, auxiliary })
         })?;
-        self.kernel.drop_unused_memory(self.guest, node);
+        for node in loader.flatten().into_iter().chain([node]) {
+            self.kernel.drop_unused_memory(self.guest, node);
+        }
         let name = path.rsplit(|byte| *byte == b'/').next().unwrap_or(path);
         self.process_mut().credentials = ids;
         self.reset_for(Program { file: Some(Place::Node(node)), environment }, name);

@@ -57,6 +57,12 @@ impl Exit {
         self.signal().map_or(WEXITSTATUS(self.status), |signal| 128 + signal)
     }
 
+    /// Whether it is the process that the host started with.
+    #[must_use]
+    pub fn is_of_command(self) -> bool {
+        self.is_first
+    }
+
     /// Whether it is the process that the host started with, and has not exited with the code 0.
     #[must_use]
     pub fn fails_the_command(self) -> bool {
@@ -235,6 +241,13 @@ impl Kernel {
     pub(in crate::linux) fn kill_all(&mut self, guest: &mut dyn Guest) -> Result<(), Stop> {
         // The status is 0, because it is not the program that has failed.
         self.processes.keys_where(|_| true).into_iter().try_for_each(|pid| self.end_process(guest, pid, 0))
+    }
+
+    /// Ends a job's process, and all others of its session.
+    pub fn kill_job(&mut self, guest: &mut dyn Guest, job: Pid) {
+        for pid in self.processes.keys_where(|process| process.session == job) {
+            _ = self.end_process(guest, pid, libc::SIGKILL);
+        }
     }
 
     /// Sends a signal to the process of the host's command or, if that has ended, to the daemons that it has left.

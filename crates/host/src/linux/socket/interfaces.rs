@@ -7,7 +7,7 @@ use libc::{IFF_BROADCAST, IFF_LOOPBACK, IFF_LOWER_UP, IFF_MULTICAST, IFF_RUNNING
 use super::{inet, integer};
 use crate::linux::abi::{InterfaceList, InterfaceRequest};
 use crate::linux::prelude::*;
-use crate::net::{BROADCAST, address_of};
+use crate::net::BROADCAST;
 
 pub const LOOPBACK_INDEX: u32 = 1;
 pub const ETHERNET_MTU: u32 = 1500;
@@ -32,7 +32,9 @@ pub struct Interface {
 }
 
 pub fn all(kernel: &Kernel) -> [Interface; 2] {
-    let [IpAddr::V4(v4), IpAddr::V6(v6)] = [false, true].map(|is_v6| address_of(kernel.machine.number, is_v6)) else {
+    let [IpAddr::V4(v4), IpAddr::V6(v6)] =
+        [false, true].map(|is_v6| kernel.network.addresses.of(kernel.machine.number, is_v6))
+    else {
         unreachable!("a host has an address of each version");
     };
     let [a, b, c, d] = v4.octets();

@@ -128,6 +128,7 @@ impl Unix {
             name @ [0, ..] => Binding::Abstract(name.into(), self.style),
             path => {
                 let node = cx.find(Fd::HERE, path, AtFlags::empty())?.node().ok_or(ECONNREFUSED)?;
+                cx.kernel.check_not_foreign(node)?;
                 cx.check_access(node, Access::W_OK)?;
                 Binding::Node(node)
             }

@@ -49,6 +49,7 @@ fn set_mode(cx: &mut Context<'_>, place: &Place, mut mode: u32) -> Result {
     {
         mode &= !S_ISGID;
     }
+    cx.check_mount(node, Access::W_OK)?;
     cx.set_attributes(node, "mode", &|it| it.mode = mode & PERMISSION_BITS);
     Ok(())
 }
@@ -76,6 +77,7 @@ fn set_owner(cx: &mut Context<'_>, place: &Place, user: u32, group: u32) -> Resu
     let is_within_rights = new.user == old.user && (new.group == old.group || cx.credentials().is_in_group(new.group));
     ensure(cx.can(Capability::CHOWN) || [user, group] == [UNCHANGED; 2] || cx.owns(node) && is_within_rights, EPERM)?;
     let cleared = if inode.is_directory() { 0 } else { set_id_bits(mode) };
+    cx.check_mount(node, Access::W_OK)?;
     cx.set_attributes(node, "owner", &|it| {
         it.owner = new;
         it.mode &= !cleared;
@@ -116,6 +118,7 @@ fn set_times(cx: &mut Context<'_>, directory: Fd, path: Text, times: Option<[Tim
         ensure(times.iter().all(|time| time.nanoseconds == UTIME_NOW), EPERM)?;
         cx.check_access(node, Access::W_OK)?;
     }
+    cx.check_mount(node, Access::W_OK)?;
     cx.set_attributes(node, "times", &|it| {
         it.accessed = accessed.unwrap_or(it.accessed);
         it.modified = modified.unwrap_or(it.modified);

@@ -73,6 +73,7 @@ fn set(cx: &mut Context<'_>, subject: Subject, name: Text, value: Address, size:
         None => ensure(!flags.contains(SetFlags::XATTR_REPLACE), ENODATA)?,
     }
     ensure(all.iter().map(|(name, value)| name.len() + value.len()).sum::<usize>() <= TOTAL_BYTES_MAX, ENOSPC)?;
+    cx.check_mount(node, Access::W_OK)?;
     cx.set_attributes(node, "extended attributes", &|it| it.extended.clone_from(&all));
     Ok(())
 }
@@ -80,6 +81,7 @@ fn set(cx: &mut Context<'_>, subject: Subject, name: Text, value: Address, size:
 fn remove(cx: &mut Context<'_>, subject: Subject, name: Text) -> Result {
     let (node, name) = subject.attribute(cx, name, Access::W_OK)?;
     ensure(cx.kernel.files.inode(node).attributes.extended.contains_key(&name), ENODATA)?;
+    cx.check_mount(node, Access::W_OK)?;
     cx.set_attributes(node, "extended attributes", &|it| _ = it.extended.remove(&name));
     Ok(())
 }

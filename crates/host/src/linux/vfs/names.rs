@@ -55,12 +55,14 @@ impl Context<'_> {
     /// In a directory with the sticky bit, only the owner of the directory or of the node may remove an entry.
     fn check_unlinking(&self, directory: &Place, node: Node) -> Result {
         let directory = self.changeable_directory(directory)?;
+        ensure(self.kernel.files.mount_root(node) != Some(node), EBUSY)?;
         let is_sticky = self.kernel.files.inode(directory).attributes.mode & S_ISVTX != 0;
         ensure(!is_sticky || self.owns(directory) || self.owns(node), EPERM)
     }
 
     fn check_same_device(&self, one: Node, other: Node) -> Result {
-        ensure(self.kernel.files.inode(one).is_volatile == self.kernel.files.inode(other).is_volatile, EXDEV)
+        let device = |node| (self.kernel.files.inode(node).is_volatile, self.kernel.files.mount_root(node));
+        ensure(device(one) == device(other), EXDEV)
     }
 
     fn after_unlinking(&mut self, node: Node) {

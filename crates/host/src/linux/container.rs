@@ -1,0 +1,65 @@
+//! What differs for a host whose lower layer is an image: its first files, and how its commands start.
+
+use rumormill_core::plan::FileSystemModel;
+
+use super::prelude::*;
+use super::process::credentials::Credentials;
+use super::vfs::{Access, Place};
+use crate::fs::{FileSystem, Mount, Owner};
+
+/// The settings of a container's processes, as in the OCI Runtime Specification.
+#[derive(Clone)]
+pub struct Container {
+    /// Who runs its commands.
+    pub user: Owner,
+    /// That user's further groups.
+    pub groups: Vec<u32>,
+    /// The working directory, which exists in the lower layer.
+    pub directory: String,
+    /// Its volumes and bind mounts.
+    pub mounts: Vec<Mount>,
+}
+
+impl Container {
+    pub(super) fn initial_files(&self, model: Option<FileSystemModel>) -> FileSystem {
+        let mut files = FileSystem::new(&[("/run/shm/".into(), String::new())], Owner::ROOT, model);
+        for path in ["/", "/run", "/tmp"] {
+            files.merge(path);
+        }
+        files.prepare("/run/shm", |inode| {
+            inode.is_volatile = true;
+            inode.attributes.mode = 0o1777;
+        });
+        self.mounts.iter().for_each(|mount| files.add_mount(mount.clone()));
+        files
+    }
+}
+
+impl Context<'_> {
+    /// Gives a new process of root the container's directory and user.
+    pub(super) fn enter(&mut self, container: &Container) -> Result {
+        let directory = self.find(Fd::HERE, container.directory.as_bytes(), AtFlags::empty())?;
+        self.kernel.hold(&directory);
+        let former = std::mem::replace(&mut self.process_mut().directory, directory);
+        self.kernel.let_go(&former);
+        let mut credentials = Credentials::new(container.user);
+        credentials.groups.extend(&container.groups);
+        self.process_mut().credentials = credentials;
+        Ok(())
+    }
+
+    /// Returns the path of a program as execvp(3) finds it.
+    pub(super) fn search_path(&mut self, name: &str, environment: &[String]) -> Result<String> {
+        if name.contains('/') {
+            return Ok(name.into());
+        }
+        let folders = environment.iter().find_map(|variable| variable.strip_prefix("PATH=")).unwrap_or_default();
+        let is_program = |path: &String| match self.find(Fd::HERE, path.as_bytes(), AtFlags::empty()) {
+            Ok(Place::Node(node)) => {
+                !self.kernel.files.inode(node).is_directory() && self.check_access(node, Access::X_OK).is_ok()
+            }
+            _ => false,
+        };
+        Ok(folders.split(':').map(|folder| format!("{folder}/{name}")).find(is_program).ok_or(ENOENT)?)
+    }
+}
