@@ -2,7 +2,7 @@
 
 use crate::support::{folder, run};
 
-const COMMANDS: &str = "lab,list,run,explore,collect,merge,check,maelstrom,maelstrom test,show,logs,debug,replay,branch,compare,reproduce,export,chart,new,completions,movies,store,\
+const COMMANDS: &str = "lab,list,run,explore,collect,merge,check,maelstrom,maelstrom test,show,logs,debug,images,replay,branch,compare,reproduce,export,chart,new,completions,movies,store,\
                         store up,store init,store serve,store add,store remove,store evict,store status,store backup,store restore,store replica,store frontend,ring,ring node,ring leave,ring backup,ring restore,\
                         ring put,ring get,ring sync,ring trash,ring trash list,ring trash restore,ring map,ring share,ring shared,ring unshare,ring delete,ring gc,ring lookup,ring peers,ring size,ring invite,ring revoke,ring watch,tracker,overlay,overlay node,\
                         overlay nodes,overlay explain,overlay forward,overlay forwards,overlay unforward,snoop,lan,keygen,\

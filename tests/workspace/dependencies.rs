@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::code::{files, root};
 
 /// The workbench's crates, and which of the others each may depend on.
-const WORKBENCH: [(&str, &[&str]); 16] = [
+const WORKBENCH: [(&str, &[&str]); 18] = [
     ("core", &[]),
     ("check", &["core"]),
     ("sim", &["core", "check"]),
@@ -18,14 +18,16 @@ const WORKBENCH: [(&str, &[&str]); 16] = [
     ("tokio", &["assert", "core", "check", "sim", "host", "programs"]),
     ("fs", &[]),
     ("table", &[]),
+    ("images", &[]),
+    ("compose", &["table"]),
     ("trace", &["core", "check", "fs"]),
     ("net", &["core", "fs"]),
     ("service", &["core", "fs", "net"]),
-    ("experiment", &["core", "table", "trace"]),
-    ("programs", &["core", "check", "sim", "host", "fs"]),
-    ("run", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs"]),
+    ("experiment", &["core", "compose", "table", "trace"]),
+    ("programs", &["core", "check", "sim", "host", "fs", "images"]),
+    ("run", &["core", "check", "sim", "fs", "trace", "net", "experiment", "images", "programs"]),
     ("lab", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs", "run"]),
-    ("cli", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs", "run", "lab"]),
+    ("cli", &["core", "check", "sim", "fs", "trace", "net", "experiment", "images", "programs", "run", "lab"]),
 ];
 
 const SDK: [&str; 3] = ["core", "check", "sim"];

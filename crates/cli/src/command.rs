@@ -63,10 +63,14 @@ impl Context {
     /// Builds a workbench that can repeat a recorded run. It also knows the run's experiment if the working directory
     /// has that very file; the run's own copy is untrusted.
     pub(crate) fn workbench_for(&self, run: &RunFile) -> Result<Workbench, Failure> {
-        let file = format!("./{}.star", run.experiment);
-        let is_here =
-            !run.experiment.contains('/') && std::fs::read_to_string(&file).is_ok_and(|text| text == run.source);
-        Ok(if is_here { self.workbench()?.open(&file)? } else { self.workbench()? })
+        let files = ["star", "yaml", "yml"].map(|extension| format!("./{}.{extension}", run.experiment));
+        let is_here = |file: &&String| {
+            !run.experiment.contains('/') && Gallery::empty().find(file).is_ok_and(|it| *it.source == *run.source)
+        };
+        Ok(match files.iter().find(is_here) {
+            Some(file) => self.workbench()?.open(file)?,
+            None => self.workbench()?,
+        })
     }
 
     /// Builds the workbench for use on a remote host, ignoring any experiments in that host's working directory.

@@ -138,7 +138,13 @@ impl DebugArgs {
         output::note(&format!("process {} of {host}, as a core file", core.pid));
         // Ctrl-C is meant for gdb.
         _ = ctrlc::set_handler(|| {});
-        let status = Command::new("gdb").arg("-q").args(&self.command).args([&core.executable, &core.file]).status();
+        let mut gdb = Command::new("gdb");
+        if let Some(sysroot) = &core.sysroot {
+            for setting in ["sysroot", "solib-search-path"] {
+                gdb.args(["-iex", &format!("set {setting} {}", sysroot.display())]);
+            }
+        }
+        let status = gdb.arg("-q").args(&self.command).args([&core.executable, &core.file]).status();
         Ok(if status.map_err(Failure::run)?.success() { Exit::Success } else { Exit::Failed })
     }
 }

@@ -12,8 +12,8 @@ pub(crate) struct Host {
     pub image: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub image_folder: Option<String>,
-    /// Always false, since `{host}` has no meaning in a Compose file.
-    pub placeholders: bool,
+    /// Always set: the texts of a service have no placeholders, and it is not its own judge.
+    pub from_compose: bool,
     /// `None` keeps the image's, and an empty list clears it. So does `command`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub entrypoint: Option<Vec<String>>,

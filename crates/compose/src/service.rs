@@ -40,6 +40,7 @@ impl<'a> Service<'a> {
             ready: node.get("healthcheck").map(|check| lifecycle::health_check(check, notes)).transpose()?,
             mounts: mounts::read(node, context)?,
             is_server: ["ports", "expose"].iter().any(|key| !node.items_at(key).is_empty()),
+            from_compose: true,
             ..Host::default()
         };
         // Docker takes `[""]` for no entry point.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::{Experiment, Problem, Setup, did_you_mean, generated};
+use super::{Experiment, Problem, Setup, compose, did_you_mean, generated};
 
 /// Maximum number of files read from a directory.
 const FILES_MAX: usize = 500;
@@ -68,10 +68,13 @@ impl Gallery {
         self
     }
 
-    /// Whether `name` is the path of an experiment file, a saved counterexample or a Python protocol.
+    /// Whether `name` is the path of an experiment file, a saved counterexample, a Compose file or a Python protocol.
     #[must_use]
     pub fn is_file_name(name: &str) -> bool {
-        name.ends_with(".star") || name.ends_with(".json") || generated::python_target(name).is_some()
+        name.ends_with(".star")
+            || compose::is_file_name(name)
+            || name.ends_with(".json")
+            || generated::python_target(name).is_some()
     }
 
     /// Adds a `.star` or `.py` file, which replaces any experiment of the same name.
@@ -140,6 +143,9 @@ impl Gallery {
         if let Some(source) = self.embedded.get(name) {
             return Experiment::read(name, *source, None);
         }
+        if compose::is_file_name(name) {
+            return compose::experiment(Path::new(name));
+        }
         if let Some((path, class)) = generated::python_target(name) {
             return generated::python(path, class);
         }
@@ -183,7 +189,8 @@ fn files(folder: &Path) -> Vec<PathBuf> {
 
 fn read_file(path: &Path) -> Entry {
     let name = stem(path);
-    let experiment = read_text(path, 1).and_then(|source| Experiment::read(&name, source, Some(path.into())));
+    let source = read_text(path, 1).and_then(|source| compose::expand(source, path));
+    let experiment = source.and_then(|source| Experiment::read(&name, source, Some(path.into())));
     Entry { name, experiment }
 }
 

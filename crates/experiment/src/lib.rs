@@ -7,6 +7,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod combinations;
+mod compose;
 mod deprecated;
 mod describe;
 mod expression;

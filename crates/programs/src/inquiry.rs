@@ -68,6 +68,8 @@ pub struct Core {
     pub pid: u32,
     /// Its program.
     pub executable: PathBuf,
+    /// For a host with an image, a folder that has its libraries.
+    pub sysroot: Option<PathBuf>,
     /// The file.
     pub file: PathBuf,
 }

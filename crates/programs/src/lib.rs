@@ -26,5 +26,9 @@ pub use rumormill_kernel::state::{FileState, HostState, ProcessState, SocketStat
 /// The default memory for what runs of supervised programs leave to later ones: outcomes and snapshots.
 pub const SNAPSHOT_BYTES: usize = 2 << 30;
 
+/// What a bind mount leaves out of the experiment's folder and those above it. A saved failure could not be repeated
+/// if it saw itself.
+pub const UNMOUNTED_FOLDERS: [&str; 3] = ["failures", "runs", ".git"];
+
 #[cfg(all(debug_assertions, target_os = "linux", target_arch = "x86_64"))]
 rumormill_core::compile_adapters!(lock_step::Remote, supervised::Supervised);

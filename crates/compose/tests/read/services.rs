@@ -9,7 +9,7 @@ const SHOP: &str = include_str!("shop.yaml");
 #[test]
 fn services_become_hosts_in_the_files_order() {
     let web = json!({
-        "name": "web", "image": "web:1", "placeholders": false,
+        "name": "web", "image": "web:1", "from_compose": true,
         "entrypoint": [], "command": ["serve", "--title", "Café {host}"], "post_start": [["warm", "up"]],
         "environment": {"A": "b=c", "SET": "set"},
         "user": "7:8", "groups": ["mail", "9"], "working_dir": "/app",
@@ -25,15 +25,15 @@ fn services_become_hosts_in_the_files_order() {
         ],
     });
     let db = json!({
-        "name": "db", "image": "db", "placeholders": false,
+        "name": "db", "image": "db", "from_compose": true,
         "hostname": "primary", "address": "10.1.0.2",
         "aliases": ["pg", "store", "db.shop_back", "pg.shop_back", "store.shop_back", "primary.shop_back", "sql"],
         "ready": {"command": ["/bin/sh", "-c", "ping || exit 1"], "interval": 90.0, "timeout": 0.5},
     });
-    let migrate = json!({"name": "migrate", "image": "shop-migrate", "placeholders": false, "ready": false});
+    let migrate = json!({"name": "migrate", "image": "shop-migrate", "from_compose": true, "ready": false});
     let worker = |name| {
         json!({
-            "name": name, "image": "app", "placeholders": false,
+            "name": name, "image": "app", "from_compose": true,
             "aliases": ["worker"], "after_start": ["db"], "restart": "on-failure",
         })
     };

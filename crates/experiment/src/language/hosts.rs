@@ -30,7 +30,7 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
     /// A host for `servers`.
     fn host<'v>(
         name: Value<'v>,
-        command: Value<'v>,
+        command: Option<Value<'v>>,
         #[starlark(kwargs)] arguments: Host<'v>,
     ) -> anyhow::Result<Host<'v>> {
         declare(name, command, arguments)
@@ -39,7 +39,7 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
     /// Equal hosts with these names. For a number they are `n1`, `n2` and so on.
     fn hosts<'v>(
         names: Value<'v>,
-        command: Value<'v>,
+        command: Option<Value<'v>>,
         #[starlark(kwargs)] arguments: Host<'v>,
         heap: Heap<'v>,
     ) -> anyhow::Result<Vec<Host<'v>>> {
@@ -49,6 +49,11 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
             None => read::strings("the names of hosts()", Some(names))?,
         };
         names.iter().map(|name| declare(heap.alloc(name.as_str()), command, arguments.clone())).collect()
+    }
+
+    /// The services of a Compose file, as hosts. A call that works is replaced before the evaluation.
+    fn compose(file: &str) -> anyhow::Result<Data> {
+        anyhow::bail!("compose() needs an experiment on disk, and the name itself: write exactly compose({file:?})")
     }
 
     /// For a host's `files`: a copy of a real file or folder.
@@ -115,11 +120,16 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
     }
 }
 
-fn declare<'v>(name: Value<'v>, command: Value<'v>, mut arguments: Host<'v>) -> anyhow::Result<Host<'v>> {
-    read::strings("the command", Some(command))?;
+fn declare<'v>(name: Value<'v>, command: Option<Value<'v>>, mut arguments: Host<'v>) -> anyhow::Result<Host<'v>> {
+    anyhow::ensure!(
+        command.is_some() || arguments.contains_key("image"),
+        "the host {name} needs a command or an image"
+    );
+    read::strings("the command", command)?;
     read::strings("setup", arguments.get("setup").copied())?;
     read::strings("after", arguments.get("after").copied())?;
-    arguments.extend([("name".into(), name), ("command".into(), command)]);
+    arguments.insert("name".into(), name);
+    arguments.extend(command.map(|command| ("command".into(), command)));
     Ok(arguments)
 }
 

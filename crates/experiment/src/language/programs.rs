@@ -57,7 +57,9 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         let listed =
             read::items(hosts).into_iter().flatten().flat_map(|it| read::items(it).unwrap_or_else(|| vec![it]));
         let hosts = read::items(hosts).map_or(hosts, |_| heap.alloc(listed.collect::<Vec<_>>()));
-        let first = hosts.to_json_value()?[0]["command"][0].as_str().map(String::from);
+        let first = &hosts.to_json_value()?[0];
+        let first =
+            first["image"].as_str().and(first["name"].as_str()).or(first["command"][0].as_str()).map(String::from);
         let first = first.ok_or_else(|| anyhow::anyhow!("expected hosts, as in [host(\"db\", [\"redis-server\"])]"))?;
         arguments.insert("hosts".into(), hosts);
         with_arguments(new(ProgramKind::Servers, vec![first], [folder, name, timeout])?, arguments)

@@ -10,11 +10,11 @@ use rumormill_core::Wire;
 use rumormill_core::plan::{SiteSet, Strike};
 use rumormill_kernel::driver::{Boot, Clocks, Effects, Input};
 use rumormill_kernel::fs::Record;
-use rumormill_kernel::linux::{Pid, Remains};
+use rumormill_kernel::linux::{Pid, Remains, VolumeUpdate};
 
 use super::cache::Key;
 use super::inspect::Watch;
-use super::job::{Job, JobEnd};
+use super::job::{Job, JobEnd, Purpose};
 use super::policy::Fate;
 use super::programs::Host;
 
@@ -28,11 +28,13 @@ pub(super) struct Activation {
     pub watched: SiteSet,
     /// Whether it belongs to a start that seeds share.
     pub is_shared: bool,
+    /// What has happened in the host's shared volumes since it last ran.
+    pub updates: Vec<Arc<VolumeUpdate>>,
 }
 
 impl Activation {
     pub fn new(clocks: Clocks, cause: Cause) -> Self {
-        Self { clocks, cause, watched: SiteSet::default(), is_shared: false }
+        Self { clocks, cause, watched: SiteSet::default(), is_shared: false, updates: Vec::new() }
     }
 }
 
@@ -52,6 +54,8 @@ pub(super) enum Cause {
     Restart(Pid),
     Input(Input),
     Job(Job),
+    /// Kills the jobs with these purposes.
+    KillJobs(Vec<Purpose>),
     /// Ends what the set-up has left running, and makes its files durable.
     EndSetup,
     /// For the process of the host's command.
@@ -125,6 +129,7 @@ impl Hash for Cause {
             Self::Order(order) => order.hash(state),
             Self::Reseed(seed) => seed.hash(state),
             Self::Job(job) => job.hash(state),
+            Self::KillJobs(purposes) => purposes.hash(state),
             Self::Signal(signal) => signal.hash(state),
             Self::EndSetup | Self::End => {}
         }
@@ -144,6 +149,7 @@ pub(super) struct Task {
 #[derive(Clone, Default)]
 pub(super) struct Outcome {
     pub effects: Effects,
+    pub updates: Vec<Arc<VolumeUpdate>>,
     /// The lines of the standard output (1) and error (2), and the streams of the [harness](super::harness).
     pub lines: Vec<(u8, String)>,
     /// A hash of the host's system calls and output so far.
@@ -173,6 +179,8 @@ impl Outcome {
             journal.iter().chain(&self.remains.records).map(|Record { key, value, .. }| key.len() + value.len());
         let packets = packets.iter().map(|(_, packet)| packet.measure().bytes as usize);
         let texts = self.lines.iter().map(|(_, line)| line).chain(losses).map(String::len);
-        size_of::<Self>() + records.chain(packets).chain(texts).map(|bytes| ITEM_BYTES + bytes).sum::<usize>()
+        let updates = self.updates.iter().map(|update| update.bytes());
+        size_of::<Self>()
+            + records.chain(updates).chain(packets).chain(texts).map(|bytes| ITEM_BYTES + bytes).sum::<usize>()
     }
 }

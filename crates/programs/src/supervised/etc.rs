@@ -1,7 +1,6 @@
 //! The files of `/etc` that say who and where a host is. They hide the real ones, so that a run does not depend on the machine.
 
 use rumormill_core::coverage::hash;
-use rumormill_kernel::net::address_of;
 
 use super::accounts;
 
@@ -21,10 +20,9 @@ fn in_etc<const N: usize>(files: [(&str, String); N]) -> Vec<(String, String)> {
     files.map(|(name, text)| (format!("/etc/{name}"), text)).into()
 }
 
-/// Returns the files by which the host `own` resolves the names of all.
-pub fn names(all: &[String], own: &str) -> Vec<(String, String)> {
-    let lines: String =
-        (1..).zip(all).map(|(number, name)| format!("{} {name}\n", address_of(number, false))).collect();
+/// Returns the files by which the host `own` resolves names. Each address comes with its names, separated by spaces.
+pub fn names(all: &[(std::net::IpAddr, String)], own: &str) -> Vec<(String, String)> {
+    let lines: String = all.iter().map(|(address, names)| format!("{address} {names}\n")).collect();
     in_etc([
         ("hosts", format!("127.0.0.1 localhost\n{lines}")),
         ("hostname", format!("{own}\n")),

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use nix::libc;
 use rumormill_core::coverage::hash;
 use rumormill_kernel::Errno;
-use rumormill_kernel::linux::{ClockPage, Completion, Exit, Guest, JOB_STREAMS, Pid, Step, Stop, Tid, Tracer};
+use rumormill_kernel::linux::{
+    ClockPage, Completion, Exit, Guest, JOB_STREAMS, Pid, REPORT_STREAM, Step, Stop, Tid, Tracer,
+};
 
 use super::activation::{Answer, Question};
 use super::function_sites::FunctionSites;
@@ -31,6 +33,7 @@ pub(super) struct Program {
     partial: BTreeMap<u8, Vec<u8>>,
     pub lines: Vec<(u8, String)>,
     output_bytes: usize,
+    report_pieces: super::sdk::Pieces,
     /// Which limit its output has exceeded.
     pub excess: Option<String>,
     pub harness: Option<Box<Harness>>,
@@ -114,7 +117,7 @@ impl Running<'_> {
 
 impl Guest for Running<'_> {
     fn resume(&mut self, thread: Tid, completion: Completion) -> Step {
-        let Some(mut harness) = self.program.harness.take() else { return self.resume_process(thread, completion) };
+        let Some(mut harness) = self.program.harness.take() else { return self.resume_server(thread, completion) };
         let step = self.resume_hosted(&mut harness, thread, completion);
         self.program.harness = Some(harness);
         step
@@ -146,6 +149,10 @@ impl Guest for Running<'_> {
         let program = &mut *self.program;
         if let Some(output) = program.job_output.filter(|_| JOB_STREAMS.contains(&stream)) {
             return output(stream == JOB_STREAMS[1], text);
+        }
+        if stream == REPORT_STREAM {
+            let reports = program.report_pieces.add(program.last_thread, text);
+            return reports.into_iter().for_each(|report| program.add_line(stream, report));
         }
         program.count_output(text.len());
         for part in text.split_inclusive(|byte| *byte == b'\n') {

@@ -102,7 +102,7 @@ pub fn inquire(
         Question::Files(folder) => {
             let files = peer.visit(Machine::files).map_err(about_host)?;
             for (name, files) in [("durable", files.durable()), ("seen", files)] {
-                export(&files, &folder.join(name))
+                export(&files, &host.root, &folder.join(name))
                     .map_err(|error| format!("{}: {error}", folder.join(name).display()))?;
             }
         }
@@ -141,15 +141,16 @@ fn choose_process(state: &HostState, wanted: Option<Pid>) -> Result<Pid, String>
 }
 
 /// Each path is new, and below directories that are created here. So no link of the host's is ever followed.
-fn export(files: &FileSystem, folder: &Path) -> io::Result<()> {
+fn export(files: &FileSystem, root: &super::root::Root, folder: &Path) -> io::Result<()> {
     fs::create_dir(folder)?;
     for Listed { path, kind, contents, origin, .. } in files.listing() {
         let path = folder.join(OsStr::from_bytes(&path[1..]));
         match (kind, origin) {
             (FileType::Directory, _) => fs::create_dir(path)?,
             (FileType::SymbolicLink, _) => symlink(OsStr::from_bytes(&contents.read(0, usize::MAX)), path)?,
-            (FileType::Regular, Some(real)) => {
-                io::copy(&mut File::open(OsStr::from_bytes(&real))?, &mut File::create_new(path)?)?;
+            (FileType::Regular, Some(origin)) => {
+                let real = root.real_path(&origin).ok_or(io::ErrorKind::NotFound)?;
+                io::copy(&mut File::open(real)?, &mut File::create_new(path)?)?;
             }
             (FileType::Regular, None) => {
                 let file = File::create_new(path)?;

@@ -4,6 +4,7 @@ use std::fmt;
 
 use nix::sys::signal::Signal;
 use rumormill_core::coverage::hash;
+use rumormill_core::plan::templates::{FAULTS_STOPPED, KILL_COMMANDS};
 use rumormill_sim::search::shell_word;
 
 use crate::process::excerpt;
@@ -26,6 +27,10 @@ pub(super) enum Purpose {
     Probe,
     /// A plan has asked for it, with a request that has this hash.
     Planned(OnFailure, u64),
+    /// It follows the first start of the command.
+    PostStart,
+    /// A command of a test template, with the id of its call.
+    Test(u64),
     Debugging,
 }
 
@@ -44,7 +49,7 @@ pub(super) enum JobEnd {
     Exited(i32),
     /// With the reason.
     NotStarted(&'static str),
-    /// All processes of its host were ended.
+    /// It was killed, alone or with all processes of its host.
     Interrupted,
 }
 
@@ -66,16 +71,21 @@ impl fmt::Display for Job {
     }
 }
 
-/// What `run_command(..)` and `signal(..)` ask of a host.
+/// What `run_command(..)`, `signal(..)` and a test template ask of a host.
 pub(super) enum Action {
     Run(Job),
     Signal(Signal),
+    KillTests,
+    /// Lets the programs go on that have asked for a time without faults.
+    GrantQuiet,
 }
 
 impl Action {
     /// Reads a request such as `run ["cp","a","b"] on_failure=ignore` or `signal SIGHUP`. Returns `None` for a call.
     pub fn parse(text: &str) -> Option<Result<Self, String>> {
         match text.split_once(' ')? {
+            _ if text == KILL_COMMANDS => Some(Ok(Self::KillTests)),
+            _ if text == FAULTS_STOPPED => Some(Ok(Self::GrantQuiet)),
             ("run", rest) => Self::parse_job(rest, hash(&text)).map(Self::Run).map(Ok),
             ("signal", name) => {
                 let known = || ENDING_SIGNALS.into_iter().chain(OTHER_SIGNALS);

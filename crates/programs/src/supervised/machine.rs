@@ -140,9 +140,12 @@ impl Machine {
         }
         self.state.kernel.watch_sites(activation.watched);
         self.state.program.functions.watch(activation.watched);
+        self.with_guest(|kernel, guest| activation.updates.iter().for_each(|it| kernel.apply_volume_update(guest, it)));
         let ends_setup = matches!(activation.cause, Cause::EndSetup);
         let input = self.prepare(activation.cause, &mut outcome)?;
         let result = self.run(input, ask, &mut outcome);
+        outcome.updates =
+            self.with_guest(|kernel, guest| kernel.take_volume_updates(guest)).into_iter().map(Arc::new).collect();
         let State { kernel, program, .. } = &mut self.state;
         if ends_setup {
             kernel.end_setup();
@@ -157,12 +160,31 @@ impl Machine {
         Ok(outcome)
     }
 
+    fn with_guest<T>(&mut self, act: impl FnOnce(&mut Kernel, &mut Running<'_>) -> T) -> T {
+        let Self { state: State { kernel, program, .. }, processes, .. } = self;
+        act(kernel, &mut Running { program, processes, ask: &mut |_| None })
+    }
+
+    fn kill_jobs(&mut self, is_meant: impl Fn(&Job) -> bool, outcome: &mut Outcome) {
+        for (pid, job) in Vec::from_iter(self.state.jobs.extract_if(.., |_, job| is_meant(job))) {
+            self.with_guest(|kernel, guest| kernel.kill_job(guest, pid));
+            outcome.ended_jobs.push((job, JobEnd::Interrupted));
+        }
+    }
+
     /// Does what a cause asks for, and returns the input with which the kernel then runs.
     fn prepare(&mut self, cause: Cause, outcome: &mut Outcome) -> Result<Input, String> {
-        let State { kernel, program, fate, jobs, .. } = &mut self.state;
+        let State { host, kernel, program, fate, jobs, .. } = &mut self.state;
         match cause {
             Cause::Boot(_) | Cause::Reseed(_) | Cause::End => unreachable!("these run no thread"),
+            // Docker signals only the first process of a container.
+            Cause::Input(Input::Terminate) if let Some(container) = &host.container => {
+                fate.is_stopping = true;
+                kernel.signal_command(container.stop_signal as i32, |pid| jobs.contains_key(&pid));
+                self.kill_jobs(|_| true, outcome);
+            }
             Cause::Input(input) => return Ok(input),
+            Cause::KillJobs(purposes) => self.kill_jobs(|job| purposes.contains(&job.purpose), outcome),
             Cause::EndSetup => return Ok(Input::Kill),
             Cause::Order(order) => {
                 program.harness.iter_mut().for_each(|harness| harness.add_order(&order));
@@ -214,8 +236,7 @@ impl Machine {
     }
 
     fn end(&mut self) -> Outcome {
-        let Self { state: State { kernel, program, .. }, processes, .. } = self;
-        let remains = kernel.take_remains(&mut Running { program, processes, ask: &mut |_| None });
+        let remains = self.with_guest(|kernel, guest| kernel.take_remains(guest));
         Outcome { calls: hash(&remains), remains, ..Outcome::default() }
     }
 
@@ -245,7 +266,14 @@ impl Machine {
         };
         started.map_err(|errno| {
             let why = Errno::from_raw(errno).desc();
-            format!("cannot execute {}: {why}. A script needs a first line such as #!/bin/sh", command[0])
+            let advice = match host.container {
+                Some(_) if errno == Errno::ENOENT as i32 => {
+                    "Its image lacks that file, or the interpreter or loader that the file names"
+                }
+                Some(_) if errno == Errno::EACCES as i32 => "Its user must be allowed to execute it; try chmod +x",
+                _ => "A script needs a first line such as #!/bin/sh",
+            };
+            format!("cannot execute {}: {why}. {advice}", command[0])
         })
     }
 
@@ -286,7 +314,10 @@ impl Machine {
                 None => outcome.accepted.extend(has_failed.then(|| exit.to_string())),
             }
             // As under systemd, the other processes of a service do not outlive the failure of its main one.
-            if exit.fails_the_command() && !fate.is_stopping && (policy.restart != Restart::No || fate.is_signalled) {
+            let ends_service =
+                exit.fails_the_command() && !fate.is_stopping && (policy.restart != Restart::No || fate.is_signalled);
+            // Those of a container do not outlive its first one at all.
+            if ends_service || exit.is_of_command() && host.container.is_some() {
                 outcome.ended_jobs.extend(interrupt(jobs));
                 kernel.run(&mut guest, Input::Kill)?;
             }
@@ -320,6 +351,9 @@ impl Machine {
         let packets: Vec<_> = packets.iter().map(|(to, packet)| (to, packet.measure().hash)).collect();
         let records: Vec<_> = journal.iter().map(|record| &record.value).collect();
         program.calls = hash(&(program.calls, &outcome.lines, packets, records, deadline));
+        if !outcome.updates.is_empty() {
+            program.calls = hash(&(program.calls, &outcome.updates));
+        }
         outcome.calls = program.calls;
         Ok(())
     }

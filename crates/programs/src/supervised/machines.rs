@@ -137,7 +137,7 @@ impl Machines {
     }
 
     fn boot(&mut self, birth: Birth, is_cold: bool) -> Machine {
-        let tracees = Tracees::new(Rc::clone(&self.tools));
+        let tracees = Tracees::new(Rc::clone(&self.tools), Arc::clone(&birth.host.root));
         let Some((code, host)) = &self.hosted else {
             let tapes = (birth.own_seed.is_some() && !is_cold).then(|| Rc::clone(&self.snapshots));
             return Machine::boot(birth, tracees, tapes);

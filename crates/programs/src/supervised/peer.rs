@@ -1,12 +1,16 @@
 //! A host as the simulator sees it: a peer that forwards its inputs to the thread that traces its program.
 
 mod actions;
+mod assertions;
 mod config;
 mod novelty;
 mod startup;
+mod test_commands;
+mod volumes;
 
 use std::sync::{Arc, Mutex, Weak};
 
+use rumormill_core::assertions::ASSERTIONS;
 use rumormill_core::coverage::hash;
 use rumormill_core::plan::{Ending, STOP_TIMEOUT, Servers, SiteSet, Strike};
 use rumormill_core::property::Property;
@@ -15,6 +19,7 @@ use rumormill_core::{
     Context, Duration, Init, Instant, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Rng,
 };
 use rumormill_kernel::driver::{Clocks, Driver, Input};
+use rumormill_kernel::linux::REPORT_STREAM;
 use rumormill_sim::lock_step::wire::REFUSED;
 use serde_json::Value;
 
@@ -31,6 +36,7 @@ use super::log::Log;
 use super::machine::Machine;
 use super::policy::{Fate, restart_delay};
 use super::programs::{Host, Programs};
+use super::sdk::STOP_STREAM;
 use super::shared_start::{self, Starting};
 use super::tail::Tail;
 use crate::HostState;
@@ -64,6 +70,9 @@ pub struct Supervised {
     startup: startup::Startup,
     commands: actions::Commands,
     novelty: novelty::Novelty,
+    assertions: assertions::Assertions,
+    /// How many of the run's updates of volumes it has seen.
+    seen_updates: usize,
     /// Where its machine is, once it has started.
     lives: Weak<Mutex<Lives>>,
     /// The calls that a client has yet to get.
@@ -75,6 +84,11 @@ pub struct Supervised {
 /// Whether the run was saved by release 0.1.2, and must keep its rules.
 fn is_of_0_1_2(cx: &Context<'_, Supervised>) -> bool {
     cx.situation().file_system.is_none()
+}
+
+/// Whether the hosts take the reports of Antithesis's SDKs.
+fn has_sdk(cx: &Context<'_, Supervised>) -> bool {
+    cx.config.hazards.is_some() && !is_of_0_1_2(cx)
 }
 
 /// Splits a call such as `#7 {"f":"read"}`.
@@ -103,6 +117,8 @@ impl Supervised {
             startup: Default::default(),
             commands: Default::default(),
             novelty: Default::default(),
+            assertions: Default::default(),
+            seen_updates: 0,
             lives: Weak::new(),
             input: String::new(),
             reports: Vec::new(),
@@ -163,6 +179,11 @@ impl Supervised {
         cx.show_name(self.name(cx.config));
         self.lives = Arc::downgrade(&cx.config.lives);
         self.begin_startup(cx);
+        self.note_spared_volumes(cx);
+        lock(&cx.config.tests).retain(|(_, command)| command.peer != self.number);
+        if has_sdk(cx) {
+            self.declare_checks(cx);
+        }
         let birth = Birth { order, ..self.birth(cx) };
         self.node = Node::start(cx, self.number);
         if self.node.is_none() && birth.order.is_none() && !self.startup.is_awaited() {
@@ -237,6 +258,8 @@ impl Supervised {
         } else if has_served && config.programs.workload.is_some() && self.client.is_none() && !policy.may_die {
             cx.note("its last process ends");
             self.fail(config, "is a server, and has no process left");
+        } else if self.host(config).container.is_some() && !fate.has_failed {
+            self.set_progress(config, startup::Progress::Finished);
         }
     }
 
@@ -296,7 +319,10 @@ impl Supervised {
         }
         let mut host = self.host(cx.config).clone();
         if let Some(words) = cx.planned_command() {
-            host.command = self.resolve(cx.config, &words);
+            host.set_command(self.resolve(cx.config, &words));
+        }
+        if has_sdk(cx) {
+            host.add_sdk_variables();
         }
         let watch = cx.config.watch.clone().and_then(|(number, watch)| (number == self.number).then_some(watch));
         let is_idle = !self.startup.has_started_command();
@@ -322,7 +348,9 @@ impl Supervised {
             // Seeds that watched other sites could not share their start.
             let is_shared = self.starting.is_some() && cx.situation().incarnation == 0;
             let watched = if is_shared { SiteSet::default() } else { cx.watched_sites() };
-            let outcome = self.outcome_of(cx, Activation { clocks, cause, watched, is_shared });
+            let updates = self.new_updates(config);
+            let outcome = self.outcome_of(cx, Activation { clocks, cause, watched, is_shared, updates });
+            self.share_updates(config, &outcome.updates);
             self.watch_startup(cx, &outcome);
             if config.programs.hazards.is_some() && self.client.is_none() {
                 self.novelty.add(&outcome);
@@ -356,6 +384,8 @@ impl Supervised {
             Purpose::Setup => self.end_setup(cx, job, end),
             Purpose::Probe => self.end_probe(cx, job, end),
             Purpose::Planned(on_failure, request) => self.end_command(cx, job, end, on_failure, request),
+            Purpose::PostStart => self.end_hook(cx, job, end),
+            Purpose::Test(id) => self.end_test(cx, id, end),
             Purpose::Debugging => {}
         }
     }
@@ -371,10 +401,20 @@ impl Supervised {
 
     fn read_lines(&mut self, cx: &mut Context<'_, Self>, lines: Vec<(u8, String)>) {
         let mut log = Log::default();
-        for (stream, line) in lines.into_iter().filter(|(_, line)| !line.is_empty()) {
+        for (stream, line) in lines.into_iter().filter(|(stream, line)| !line.is_empty() || *stream == STOP_STREAM) {
             match (stream, &mut self.node, &mut self.client) {
                 (REPORTS, ..) => {
                     self.reports.push(line);
+                    continue;
+                }
+                (REPORT_STREAM, ..) => {
+                    let is_event = self.read_report(cx, &line);
+                    if !is_event {
+                        continue;
+                    }
+                }
+                (STOP_STREAM, ..) => {
+                    self.ask_for_quiet(cx, &line);
                     continue;
                 }
                 (REMARKS, ..) => {
@@ -444,6 +484,7 @@ impl Protocol for Supervised {
             (Some((_, call)), ..) if call["f"] == REFUSED => {
                 self.refuse(cx.config, &format!("gets no call: {}", call["value"].as_str().unwrap_or_default()))
             }
+            (Some((id, call)), ..) if cx.config.programs.has_templates() => return self.start_test(cx, id, &call),
             (Some((id, call)), Some(node), _) => node.call(cx, id, call),
             (Some((id, call)), _, Some(client)) => self.input += &client.call(id, call),
             _ => return cx.note("this host is not a client, and ignores calls"),
@@ -487,6 +528,10 @@ impl Launch for Supervised {
     fn operation(config: &Config, rng: &mut Rng, id: u64) -> Option<String> {
         match &config.cluster {
             Some(cluster) => Some(cluster.draw(rng, id)),
+            // The simulator schedules these commands itself, and asks only whether there are calls.
+            None if let Some(command) = config.programs.own_tests.commands.first() => {
+                Some(format!("#{id} {}", serde_json::json!({ "f": command.name })))
+            }
             None => {
                 Some(config.programs.workload.as_ref()?.draw(config.mix.get().copied().unwrap_or_default(), rng, id))
             }
@@ -499,7 +544,13 @@ impl Launch for Supervised {
 
     fn servers(config: &Config) -> Option<Servers> {
         let final_calls = config.programs.workload.iter().flat_map(|it| it.final_calls()).collect();
-        Some(Servers { hazards: config.hazards?, final_calls })
+        let tests = &config.programs.own_tests;
+        Some(Servers {
+            hazards: config.hazards?,
+            final_calls,
+            commands: tests.commands.clone(),
+            awaits_setup: tests.awaits_setup == Some(true),
+        })
     }
 
     fn debug_view(&self) -> Option<String> {
@@ -515,6 +566,10 @@ impl Programs {
         let no_error = Property::<Supervised>::never_each("no_error", about, |host| host.state.error.clone());
         let history =
             self.maelstrom.iter().map(|it| it.property()).chain(self.workload.iter().flat_map(|it| it.properties()));
-        [no_error].into_iter().chain(history).collect()
+        let about = "no assertion of a program fails, and no command of a test template";
+        let assertions =
+            Property::<Supervised>::never_each(ASSERTIONS, about, |host| host.state.assertions.failure.clone());
+        // An assertion says more than the exit that follows it.
+        self.hazards.map(|_| assertions).into_iter().chain([no_error]).chain(history).collect()
     }
 }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use rumormill_core::{Parameters, Value};
-use rumormill_kernel::net::address_of;
+use rumormill_kernel::net::Addresses;
 
 const ADDRESS_OF: &str = "{address:";
 
@@ -12,8 +12,8 @@ const ADDRESS_OF: &str = "{address:";
 pub(super) struct Placeholders(Vec<(String, String)>);
 
 impl Placeholders {
-    pub fn new(names: &[String], index: usize, folder: &Path, parameters: &Parameters) -> Self {
-        let address = |index: usize| address_of(index as u32 + 1, false).to_string();
+    pub fn new(names: &[String], addresses: &Addresses, index: usize, folder: &Path, parameters: &Parameters) -> Self {
+        let address = |index: usize| addresses.of(index as u32 + 1, false).to_string();
         let own = [
             ("host", names[index].clone()),
             ("host_number", (index + 1).to_string()),

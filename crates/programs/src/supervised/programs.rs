@@ -1,5 +1,8 @@
 //! The commands, files and environments of an experiment's hosts.
 
+mod host;
+mod own_tests;
+
 use std::collections::BTreeMap;
 use std::io::Read;
 use std::os::unix::fs::PermissionsExt;
@@ -10,48 +13,26 @@ use std::time::Duration;
 use rumormill_core::coverage::hash;
 use rumormill_core::plan::Hazards;
 use rumormill_core::{ParameterError, Parameters};
-use rumormill_kernel::linux::{HOME, Machine, Tenant};
+use rumormill_kernel::net::Addresses;
 
 use super::copies::Copies;
-use super::declared::{Declared, File, Ready, Servers};
+use super::declared::{Declared, Servers};
 use super::memo::Memo;
-use super::placeholders::Placeholders;
-use super::policy::Policy;
 use super::runner::Runners;
 use super::workload::Workload;
-use super::{Code, Config, Environment, accounts, etc, lock};
+use super::{Code, Config, Environment, OpenImage, container, lock};
 use crate::SNAPSHOT_BYTES;
 use crate::maelstrom::simulated::Settings;
-
-/// The variables of every program. With several processors, Go's runtime can spin, and count its laps, until another
-/// thread acts. Java's performance counters would wake a thread twenty times a second.
-/// The leak checker of AddressSanitizer needs ptrace for itself.
-const FIXED: [(&str, &str); 7] = [
-    ("ASAN_OPTIONS", "detect_leaks=0"),
-    ("GOMAXPROCS", "1"),
-    ("HOME", HOME),
-    ("LANG", "C.UTF-8"),
-    ("TZ", "UTC"),
-    ("PYTHONDONTWRITEBYTECODE", "1"),
-    ("JAVA_TOOL_OPTIONS", "-XX:-UsePerfData"),
-];
-
-/// The variables of hosted code are padded to this size. Their lengths would move its stack, whose address seeds some hashers.
-const ENVIRONMENT_BYTES: usize = 8 << 10;
-
-/// What a variable takes besides its name and value: a pointer, `=` and a zero.
-const VARIABLE_BYTES: usize = 10;
-
-/// Where a client finds the Python modules `rumormill.client` and `rumormill.checks`.
-const PYTHON_FOLDER: &str = "/tmp/.python";
-const PYTHON_CLIENT: &str = include_str!("../../python/client.py");
-const PYTHON_CHECKS: &str = include_str!("../../python/checks.py");
+pub(super) use host::Host;
+use own_tests::OwnTests;
 
 /// The programs of an experiment.
 pub struct Programs {
     declared: Vec<Declared>,
     folder: PathBuf,
     inherited: Environment,
+    addresses: Addresses,
+    pub(super) own_tests: OwnTests,
     pub(super) workload: Option<Workload>,
     pub(super) maelstrom: Option<Settings>,
     pub(super) code: Option<Arc<Code>>,
@@ -66,60 +47,11 @@ pub struct Programs {
     pub(super) is_mostly_idle: bool,
 }
 
-/// A host of a run.
-#[derive(Clone, Hash)]
-pub(super) struct Host {
-    /// Its number from 1, and how many there are.
-    pub number: u32,
-    pub hosts: u32,
-    pub name: String,
-    pub command: Vec<String>,
-    pub setup: Option<Vec<String>>,
-    pub ready: Option<Ready>,
-    /// The hosts that must be ready before its first start.
-    pub after: Vec<u32>,
-    pub placeholders: Placeholders,
-    pub environment: Vec<String>,
-    /// The paths and the contents of the files with which it starts.
-    pub files: Vec<(String, String)>,
-    /// Further ones, which a run of release 0.1.2 does not get.
-    pub system_files: Vec<(String, String)>,
-    pub copies: Copies,
-    pub disk_bytes: u64,
-    pub has_disk_errors: bool,
-    pub is_root: bool,
-    pub is_client: bool,
-    pub has_jitter: bool,
-    /// Whether its random choices depend on their times, and not on their order.
-    pub draws_by_time: bool,
-    pub policy: Policy,
-}
-
-impl Host {
-    pub fn machine(&self, is_of_0_1_2: bool) -> Machine {
-        let mut files = self.files.clone();
-        if !is_of_0_1_2 {
-            files.extend(self.system_files.iter().cloned());
-        }
-        Machine {
-            number: self.number,
-            hosts: self.hosts,
-            name: self.name.clone(),
-            disk_bytes: self.disk_bytes,
-            has_disk_errors: self.has_disk_errors,
-            tenant: Tenant::Programs {
-                files,
-                copies: Arc::clone(&self.copies.files),
-                is_root: self.is_root,
-                has_jitter: self.has_jitter,
-            },
-        }
-    }
-}
-
 impl Programs {
     pub(super) fn new(declared: Vec<Declared>, folder: &Path, timeout: Duration) -> Self {
         Self {
+            addresses: Addresses::new(&Vec::from_iter(declared.iter().map(|host| host.address))),
+            own_tests: OwnTests::default(),
             declared,
             folder: folder.into(),
             inherited: Environment::current(),
@@ -140,15 +72,34 @@ impl Programs {
     /// # Errors
     /// When they are invalid.
     pub fn servers(arguments: serde_json::Value, folder: &Path, timeout: Duration) -> Result<Arc<Self>, String> {
-        let Servers { mut hosts, workload, power_cuts, disk_errors, damaged_files } = Servers::read(arguments)?;
-        for host in &mut hosts {
+        Self::servers_with_images(arguments, folder, timeout, &mut |_, _| {
+            Err("an image needs Programs::servers_with_images".into())
+        })
+    }
+
+    /// Like [`Programs::servers`], for hosts that may name images.
+    ///
+    /// # Errors
+    /// When the arguments are invalid, or an image cannot be opened.
+    pub fn servers_with_images(
+        arguments: serde_json::Value,
+        folder: &Path,
+        timeout: Duration,
+        open: OpenImage<'_>,
+    ) -> Result<Arc<Self>, String> {
+        let mut servers = Servers::read(arguments)?;
+        container::create_all(&mut servers.hosts, folder, open)?;
+        servers.settle_readiness()?;
+        let own_tests = OwnTests::of(&servers)?;
+        let Servers { mut hosts, workload, power_cuts, disk_errors, damaged_files, .. } = servers;
+        for host in hosts.iter_mut().filter(|host| host.container.is_none()) {
             host.copies =
                 Copies::read(&host.files, folder).map_err(|why| format!("the files of {}: {why}", host.name))?;
         }
         let workload = workload.map(|text| Workload::new(&text, folder, timeout));
         let workload = workload.transpose().map_err(|why| format!("workload: {why}"))?;
         let (has_power_cuts, hazards) = (power_cuts.unwrap_or(true), Some(Hazards { disk_errors, damaged_files }));
-        Ok(Arc::new(Self { workload, has_power_cuts, hazards, ..Self::new(hosts, folder, timeout) }))
+        Ok(Arc::new(Self { workload, has_power_cuts, hazards, own_tests, ..Self::new(hosts, folder, timeout) }))
     }
 
     /// Reads the arguments of `maelstrom(..)`.
@@ -195,6 +146,12 @@ impl Programs {
         Some(Host { has_jitter: false, ..host })
     }
 
+    /// Whether any host inherits variables. One with an image does not.
+    #[must_use]
+    pub fn inherits(&self) -> bool {
+        self.declared.iter().any(|host| host.container.is_none())
+    }
+
     /// Makes the programs inherit these variables instead of this process's.
     pub fn inherit(&mut self, environment: Environment) {
         self.inherited = environment;
@@ -203,7 +160,9 @@ impl Programs {
     /// Whether the programs have clients, and no final reads of their own.
     #[must_use]
     pub fn needs_final_reads(&self) -> bool {
-        self.workload.is_some() || self.maelstrom.as_ref().is_some_and(|it| it.final_reads_at().is_none())
+        self.has_templates()
+            || self.workload.is_some()
+            || self.maelstrom.as_ref().is_some_and(|it| it.final_reads_at().is_none())
     }
 
     /// Returns the time at which Maelstrom nodes get the final reads of their workload, if it has any.
@@ -215,7 +174,7 @@ impl Programs {
     /// Whether the hosts say when they are ready.
     #[must_use]
     pub fn has_readiness(&self) -> bool {
-        self.declared.iter().any(Declared::has_readiness)
+        self.own_tests.awaits_setup == Some(true) || self.declared.iter().any(Declared::has_readiness)
     }
 
     /// Whether the programs are Maelstrom nodes.
@@ -276,6 +235,8 @@ impl Programs {
     pub(super) fn command(&self, host: &Host, words: &[String]) -> Result<Vec<String>, String> {
         let (declared, name) = (self.declared(host.number), &host.name);
         let resolve = |(index, word): (usize, &String)| match (index, host.placeholders.fill(word)?) {
+            // Its kernel looks for the program in the image.
+            (_, word) if declared.container.is_some() => Ok(word),
             (0, word) if declared.copies.contains(&word) => Ok(word),
             (0, word) if let Some(path) = self.executable(&word) => Ok(path),
             // The set-up may create it.
@@ -286,82 +247,6 @@ impl Programs {
             (_, word) => Ok(self.file(declared, &word).unwrap_or(word)),
         };
         words.iter().enumerate().map(resolve).collect()
-    }
-
-    pub(super) fn host(&self, names: &[String], index: usize, parameters: &Parameters) -> Result<Host, String> {
-        let mut host = self.machine(names, index, parameters)?;
-        let Declared { command, setup, ready, .. } = self.declared(host.number);
-        host.command = self.command(&host, command)?;
-        host.setup = setup.as_ref().map(|setup| self.command(&host, setup)).transpose()?;
-        host.ready = match ready {
-            Some(Ready::Command(probe)) => Some(Ready::Command(self.command(&host, probe)?)),
-            Some(Ready::Line(text)) => Some(Ready::Line(host.placeholders.fill(text)?)),
-            other => other.clone(),
-        };
-        Ok(host)
-    }
-
-    /// Returns a host without its commands.
-    fn machine(&self, names: &[String], index: usize, parameters: &Parameters) -> Result<Host, String> {
-        let (declared, name) = (self.declared(index as u32 + 1), &names[index]);
-        let placeholders = if self.are_nodes() || self.code.is_some() {
-            Placeholders::default()
-        } else {
-            Placeholders::new(names, index, &self.folder, parameters)
-        };
-        let system = [(format!("{HOME}/"), String::new())].into_iter().chain(etc::names(names, name));
-        let python = declared.client.then(|| {
-            [("__init__", ""), ("client", PYTHON_CLIENT)]
-                .map(|(name, it)| (format!("{PYTHON_FOLDER}/rumormill/{name}.py"), it.into()))
-        });
-        let checks = declared.client.then(|| (format!("{PYTHON_FOLDER}/rumormill/checks.py"), PYTHON_CHECKS.into()));
-        let mut files: Vec<_> = system.chain(python.into_iter().flatten()).collect();
-        for (path, file) in &declared.files {
-            if let File::Text(text) = file {
-                files.push((format!("{HOME}/{path}"), placeholders.fill(text)?));
-            }
-        }
-        let after = (1..).zip(names).filter(|(_, name)| declared.after.iter().any(|after| after.contains(name)));
-
-        let inherited = &self.inherited.0;
-        let python_path =
-            declared.client.then(|| PYTHON_FOLDER.into()).into_iter().chain(inherited.get("PYTHONPATH").cloned());
-        let mut environment: BTreeMap<&str, String> = FIXED.map(|(name, value)| (name, value.into())).into();
-        environment.extend(inherited.iter().map(|(name, value)| (&**name, value.clone())));
-        environment.extend(python_path.reduce(|all, folder| format!("{all}:{folder}")).map(|it| ("PYTHONPATH", it)));
-        for (name, value) in &declared.environment {
-            environment.insert(name, placeholders.fill(value)?);
-        }
-        if self.code.is_some() {
-            let used = environment.iter().map(|(name, value)| name.len() + value.len() + VARIABLE_BYTES).sum::<usize>();
-            environment.insert("RUMORMILL_PADDING", ".".repeat(used.next_multiple_of(ENVIRONMENT_BYTES) - used));
-        }
-        Ok(Host {
-            number: index as u32 + 1,
-            hosts: names.len() as u32,
-            name: name.clone(),
-            command: Vec::new(),
-            setup: None,
-            ready: None,
-            after: after.map(|(number, _)| number).collect(),
-            placeholders,
-            environment: environment.iter().map(|(name, value)| format!("{name}={value}")).collect(),
-            files,
-            copies: declared.copies.clone(),
-            system_files: etc::identity(name, declared.user()?).into_iter().chain(checks).collect(),
-            disk_bytes: declared.disk_bytes()?,
-            has_disk_errors: self.hazards.is_some_and(|hazards| hazards.disk_errors),
-            is_root: declared.user()? == accounts::ROOT,
-            is_client: declared.client,
-            has_jitter: self.code.is_some(),
-            draws_by_time: self.hazards.is_some(),
-            policy: Policy {
-                restart: declared.restart,
-                may_die: declared.may_die,
-                may_abort: declared.may_abort,
-                is_own_judge: self.workload.is_none() && !self.are_nodes(),
-            },
-        })
     }
 
     /// Finds a program on `PATH` or, if its name has a slash, from the experiment's folder.
@@ -383,11 +268,12 @@ impl Programs {
         file.to_str().filter(|_| is_real).map(String::from)
     }
 
-    /// Returns a hash of each executable, interpreter and file that the commands name.
+    /// Returns a hash of each executable, interpreter and file that the commands name, and each image's digest.
     #[must_use]
     pub fn hashes(&self) -> BTreeMap<String, String> {
         let mut files = BTreeMap::from_iter(self.workload.as_ref().and_then(Workload::file));
-        for (host, command) in self.declared.iter().flat_map(|host| host.commands().map(move |it| (host, it))) {
+        let installed = self.declared.iter().filter(|host| host.container.is_none());
+        for (host, command) in installed.flat_map(|host| host.commands().map(move |it| (host, it))) {
             let program = self.executable(&command[0]);
             let interpreter = program.as_deref().and_then(interpreter_of).map(|it| (self.executable(&it), it));
             // A wrapper names its programs among its words, or in the text of a script.
@@ -398,7 +284,10 @@ impl Programs {
         }
         let files = files.into_iter().filter_map(|(name, path)| Some((name, hash(&std::fs::read(path).ok()?))));
         let copies = self.declared.iter().flat_map(|host| host.copies.hashes.clone());
-        files.chain(copies).map(|(name, hash)| (name, format!("{hash:016x}"))).collect()
+        let containers = self.declared.iter().filter_map(|host| host.image.as_ref().zip(host.container.as_ref()));
+        let mounted = containers.clone().flat_map(|(_, container)| container.hashes.clone());
+        let images = containers.map(|(name, container)| (format!("the image {name}"), container.image.digest.clone()));
+        files.chain(copies).chain(mounted).map(|(name, hash)| (name, format!("{hash:016x}"))).chain(images).collect()
     }
 }
 

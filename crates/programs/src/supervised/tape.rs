@@ -119,8 +119,9 @@ impl State {
 impl Processes {
     /// With a cache, what the new processes do is played from there or recorded there.
     pub fn new(tracees: Tracees, snapshots: Option<Rc<SnapshotCache>>) -> Self {
-        let tape =
-            snapshots.map(|snapshots| Tape { snapshots, key: Key::default(), bytes: 0, backlog: Some(Vec::new()) });
+        // The same path can be another file in another root.
+        let key = Key::default().then(tracees.root());
+        let tape = snapshots.map(|snapshots| Tape { snapshots, key, bytes: 0, backlog: Some(Vec::new()) });
         Self(RefCell::new(State { tracees, tape }))
     }
 

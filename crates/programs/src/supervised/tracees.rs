@@ -12,6 +12,7 @@ mod memory;
 mod mirrors;
 mod real_files;
 mod regions;
+mod skeleton;
 mod spin;
 mod start;
 mod stub;
@@ -36,9 +37,11 @@ use rumormill_kernel::linux::{
     Tracer,
 };
 
+use super::root::Root;
 use super::watchdog::Progress;
 pub(super) use image::Image;
 pub(super) use real_files::Listings;
+pub(super) use sys::SDK_OBJECT;
 
 /// The signal with which the watchdog stops a thread that makes no system call. No program ever sees it.
 pub(super) const PROBE: Signal = Signal::SIGURG;
@@ -107,6 +110,8 @@ struct Process {
     borrows_memory: bool,
     /// The address of its dynamic loader, or 0.
     loader: u64,
+    /// The address of its program's first instruction.
+    entry: u64,
     /// Its only real descriptor besides that of the clock page, with the file's path. A loader maps each library several times in a row.
     open_file: Option<(Vec<u8>, u64)>,
     auxiliary_vector: Vec<u8>,
@@ -119,6 +124,7 @@ impl Process {
             real,
             borrows_memory: false,
             loader: 0,
+            entry: 0,
             open_file: None,
             auxiliary_vector: Vec::new(),
             switch_points: Default::default(),
@@ -177,16 +183,20 @@ fn raw<T>(result: nix::Result<T>) -> Result<T, i32> {
 }
 
 impl Tracees {
-    pub fn new(tools: Rc<Tools>) -> Self {
+    pub fn new(tools: Rc<Tools>, root: Arc<Root>) -> Self {
         Self {
             threads: BTreeMap::new(),
             processes: BTreeMap::new(),
-            real_files: real_files::RealFiles::new(Arc::clone(&tools.listings)),
+            real_files: real_files::RealFiles::new(Arc::clone(&tools.listings), root),
             mirrors: Default::default(),
             processor: Default::default(),
             tools,
             shortage: None,
         }
+    }
+
+    pub fn root(&self) -> &Arc<Root> {
+        &self.real_files.root
     }
 
     fn thread(&mut self, id: Tid) -> nix::Result<&mut Thread> {
@@ -354,7 +364,10 @@ impl Tracer for Tracees {
     }
 
     fn memory_map(&self, process: Pid, name: &dyn Fn(Node) -> String) -> String {
-        self.processes.get(&process).map(|process| regions::describe(process.real, name)).unwrap_or_default()
+        self.processes
+            .get(&process)
+            .map(|process| regions::describe(process.real, self.root(), name))
+            .unwrap_or_default()
     }
 
     fn command_line(&self, process: Pid) -> Vec<u8> {

@@ -8,6 +8,7 @@ use std::path::{Component, Path, PathBuf};
 
 use rumormill_experiment::{Experiment, Program, Values};
 use rumormill_programs::Invocation;
+use rumormill_programs::UNMOUNTED_FOLDERS;
 use serde::{Deserialize, Serialize};
 
 use super::containers::{Containers, TABLE, archives_of, needs_folder};
@@ -21,9 +22,6 @@ const EXCLUDED_FOLDERS: [&str; 5] = ["__pycache__", "failures", "jobs", "runs", 
 
 /// Where a bundle has the sources of mounts. They are apart from the other files, because hosts must see exact copies.
 const MOUNTS: &str = ".mounts";
-
-/// What a mount leaves out of the program's folder and its parents. It must equal the list of the supervisor's `binds`.
-const OWN_FOLDERS: [&str; 3] = ["failures", "runs", ".git"];
 
 /// The mode and contents of each file, keyed by its absolute path on the submitting machine.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -200,7 +198,7 @@ impl Bundle {
             let copy = unpacked_path(Path::new(MOUNTS), &path);
             let mode = about.permissions().mode();
             if about.is_dir() {
-                let left_out: &[&str] = if program_folder.starts_with(&path) { &OWN_FOLDERS } else { &[] };
+                let left_out: &[&str] = if program_folder.starts_with(&path) { &UNMOUNTED_FOLDERS } else { &[] };
                 let entries = fs::read_dir(&path).map_err(unreadable(&path))?.flatten().map(|entry| entry.path());
                 pending.extend(entries.filter(|entry| !left_out.iter().any(|name| entry.ends_with(name))));
                 // The owner must be able to fill the copy, and to remove it.

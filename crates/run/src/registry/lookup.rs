@@ -29,8 +29,9 @@ impl Registry {
     }
 
     pub(super) fn load(&self, program: Program) -> Found {
+        let program = crate::cluster::localized(program);
         self.programs.lock().unwrap_or_else(PoisonError::into_inner).insert(program.name.clone(), program.clone());
-        let protocol = program::load(program, self.snapshot_memory).map_err(Problem::new)?;
+        let protocol = program::load(program, self.snapshot_memory, self.note).map_err(Problem::new)?;
         let mut warned = self.warned.lock().unwrap_or_else(PoisonError::into_inner);
         for warning in protocol.warnings().iter().filter(|warning| warned.insert(warning.to_string())) {
             self.warn.iter().for_each(|warn| warn(warning));

@@ -122,7 +122,7 @@ impl Registry {
     pub fn peer(&self) -> Result<(), PeerProcessError> {
         let assignment = Assignment::read(std::io::stdin().lock())?;
         if let Some(program) = program::of_assignment(&assignment) {
-            return Ok(program::load(program, None).map_err(PeerProcessError::Program)?.peer(assignment)?);
+            return Ok(program::load(program, None, None).map_err(PeerProcessError::Program)?.peer(assignment)?);
         }
         let protocol = self.get(&assignment.protocol);
         let protocol = protocol.ok_or_else(|| PeerProcessError::Protocol { name: assignment.protocol.clone() })?;

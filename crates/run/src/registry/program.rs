@@ -39,7 +39,11 @@ fn default_snapshot_memory() -> u64 {
     (crate::available_memory_bytes().unwrap_or(u64::MAX) / 4).min(SNAPSHOT_BYTES as u64)
 }
 
-pub(super) fn load(program: Program, snapshot_memory: Option<u64>) -> Result<Arc<dyn Runnable>, String> {
+pub(super) fn load(
+    program: Program,
+    snapshot_memory: Option<u64>,
+    note: Option<fn(&str)>,
+) -> Result<Arc<dyn Runnable>, String> {
     let snapshot_memory = snapshot_memory.unwrap_or_else(default_snapshot_memory) as usize;
     let Program { command, folder, timeout, .. } = program.clone();
     if !folder.is_dir() {
@@ -49,7 +53,9 @@ pub(super) fn load(program: Program, snapshot_memory: Option<u64>) -> Result<Arc
         ProgramKind::Python => Some(python::invocation(&command.concat(), &folder)),
         ProgramKind::LockStep => Some(Invocation { command, folder, environment: Vec::new() }),
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-        ProgramKind::Servers | ProgramKind::Maelstrom => return super::supervised::load(program, snapshot_memory),
+        ProgramKind::Servers | ProgramKind::Maelstrom => {
+            return super::supervised::load(program, snapshot_memory, note.unwrap_or(|_| {}));
+        }
         ProgramKind::Reporter => None,
         _ => {
             return Err("programs in virtual time need Linux on x86-64. Test in real time instead, with `rumormill \

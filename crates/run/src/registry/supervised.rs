@@ -1,15 +1,17 @@
 //! Unmodified programs in virtual time, which an experiment names with `servers(..)` or `maelstrom(..)`.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
 use rumormill_check::{RUNTIME_PROPERTIES, TraceChecker};
 use rumormill_core::chart::Chart;
-use rumormill_core::plan::{Clients, Fault, FileSystemModel, FinalReads, Nemesis, Peers, Plan};
+use rumormill_core::plan::{Fault, FileSystemModel, FinalReads, Plan};
 use rumormill_core::property::Property;
 use rumormill_core::trace::Sink;
 use rumormill_core::{Duration, ParameterError, Parameters, Wire};
 use rumormill_experiment::{Program, ProgramKind};
+use rumormill_images::Cache;
 use rumormill_net::{Assignment, PeerError};
 use rumormill_programs::inquiry::{Answer, Inquiry};
 use rumormill_programs::lock_step::{TIMEOUT, intern};
@@ -30,6 +32,9 @@ const HASHES: &str = "hashes";
 /// The argument in which it has the variables that its programs inherited.
 const INHERITED: &str = "inherited";
 
+/// The argument that says whether the plan waits for `setup_complete`.
+const SETUP_COMPLETE: &str = "setup_complete";
+
 /// The approximate memory use of a small program.
 const STATE_BYTES: usize = 10 << 20;
 
@@ -42,14 +47,35 @@ struct Entry {
     warnings: Vec<String>,
 }
 
-pub(super) fn load(mut program: Program, snapshot_memory: usize) -> Result<Arc<dyn Runnable>, String> {
+pub(super) fn load(mut program: Program, snapshot_memory: usize, note: fn(&str)) -> Result<Arc<dyn Runnable>, String> {
     let saved_hashes = program.arguments.remove(HASHES).unwrap_or_default();
     let saved = program.arguments.remove(INHERITED).map(serde_json::from_value::<Environment>).transpose();
     let saved = saved.map_err(|error| format!("{INHERITED}: {error}"))?;
-    let read = |environment: &Environment| {
+    let mut images = BTreeMap::new();
+    let mut open = |reference: &str, folder: &Path| {
+        let open = || Cache::of_user()?.open(reference, folder, &mut |progress| note(progress));
+        // A saved failure needs no archive while the cache has its image.
+        let saved = || {
+            Cache::of_user()
+                .ok()?
+                .open(saved_hashes[format!("the image {reference}")].as_str()?, folder, &mut |_| {})
+                .ok()
+        };
+        images
+            .entry((reference.to_string(), folder.to_path_buf()))
+            .or_insert_with(|| {
+                open().or_else(|why| {
+                    saved()
+                        .inspect(|_| note(&format!("using the saved failure's image from the cache, because {why}")))
+                        .ok_or(why)
+                })
+            })
+            .clone()
+    };
+    let mut read = |program: &Program, environment: &Environment| {
         let (arguments, timeout) = (program.arguments.clone().into(), program.timeout.unwrap_or(TIMEOUT));
         let mut programs = match program.kind {
-            ProgramKind::Servers => Programs::servers(arguments, &program.folder, timeout),
+            ProgramKind::Servers => Programs::servers_with_images(arguments, &program.folder, timeout, &mut open),
             _ => Programs::maelstrom(program.command.clone(), arguments, &program.folder, timeout),
         }?;
         if let Some(programs) = Arc::get_mut(&mut programs) {
@@ -59,12 +85,20 @@ pub(super) fn load(mut program: Program, snapshot_memory: usize) -> Result<Arc<d
         Ok::<_, String>(programs)
     };
     let mut environment = Environment::current();
-    let (mut programs, mut warnings) = (read(&environment)?, Vec::new());
+    let mut programs = read(&program, &environment)?;
+    if programs.may_report_setup() {
+        program.arguments.insert(SETUP_COMPLETE.into(), programs.reports_setup().into());
+        programs = read(&program, &environment)?;
+    }
+    if !programs.inherits() {
+        environment = Environment::default();
+    }
+    let mut warnings = programs.warnings();
     let hashes = programs.hashes();
     // The saved PATH repeats the run exactly. But if the current one leads to other programs, those may be the fix.
     let restored = saved.as_ref().map(|saved| environment.clone().with_path_of(saved)).filter(|it| *it != environment);
     if let Some(restored) = restored
-        && let candidate = read(&restored)?
+        && let candidate = read(&program, &restored)?
         && candidate.hashes() == hashes
     {
         warnings.push(
@@ -123,17 +157,7 @@ impl Runnable for Entry {
     fn aim(&self, plan: &mut Plan) {
         // A host's kernel models the disk's latency and its losses.
         plan.disk.latency = Duration::ZERO;
-        for timed in plan.faults.iter_mut().filter(|_| !self.programs.are_nodes()) {
-            match &mut timed.fault {
-                Fault::Nemesis(Nemesis { peers: peers @ Peers::All, .. }) => {
-                    *peers = Peers::Numbers(self.programs.numbers(false))
-                }
-                Fault::Clients(Clients { peers: peers @ Peers::All, .. }) => {
-                    *peers = Peers::Numbers(self.programs.numbers(true))
-                }
-                _ => {}
-            }
-        }
+        self.programs.aim(plan);
     }
 
     fn add_defaults(&self, plan: &mut Plan) {

@@ -5,9 +5,9 @@ use std::path::Path;
 use rumormill_kernel::SECOND;
 use rumormill_kernel::driver::{Clocks, Input};
 use rumormill_kernel::fs::FileSystem;
-use rumormill_kernel::linux::{Kernel, Pid};
+use rumormill_kernel::linux::Pid;
 
-use super::{Activation, Cause, Job, JobEnd, Machine, Running, State};
+use super::{Activation, Cause, Job, JobEnd, Machine};
 use crate::HostState;
 use crate::inquiry::{Core, Output};
 use crate::supervised::job::Purpose;
@@ -16,17 +16,12 @@ use crate::supervised::job::Purpose;
 const COMMAND_SECONDS_MAX: u64 = 60;
 
 impl Machine {
-    fn look<T>(&mut self, look: impl FnOnce(&Kernel, &mut Running<'_>) -> T) -> T {
-        let Self { state: State { kernel, program, .. }, processes, .. } = self;
-        look(kernel, &mut Running { program, processes, ask: &mut |_| None })
-    }
-
     pub fn state(&mut self) -> HostState {
-        self.look(|kernel, guest| kernel.state(guest))
+        self.with_guest(|kernel, guest| kernel.state(guest))
     }
 
     pub fn files(&mut self) -> FileSystem {
-        self.look(|kernel, guest| kernel.files(guest))
+        self.with_guest(|kernel, guest| kernel.files(guest))
     }
 
     pub fn write_core(&self, pid: Pid, folder: &Path) -> Result<Core, String> {

@@ -1,11 +1,12 @@
 //! The commands that a plan runs on a host, and the signals that it sends.
 
 use rumormill_core::Context;
+use rumormill_core::assertions::{ANY_CHECK, Standing};
 use rumormill_core::plan::{Fault, Peers, Timed};
 use rumormill_core::trace::COMMAND_SUCCEEDED;
 
-use super::{Cause, Config, Supervised};
-use crate::supervised::job::{Action, Job, JobEnd, OnFailure};
+use super::{Cause, Config, Input, Supervised};
+use crate::supervised::job::{Action, Job, JobEnd, OnFailure, Purpose};
 
 /// While this target is not met, the run does not complete.
 const TARGET: &str = "commands ended";
@@ -48,8 +49,12 @@ impl Supervised {
 
     pub(super) fn act(&mut self, cx: &mut Context<'_, Self>, action: Action) {
         let cause = match action {
+            Action::GrantQuiet => Cause::Input(Input::Unpark),
             _ if self.fate.is_stopping || !self.startup.has_started_command() => {
                 return cx.note("this host is not running, and ignores the request");
+            }
+            Action::KillTests => {
+                Cause::KillJobs(self.running_tests(cx.config).into_iter().map(Purpose::Test).collect())
             }
             Action::Signal(signal) => Cause::Signal(signal),
             Action::Run(job) => {
@@ -73,6 +78,9 @@ impl Supervised {
         cx.progress(TARGET, self.commands.ended, self.commands.started);
         cx.note(format_args!("{job} {end}"));
         let what = format!("ran {job}, which {end}");
+        if on_failure == OnFailure::Violation && cx.config.programs.own_tests.needs_checks {
+            self.publish_standing(cx, ANY_CHECK, Standing::Satisfied);
+        }
         match (on_failure, end) {
             (_, JobEnd::Exited(0)) => cx.publish(COMMAND_SUCCEEDED, request, format_args!("{job}")),
             (_, JobEnd::Interrupted) => {}

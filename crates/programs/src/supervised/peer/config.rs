@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 
 use rumormill_core::plan::Hazards;
 
+use super::startup::Progress;
 use crate::maelstrom::simulated::Cluster;
 use crate::supervised::inspect::Watch;
 use crate::supervised::lives::Lives;
@@ -19,8 +20,10 @@ pub struct Config {
     /// Set for servers.
     pub(in crate::supervised) hazards: Option<Hazards>,
     pub(super) lives: Arc<Mutex<Lives>>,
-    /// For each host, whether those that start after it must still wait.
-    pub(super) is_starting: Mutex<Vec<bool>>,
+    /// How far each host has come.
+    pub(super) progress: Mutex<Vec<Progress>>,
+    pub(super) volumes: Mutex<super::volumes::VolumeLog>,
+    pub(super) tests: Mutex<super::test_commands::RunningTests>,
     /// The host that is being debugged.
     pub(in crate::supervised) watch: Option<(u32, Arc<Watch>)>,
     last_id: AtomicU64,
@@ -38,13 +41,15 @@ impl Config {
             .as_ref()
             .map(|it| Cluster::new(it, hosts.iter().map(|host| host.name.clone()).collect()));
         let lives = Arc::new(Mutex::new(Lives::new(Arc::clone(&programs))));
-        let is_starting = Mutex::new(vec![false; hosts.len()]);
+        let progress = Mutex::new(vec![Progress::Ready; hosts.len()]);
         Self {
             hazards: programs.hazards,
             programs,
             hosts,
             lives,
-            is_starting,
+            progress,
+            volumes: Mutex::default(),
+            tests: Mutex::default(),
             watch: None,
             last_id: AtomicU64::new(0),
             seed: OnceLock::new(),

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use rumormill_core::assertions::ASSERTIONS;
 use rumormill_core::coverage::{Coverage, Probe, hash};
 use rumormill_core::plan::template_of;
 
@@ -20,12 +21,15 @@ pub(super) struct Novelty {
     /// Each stands for a change of a file together with the one before it.
     changes: Vec<u64>,
     last_change: u64,
+    /// Its satisfied assertions, and its guidance.
+    pub reported: Vec<u64>,
 }
 
 impl Novelty {
     pub fn clear(&mut self) {
         self.lines.clear();
         self.changes.clear();
+        self.reported.clear();
     }
 
     pub fn add(&mut self, outcome: &Outcome) {
@@ -50,7 +54,11 @@ impl Programs {
     /// Returns what guides a search of servers.
     #[must_use]
     pub fn coverage(&self) -> Vec<Coverage<Supervised>> {
-        let items = [item("log templates", |it| &it.lines), item("pairs of file changes", |it| &it.changes)];
+        let items = [
+            item("log templates", |it| &it.lines),
+            item("pairs of file changes", |it| &it.changes),
+            item(ASSERTIONS, |it| &it.reported),
+        ];
         items.into_iter().filter(|_| self.hazards.is_some()).collect()
     }
 }

@@ -29,6 +29,18 @@ enum Phase {
     Starting,
     #[default]
     Ready,
+    /// See [`Progress::Finished`].
+    Finished,
+}
+
+/// What the other hosts, and its own later lives, know of a host.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Progress {
+    Waiting,
+    Started,
+    Ready,
+    /// It is a container that has exited by itself, as a migration does. No fault makes it run again.
+    Finished,
 }
 
 #[derive(Default)]
@@ -40,6 +52,10 @@ pub(super) struct Startup {
     next_look: Option<Instant>,
     /// Whether its last activation has shown it to be ready.
     has_shown: bool,
+    /// When the running probe is killed.
+    probe_deadline: Option<Instant>,
+    /// How many commands of `post_start` have started, and how many have ended.
+    hooks: (usize, usize),
 }
 
 impl Startup {
@@ -58,20 +74,36 @@ impl Supervised {
         self.host(cx.config).setup.is_some() && !Driver::is_set_up(cx)
     }
 
+    pub(super) fn has_finished(&self, config: &Config) -> bool {
+        lock(&config.progress)[self.number as usize - 1] == Progress::Finished
+    }
+
+    pub(super) fn set_progress(&self, config: &Config, progress: Progress) {
+        if !self.has_finished(config) {
+            lock(&config.progress)[self.number as usize - 1] = progress;
+        }
+    }
+
     pub(super) fn begin_startup(&mut self, cx: &mut Context<'_, Self>) {
+        if self.has_finished(cx.config) {
+            return self.startup.phase = Phase::Finished;
+        }
         let is_first = cx.situation().incarnation == 0 && cx.monotonic() == Instant::ZERO;
         let is_awaited = is_first && cx.config.programs.has_readiness();
         let phase = if is_awaited || self.needs_setup(cx) { Phase::Waiting } else { Phase::Ready };
-        self.startup = Startup { phase, is_awaited, next_look: Some(Instant::ZERO), has_shown: false };
-        lock(&cx.config.is_starting)[self.number as usize - 1] = is_awaited;
+        self.startup = Startup { phase, is_awaited, next_look: Some(Instant::ZERO), ..Startup::default() };
+        self.set_progress(cx.config, if is_awaited { Progress::Waiting } else { Progress::Ready });
         // The other hosts may not have begun yet.
-        if is_awaited && !self.host(cx.config).after.is_empty() {
+        let host = self.host(cx.config);
+        if is_awaited && !(host.after.is_empty() && host.after_start.is_empty()) {
             self.look_later(cx);
         }
     }
 
     fn look_later(&mut self, cx: &mut Context<'_, Self>) {
-        let pause = PAUSE_MIN.max((cx.monotonic() - self.started.0) / LOOKS_PER_DOUBLING);
+        let probing = self.host(cx.config).probing.filter(|_| self.startup.phase == Phase::Starting);
+        let least = probing.map_or(PAUSE_MIN, |probing| probing.interval.max(PAUSE_MIN));
+        let pause = least.max((cx.monotonic() - self.started.0) / LOOKS_PER_DOUBLING);
         let time = cx.monotonic() + pause;
         self.startup.next_look = Some(time);
         cx.set_timer(pause, Timer::Kernel(time.as_nanos()));
@@ -88,11 +120,18 @@ impl Supervised {
     pub(super) fn continue_startup(&mut self, cx: &mut Context<'_, Self>, now: u64) -> Option<Cause> {
         let host = self.host(cx.config);
         let is_due = self.startup.next_look.take_if(|time| time.as_nanos() <= now).is_some();
-        let is_starting = |other: &u32| lock(&cx.config.is_starting)[*other as usize - 1];
+        let lags =
+            |others: &[u32], progress| others.iter().any(|it| lock(&cx.config.progress)[*it as usize - 1] < progress);
+        let (started_hooks, ended_hooks) = self.startup.hooks;
+        if self.startup.probe_deadline.take_if(|time| time.as_nanos() <= now).is_some() {
+            return Some(Cause::KillJobs(vec![Purpose::Probe]));
+        }
         match (self.startup.phase, &host.ready) {
             _ if self.fate.is_stopping => {}
             (Phase::Waiting, _) if !is_due => {}
-            (Phase::Waiting, _) if host.after.iter().any(is_starting) => self.look_later(cx),
+            (Phase::Waiting, _) if lags(&host.after, Progress::Ready) || lags(&host.after_start, Progress::Started) => {
+                self.look_later(cx)
+            }
             (Phase::Waiting, _) if self.needs_setup(cx) => {
                 let job = Job { purpose: Purpose::Setup, command: host.setup.clone()? };
                 self.report_obstacle(cx, format_args!("has not finished its set-up, {job}"));
@@ -104,11 +143,24 @@ impl Supervised {
                 return Some(Cause::EndSetup);
             }
             (Phase::Waiting | Phase::Durable, _) => return Some(self.start_after_setup(cx)),
-            (Phase::Starting, _) if self.startup.has_shown => self.become_ready(cx),
+            (Phase::Starting, _) if self.startup.has_shown && ended_hooks == host.post_start.len() => {
+                self.become_ready(cx)
+            }
             (Phase::Starting, Some(Ready::Command(probe))) if is_due => {
+                if let Some(probing) = host.probing {
+                    let deadline = *self.startup.probe_deadline.insert(cx.monotonic() + probing.timeout);
+                    cx.set_timer(probing.timeout, Timer::Kernel(deadline.as_nanos()));
+                }
                 return Some(Cause::Job(Job { purpose: Purpose::Probe, command: probe.clone() }));
             }
-            (Phase::SettingUp | Phase::Starting | Phase::Ready, _) => {}
+            (Phase::Starting, _) if started_hooks == ended_hooks && started_hooks < host.post_start.len() => {
+                self.startup.hooks.0 += 1;
+                return Some(Cause::Job(Job {
+                    purpose: Purpose::PostStart,
+                    command: host.post_start[started_hooks].clone(),
+                }));
+            }
+            (Phase::SettingUp | Phase::Starting | Phase::Ready | Phase::Finished, _) => {}
         }
         None
     }
@@ -119,6 +171,9 @@ impl Supervised {
         }
         self.begin_command(cx);
         self.startup.phase = if self.startup.is_awaited { Phase::Starting } else { Phase::Ready };
+        if self.startup.is_awaited {
+            self.set_progress(cx.config, Progress::Started);
+        }
         match &self.host(cx.config).ready {
             Some(Ready::Port(port)) => {
                 self.report_obstacle(cx, format_args!("does not listen at port {port}, or only on localhost"))
@@ -133,25 +188,31 @@ impl Supervised {
                 self.report_obstacle(cx, format_args!("does not read its calls yet"));
                 cx.set_timer(CLIENT_START_MAX, Timer::Kernel((self.started.0 + CLIENT_START_MAX).as_nanos()));
             }
-            None => self.report_obstacle(cx, format_args!("is still busy")),
+            Some(Ready::Exit) => {
+                self.report_obstacle(cx, format_args!("has not exited, and another host waits for that"))
+            }
+            _ => self.report_obstacle(cx, format_args!("is still busy")),
         }
         Cause::Restart(self.next_pid(cx))
     }
 
     fn become_ready(&mut self, cx: &mut Context<'_, Self>) {
         self.startup = Startup::default();
-        lock(&cx.config.is_starting)[self.number as usize - 1] = false;
+        self.set_progress(cx.config, Progress::Ready);
         cx.publish(READY, 1, format_args!("{} is ready", self.name(cx.config)));
         cx.done();
     }
 
     /// Looks for the sign that the host is ready. Without `ready`, that is that its program waits for something.
     pub(super) fn watch_startup(&mut self, cx: &Context<'_, Self>, outcome: &Outcome) {
+        let has_succeeded = outcome.fate.has_ended && !outcome.fate.has_failed;
         self.startup.has_shown |= match &self.host(cx.config).ready {
             _ if self.startup.phase != Phase::Starting => false,
             Some(Ready::Port(_)) => outcome.is_listening,
             Some(Ready::Line(text)) => outcome.lines.iter().any(|(_, line)| line.contains(text)),
-            Some(Ready::Command(_)) => false,
+            Some(Ready::Exit) => has_succeeded,
+            // A task can have the image of a server, and so its health check.
+            Some(_) => has_succeeded && self.host(cx.config).container.is_some(),
             None if self.client.is_some() => {
                 outcome.is_listening || cx.monotonic() - self.started.0 >= CLIENT_START_MAX
             }
@@ -180,7 +241,15 @@ impl Supervised {
         }
     }
 
+    pub(super) fn end_hook(&mut self, cx: &mut Context<'_, Self>, job: &Job, end: &JobEnd) {
+        match end {
+            JobEnd::Exited(0) | JobEnd::Interrupted => self.startup.hooks.1 += 1,
+            _ => self.refuse_soon(cx, &format!("never got ready: its post_start {job} {end}")),
+        }
+    }
+
     pub(super) fn end_probe(&mut self, cx: &mut Context<'_, Self>, job: &Job, end: &JobEnd) {
+        self.startup.probe_deadline = None;
         match end {
             JobEnd::Exited(0) => self.startup.has_shown = true,
             JobEnd::NotStarted(_) => self.refuse(cx.config, &format!("cannot get ready: {job} {end}")),

@@ -12,6 +12,7 @@ use super::memory::{PAGE_BYTES, bytes_of};
 use super::regions::{self, Region};
 use super::{Process, Tracees};
 use crate::inquiry::Core;
+use crate::supervised::root::join;
 
 /// 64 bits, little-endian, version 1.
 const IDENTIFICATION: [u8; 16] = *b"\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0";
@@ -145,6 +146,31 @@ fn write(process: &Process, mut notes: Vec<u8>, path: &Path) -> io::Result<()> {
 }
 
 impl Tracees {
+    /// A debugger looks for libraries under the names that the loader has used, which are often links beside them.
+    fn link_mapped_files(&self, process: &Process, core: &mut Core, sysroot: &Path) -> io::Result<()> {
+        let root = self.root();
+        let mut regions = regions::read(process.real, "maps")?;
+        regions.retain(maps_real_file);
+        fs::create_dir_all(sysroot)?;
+        for region in regions.iter().filter(|region| region.access.contains('x')) {
+            let path = root.path_in_host(&region.path);
+            let (directory, own_name) = path.rsplit_once('/').unwrap_or_default();
+            for (name, _) in root.list(if directory.is_empty() { b"/" } else { directory.as_bytes() }) {
+                let link = sysroot.join(&*String::from_utf8_lossy(&name));
+                if root.resolve(&join(directory.as_bytes(), &name)).is_ok_and(|it| it == path.as_bytes())
+                    && !link.exists()
+                {
+                    std::os::unix::fs::symlink(&region.path, link)?;
+                }
+            }
+            if region.range.contains(&process.entry) {
+                core.executable = sysroot.join(own_name);
+            }
+        }
+        core.sysroot = Some(sysroot.into());
+        Ok(())
+    }
+
     /// Writes a core file to a folder. A debugger selects the thread `current`, if that is the process's.
     pub fn write_core(&self, pid: Pid, current: Tid, signal: Option<i32>, folder: &Path) -> Result<Core, String> {
         let process = self.processes.get(&pid).ok_or("has lost its processes")?;
@@ -159,7 +185,11 @@ impl Tracees {
 
         let failed = |error: io::Error| format!("has a process whose core file cannot be written: {error}");
         let link = format!("/proc/{}/exe", process.real);
-        let mut core = Core { pid, executable: fs::read_link(&link).map_err(failed)?, file: folder.join("core") };
+        let mut core =
+            Core { pid, executable: fs::read_link(&link).map_err(failed)?, sysroot: None, file: folder.join("core") };
+        if self.root().has_image() {
+            self.link_mapped_files(process, &mut core, &folder.join("root")).map_err(failed)?;
+        }
         if !core.executable.exists() {
             core.executable = folder.join("executable");
             fs::copy(&link, &core.executable).map_err(failed)?;

@@ -9,6 +9,7 @@ use rumormill_kernel::linux::{Executable, Source, Tid};
 
 use super::stub::{self, Arguments};
 use super::{FAULTS, Process, Thread, Tracees, memory, wait_for};
+use crate::supervised::root::path_of_descriptor;
 
 const WORD: u64 = size_of::<u64>() as u64;
 
@@ -16,7 +17,15 @@ impl Tracees {
     pub(super) fn replace_program(&mut self, id: Tid, executable: &Executable) -> nix::Result<()> {
         // The path of a mirror has a real process id, whose length would move the new stack. That of a descriptor does not.
         let (directory, path) = match &executable.source {
-            Source::Real(path) => (libc::AT_FDCWD as u64, &**path),
+            _ if let Some(layout) = &executable.layout => {
+                let skeleton = self.create_skeleton(layout)?;
+                (self.thread(id)?.open(path_of_descriptor(&skeleton).as_bytes(), libc::O_RDONLY)?, &b""[..])
+            }
+            Source::Real(path) if self.root().is_real(path) => (libc::AT_FDCWD as u64, &**path),
+            source @ Source::Real(_) => {
+                let path = self.real_path(source)?;
+                (self.thread(id)?.open(&path, libc::O_RDONLY)?, &b""[..])
+            }
             Source::Shared(node) => (self.open_mirror(id, *node, libc::O_RDONLY)?, &b""[..]),
         };
         let real = self.process_of(id)?.real;
@@ -39,9 +48,16 @@ impl Tracees {
             self.shortage = Some(format!("a program that could not be prepared for tracing ({})", errno.desc()));
             Vec::new()
         });
-        let loader = vector.chunks(2).find(|entry| entry[0] == libc::AT_BASE).map_or(0, |entry| entry[1]);
+        let value = |kind| vector.chunks(2).find(|entry| entry[0] == kind).map_or(0, |entry| entry[1]);
+        let (loader, entry) = (value(libc::AT_BASE), value(libc::AT_ENTRY));
         self.processes
-            .insert(pid, Process { loader, auxiliary_vector: memory::bytes_of(&vector), ..Process::new(real) });
+            .insert(pid, Process { loader, entry, auxiliary_vector: memory::bytes_of(&vector), ..Process::new(real) });
+        if let Some(layout) = &executable.layout
+            && let Err(errno) = self.fill_skeleton(pid, &executable.source, layout, entry)
+        {
+            self.shortage =
+                Some(format!("a program that could not be mapped, as on a noexec mount ({})", errno.desc()));
+        }
         Ok(())
     }
 }

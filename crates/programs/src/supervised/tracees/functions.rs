@@ -8,6 +8,8 @@ use std::sync::Arc;
 use object::{Object, ObjectSection, ObjectSymbol, SymbolKind};
 use rumormill_core::plan::SiteSet;
 
+use crate::supervised::root::Root;
+
 /// Libraries whose functions are no sites. Some of their entries are not at instructions, some check their own code, and
 /// all would only take the turn of a server's own functions.
 const RUNTIMES: [&str; 9] =
@@ -28,13 +30,19 @@ pub struct Function {
 pub struct Functions(RefCell<BTreeMap<String, Rc<[Function]>>>);
 
 impl Functions {
-    pub fn of(&self, path: &str) -> Rc<[Function]> {
-        Rc::clone(self.0.borrow_mut().entry(path.into()).or_insert_with(|| read(path).unwrap_or_default().into()))
+    pub fn of(&self, path: &str, root: &Root) -> Rc<[Function]> {
+        Rc::clone(
+            self.0
+                .borrow_mut()
+                .entry(path.into())
+                .or_insert_with(|| read(path, &root.path_in_host(path)).unwrap_or_default().into()),
+        )
     }
 }
 
-fn read(path: &str) -> Option<Vec<Function>> {
-    let (_, name) = path.rsplit_once('/').filter(|(_, name)| !RUNTIMES.iter().any(|it| name.starts_with(it)))?;
+fn read(path: &str, path_in_host: &str) -> Option<Vec<Function>> {
+    let (_, name) =
+        path_in_host.rsplit_once('/').filter(|(_, name)| !RUNTIMES.iter().any(|it| name.starts_with(it)))?;
     let bytes = std::fs::read(path).ok()?;
     let file = object::File::parse(&*bytes).ok()?;
     let (index, text) = (file.section_by_name(".eh_frame_hdr")?, file.section_by_name(".text")?);

@@ -100,6 +100,15 @@ impl Tracees {
         Ok(text)
     }
 
+    /// Returns the path by which the real kernel finds a file of the host.
+    pub(super) fn real_path(&self, source: &Source) -> nix::Result<Vec<u8>> {
+        let path = match source {
+            Source::Real(path) => self.root().real_path(path).map(|path| path.into_os_string().into_encoded_bytes()),
+            Source::Shared(node) => self.mirrors.path(*node).map(String::into_bytes),
+        };
+        path.ok_or(Errno::ENOENT)
+    }
+
     pub(super) fn open_mirror(&mut self, id: Tid, node: Node, flags: i32) -> nix::Result<u64> {
         let path = self.mirrors.path(node).ok_or(Errno::ENOENT)?;
         self.thread(id)?.open(path.as_bytes(), flags).inspect_err(|errno| {
@@ -115,7 +124,8 @@ impl Tracees {
                 if let Some((_, old)) = other {
                     self.thread(id)?.call(libc::SYS_close, &[old])?;
                 }
-                self.thread(id)?.open(path, libc::O_RDONLY)?
+                let real = self.real_path(&Source::Real(path.into()))?;
+                self.thread(id)?.open(&real, libc::O_RDONLY)?
             }
         };
         self.process_of(id)?.open_file = Some((path.into(), descriptor));

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::ops::Range;
-use std::os::fd::AsRawFd;
 use std::os::unix::fs::{FileExt, MetadataExt};
 
 use nix::libc::ENOENT;
@@ -15,6 +14,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use super::real_files::errno_of;
 use super::regions::Region;
+use crate::supervised::root::path_of_descriptor;
 
 #[derive(Default)]
 pub struct Mirrors(BTreeMap<Node, File>);
@@ -33,7 +33,7 @@ pub fn node_named(path: &str) -> Option<Node> {
 
 impl Mirrors {
     pub fn path(&self, node: Node) -> Option<String> {
-        Some(format!("/proc/{}/fd/{}", std::process::id(), self.0.get(&node)?.as_raw_fd()))
+        self.0.get(&node).map(path_of_descriptor)
     }
 
     /// Returns the node whose mirror a region maps. An executed file keeps a mirror of its own, which never changes.

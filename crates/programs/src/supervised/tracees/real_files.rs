@@ -1,4 +1,4 @@
-//! The real machine's files, as the read-only layer beneath a host's own.
+//! The real machine's files or a [root](Root), as the read-only layer beneath a host's own.
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
@@ -15,6 +15,7 @@ use rumormill_kernel::{Errno, SECOND};
 
 use super::super::accounts::is_system_id;
 use super::super::lock;
+use super::super::root::{Contents, Item, Root};
 
 type Listing = Vec<(Vec<u8>, FileType)>;
 
@@ -22,14 +23,15 @@ type Listing = Vec<(Vec<u8>, FileType)>;
 pub type Listings = Arc<Mutex<BTreeMap<Vec<u8>, Listing>>>;
 
 pub struct RealFiles {
+    pub(in crate::supervised) root: Arc<Root>,
     listings: Listings,
     /// The file that was last read, with its path.
     last: Option<(Vec<u8>, File)>,
 }
 
 impl RealFiles {
-    pub fn new(listings: Listings) -> Self {
-        Self { listings, last: None }
+    pub(super) fn new(listings: Listings, root: Arc<Root>) -> Self {
+        Self { root, listings, last: None }
     }
 }
 
@@ -56,6 +58,9 @@ fn visible_type(path: &Path, kind: fs::FileType) -> Option<FileType> {
 
 impl Lower for RealFiles {
     fn describe(&mut self, path: &[u8]) -> Result<(LowerFile, Owner), Errno> {
+        if !self.root.is_real(path) {
+            return self.root.get(path).map(|item| (item.file, item.owner)).ok_or(ENOENT);
+        }
         let path = as_path(path);
         // A folder that the user cannot enter looks empty, so that a host can keep its own files there.
         let metadata = fs::symlink_metadata(path).or(Err(ENOENT))?;
@@ -77,6 +82,9 @@ impl Lower for RealFiles {
     }
 
     fn list(&mut self, path: &[u8]) -> Result<Listing, Errno> {
+        if !self.root.is_real(path) {
+            return Ok(self.root.list(path).into_iter().map(|(name, item)| (name, item.file.kind())).collect());
+        }
         // What other programs keep in `/tmp` comes and goes. It can still be opened by its name.
         if path == b"/tmp" {
             return Ok(Vec::new());
@@ -94,7 +102,14 @@ impl Lower for RealFiles {
     fn read(&mut self, path: &[u8], offset: usize, length: usize) -> Result<Vec<u8>, Errno> {
         let file = match &mut self.last {
             Some((open, file)) if open == path => file,
-            other => &mut other.insert((path.into(), File::open(as_path(path)).map_err(errno_of)?)).1,
+            _ if let Some(Item { contents: Some(Contents::Bytes(shared)), .. }) = self.root.get(path) => {
+                return Ok(shared.0.iter().skip(offset).take(length).copied().collect());
+            }
+            other => {
+                &mut other
+                    .insert((path.into(), File::open(self.root.real_path(path).ok_or(ENOENT)?).map_err(errno_of)?))
+                    .1
+            }
         };
         let mut bytes = vec![0; length];
         let mut filled = 0;

@@ -11,6 +11,7 @@ use rumormill_kernel::fs::Node;
 
 use super::memory::PAGE_BYTES;
 use super::{RealId, mirrors};
+use crate::supervised::root::Root;
 
 /// The bits of an entry in `pagemap` for a page that is present or swapped out, and for one that belongs to a file.
 const IS_USED: u64 = 0b11 << 62;
@@ -120,11 +121,11 @@ pub fn read(process: RealId, file: &str) -> io::Result<Vec<Region>> {
 
 /// Returns `/proc/PID/maps` without what differs between runs: the real devices and inodes, and the borders between like
 /// regions, which Linux no longer merges after a `fork`.
-pub fn describe(process: RealId, name: &dyn Fn(Node) -> String) -> String {
+pub fn describe(process: RealId, root: &Root, name: &dyn Fn(Node) -> String) -> String {
     let mut regions = read(process, "maps").unwrap_or_default();
     regions.dedup_by(|later, earlier| later.continues(earlier).then(|| earlier.range.end = later.range.end).is_some());
     let line = |Region { range: Range { start, end }, access, offset, inode, path, .. }| {
-        let path = mirrors::node_named(&path).map_or(path, name);
+        let path = mirrors::node_named(&path).map_or_else(|| root.path_in_host(&path), name);
         let file = if inode == 0 { "00:00 0".into() } else { format!("08:01 {}", hash(&path) >> 40) };
         format!("{start:08x}-{end:08x} {access} {offset:08x} {file} {path}\n")
     };

@@ -58,6 +58,7 @@ impl Tracees {
 
     /// Sets breakpoints at these groups of the functions in a thread's process. Earlier ones stay.
     pub fn break_at_functions(&mut self, id: Tid, groups: u64, edition: u64) -> nix::Result<()> {
+        let root = Arc::clone(self.root());
         let (real, tools) = (self.thread(id)?.real, Rc::clone(&self.tools));
         let process = self.process_of(id)?;
         let points = &mut process.switch_points;
@@ -67,7 +68,7 @@ impl Tracees {
         let regions = regions::read(real, "maps").map_err(|_| Errno::ESRCH)?;
         for region in regions.iter().filter(|region| region.access == "r-xp") {
             let mapped = region.offset..region.offset + region.length();
-            let functions = tools.functions.of(&region.path);
+            let functions = tools.functions.of(&region.path, &root);
             for function in functions.iter().filter(|it| it.group & groups != 0 && mapped.contains(&it.offset)) {
                 let address = region.range.start + function.offset - region.offset;
                 let original = swap(real, address, BREAKPOINT)?;

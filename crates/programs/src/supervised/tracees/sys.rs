@@ -1,4 +1,4 @@
-//! All `unsafe` code of the supervisor: the vDSO, the page from which it reads the clocks, and three raw calls.
+//! All `unsafe` code of the supervisor: two objects for tracees, the page from which they read the clocks, and three raw calls.
 #![allow(unsafe_code)]
 
 use std::fs::File;
@@ -29,10 +29,23 @@ std::arch::global_asm!(
     sys_time = const libc::SYS_time,
 );
 
-// SAFETY: `vdso.s` pads the symbol to exactly this size.
+// SAFETY: as above.
+std::arch::global_asm!(
+    include_str!("sdk.s"),
+    page_bytes = const PAGE_BYTES,
+    stop_descriptor = const crate::supervised::sdk::STOP_DESCRIPTOR,
+    report_descriptor = const crate::supervised::sdk::REPORT_DESCRIPTOR,
+    sys_write = const libc::SYS_write,
+    sys_exit_group = const libc::SYS_exit_group,
+    sys_getrandom = const libc::SYS_getrandom,
+);
+
+// SAFETY: each file pads its symbol to exactly this size.
 unsafe extern "C" {
     #[link_name = "rumormill_vdso"]
     pub safe static VDSO: [u8; PAGE_BYTES as usize];
+    #[link_name = "rumormill_sdk"]
+    pub safe static SDK_OBJECT: [u8; PAGE_BYTES as usize];
 }
 
 /// A [`ClockPage`] that all processes of a supervisor map. One serves them all, because one thread runs at a time.

@@ -1,0 +1,74 @@
+//! Compose files as experiments, and as the hosts of one.
+//!
+//! An evaluation cannot read files. So each `compose("FILE")` is replaced with its hosts when the source is read, and a
+//! recorded run or a cluster then needs neither the file nor its variables.
+
+use std::path::Path;
+
+use starlark_syntax::codemap::CodeMap;
+use starlark_syntax::dialect::Dialect;
+use starlark_syntax::lexer::{Lexer, Token};
+
+use crate::gallery::stem;
+use crate::program::{literal, resolved};
+use crate::write::quote;
+use crate::{Experiment, Problem};
+
+const TEMPLATE: &str = include_str!("compose.star");
+
+pub(crate) fn is_file_name(name: &str) -> bool {
+    name.ends_with(".yaml") || name.ends_with(".yml")
+}
+
+/// Returns the hosts as Starlark on one line.
+fn hosts_of(file: &Path, folder: &Path) -> Result<String, Problem> {
+    let project = rumormill_compose::read(file, folder, &|name| std::env::var(name).ok());
+    let project =
+        project.map_err(|it| Problem { line: it.line, ..Problem::new(it.what).next(it.advice).in_file(it.file) })?;
+    Ok(literal(&project.hosts.into()))
+}
+
+fn folder_of(file: &Path) -> std::path::PathBuf {
+    resolved(&file.join(".."))
+}
+
+/// Generates the default experiment of a Compose file.
+pub(crate) fn experiment(file: &Path) -> Result<Experiment, Problem> {
+    let name = quote(&file.file_name().unwrap_or_default().to_string_lossy());
+    let source = format!("FILE = {name}\nSERVICES = {}\n\n{TEMPLATE}", hosts_of(file, &folder_of(file))?);
+    Experiment::read(&stem(file), source, Some(file.into()))
+}
+
+/// Replaces the calls in the source of an experiment file, and keeps the numbers of its lines.
+pub(crate) fn expand(mut source: String, experiment: &Path) -> Result<String, Problem> {
+    if !source.contains("compose") {
+        return Ok(source);
+    }
+    // The evaluation accepts tabs and a byte order mark, and reports all other mistakes.
+    let spaced = source.replace('\t', " ").replace('\u{feff}', "#_\n");
+    let lexer = Lexer::new(&spaced, &Dialect::AllOptionsInternal, CodeMap::new(String::new(), spaced.clone()));
+    let tokens: Vec<(usize, Token, usize)> = lexer.map_while(Result::ok).collect();
+    let is_ours = |token: &Token| matches!(token, Token::Identifier(name) if name == "compose");
+    // A file of an earlier release may have a function of its own with this name.
+    let defines = |pair: &[(usize, Token, usize)]| {
+        pair[0].1 == Token::Def && is_ours(&pair[1].1) || is_ours(&pair[0].1) && pair[1].1 == Token::Equal
+    };
+    if tokens.windows(2).any(defines) {
+        return Ok(source);
+    }
+    for call in tokens.windows(4).rev() {
+        if let [
+            (start, function, _),
+            (_, Token::OpeningRound, _),
+            (_, Token::String(file), _),
+            (_, Token::ClosingRound, end),
+        ] = call
+            && is_ours(function)
+        {
+            let hosts = hosts_of(&experiment.with_file_name(file), &folder_of(experiment))?;
+            let line_feeds: String = source[*start..*end].matches('\n').collect();
+            source.replace_range(*start..*end, &format!("({hosts}{line_feeds})"));
+        }
+    }
+    Ok(source)
+}

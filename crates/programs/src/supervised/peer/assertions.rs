@@ -1,0 +1,112 @@
+//! Turns the [reports](crate::supervised::sdk) of a host's programs into violations, coverage and notes.
+
+use std::collections::BTreeSet;
+
+use rumormill_core::assertions::{ANY_CHECK, ASSERTION, FAILS_AT, Standing};
+use rumormill_core::coverage::hash;
+use rumormill_core::trace::{SETUP_COMPLETE, STOP_FAULTS};
+use rumormill_core::{Context, Duration, escape, time::nanos};
+
+use super::Supervised;
+use crate::supervised::sdk::{Assertion, Report};
+use crate::supervised::test_templates::assertion_of;
+
+const DETAILS_BYTES_MAX: usize = 2_000;
+
+/// Longer than any run.
+const QUIET_MAX: Duration = Duration::from_secs(365 * 24 * 3600);
+
+#[derive(Default)]
+pub(super) struct Assertions {
+    pub failure: Option<String>,
+    has_reported_setup: bool,
+    /// A hash of each note so far. Every new process repeats its reports.
+    published: BTreeSet<u64>,
+}
+
+impl Supervised {
+    pub(in crate::supervised) fn has_reported_setup(&self) -> bool {
+        self.assertions.has_reported_setup
+    }
+
+    /// Says what a search must see. Each host speaks for all, since another may never start.
+    pub(super) fn declare_checks(&mut self, cx: &mut Context<'_, Self>) {
+        let tests = &cx.config.programs.own_tests;
+        self.publish_standing(cx, ANY_CHECK, if tests.needs_checks { Standing::Required } else { Standing::Expected });
+        for command in &tests.commands {
+            self.publish_standing(cx, &assertion_of(command), Standing::Required);
+        }
+    }
+
+    pub(super) fn publish_standing(&mut self, cx: &mut Context<'_, Self>, name: &str, standing: Standing) {
+        if self.assertions.published.insert(hash(&(name, standing as u64))) {
+            cx.publish(ASSERTION, standing as u64, format_args!("{name}"));
+        }
+    }
+
+    /// `how` continues the sentence after the host's name.
+    pub(super) fn fail_assertion(&mut self, cx: &mut Context<'_, Self>, name: &str, how: &str) {
+        // An explanation omits a step that has no effect.
+        cx.note(format_args!("{name} fails"));
+        let text = format!("{name}{FAILS_AT}{}{}{}", self.name(cx.config), escape::terminal(how), self.tail.describe());
+        self.assertions.failure.get_or_insert(text);
+    }
+
+    /// Returns whether the report is an event, which belongs in the log.
+    pub(super) fn read_report(&mut self, cx: &mut Context<'_, Self>, text: &str) -> bool {
+        match Report::parse(text).unwrap_or_else(|why| self.refuse(cx.config, &why)) {
+            Report { assertion: Some(assertion), .. } => self.read_assertion(cx, &assertion),
+            Report { guidance: Some(guidance), .. } => self.novelty.reported.push(guidance.state()),
+            Report { setup: Some(setup), .. } if setup["status"] == "complete" => {
+                self.assertions.has_reported_setup = true;
+                cx.publish(SETUP_COMPLETE, 1, format_args!("{} reports setup_complete", self.name(cx.config)));
+            }
+            Report { version, .. } => return version.is_none(),
+        }
+        false
+    }
+
+    fn read_assertion(&mut self, cx: &mut Context<'_, Self>, assertion: &Assertion) {
+        if cx.config.programs.own_tests.skipped.contains(&assertion.message) {
+            return;
+        }
+        let name = format!("{:?}", assertion.message);
+        match (assertion.hit, assertion.can_fail()) {
+            (true, _) if assertion.holds() => {
+                self.novelty.reported.push(hash(&name));
+                self.publish_standing(cx, &name, Standing::Satisfied);
+            }
+            (true, true) => {
+                let how = if assertion.is_unreachable() { "it was reached" } else { "its condition is false" };
+                let details = assertion.details.to_string();
+                let details = match &details[..details.floor_char_boundary(DETAILS_BYTES_MAX)] {
+                    "null" | "{}" => String::new(),
+                    details => format!(", with {details}"),
+                };
+                self.fail_assertion(cx, &name, &format!("{}: {how}{details}", assertion.place()));
+            }
+            (false, true) if assertion.must_hit => self.publish_standing(cx, &name, Standing::Required),
+            _ if assertion.is_unreachable() => {}
+            _ => self.publish_standing(cx, &name, Standing::Expected),
+        }
+        // An `Unreachable` does its work by being there.
+        if assertion.hit && assertion.can_fail() || assertion.is_unreachable() {
+            self.publish_standing(cx, ANY_CHECK, Standing::Satisfied);
+        }
+    }
+
+    /// Passes on the argument of `$ANTITHESIS_STOP_FAULTS`.
+    pub(super) fn ask_for_quiet(&self, cx: &mut Context<'_, Self>, seconds: &str) {
+        if !cx.config.programs.has_readiness() {
+            self.refuse(
+                cx.config,
+                "ran $ANTITHESIS_STOP_FAULTS, which needs a plan that waits for its hosts; give one a `ready`",
+            );
+        }
+        match seconds.trim().parse().ok().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok()) {
+            Some(time) => cx.publish(STOP_FAULTS, nanos(time.min(QUIET_MAX)), format_args!("no faults for {time:?}")),
+            None => self
+                .refuse(cx.config, &format!("ran $ANTITHESIS_STOP_FAULTS with {seconds:?}; pass a number of seconds")),
+        }
+    }
+}
