@@ -21,8 +21,10 @@ fn commands() -> Vec<Vec<String>> {
     commands
 }
 
+/// A Compose file needs its images, so `containers::examples` runs those commands.
 fn is_simulation(words: &[String]) -> bool {
-    ["run", "explore"].contains(&words[0].as_str()) && !words.iter().any(|word| word == "--on")
+    ["run", "explore"].contains(&words[0].as_str())
+        && !words.iter().any(|word| word == "--on" || word == "compose.yaml")
 }
 
 /// Whether a command injects a bug, or turns off a defence.

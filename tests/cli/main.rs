@@ -6,6 +6,8 @@ mod capture;
 mod chart;
 mod check;
 mod compare;
+#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+mod containers;
 mod documented;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod endings;

@@ -6,6 +6,7 @@ pub mod hosts;
 pub mod http;
 pub mod lab;
 pub mod processes;
+pub mod project;
 mod running;
 
 use std::ffi::OsStr;

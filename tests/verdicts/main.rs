@@ -6,6 +6,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod commands;
+mod compose;
 mod rust;
 #[path = "../support/mod.rs"]
 mod support;
@@ -70,6 +71,7 @@ ways! {
     tokio_search: Tokio => tokio::search,
     asyncio_run: Asyncio => commands::asyncio,
     servers_run: Servers of "Servers" => commands::servers,
+    compose_run: Compose => compose::run,
     maelstrom_run: Maelstrom of "Maelstrom" => commands::maelstrom,
     maelstrom_in_real_time: MaelstromTest => commands::maelstrom_test,
     launched_programs: Launched of "Reporter" => commands::launched,
@@ -78,17 +80,19 @@ ways! {
 const NEVER_RECOVERED: Verdict = Broken("the service never recovered");
 
 fn expected(way: Way, defect: Defect) -> Verdict {
-    use Way::{Asyncio, Exhaustive, Launched, LockStep, Maelstrom, MaelstromTest, Python, Run, Rust, Servers, Tokio};
+    use Way::{
+        Asyncio, Compose, Exhaustive, Launched, LockStep, Maelstrom, MaelstromTest, Python, Run, Rust, Servers, Tokio,
+    };
     let no_history = DoesNotApply("programs that report their own events have no clients and no history");
     match defect {
         Defect::Dies => match way {
             Rust | Exhaustive | Python | Run | LockStep | Tokio | Asyncio => Broken("the server dies"),
             // The server is behind a pipe, whose exit code is that of `cat`.
-            Servers | Maelstrom => Broken("killed by signal 11 (SIGSEGV)"),
+            Compose | Servers | Maelstrom => Broken("killed by signal 11 (SIGSEGV)"),
             MaelstromTest | Launched => Broken("the server dies"),
         },
         Defect::Hangs | Defect::Errors => match way {
-            Rust | Python | Run | LockStep | Tokio | Asyncio | Servers | Maelstrom => NEVER_RECOVERED,
+            Rust | Python | Run | LockStep | Tokio | Asyncio | Servers | Compose | Maelstrom => NEVER_RECOVERED,
             // In real time, a slow machine looks the same.
             MaelstromTest => Inconclusive("the service never recovered"),
             Exhaustive => DoesNotApply("it proves safety within budgets, and names the final reads as left out"),
@@ -97,6 +101,7 @@ fn expected(way: Way, defect: Defect) -> Verdict {
         },
         Defect::Forgets => match way {
             Rust | Exhaustive | Python | Run | LockStep | Tokio | Asyncio | Servers => Broken("linearizable"),
+            Compose => Broken("the value is kept"),
             Maelstrom => Broken("nonlinearizable"),
             MaelstromTest => DoesNotApply("its kills come at random real times; tests/cli/maelstrom.rs has one"),
             Launched => no_history,
@@ -105,11 +110,12 @@ fn expected(way: Way, defect: Defect) -> Verdict {
             Rust | Python | Run | LockStep | Maelstrom => Broken("no_storm"),
             Exhaustive => Inconclusive("storm"),
             // A host that is always sending also has to wait for its network, so its storm is an outage.
-            Tokio | Asyncio | Servers => NEVER_RECOVERED,
+            Tokio | Asyncio | Servers | Compose => NEVER_RECOVERED,
             MaelstromTest | Launched => DoesNotApply("real processes have no bound on events, only their time limit"),
         },
         Defect::DeadClient => match way {
             Tokio | Asyncio => HarnessError("hangs: no operation has completed"),
+            Compose => HarnessError("so its test commands cannot run"),
             Servers => HarnessError("has exited without a reply to #"),
             Rust | Exhaustive | Python | Run | LockStep | Maelstrom | MaelstromTest => {
                 DoesNotApply("the clients are part of Rumormill")
@@ -117,7 +123,7 @@ fn expected(way: Way, defect: Defect) -> Verdict {
             Launched => no_history,
         },
         Defect::NothingRuns => match way {
-            Rust | Python | Run | LockStep | Tokio | Asyncio | Servers | Maelstrom => {
+            Rust | Python | Run | LockStep | Tokio | Asyncio | Compose | Servers | Maelstrom => {
                 Inconclusive("no operation completed successfully")
             }
             Exhaustive => Inconclusive("too few of them succeed"),

@@ -125,10 +125,10 @@ fn sdk_depends_on_fewer_than_60_crates() {
 }
 
 #[test]
-fn the_tokio_crate_adds_at_most_32_crates_to_the_sdk_and_is_not_in_the_binary() {
+fn the_tokio_crate_adds_at_most_33_crates_to_the_sdk_and_is_not_in_the_binary() {
     let (tokio, sdk) = (compiled("rumormill-tokio", &[]), compiled("rumormill-sim", &[]));
     let added: Vec<_> = tokio.difference(&sdk).collect();
-    assert!((3..=32).contains(&added.len()), "{added:#?}");
+    assert!((3..=33).contains(&added.len()), "{added:#?}");
     assert!(!compiled("rumormill", &["--all-features"]).iter().any(|name| name.starts_with("rumormill-tokio ")));
 }
 

@@ -63,7 +63,7 @@ impl Context {
     /// Builds a workbench that can repeat a recorded run. It also knows the run's experiment if the working directory
     /// has that very file; the run's own copy is untrusted.
     pub(crate) fn workbench_for(&self, run: &RunFile) -> Result<Workbench, Failure> {
-        let files = ["star", "yaml", "yml"].map(|extension| format!("./{}.{extension}", run.experiment));
+        let files = ["star", "yaml", "yml"].map(|extension| format!("{}.{extension}", run.experiment));
         let is_here = |file: &&String| {
             !run.experiment.contains('/') && Gallery::empty().find(file).is_ok_and(|it| *it.source == *run.source)
         };

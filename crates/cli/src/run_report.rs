@@ -104,7 +104,10 @@ impl Ended {
         let assessment = self.assessment.as_ref().filter(|_| self.file.outcome == Some(Outcome::Completed))?;
         let may_lack_calls = self.changes.is_some() || self.has_nemesis;
         let is_excused = may_lack_calls && assessment.summary.activity.runs.unrecovered == 0;
-        assessment.inconclusive(&self.allowed).filter(|why| !is_excused || why.gap == Gap::Undecided)
+        let is_unchecked = |why: &Inconclusive| why.has_checked_nothing() && self.changes.is_none();
+        assessment
+            .inconclusive(&self.allowed)
+            .filter(|why| !is_excused || why.gap == Gap::Undecided || is_unchecked(why))
     }
 
     fn report(&self, outcome: Outcome) -> Report<'_> {

@@ -58,8 +58,9 @@ impl fmt::Display for Problem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(file) = &self.file {
             write!(f, "{file}:")?;
-            if let (Some(line), Some(column)) = (self.line, self.column) {
-                write!(f, "{line}:{column}:")?;
+            if let Some(line) = self.line {
+                write!(f, "{line}:")?;
+                self.column.iter().try_for_each(|column| write!(f, "{column}:"))?;
             }
             write!(f, " ")?;
         }

@@ -52,7 +52,7 @@ pub use events::{Message, Timer, decode_packet};
 pub use harness::Request;
 pub use hosted::{Code, Reaction, Stimulus, SwitchPoint};
 pub use inspect::inquire;
-pub use peer::{Config, Supervised};
+pub use peer::{Config, Seen, Supervised};
 pub use programs::Programs;
 pub use shared_start::share_start;
 pub use waits::{await_last_entry, await_ready};

@@ -171,7 +171,7 @@ impl Director {
         servers: Option<Servers>,
     ) -> Self {
         let Settings { seed, peers, ref plan, .. } = *settings;
-        let template = servers.as_ref().and_then(|servers| Template::choose(&servers.commands, seed));
+        let template = servers.as_ref().and_then(|servers| Some(Template::choose(servers.commands.as_ref()?, seed)));
         if let Some(readiness) = &mut readiness {
             readiness.awaits_setup = servers.as_ref().is_some_and(|servers| servers.awaits_setup);
             readiness.first = template.as_ref().and_then(Template::first);
@@ -303,10 +303,6 @@ impl Director {
     /// Whether the final reads have ended without an answer.
     pub(crate) fn has_given_up(&self) -> bool {
         self.final_reads.as_ref().is_some_and(ActiveFinalReads::has_given_up)
-    }
-
-    pub(crate) fn is_in_final_reads(&self) -> bool {
-        self.final_reads.as_ref().is_some_and(|reads| reads.due().is_some() && reads.outstanding().is_none())
     }
 
     pub(crate) fn has_template(&self) -> bool {

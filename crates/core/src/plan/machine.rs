@@ -70,8 +70,8 @@ pub struct Servers {
     pub hazards: super::Hazards,
     /// The calls that their workload wants as its final reads, without ids.
     pub final_calls: Vec<String>,
-    /// The commands of their test templates, which then take the place of calls.
-    pub commands: Vec<super::templates::Command>,
+    /// The commands of their test templates, if those take the place of calls. A Compose file may have none.
+    pub commands: Option<Vec<super::templates::Command>>,
     /// Whether the plan waits for the note [`SETUP_COMPLETE`](crate::trace::SETUP_COMPLETE).
     pub awaits_setup: bool,
 }

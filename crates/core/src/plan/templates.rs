@@ -6,6 +6,9 @@ pub const KILL_COMMANDS: &str = "kill the test commands";
 /// The request that answers the note [`STOP_FAULTS`](crate::trace::STOP_FAULTS).
 pub const FAULTS_STOPPED: &str = "the faults have stopped";
 
+/// The request that tells a host which [keeps failing](crate::trace::FAILING) that its time to recover is over.
+pub const RECOVERY_IS_DUE: &str = "the time to recover is over";
+
 /// An executable of a template, on one host.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Command {

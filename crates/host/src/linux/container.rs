@@ -18,6 +18,8 @@ pub struct Container {
     pub directory: String,
     /// Its volumes and bind mounts.
     pub mounts: Vec<Mount>,
+    /// Whether some name stands for several hosts.
+    pub has_replicas: bool,
 }
 
 impl Container {
@@ -32,6 +34,20 @@ impl Container {
         });
         self.mounts.iter().for_each(|mount| files.add_mount(mount.clone()));
         files
+    }
+}
+
+impl Kernel {
+    /// Docker's DNS server answers in a random order, which spreads clients over replicas. So does each reading of
+    /// the whole `/etc/hosts`.
+    pub(super) fn shuffle_names(&mut self, node: Node, data: &mut Vec<u8>) {
+        let is_table =
+            self.files.inode(node).origin.as_deref() == Some(b"/etc/hosts") && data.len() == self.size_of(node);
+        if is_table && self.machine.container().is_some_and(|container| container.has_replicas) {
+            let mut lines = Vec::from_iter(data.split_inclusive(|byte| *byte == b'\n'));
+            self.scheduler.rng.shuffle(&mut lines);
+            *data = lines.concat();
+        }
     }
 }
 

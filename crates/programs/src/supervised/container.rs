@@ -34,6 +34,8 @@ pub(super) struct Container {
     pub stop_signal: Signal,
     /// A hash of each real file or folder that it has a copy of.
     pub hashes: BTreeMap<String, u64>,
+    /// The sources of its bind mounts that do not exist.
+    pub missing: Vec<String>,
     pub process: linux::Container,
     /// The words before a command, and the command of a host that gives none.
     entrypoint: Vec<String>,
@@ -58,11 +60,20 @@ pub(super) fn create_all(hosts: &mut [Declared], folder: &Path, open: OpenImage<
     }
     mounts::add_all(&mut containers, folder)?;
     let containers = Vec::from_iter(containers.into_iter().map(|(_, container)| container));
+    let has_replicas = have_common_name(hosts);
     for (host, mut container) in hosts.iter_mut().filter(|host| host.image.is_some()).zip(containers) {
         sdk::add_to_image(&mut container.root).map_err(|why| format!("{}: {why}", host.name))?;
+        container.process.has_replicas = has_replicas;
         host.container = Some(Arc::new(container));
     }
     Ok(())
+}
+
+fn have_common_name(hosts: &[Declared]) -> bool {
+    let shares_alias = |(index, host): (usize, &Declared)| {
+        hosts[..index].iter().flat_map(|other| &other.aliases).any(|alias| host.aliases.contains(alias))
+    };
+    hosts.iter().enumerate().any(shares_alias)
 }
 
 fn signal_named(name: &str) -> Result<Signal, String> {
@@ -89,7 +100,14 @@ impl Container {
             environment: variables.map(|(name, value)| (name.into(), value.into())).collect(),
             stop_signal: signal_named(host.stop_signal.as_ref().unwrap_or(&config.stop_signal))?,
             hashes: BTreeMap::new(),
-            process: linux::Container { user: account.owner, groups: account.groups, directory, mounts: Vec::new() },
+            missing: Vec::new(),
+            process: linux::Container {
+                user: account.owner,
+                groups: account.groups,
+                directory,
+                mounts: Vec::new(),
+                has_replicas: false,
+            },
             entrypoint: host.entrypoint.as_ref().unwrap_or(&config.entrypoint).clone(),
             // Another entry point also drops the image's command.
             default_command: if host.entrypoint.is_some() { Vec::new() } else { config.command.clone() },
@@ -115,6 +133,7 @@ impl Container {
     /// Reads a real file or folder, and remembers its hash under a name.
     fn copy(&mut self, name: &str, real: &Path, folder: &Path) -> Result<super::root::Tree, String> {
         let (tree, key) = binds::read(real, folder, self.process.user)?;
+        self.missing.extend((!real.exists()).then(|| name.into()));
         self.hashes.insert(name.into(), hash(&key));
         Ok(tree)
     }

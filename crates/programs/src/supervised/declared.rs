@@ -37,6 +37,8 @@ pub(super) struct Servers {
     pub setup_complete: Option<bool>,
     #[serde(default)]
     pub skip_assertions: Vec<String>,
+    #[serde(default)]
+    pub must_reach: Vec<String>,
 }
 
 /// The arguments of `host(..)`.

@@ -6,6 +6,9 @@ use super::accounts;
 
 const OS_RELEASE: &str = "NAME=\"Linux\"\nID=linux\nPRETTY_NAME=\"Linux\"\nVERSION_ID=\"6.1\"\n";
 
+/// Without this line of host.conf(5), glibc returns only the first address of a name.
+pub const ALL_ADDRESSES: &str = "multi on\n";
+
 /// A zone without transitions, in version 1 of tzfile(5): the header, one type and its name.
 const UTC: &str = concat!(
     "TZif\0",
@@ -41,7 +44,7 @@ pub fn identity(host: &str, user: &str) -> Vec<(String, String)> {
         ("os-release", OS_RELEASE.into()),
         ("localtime", UTC.into()),
         ("timezone", "Etc/UTC\n".into()),
-        ("host.conf", "multi on\n".into()),
+        ("host.conf", ALL_ADDRESSES.into()),
         ("gai.conf", String::new()),
     ])
 }

@@ -74,6 +74,8 @@ pub enum Timer {
     StopTimeout,
     /// A graceful stop is over. The host halts only now, so that the effects of its last step stand.
     Stopped,
+    /// The command has stayed up, unless it has failed more than this many times by now.
+    Recovered(u32),
 }
 
 impl Debug for Timer {
@@ -84,6 +86,7 @@ impl Debug for Timer {
             Self::Node(timer) => timer.fmt(f),
             Self::Restart => f.write_str("restart"),
             Self::StopTimeout => f.write_str("SIGKILL, since SIGTERM has not ended it"),
+            Self::Recovered(_) => f.write_str("has it stayed up?"),
             Self::Stopped => f.write_str("stopped"),
         }
     }

@@ -4,7 +4,7 @@ use std::fmt;
 
 use nix::sys::signal::Signal;
 use rumormill_core::coverage::hash;
-use rumormill_core::plan::templates::{FAULTS_STOPPED, KILL_COMMANDS};
+use rumormill_core::plan::templates::{FAULTS_STOPPED, KILL_COMMANDS, RECOVERY_IS_DUE};
 use rumormill_sim::search::shell_word;
 
 use crate::process::excerpt;
@@ -76,6 +76,8 @@ pub(super) enum Action {
     Run(Job),
     Signal(Signal),
     KillTests,
+    /// Fails the run if the command is still in a loop of failures.
+    DemandRecovery,
     /// Lets the programs go on that have asked for a time without faults.
     GrantQuiet,
 }
@@ -85,6 +87,7 @@ impl Action {
     pub fn parse(text: &str) -> Option<Result<Self, String>> {
         match text.split_once(' ')? {
             _ if text == KILL_COMMANDS => Some(Ok(Self::KillTests)),
+            _ if text == RECOVERY_IS_DUE => Some(Ok(Self::DemandRecovery)),
             _ if text == FAULTS_STOPPED => Some(Ok(Self::GrantQuiet)),
             ("run", rest) => Self::parse_job(rest, hash(&text)).map(Self::Run).map(Ok),
             ("signal", name) => {

@@ -3,6 +3,7 @@
 mod actions;
 mod assertions;
 mod config;
+mod crash_loop;
 mod novelty;
 mod startup;
 mod test_commands;
@@ -42,6 +43,7 @@ use super::tail::Tail;
 use crate::HostState;
 use crate::maelstrom::simulated::{Node, describe};
 use crate::process::excerpt;
+pub use assertions::Seen;
 pub use config::Config;
 
 /// Threads wake at multiples of this many nanoseconds, which saves the events of short sleeps.
@@ -66,6 +68,8 @@ pub struct Supervised {
     fate: Fate,
     /// The monotonic time at which the command was last started, and the delay before that.
     started: (Instant, Duration),
+    /// How often in a row the command has failed soon after its start.
+    failures: u32,
     starting: Option<Starting>,
     startup: startup::Startup,
     commands: actions::Commands,
@@ -113,6 +117,7 @@ impl Supervised {
             node: None,
             fate: Fate::default(),
             started: (Instant::ZERO, Duration::ZERO),
+            failures: 0,
             starting: None,
             startup: Default::default(),
             commands: Default::default(),
@@ -247,6 +252,7 @@ impl Supervised {
             return;
         }
         self.report_status(cx);
+        self.count_failure(cx);
         let has_served = lock(&config.lives).has_served(self.number);
         if policy.restarts(fate) {
             self.started.1 = restart_delay(self.started.1, cx.monotonic() - self.started.0);
@@ -260,6 +266,7 @@ impl Supervised {
             self.fail(config, "is a server, and has no process left");
         } else if self.host(config).container.is_some() && !fate.has_failed {
             self.set_progress(config, startup::Progress::Finished);
+            self.note_end(cx);
         }
     }
 
@@ -467,7 +474,9 @@ impl Protocol for Supervised {
                 Some(Err(why)) => self.fail(cx.config, &why),
                 _ => self.run(cx, None),
             },
+            Timer::Recovered(failures) => self.recover_unless_failed_since(cx, failures),
             Timer::Restart => {
+                self.await_recovery(cx);
                 self.begin_command(cx);
                 self.activate(cx, Some(Cause::Restart(self.next_pid(cx))), None);
             }
@@ -548,7 +557,7 @@ impl Launch for Supervised {
         Some(Servers {
             hazards: config.hazards?,
             final_calls,
-            commands: tests.commands.clone(),
+            commands: config.programs.judge_themselves().then(|| tests.commands.clone()),
             awaits_setup: tests.awaits_setup == Some(true),
         })
     }

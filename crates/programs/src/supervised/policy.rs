@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 /// The delay before a first restart, which is systemd's `RestartSec`. It doubles while the program keeps ending.
 const RESTART_DELAY: Duration = Duration::from_millis(100);
-const RESTART_DELAY_MAX: Duration = Duration::from_secs(5);
+pub(super) const RESTART_DELAY_MAX: Duration = Duration::from_secs(5);
 
 /// When a host's command is started again, as with systemd's `Restart=`.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash, Deserialize)]
@@ -46,6 +46,9 @@ impl Policy {
     pub fn failure(self, exit: Exit, is_stopping: bool) -> Option<String> {
         match exit.crash_signal().filter(|signal| !self.may_abort || *signal != "SIGABRT") {
             _ if self.may_die || self.is_own_judge && exit.is_examined() => None,
+            Some(signal) if !exit.is_of_command() && !exit.name().is_empty() => {
+                Some(format!("{exit} ({signal}) in {}", exit.name()))
+            }
             Some(signal) => Some(format!("{exit} ({signal})")),
             None if exit.fails_the_command() && !is_stopping && self.restart == Restart::No => Some(exit.to_string()),
             None => None,

@@ -62,7 +62,12 @@ pub(super) fn find(hosts: &[Declared], warnings: &mut Vec<String>) -> Result<Vec
                         let prefixes = Role::PREFIXES.map(|(_, prefix)| prefix).join(", ");
                         warnings.push(format!("{place} does not run, since its name begins with none of {prefixes}"));
                     }
-                    (None, false) => {}
+                    (None, false) => {
+                        let inner = entries(root, &format!("{folder}/{name}"))?;
+                        if let Some((command, _)) = inner.iter().find(|(name, _)| Role::of(name).is_some()) {
+                            warnings.push(format!("{command} in {place} does not run; move it up to {folder}"));
+                        }
+                    }
                 }
             }
         }

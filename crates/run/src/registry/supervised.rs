@@ -32,7 +32,8 @@ const HASHES: &str = "hashes";
 /// The argument in which it has the variables that its programs inherited.
 const INHERITED: &str = "inherited";
 
-/// The argument that says whether the plan waits for `setup_complete`.
+/// The arguments that a trial run fills in.
+const MUST_REACH: &str = "must_reach";
 const SETUP_COMPLETE: &str = "setup_complete";
 
 /// The approximate memory use of a small program.
@@ -86,8 +87,10 @@ pub(super) fn load(mut program: Program, snapshot_memory: usize, note: fn(&str))
     };
     let mut environment = Environment::current();
     let mut programs = read(&program, &environment)?;
-    if programs.may_report_setup() {
-        program.arguments.insert(SETUP_COMPLETE.into(), programs.reports_setup().into());
+    if programs.needs_trial() {
+        let seen = programs.try_out();
+        program.arguments.entry(MUST_REACH).or_insert(json!(seen.checks));
+        program.arguments.insert(SETUP_COMPLETE.into(), seen.has_reported_setup.into());
         programs = read(&program, &environment)?;
     }
     if !programs.inherits() {

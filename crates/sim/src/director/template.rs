@@ -30,10 +30,10 @@ pub(super) struct Template {
 
 impl Template {
     /// Seeds take the templates in turn.
-    pub(super) fn choose(all: &[Command], seed: u64) -> Option<Self> {
+    pub(super) fn choose(all: &[Command], seed: u64) -> Self {
         let names: BTreeSet<&String> = all.iter().map(|command| &command.template).collect();
-        let name = names.iter().nth(seed.checked_rem(names.len() as u64)? as usize)?;
-        Some(Self { commands: all.iter().filter(|command| command.template == **name).cloned().collect(), seed })
+        let name = seed.checked_rem(names.len() as u64).and_then(|index| names.into_iter().nth(index as usize));
+        Self { commands: all.iter().filter(|command| Some(&command.template) == name).cloned().collect(), seed }
     }
 
     /// Returns random numbers that depend on nothing but the run's seed, and so are the same in a concrete plan.

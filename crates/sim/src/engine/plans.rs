@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use rumormill_core::Outcome;
 use rumormill_core::plan::{Fault, FinalReads, Peers, Plan, Timed};
 
 use super::Engine;
@@ -49,8 +50,9 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
                 *peers = Peers::Numbers(Vec::new());
             }
         }
-        // Without this, a run that has failed during its final reads would complete before them.
-        if self.shards[0].director.as_ref().is_some_and(|director| director.is_in_final_reads()) {
+        // Without this, a run that only its final reads kept going would complete before its violation.
+        let is_kept_going = plan.final_reads().is_some() && self.shards[0].director.iter().any(|it| it.is_busy());
+        if is_kept_going && self.scheduler.ended == Some(Outcome::Violated) {
             plan.faults.push(Timed { at: Duration::from_nanos(self.scheduler.now() + 1), fault: Fault::Wait });
         }
         plan

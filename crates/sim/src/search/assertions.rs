@@ -53,7 +53,7 @@ impl Assertions {
         }
         Some(format!(
             "no run got to {}. Each `always` must be evaluated, and each test command must succeed, in some run. \
-             Try more seeds or longer runs",
+             Try more seeds, or longer runs, as with a Compose file's --duration",
             named.join("; ")
         ))
     }

@@ -34,6 +34,12 @@ pub struct Inconclusive {
 }
 
 impl Inconclusive {
+    /// Whether programs that are judged only by their assertions have made none.
+    #[must_use]
+    pub fn has_checked_nothing(&self) -> bool {
+        self.text.starts_with(NOTHING_CHECKED)
+    }
+
     pub(super) fn new(gap: Gap, text: &str) -> Self {
         let allow = format!("allow = [\"{}\"] in the experiment, or Search::allow(Gap::{gap:?})", gap.name());
         Self { gap, text: format!("{text}.\nIf that is intended, say so: {allow}."), run: None }
@@ -68,7 +74,7 @@ impl Assessment {
             _ => matches!(gap, Gap::NoRecovery | Gap::Undecided),
         };
         let mut gaps = self.gaps.iter().filter(|it| !allowed.contains(&it.gap));
-        gaps.find(|it| is_decisive(it.gap) || it.text.starts_with(NOTHING_CHECKED))
+        gaps.find(|it| is_decisive(it.gap) || it.has_checked_nothing())
     }
 
     pub(crate) fn of<P: Simulable, F: Layout<P>>(run: &Engine<P, F>) -> Self {
@@ -218,7 +224,7 @@ pub(super) fn find_gaps(names: &[&str], summary: &Summary, witnessed: &Witnessed
         Inconclusive::new(Gap::NoRecovery, &format!("{what}, so that run was not checked. {advice}"))
     });
     let assertions = witnessed.assertions.lack().map(|text| Inconclusive::new(Gap::NoEvidence, &text));
-    let gaps = [undecided, storm, unfinished, operations, lack_of_commands(summary), idleness(summary), assertions];
+    let gaps = [undecided, storm, unfinished, operations, lack_of_commands(summary), assertions, idleness(summary)];
     let mut gaps: Vec<Inconclusive> = gaps.into_iter().flatten().collect();
     // Each of the other gaps explains a lack of evidence, so that the user has to allow only one.
     if gaps.iter().all(|it| it.gap == Gap::Storm) && !names.is_empty() && !names.iter().any(|it| witnessed.is_seen(it))

@@ -3,6 +3,7 @@
 //! A safety violation is reduced to the steps needed to reproduce it, and the explanation describes a replay of those.
 //! A liveness failure persists whichever step is removed, so its explanation ranks the steps of the whole run instead.
 
+mod commands;
 mod details;
 mod facts;
 mod journal;
@@ -21,6 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use rumormill_check::workload::RECOVERS;
+use rumormill_core::assertions::ASSERTIONS;
 use rumormill_core::explanation::{Explanation, named_peers};
 use rumormill_core::plan::{Fault, FileSystemModel};
 use rumormill_core::trace::{Event, EventId, Kind};
@@ -163,8 +165,9 @@ impl Explainer<'_> {
         let faults = Vec::from_iter(whole.journal.steps.iter().filter(|step| step.peer == 0).copied());
         let without_fault = has_machines.then(|| turning_point::find(self, &whole, &faults)).flatten();
         // Do not reduce a run whose program hung, because every replay would wait for the timeout. Nor one
-        // that has too many events, of which none can go.
+        // that has too many events, of which none can go. And a program's assertion may be false for any missing step.
         let needed = match violation.is_some()
+            && !self.is_of_assertion()
             && !text.contains(HUNG)
             && !text.starts_with(EVENT_LIMIT)
             && report.events.max(report.messages.sent) <= REDUCED_MAX
@@ -272,6 +275,10 @@ impl Explainer<'_> {
     /// Whether the failure was detected only at the end of the run.
     fn is_at_end(&self) -> bool {
         self.report.violations.first().map_or(self.report.outcome == Outcome::TimeLimit, |it| it.event.is_none())
+    }
+
+    fn is_of_assertion(&self) -> bool {
+        self.subject.hides_idle_steps && self.report.violations.first().is_some_and(|it| it.property == ASSERTIONS)
     }
 
     fn never_recovers(&self) -> bool {

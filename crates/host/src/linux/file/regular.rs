@@ -23,7 +23,8 @@ impl Operations for Regular {
     fn read(&self, cx: &mut Context<'_>, file: File, length: usize, offset: Option<usize>) -> Result<Vec<u8>> {
         ensure(!cx.disk_fails(self.0, DISK_ERROR), EIO)?;
         let start = cx.kernel.start_of(file, offset);
-        let data = cx.read_node(self.0, start, length)?;
+        let mut data = cx.read_node(self.0, start, length)?;
+        cx.kernel.shuffle_names(self.0, &mut data);
         cx.kernel.advance(file, offset, start + data.len());
         if !data.is_empty() {
             cx.kernel.announce(self.0, Changes::IN_ACCESS);

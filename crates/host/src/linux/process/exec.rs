@@ -71,8 +71,11 @@ fn read_strings(cx: &Context<'_>, array: Pointer<Text>, room: &mut usize) -> Res
 /// Returns the interpreter of a script and, as one word, the rest of its first line.
 fn interpreter_of(start: &[u8]) -> Option<Vec<Vec<u8>>> {
     let line = start.strip_prefix(b"#!")?.split(|byte| b"\n\0".contains(byte)).next()?;
+    // Linux takes a carriage return for a part of the last word.
+    let trimmed =
+        |word: &[u8]| if word.ends_with(b"\r") { word.trim_ascii_start() } else { word.trim_ascii() }.to_vec();
     let words = line.trim_ascii_start().splitn(2, |byte| b" \t".contains(byte));
-    let words: Vec<Vec<u8>> = words.map(|word| word.trim_ascii().to_vec()).filter(|word| !word.is_empty()).collect();
+    let words: Vec<Vec<u8>> = words.map(trimmed).filter(|word| !word.is_empty()).collect();
     (!words.is_empty()).then_some(words)
 }
 

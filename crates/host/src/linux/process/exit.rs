@@ -34,6 +34,8 @@ pub struct Exit {
     time: u64,
     is_first: bool,
     is_examined: bool,
+    /// The name of its first thread, padded with zeros.
+    name: [u8; 16],
     /// Its wait status.
     status: i32,
 }
@@ -43,6 +45,12 @@ impl Exit {
     #[must_use]
     pub fn pid(self) -> Pid {
         self.pid
+    }
+
+    /// Returns the name of the process, which is mostly that of its program.
+    #[must_use]
+    pub fn name(self) -> String {
+        self.name.split(|byte| *byte == 0).next().unwrap_or_default().escape_ascii().to_string()
     }
 
     /// Returns the signal that has killed it, if one has.
@@ -156,8 +164,15 @@ impl Kernel {
         if self.processes.get(&pid).is_none_or(|process| process.life == Life::Zombie) {
             return Ok(());
         }
-        let exit =
-            Exit { pid, time: self.clocks.monotonic, is_first: pid == self.first_pid, is_examined: false, status };
+        let name = self.threads.get(&pid).map(|thread| thread.name).unwrap_or_default();
+        let exit = Exit {
+            pid,
+            time: self.clocks.monotonic,
+            is_first: pid == self.first_pid,
+            is_examined: false,
+            name,
+            status,
+        };
         match status {
             _ if self.machine.runs_programs() => self.exits.push(exit),
             0 => {}

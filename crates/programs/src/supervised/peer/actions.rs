@@ -49,6 +49,7 @@ impl Supervised {
 
     pub(super) fn act(&mut self, cx: &mut Context<'_, Self>, action: Action) {
         let cause = match action {
+            Action::DemandRecovery => return self.demand_recovery(cx),
             Action::GrantQuiet => Cause::Input(Input::Unpark),
             _ if self.fate.is_stopping || !self.startup.has_started_command() => {
                 return cx.note("this host is not running, and ignores the request");

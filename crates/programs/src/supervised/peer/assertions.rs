@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rumormill_core::assertions::{ANY_CHECK, ASSERTION, FAILS_AT, Standing};
+use rumormill_core::assertions::{ANY_CHECK, ASSERTION, FAILS_AT, Standing, WITH_DETAILS};
 use rumormill_core::coverage::hash;
 use rumormill_core::trace::{SETUP_COMPLETE, STOP_FAULTS};
 use rumormill_core::{Context, Duration, escape, time::nanos};
@@ -16,25 +16,43 @@ const DETAILS_BYTES_MAX: usize = 2_000;
 /// Longer than any run.
 const QUIET_MAX: Duration = Duration::from_secs(365 * 24 * 3600);
 
+/// What programs have shown of their own tests.
+#[derive(Clone, Default)]
+pub struct Seen {
+    /// Whether one has reported `setup_complete`.
+    pub has_reported_setup: bool,
+    /// The names of the checks that they have got to, and that a search must get to as well.
+    pub checks: BTreeSet<String>,
+}
+
 #[derive(Default)]
 pub(super) struct Assertions {
     pub failure: Option<String>,
-    has_reported_setup: bool,
+    seen: Seen,
     /// A hash of each note so far. Every new process repeats its reports.
     published: BTreeSet<u64>,
 }
 
 impl Supervised {
-    pub(in crate::supervised) fn has_reported_setup(&self) -> bool {
-        self.assertions.has_reported_setup
+    pub(in crate::supervised) fn seen(&self) -> &Seen {
+        &self.assertions.seen
+    }
+
+    /// Without a template, a service that ends by itself may be the test, and its exit code the check.
+    pub(super) fn note_end(&mut self, cx: &mut Context<'_, Self>) {
+        if cx.config.programs.own_tests.needs_checks && !cx.config.programs.has_templates() {
+            let name = format!("the end of {}", self.name(cx.config));
+            self.publish_standing(cx, &name, Standing::Satisfied);
+            self.assertions.seen.checks.insert(name);
+        }
     }
 
     /// Says what a search must see. Each host speaks for all, since another may never start.
     pub(super) fn declare_checks(&mut self, cx: &mut Context<'_, Self>) {
         let tests = &cx.config.programs.own_tests;
         self.publish_standing(cx, ANY_CHECK, if tests.needs_checks { Standing::Required } else { Standing::Expected });
-        for command in &tests.commands {
-            self.publish_standing(cx, &assertion_of(command), Standing::Required);
+        for name in tests.commands.iter().map(assertion_of).chain(tests.must_reach.iter().cloned()) {
+            self.publish_standing(cx, &name, Standing::Required);
         }
     }
 
@@ -58,7 +76,7 @@ impl Supervised {
             Report { assertion: Some(assertion), .. } => self.read_assertion(cx, &assertion),
             Report { guidance: Some(guidance), .. } => self.novelty.reported.push(guidance.state()),
             Report { setup: Some(setup), .. } if setup["status"] == "complete" => {
-                self.assertions.has_reported_setup = true;
+                self.assertions.seen.has_reported_setup = true;
                 cx.publish(SETUP_COMPLETE, 1, format_args!("{} reports setup_complete", self.name(cx.config)));
             }
             Report { version, .. } => return version.is_none(),
@@ -74,6 +92,7 @@ impl Supervised {
         match (assertion.hit, assertion.can_fail()) {
             (true, _) if assertion.holds() => {
                 self.novelty.reported.push(hash(&name));
+                self.assertions.seen.checks.extend((assertion.can_fail() && assertion.must_hit).then(|| name.clone()));
                 self.publish_standing(cx, &name, Standing::Satisfied);
             }
             (true, true) => {
@@ -81,7 +100,7 @@ impl Supervised {
                 let details = assertion.details.to_string();
                 let details = match &details[..details.floor_char_boundary(DETAILS_BYTES_MAX)] {
                     "null" | "{}" => String::new(),
-                    details => format!(", with {details}"),
+                    details => format!("{WITH_DETAILS}{details}"),
                 };
                 self.fail_assertion(cx, &name, &format!("{}: {how}{details}", assertion.place()));
             }

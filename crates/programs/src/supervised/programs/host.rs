@@ -150,7 +150,8 @@ impl Programs {
         let checks = declared.client.then(|| (format!("{PYTHON_FOLDER}/rumormill/checks.py"), PYTHON_CHECKS.into()));
         let (root, files, system_files) = match &declared.container {
             Some(container) => {
-                let root = container.root_with(&Vec::from_iter(files.into_iter().chain(checks)));
+                let resolver = ("/etc/host.conf".into(), etc::ALL_ADDRESSES.into());
+                let root = container.root_with(&Vec::from_iter(files.into_iter().chain(checks).chain([resolver])));
                 (Arc::new(root.map_err(|why| format!("the files of {name}: {why}"))?), Vec::new(), Vec::new())
             }
             None => {

@@ -9,9 +9,9 @@ use rumormill_sim::{Checks, Settings, Simulation, StopRule};
 
 use super::Programs;
 use crate::supervised::declared::{Declared, Ready, Servers};
-use crate::supervised::{Supervised, await_ready, test_templates};
+use crate::supervised::{Seen, Supervised, await_ready, test_templates};
 
-/// A trial run looks for `setup_complete` in steps of this length, for so many steps or events.
+/// A trial run goes in steps of this length, for so many steps or events.
 const TRIAL_STEP: Duration = Duration::from_millis(100);
 const TRIAL_STEPS: u32 = 600;
 const TRIAL_EVENTS: u64 = 20_000;
@@ -23,6 +23,8 @@ pub(in crate::supervised) struct OwnTests {
     pub awaits_setup: Option<bool>,
     /// The messages of the assertions that do not count.
     pub skipped: Vec<String>,
+    /// The names of the checks that some run must get to.
+    pub must_reach: Vec<String>,
     /// Whether only assertions and commands can show that the programs are right.
     pub needs_checks: bool,
     warnings: Vec<String>,
@@ -31,13 +33,22 @@ pub(in crate::supervised) struct OwnTests {
 impl OwnTests {
     pub(super) fn of(servers: &Servers) -> Result<Self, String> {
         let mut warnings: Vec<String> = servers.hosts.iter().flat_map(|host| host.notes.clone()).collect();
+        let missing = servers.hosts.iter().flat_map(|host| &host.container).flat_map(|container| &container.missing);
+        warnings.extend(missing.map(|source| format!("{source} does not exist, so an empty folder is mounted")));
         let mut commands = test_templates::find(&servers.hosts, &mut warnings)?;
         let awaits_setup = servers.setup_complete.or((!commands.is_empty()).then_some(true));
         if servers.workload.is_some() && !std::mem::take(&mut commands).is_empty() {
             warnings.push("the test templates do not run, since the experiment has a workload".into());
         }
         let needs_checks = servers.workload.is_none() && servers.hosts.iter().any(|host| host.from_compose);
-        Ok(Self { commands, awaits_setup, skipped: servers.skip_assertions.clone(), needs_checks, warnings })
+        Ok(Self {
+            commands,
+            awaits_setup,
+            skipped: servers.skip_assertions.clone(),
+            must_reach: servers.must_reach.clone(),
+            needs_checks,
+            warnings,
+        })
     }
 }
 
@@ -50,6 +61,11 @@ impl Programs {
     #[must_use]
     pub fn has_templates(&self) -> bool {
         !self.own_tests.commands.is_empty()
+    }
+
+    /// Whether the hosts bring their own tests, in place of clients.
+    pub(in crate::supervised) fn judge_themselves(&self) -> bool {
+        self.own_tests.needs_checks || self.has_templates()
     }
 
     /// Returns what a user should know of a Compose file and its templates.
@@ -87,7 +103,7 @@ impl Programs {
     pub fn aim(&self, plan: &mut Plan) {
         // The experiment of a Compose file cannot know whether its images have templates.
         if self.own_tests.needs_checks && !self.has_templates() {
-            plan.faults.retain(|timed| !matches!(timed.fault, Fault::Clients(_) | Fault::FinalReads(_)));
+            plan.faults.retain(|timed| !matches!(timed.fault, Fault::Clients(_)));
         }
         for timed in plan.faults.iter_mut().filter(|_| !self.are_nodes()) {
             match &mut timed.fault {
@@ -102,16 +118,16 @@ impl Programs {
         }
     }
 
-    /// Whether only [a trial](Programs::reports_setup) can tell if the plan must wait for `setup_complete`.
+    /// Whether only [a trial](Programs::try_out) can tell what their tests are.
     #[must_use]
-    pub fn may_report_setup(&self) -> bool {
+    pub fn needs_trial(&self) -> bool {
         self.own_tests.awaits_setup.is_none() && self.own_tests.needs_checks
     }
 
-    /// Starts the hosts without faults, and returns whether a program reports `setup_complete`. A wrong guess would
-    /// either disturb a set-up, or let a workload finish before the first fault.
+    /// Runs the hosts without faults. A wrong guess about `setup_complete` would either disturb a set-up, or let a
+    /// workload finish before the first fault. And runs that are too short for a workload's last check must not pass.
     #[must_use]
-    pub fn reports_setup(self: &Arc<Self>) -> bool {
+    pub fn try_out(self: &Arc<Self>) -> Seen {
         let peers = self.declared.len() as u32;
         let mut settings = Settings {
             stop: StopRule::TimeLimit,
@@ -124,19 +140,20 @@ impl Programs {
         settings.plan.add_machine_defaults(FileSystemModel::Default, None);
         await_ready(&mut settings.plan, peers);
         // The search reports whatever goes wrong here.
-        let Ok(config) = self.config(&settings.parameters) else { return false };
+        let Ok(config) = self.config(&settings.parameters) else { return Seen::default() };
         let Ok(mut run) = Simulation::<Supervised>::checked_only(config, settings, &Checks::new(self.properties()))
         else {
-            return false;
+            return Seen::default();
         };
         for step in 1..=TRIAL_STEPS {
-            let has_ended = run.run_until(Instant::ZERO + TRIAL_STEP * step).is_some();
-            if (1..=peers).filter_map(|peer| run.state(peer)).any(Supervised::has_reported_setup) {
-                return true;
-            } else if has_ended || run.report().events > TRIAL_EVENTS {
+            if run.run_until(Instant::ZERO + TRIAL_STEP * step).is_some() || run.report().events > TRIAL_EVENTS {
                 break;
             }
         }
-        false
+        let hosts = Vec::from_iter((1..=peers).filter_map(|peer| run.state(peer)).map(Supervised::seen));
+        Seen {
+            has_reported_setup: hosts.iter().any(|host| host.has_reported_setup),
+            checks: hosts.iter().flat_map(|host| host.checks.clone()).collect(),
+        }
     }
 }

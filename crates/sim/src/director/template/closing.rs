@@ -1,4 +1,4 @@
-//! Ends a run of a template with an `eventually_` or a `finally_` command.
+//! Ends a run of a template with an `eventually_` or a `finally_` command, and then waits for hosts that keep failing.
 //!
 //! It goes only by the hosts' notes, so it also keeps the rules in a plan that has been shrunk.
 
@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill_check::workload::success_of;
 use rumormill_core::plan::Fault;
-use rumormill_core::plan::templates::{Command, KILL_COMMANDS, Role};
-use rumormill_core::trace::{COMMAND_STARTED, COMPLETED, LABEL};
+use rumormill_core::plan::templates::{Command, KILL_COMMANDS, RECOVERY_IS_DUE, Role};
+use rumormill_core::trace::{COMMAND_STARTED, COMPLETED, FAILING, LABEL};
 
 use super::{Template, call};
 use crate::director::{RunView, goals, one};
@@ -28,6 +28,8 @@ pub(in crate::director) struct Closing {
     running: BTreeMap<u64, u32>,
     has_started_driver: bool,
     has_killed: bool,
+    /// The hosts that are in a loop of failures and restarts.
+    failing: BTreeSet<u32>,
     stage: Stage,
 }
 
@@ -37,6 +39,7 @@ enum Stage {
     Draining { until: u64 },
     Chosen(Command),
     Running { name: String, until: u64 },
+    Settling { until: u64 },
     Unfinished(String),
     Over,
 }
@@ -44,7 +47,15 @@ enum Stage {
 impl Closing {
     pub fn new(template: Template, within: u64) -> Self {
         let stage = Stage::NotBegun;
-        Self { template, within, running: BTreeMap::new(), has_started_driver: false, has_killed: false, stage }
+        Self {
+            template,
+            within,
+            running: BTreeMap::new(),
+            has_started_driver: false,
+            has_killed: false,
+            failing: BTreeSet::new(),
+            stage,
+        }
     }
 
     /// Returns the name of its command, if that has not ended in time.
@@ -62,7 +73,12 @@ impl Closing {
                 self.has_killed |= self.running.remove(&note.value).is_some() && success_of(&note.text).is_none()
             }
             // A host shows its name when it boots.
-            LABEL => self.has_killed |= self.running.extract_if(.., |_, host| *host == peer).count() > 0,
+            LABEL => {
+                self.has_killed |= self.running.extract_if(.., |_, host| *host == peer).count() > 0;
+                self.failing.remove(&peer);
+            }
+            FAILING if note.value == 1 => _ = self.failing.insert(peer),
+            FAILING => _ = self.failing.remove(&peer),
             _ => {}
         }
     }
@@ -80,7 +96,9 @@ impl Closing {
             {
                 stage
             }
-            Stage::Draining { .. } => match self.choose().filter(|_| run_view.is_calm(time..u64::MAX)) {
+            // Nothing can be demanded while a fault lasts.
+            Stage::Draining { .. } if !run_view.is_calm(time..u64::MAX) => Stage::Over,
+            Stage::Draining { .. } => match self.choose() {
                 Some(command) => {
                     let hosts: BTreeSet<u32> = self.running.values().copied().collect();
                     entries.extend(
@@ -88,14 +106,21 @@ impl Closing {
                     );
                     Stage::Chosen(command)
                 }
-                None => Stage::Over,
+                None => Stage::Settling { until: time + self.within },
             },
             Stage::Chosen(command) => {
                 entries.push(call(&command, goals::last_id(&run_view.requests()) + 1));
                 Stage::Running { name: command.name, until: time + self.within }
             }
             Stage::Running { name, .. } if !self.running.is_empty() => Stage::Unfinished(name),
-            Stage::Running { .. } => Stage::Over,
+            Stage::Running { .. } => Stage::Settling { until: time + self.within },
+            stage @ Stage::Settling { until } if time < until && !self.failing.is_empty() => stage,
+            Stage::Settling { .. } => {
+                entries.extend(
+                    self.failing.iter().map(|it| Fault::Request { peers: one(*it), text: RECOVERY_IS_DUE.into() }),
+                );
+                Stage::Over
+            }
             last @ (Stage::Unfinished(_) | Stage::Over) => last,
         };
         (!matches!(self.stage, Stage::Unfinished(_) | Stage::Over)).then_some(time + POLL)

@@ -90,7 +90,9 @@ impl Drivers {
     }
 
     fn may_start(&self, command: &Command) -> bool {
-        self.running.len() < self.running_max && self.running.values().all(|it| it.role.may_overlap(command.role))
+        // Commands that watch for a long time must leave room for the drivers.
+        let alike = self.running.values().filter(|it| it.role.is_driver() == command.role.is_driver());
+        alike.count() < self.running_max && self.running.values().all(|it| it.role.may_overlap(command.role))
     }
 
     fn choose(&mut self, run_view: &dyn RunView) -> Option<Command> {
@@ -104,7 +106,9 @@ impl Drivers {
         if self.may_start(&drawn) && (self.waiting.is_none() || drawn.role == Role::Anytime) {
             return Some(drawn);
         }
-        self.waiting.get_or_insert(drawn);
+        if drawn.role.is_driver() {
+            self.waiting.get_or_insert(drawn);
+        }
         None
     }
 

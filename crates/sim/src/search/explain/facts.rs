@@ -9,6 +9,7 @@ use rumormill_core::plan::words::REQUEST;
 use rumormill_core::trace::{COMPLETED, Event, GAVE_UP, Kind, LABEL};
 use rumormill_core::view::{FAILED, INVOKED, RETURNED};
 
+use super::commands::Commands;
 use super::output::Output;
 use crate::calls;
 
@@ -41,17 +42,20 @@ pub(super) struct Facts {
     pub names: Names,
     pub operations: BTreeMap<u64, Operation>,
     pub output: Output,
+    pub commands: Commands,
     cited: BTreeSet<u64>,
 }
 
 impl Facts {
     /// Prepares for a run with this violation. Only its first line cites operations: in a stack, `#1` is a frame.
     pub fn new(violation: &str) -> Self {
-        Self { cited: named_operations(violation.lines().next().unwrap_or_default()), ..Self::default() }
+        let first_line = violation.lines().next().unwrap_or_default();
+        Self { cited: named_operations(first_line), commands: Commands::new(first_line), ..Self::default() }
     }
 
     pub fn add(&mut self, event: &Event) {
         let (time, peer, text) = (event.time.as_nanos(), event.peer.0 as u32, event.text.as_str());
+        self.commands.add(event);
         match (event.kind, &*event.name) {
             (Kind::Note, LABEL) => self.names.insert(peer, text),
             (Kind::Note, "" | GAVE_UP) => self.output.add(time, peer, text),

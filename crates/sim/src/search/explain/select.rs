@@ -68,7 +68,12 @@ impl Explainer<'_> {
     pub(super) fn fold(&self, whole: &Journal, kept: &BTreeSet<usize>, steps: &mut Vec<Step>) -> Option<String> {
         let last = steps.last().filter(|_| self.subject.hides_idle_steps)?.id;
         let first_fault = whole.steps.iter().find(|step| self.fault(step).is_some_and(|fault| !is_input(fault)));
-        let start_up = routine::start_up(whole, first_fault.map_or(usize::MAX, |step| step.id));
+        let mut start_up = routine::start_up(whole, first_fault.map_or(usize::MAX, |step| step.id));
+        // The first command of a test template is a call, and yet part of the start.
+        let ready = whole.steps.iter().find(|step| matches!(self.fault(step), Some(Fault::AwaitReady { .. })));
+        if let Some(ready) = ready.filter(|ready| !start_up.is_empty() && ready.id < last) {
+            start_up.extend(whole.steps.iter().filter(|step| step.peer > 0 && step.id < ready.id).map(|step| step.id));
+        }
         let mut folded = Vec::new();
         for (ids, limit, what) in [
             (start_up, STEPS_MAX / 4, "of start-up"),

@@ -24,6 +24,7 @@ const FAULTS_MAX: usize = 6;
 const FILES_MAX: usize = 4;
 const LINKS_MAX: usize = 3;
 const OUTPUT_MAX: usize = 8;
+const EFFECTS_MAX: usize = 2;
 
 /// The maximum number of characters shown of a call, a reply or a message.
 const QUOTE_MAX: usize = 160;
@@ -58,6 +59,7 @@ pub(super) fn tell(explainer: &Explainer<'_>, run: &Recorded, turning_point: Opt
     story.add_lost_messages();
     if has_machines {
         story.add_output();
+        story.add_commands();
     }
     story.into_lines()
 }
@@ -111,7 +113,37 @@ impl Story<'_> {
             if Some(step.id) == turning_step {
                 text += " (the turning point)";
             }
-            self.entries.push((step.time, vec![text]));
+            let last_act = self.last_act_before(step, fault);
+            self.entries.push((step.time, [text].into_iter().chain(last_act).collect()));
+        }
+    }
+
+    /// An assertion cites no operation, so what a fault has interrupted is often the only lead.
+    fn last_act_before(&self, fault_step: &Step, fault: &Fault) -> Option<String> {
+        let (Fault::Crash { peers } | Fault::Kill { peers } | Fault::Shutdown { peers } | Fault::Pause { peers }) =
+            fault
+        else {
+            return None;
+        };
+        let (journal, settings) = (&self.run.journal, self.explainer.settings);
+        let hit = self.explainer.is_of_assertion().then(|| peers.resolve(settings.seed, settings.peers))?;
+        let acts = |step: &Step| journal.details.get(&step.id).is_some_and(|it| it.has_payload() || !it.only_sends());
+        let last =
+            journal.steps.iter().rfind(|step| step.id < fault_step.id && hit.contains(&step.peer) && acts(step))?;
+        let told = super::narrate::alone(self.run, last);
+        let parts = [told.headline()].into_iter().chain(told.effects.into_iter().take(EFFECTS_MAX));
+        let parts = Vec::from_iter(parts.map(|part| shorten_to(&part, QUOTE_MAX)));
+        Some(format!("its last step, at {}: {}", seconds(last.time), parts.join("; ")))
+    }
+
+    fn add_commands(&mut self) {
+        let (told, skipped) = self.run.facts.commands.told();
+        self.omit(skipped, "earlier command");
+        for (time, peer, text) in told {
+            let text = format!("{} {text}", self.name(peer));
+            if !self.entries.iter().any(|(at, lines)| *at == time && lines[0].ends_with(&text)) {
+                self.entries.push((time, vec![text]));
+            }
         }
     }
 

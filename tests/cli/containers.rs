@@ -1,0 +1,8 @@
+//! The harnesses that projects already have: assertions, images, Compose files and test templates.
+
+mod assertions;
+mod compose;
+mod examples;
+mod images;
+mod templates;
+mod volumes;
