@@ -162,7 +162,9 @@ impl Run for DebugArgs {
             (_, Some(code), _) => return Ok(Exit::Code(code as u8)),
             (.., Some(folder)) => {
                 let [seen, durable] = ["seen", "durable"].map(|name| folder.join(name).display().to_string());
-                output::line(&format!("wrote {seen} and {durable}; the host's folder is host/ in each"));
+                output::line(&format!(
+                    "wrote {seen} and {durable}; without an image, the host's folder is host/ in each"
+                ));
             }
             _ if self.strace => {}
             _ if self.json => output::json(&answer.state),

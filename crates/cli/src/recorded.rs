@@ -196,7 +196,7 @@ impl Run for ReplayArgs {
             Err(_) if Gallery::is_file_name(&self.run) => return self.replay_file(context),
             recorded => recorded?,
         };
-        let workbench = context.workbench()?;
+        let workbench = context.workbench_for(recorded.file())?;
         let file = recorded.file();
         let (interrupt, bar) = (Interrupt::listen(), Bar::new());
         let (all, threads) = ((file.virtual_seconds * 1e3) as u64, self.threads.unwrap_or(file.threads).max(1));

@@ -27,7 +27,7 @@ Examples:
   rumormill lab --listen 127.0.0.1:0 --no-open
   rumormill lab --store http://127.0.0.1:40123")]
 pub(crate) struct LabArgs {
-    /// A saved failure, an experiment or a Python protocol to run and show
+    /// A saved failure, an experiment, a Compose file or a Python protocol to run and show
     file: Option<String>,
     /// The address of the page; it must be a loopback address, and port 0 picks a free port
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:7117")]

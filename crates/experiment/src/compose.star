@@ -9,7 +9,7 @@ experiment(
     protocol = servers(SERVICES, name = FILE),
     parameters = [
         span("duration", "10s", min = "100ms", max = "30m", help = "How long faults happen, and test commands start"),
-        count("commands", 3, min = 1, max = 100, help = "The most test commands that run at once"),
+        count("commands", 3, min = 1, max = 100, help = "The most drivers that run at once"),
         span("settle", "1s", max = "10m", help = "The time without faults that follows"),
         span("within", "3m", min = "1s", max = "1h", help = "How long the last test commands may then take"),
         flag("nemesis", True, help = "Whether there are faults at all"),

@@ -18,6 +18,7 @@ mod mounts;
 mod overlay;
 mod paths;
 mod power_cut;
+mod volumes;
 
 use std::collections::BTreeMap;
 
@@ -35,10 +36,11 @@ pub use inode::{FileType, Owner};
 use journal::Event;
 pub use journal::Record;
 pub use listing::Listed;
-pub(crate) use mounts::volume_of;
-pub use mounts::{Mount, Volume};
+pub use mounts::Mount;
 pub(crate) use overlay::NoLower;
 pub use overlay::{Lower, LowerFile};
+pub use volumes::Volume;
+pub(crate) use volumes::{Noticed, volume_of};
 
 /// The number of a file or a directory.
 pub type Node = u64;
@@ -66,7 +68,8 @@ pub struct FileSystem {
     disk: Disk,
     /// The nodes of the lower layer that have been looked up, and not changed.
     lower: BTreeMap<Node, Inode>,
-    mounts: mounts::Mounts,
+    mounts: Vec<mounts::MountPoint>,
+    volumes: BTreeMap<u32, volumes::Replica>,
     /// The host's user, who owns the files that it starts with.
     owner: Owner,
     /// The number of records so far.
@@ -90,7 +93,8 @@ impl FileSystem {
             current: Image::new(owner),
             disk: Disk::new(Image::new(owner)),
             lower: BTreeMap::new(),
-            mounts: Default::default(),
+            mounts: Vec::new(),
+            volumes: BTreeMap::new(),
             owner,
             position: 0,
             journal_bytes: 0,
@@ -177,7 +181,7 @@ impl FileSystem {
         let contents: usize =
             self.current.nodes().into_iter().map(|node| self.inode(node).contents.memory_bytes()).sum();
         let inodes = 2 * self.current.len() + self.lower.len();
-        let contents = contents + self.mounts.volumes.bytes() as usize;
+        let contents = contents + self.volumes.values().map(|replica| replica.files.memory_bytes()).sum::<usize>();
         // An unsynced write has its own data, and keeps what it has replaced.
         contents + 2 * self.disk.dirty_bytes as usize + 2 * inodes * size_of::<Inode>()
     }
@@ -188,7 +192,7 @@ impl FileSystem {
     }
 
     fn known(&self, node: Node) -> Option<&Inode> {
-        self.current.get(node).or_else(|| self.lower.get(&node)).or_else(|| self.mounts.volumes.get(node))
+        self.home_of(node).current.get(node).or_else(|| self.lower.get(&node))
     }
 
     /// Returns a directory's entries in the host's own layer, without `.` and `..`.
@@ -217,9 +221,9 @@ impl FileSystem {
 
     /// Returns a node and the directories above it. The count is bounded, because lost renames can leave a cycle.
     pub(crate) fn ancestors(&self, node: Node) -> impl Iterator<Item = Node> {
+        let in_volumes: usize = self.volumes.values().map(|replica| replica.files.current.len()).sum();
         let parent = |node: &Node| (*node != ROOT).then(|| self.inode(*node).parent());
-        std::iter::successors(Some(node), parent)
-            .take(self.current.len() + self.lower.len() + self.mounts.volumes.len() + 1)
+        std::iter::successors(Some(node), parent).take(self.current.len() + self.lower.len() + in_volumes + 1)
     }
 
     /// Returns the absolute path that a node was last given.

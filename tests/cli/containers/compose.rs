@@ -89,22 +89,30 @@ fn with_entry_point(keys: &str, body: &str) -> Project {
     project
 }
 
-const EXPLORE: &str = "explore compose.yaml --seeds 1..2 --threads 1 --no-guidance";
+const EXPLORE: &str = "explore compose.yaml --seeds 1..4 --threads 1 --no-guidance";
 
 #[test]
 fn a_service_must_get_out_of_a_loop_of_failures() {
     let endless = with_entry_point("restart: always", "sleep 1; echo stale lock; exit 1");
-    endless.run(EXPLORE).expect(1).expect_stdout(&["a never recovers", "stale lock"]);
+    endless
+        .run("run compose.yaml --within 30s --no-record --json")
+        .expect(1)
+        .expect_stdout(&["a never recovers", "stale lock"]);
     let passing = "printf x >>/tries; read tries </tries; test ${#tries} -gt 9 && sleep 999";
     with_entry_point("restart: always", passing).run(EXPLORE).expect(0);
 }
 
 #[test]
 fn runs_that_end_before_the_last_check_of_a_workload_are_inconclusive() {
-    for (body, check) in [("sleep 30; always last true; sleep 999", "\"last\""), ("sleep 30", "the end of a")] {
-        let project = with_entry_point("", body);
+    for (last, check, code) in [
+        ("always last true; sleep 999", "\"last\"", 0),
+        ("always last false", "\"last\"", 1),
+        ("exit 0", "the end of a", 0),
+        ("exit 1", "the end of a", 1),
+    ] {
+        let project = with_entry_point("", &format!("sleep 30; {last}"));
         project.run(EXPLORE).expect(3).expect_stdout(&[&format!("no run got to {check}")]);
-        project.run(&format!("{EXPLORE} --settle 1m")).expect(0);
+        project.run(&format!("{EXPLORE} --settle 1m")).expect(code);
     }
 }
 
@@ -113,4 +121,17 @@ fn the_name_of_a_service_leads_to_each_of_its_replicas() {
     let project = with_entry_point("scale: 2", "for _ in 1 2 3 4 5 6 7 8; do set -- $(getent hosts a); echo $1; done");
     let lines = project.log("compose.yaml");
     assert!(["a-1: 10.0.0.1", "a-1: 10.0.0.2"].iter().all(|line| lines.contains(&line.to_string())), "{lines:?}");
+}
+
+#[test]
+fn a_service_that_ends_before_it_is_healthy_is_an_error() {
+    let project = with_entry_point("healthcheck: {test: 'false'}", "sleep 99 &");
+    project.run(EXPLORE).expect(2).expect_stderr(&["a never got ready"]);
+}
+
+#[test]
+fn a_search_without_any_fault_is_inconclusive() {
+    let project = with_entry_point("", "$ANTITHESIS_STOP_FAULTS 99; setup_complete; sleep 999");
+    project.run(EXPLORE).expect(3).expect_stdout(&["no run had a fault"]);
+    project.run(&format!("{EXPLORE} --set nemesis=false")).expect(0);
 }

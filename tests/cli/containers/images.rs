@@ -93,7 +93,7 @@ fn a_container_gets_its_stop_signal_and_ends_with_its_first_process() {
     );
     project.experiment(
         &hosts,
-        &format!("faults = [at('1s', shutdown('a')), at('1s', kill('b')), at('2s', restart('b'))], {BRIEFLY}"),
+        &format!("faults = [at('1s', shutdown('a')), at('1s', kill('b')), at('1500ms', restart('b'))], {BRIEFLY}"),
     );
-    assert_eq!(project.log("t.star"), ["b: once", "a: stops"], "{:?}", project.run("logs t.star"));
+    assert_eq!(project.log("t.star"), ["b: once", "a: stops"]);
 }

@@ -89,3 +89,29 @@ print(*db.execute('select n from t'))";
         .map(|(name, delay)| host(name, &format!("python3 /v/count.py {delay}"), "dict(target = '/v', source = 'v')"));
     assert_eq!(log(&project, &hosts, ""), ["a: (20,)", "b: (20,)"]);
 }
+
+#[test]
+fn each_start_of_the_command_finds_its_tmpfs_empty() {
+    let project = Project::with_shell(&[]);
+    project.script("a", "echo /run/*.pid /dev/shm/*; : >/run/a.pid >/dev/shm/a; always m true; sleep 2");
+    let mounts = "dict(target = '/run', tmpfs = True), dict(target = '/a', source = 'a')";
+    let host = format!("host('a', ['/a'], image = 'sh:1', restart = 'always', mounts = [{mounts}])");
+    assert_eq!(log(&project, &[host], "at('1s', kill('a')), at('2s', restart('a'))"), ["a: /run/*.pid /dev/shm/*"; 3]);
+    project.run("explore t.star --seeds 1").expect(0).expect_stdout(&["1 of 1 assertions reached"]);
+}
+
+#[test]
+fn a_power_cut_loses_only_unsynced_writes_that_no_other_host_has_followed() {
+    let project = Project::with_shell(&["sync"]);
+    for (sync, other, code) in [(":", ":", 1), ("sync f", ":", 0), ("sync", ":", 0), (":", "echo >g", 0)] {
+        let writer =
+            host("a", &format!("cd /v; test -e /begun || {{ : >/begun; sync; echo >f; {sync}; }}; sleep 9"), SHARED);
+        let reader = host("b", &format!("cd /v; sleep 0.5; {other}; sleep 2; test -s ../v/f"), SHARED);
+        project.experiment(
+            &format!("[{writer}, {reader}]"),
+            "faults = [at('1s', crash('a')), at('2s', restart('a')), at('3s', wait())]",
+        );
+        let output = project.run("explore t.star --seeds 1..6 --threads 1").expect(code).out;
+        assert_eq!(output.contains("the power cut lost"), code == 1, "{output}");
+    }
+}

@@ -122,3 +122,18 @@ fn a_strike_that_cannot_happen_is_refused() {
         rumormill(folder.path(), "run t.star").expect(2).expect_stderr(&[why]);
     }
 }
+
+#[test]
+fn a_stalled_function_may_begin_with_an_emulated_instruction() {
+    let folder = folder();
+    let code = r#"#include <stdio.h>
+        #include <unistd.h>
+        __attribute__((noinline)) long ticks(void) { return __builtin_ia32_rdtsc(); }
+        int main() { sleep(1); ticks(); ticks(); puts("survived"); }"#;
+    fs::write(folder.path().join("p.c"), code).unwrap();
+    let flags = ["-O2", "-fcf-protection=none", "p.c", "-o", "p"];
+    assert!(Command::new("cc").args(flags).current_dir(folder.path()).status().unwrap().success());
+    let faults =
+        r#"at("500ms", strike("db", "before the function ticks of p", "stall", during = "2s")), at("9s", wait())"#;
+    Log::of(folder.path(), r#"[host("db", ["./p"])]"#, faults).assert_seconds("survived", &[3]);
+}

@@ -40,6 +40,7 @@ pub const BENCHMARKS: &[Benchmark] = &[
     benchmark("tokio", Script("tokio_speed.py"), "tokio code, beside turmoil and madsim"),
     benchmark("programs", Script("supervised.py"), "the costs of whole programs in virtual time"),
     benchmark("servers", Script("servers.py"), "searches of whole programs, with and without snapshots"),
+    benchmark("images", Script("images.py"), "seeds from an image, beside the same programs installed"),
     benchmark("server-bugs", LongScript("server-bugs/run.py"), "published bugs of real servers; takes hours"),
     benchmark("cluster", Script("cluster.py"), "the overhead of Slurm or SSH; takes ENGINE HOSTS SEEDS"),
     benchmark("store", Bench("servers"), "the store, beside Redis and etcd"),

@@ -18,7 +18,7 @@ impl FileSystem {
     pub(crate) fn add(&mut self, entry: Entry, mut inode: Inode) -> Node {
         self.copy_up(entry.0);
         inode.is_volatile = self.inode(entry.0).is_volatile;
-        let node = self.next_node(entry.0);
+        let node = self.home_of(entry.0).last_node + 1;
         let text = format!("create {}", self.describe(&entry));
         let change = Change::Entries { node, is_directory: inode.is_directory(), removed: None, added: Some(entry) };
         let naming = Event::Change(change, text.clone(), self.now);
@@ -28,7 +28,7 @@ impl FileSystem {
 
     /// Creates a node that is in no directory. Its entry only describes it.
     pub(crate) fn add_unnamed(&mut self, inode: Inode) -> Node {
-        let node = self.next_node(inode.parent());
+        let node = self.home_of(inode.parent()).last_node + 1;
         let text = format!("create {}", self.describe(&inode.entry));
         self.record(Event::Create(node, inode.into(), None), &text);
         node
@@ -58,8 +58,7 @@ impl FileSystem {
     /// Frees a node that nothing has open, if it has no name either.
     pub(crate) fn release(&mut self, node: Node) {
         if self.inode(node).links == 0 {
-            self.current.free(node);
-            self.mounts.volumes.free(node);
+            self.image_of(node).free(node);
         }
     }
 
@@ -99,6 +98,8 @@ impl FileSystem {
         if let Some(node) = node {
             // A replay must know the directories above it.
             self.copy_up(node);
+        } else {
+            self.volumes.values_mut().for_each(|replica| replica.record(Event::Sync(None)));
         }
         self.record(Event::Sync(node), &node.map_or("sync".into(), |node| format!("fsync {}", self.name(node))));
     }

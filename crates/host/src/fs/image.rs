@@ -54,7 +54,7 @@ impl Change {
     }
 }
 
-#[derive(Clone, Default, Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Image {
     inodes: BTreeMap<Node, Inode>,
     /// The sum of what the contents have allocated.
@@ -63,7 +63,7 @@ pub(super) struct Image {
 
 impl Image {
     pub fn new(owner: Owner) -> Self {
-        let mut image = Self::default();
+        let mut image = Self { inodes: BTreeMap::new(), allocated_bytes: 0 };
         image.insert(ROOT, Inode { links: 1, ..Inode::plain(true, owner, 0) });
         image.insert(TMP, Inode::new(FileType::Directory, 0o1777, Owner::ROOT, 0));
         image.link(&(ROOT, b"tmp".into()), TMP);

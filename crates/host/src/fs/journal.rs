@@ -112,9 +112,9 @@ impl FileSystem {
 
     /// Adds an event to the journal, and applies it. Returns what a power cut has lost.
     pub(super) fn record(&mut self, event: Event, text: &str) -> Vec<String> {
-        if let Some(node) = event.subject().filter(|node| volume_of(*node).is_some()) {
+        if let Some(replica) = event.subject().and_then(volume_of).and_then(|number| self.volumes.get_mut(&number)) {
+            replica.record(event);
             self.append(&Event::InVolume, text, false);
-            self.record_in_volume(node, event);
             return Vec::new();
         }
         let is_awaited =

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rumormill_core::Rng;
+use rumormill_core::plan::Ending;
 
 use super::prelude::*;
 use super::process::{Process, Thread};
@@ -169,6 +170,7 @@ impl Kernel {
             refusal: remains.refusal,
             call_log: None,
         };
+        kernel.sharing.power_cut = (boot.situation.ending == Ending::PowerCut).then_some(boot.power_cut_seed);
         if let Tenant::Programs { addresses, .. } = &kernel.machine.tenant {
             kernel.network.addresses = addresses.clone();
         }
@@ -197,6 +199,9 @@ impl Kernel {
         command: &[String],
         environment: &[String],
     ) -> Result<(), Errno> {
+        if self.processes.is_empty() {
+            self.files.reset_tmpfs();
+        }
         self.add_command_process(pid);
         self.execute(guest, pid, command, environment)
     }

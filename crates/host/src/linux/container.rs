@@ -24,14 +24,10 @@ pub struct Container {
 
 impl Container {
     pub(super) fn initial_files(&self, model: Option<FileSystemModel>) -> FileSystem {
-        let mut files = FileSystem::new(&[("/run/shm/".into(), String::new())], Owner::ROOT, model);
-        for path in ["/", "/run", "/tmp"] {
+        let mut files = FileSystem::new(&[], Owner::ROOT, model);
+        for path in ["/", "/tmp"] {
             files.merge(path);
         }
-        files.prepare("/run/shm", |inode| {
-            inode.is_volatile = true;
-            inode.attributes.mode = 0o1777;
-        });
         self.mounts.iter().for_each(|mount| files.add_mount(mount.clone()));
         files
     }

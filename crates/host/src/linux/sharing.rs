@@ -7,7 +7,7 @@ use super::file::inotify::Changes;
 use super::file::locks::{Lockable, SharedLock};
 use super::prelude::*;
 use super::wait::State;
-use crate::fs::{Change, FileType};
+use crate::fs::{Change, FileType, Noticed, volume_of};
 
 /// No packet announces an update. So a host that waits for one runs this often.
 const POLL: u64 = 10 * MILLISECOND;
@@ -43,6 +43,8 @@ pub(super) struct Sharing {
     /// For each volume, the locks of this host that the others know of.
     told_locks: BTreeMap<u32, Vec<SharedLock>>,
     pub closed: Vec<Node>,
+    /// The seed of the power cut before this life, until the volumes have suffered it.
+    pub power_cut: Option<u64>,
     /// The sockets and FIFOs that other hosts have created.
     foreign: BTreeSet<Node>,
 }
@@ -72,21 +74,43 @@ impl Kernel {
         news.into_iter().map(|(volume, news)| VolumeUpdate { volume, host: self.machine.number, news }).collect()
     }
 
-    /// Applies an update of another host, or of an earlier life of this one.
-    pub fn apply_volume_update(&mut self, guest: &mut dyn Guest, update: &VolumeUpdate) {
+    /// Applies the updates of other hosts. The first call gets all so far, with those of this host's earlier lives.
+    pub fn apply_volume_updates(&mut self, guest: &mut dyn Guest, updates: &[std::sync::Arc<VolumeUpdate>]) {
+        updates.iter().for_each(|update| self.apply_volume_update(guest, update));
+        if let Some(seed) = self.sharing.power_cut.take() {
+            self.losses.extend(self.files.cut_power_of_volumes(seed));
+            for path in Vec::from_iter(self.files.overtaken_volumes().map(|path| path.escape_ascii().to_string())) {
+                self.omit(format!("synced {path} whenever another host wrote there"));
+            }
+        }
+    }
+
+    fn apply_volume_update(&mut self, guest: &mut dyn Guest, update: &VolumeUpdate) {
         let is_own = update.host == self.machine.number;
         match &update.news {
             News::Locks(_) if is_own => {}
             News::Locks(locks) => self.set_locks_of(update.host, update.volume, locks),
             News::Closed(node) => self.announce(*node, Changes::IN_CLOSE_WRITE),
             News::Event(event) => {
-                let Some(change) = self.files.apply_shared_event(event) else { return };
+                let change = match self.files.apply_shared_event(update.volume, event, is_own) {
+                    Noticed::Nothing => return,
+                    Noticed::PowerCut => return self.reload_mirrors(guest, update.volume),
+                    Noticed::Change(change) => change,
+                };
                 if !is_own && matches!(self.files.inode(change.subject()).kind, FileType::Socket | FileType::Fifo) {
                     self.sharing.foreign.insert(change.subject());
                 }
                 self.update_mirror(guest, &change);
                 self.announce_change(change);
             }
+        }
+    }
+
+    fn reload_mirrors(&mut self, guest: &mut dyn Guest, volume: u32) {
+        let mapped = self.inodes.keys_where(|inode| inode.mirror.is_some());
+        for node in mapped.into_iter().filter(|node| volume_of(*node) == Some(volume)) {
+            let contents = self.files.inode(node).contents.read(0, usize::MAX);
+            self.update_mirror(guest, &Change::Write(node, 0, contents[..].into()));
         }
     }
 

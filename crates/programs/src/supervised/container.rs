@@ -51,6 +51,7 @@ impl std::hash::Hash for Container {
 
 /// Gives each host that names an image its container.
 pub(super) fn create_all(hosts: &mut [Declared], folder: &Path, open: OpenImage<'_>) -> Result<(), String> {
+    hosts.iter_mut().filter(|host| host.image.is_some()).for_each(mounts::add_shared_memory);
     let mut containers = Vec::new();
     for host in hosts.iter() {
         let Some(reference) = &host.image else { continue };
@@ -63,6 +64,8 @@ pub(super) fn create_all(hosts: &mut [Declared], folder: &Path, open: OpenImage<
     let has_replicas = have_common_name(hosts);
     for (host, mut container) in hosts.iter_mut().filter(|host| host.image.is_some()).zip(containers) {
         sdk::add_to_image(&mut container.root).map_err(|why| format!("{}: {why}", host.name))?;
+        // It stays where it is, also in a volume at `/run`.
+        container.process.mounts.push(Mount { path: sdk::FOLDER.into(), is_read_only: false, volume: None });
         container.process.has_replicas = has_replicas;
         host.container = Some(Arc::new(container));
     }
@@ -116,6 +119,12 @@ impl Container {
         if container.command(host.command.clone()).is_empty() {
             return Err("its image has neither an entry point nor a command; give it a command".into());
         }
+        // The kernel knows its files there by their paths.
+        for path in [&b"/run"[..], b"/run/shm"] {
+            if container.root.resolve(path)? != path {
+                container.root.lay(path, Item::directory(0o755, Owner::ROOT).alone());
+            }
+        }
         container.root.add_directory(container.process.directory.as_bytes(), Owner::ROOT)?;
         for (path, file) in &host.files {
             if let File::Copy { copy_of } = file {
@@ -157,11 +166,7 @@ impl Container {
         Ok(root)
     }
 
-    /// Returns the mounts that other hosts have too, each with the number of its volume.
-    pub fn shared_mounts(&self) -> impl Iterator<Item = (&Mount, u32)> {
-        self.process.mounts.iter().filter_map(|mount| {
-            let (volume, _) = mount.volume.as_ref()?;
-            volume.is_shared.then_some((mount, volume.number))
-        })
+    pub fn mounts_volume(&self, number: u32) -> bool {
+        self.process.mounts.iter().flat_map(|mount| &mount.volume).any(|(volume, _)| volume.number == number)
     }
 }

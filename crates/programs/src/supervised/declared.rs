@@ -120,11 +120,13 @@ fn seconds<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<D
     Ok(Some(time).filter(|time| !time.is_zero()))
 }
 
-/// The times of a health check.
+/// How a health check is made.
 #[derive(Clone, Copy, Hash)]
 pub(super) struct Probing {
     pub interval: Duration,
     pub timeout: Duration,
+    /// Whether an exit with 0 counts too. A task can have the image of a server, and so its health check.
+    pub may_exit: bool,
 }
 
 #[derive(Deserialize)]
@@ -156,12 +158,15 @@ impl Servers {
 
     /// Decides what shows that each host is ready, once its image is known.
     pub fn settle_readiness(&mut self) -> Result<(), String> {
+        let awaited: Vec<String> = self.hosts.iter().flat_map(|host| host.after.clone()).flatten().collect();
         let tasks: Vec<String> = self.hosts.iter().flat_map(|host| host.after_exit.clone()).collect();
         for host in &mut self.hosts {
             host.ready = match host.ready.take() {
                 _ if tasks.contains(&host.name) => Some(Ready::Exit),
-                None | Some(Ready::OfImage(true)) => host.health_check(HealthCheck::default()),
-                Some(Ready::Check(check)) => host.health_check(check),
+                None | Some(Ready::OfImage(true)) => {
+                    host.health_check(HealthCheck::default(), !awaited.contains(&host.name))
+                }
+                Some(Ready::Check(check)) => host.health_check(check, false),
                 Some(Ready::OfImage(false)) => None,
                 other => other,
             };
@@ -207,12 +212,13 @@ impl Servers {
 }
 
 impl Declared {
-    fn health_check(&mut self, check: HealthCheck) -> Option<Ready> {
+    fn health_check(&mut self, check: HealthCheck, may_exit: bool) -> Option<Ready> {
         let of_image = self.container.as_ref().and_then(|it| it.image.config.health_check.clone()).unwrap_or_default();
         let command = Some(check.command.unwrap_or(of_image.command)).filter(|command| !command.is_empty())?;
         self.probing = Some(Probing {
             interval: check.interval.or(of_image.interval).unwrap_or(CHECK_INTERVAL).min(CHECK_INTERVAL),
             timeout: check.timeout.or(of_image.timeout).unwrap_or(CHECK_TIMEOUT).min(CHECK_TIMEOUT),
+            may_exit,
         });
         Some(Ready::Command(command))
     }

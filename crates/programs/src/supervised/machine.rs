@@ -140,7 +140,7 @@ impl Machine {
         }
         self.state.kernel.watch_sites(activation.watched);
         self.state.program.functions.watch(activation.watched);
-        self.with_guest(|kernel, guest| activation.updates.iter().for_each(|it| kernel.apply_volume_update(guest, it)));
+        self.with_guest(|kernel, guest| kernel.apply_volume_updates(guest, &activation.updates));
         let ends_setup = matches!(activation.cause, Cause::EndSetup);
         let input = self.prepare(activation.cause, &mut outcome)?;
         let result = self.run(input, ask, &mut outcome);

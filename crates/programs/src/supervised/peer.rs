@@ -171,6 +171,7 @@ impl Supervised {
     fn fail(&mut self, config: &Config, why: &str) {
         let text = format!("{} {why}{}", self.name(config), self.tail.describe());
         self.error.get_or_insert(text);
+        self.see_end(config);
     }
 
     /// Ends the search for a client that is gone, which says nothing about the servers.
@@ -184,7 +185,6 @@ impl Supervised {
         cx.show_name(self.name(cx.config));
         self.lives = Arc::downgrade(&cx.config.lives);
         self.begin_startup(cx);
-        self.note_spared_volumes(cx);
         lock(&cx.config.tests).retain(|(_, command)| command.peer != self.number);
         if has_sdk(cx) {
             self.declare_checks(cx);
@@ -253,13 +253,15 @@ impl Supervised {
         }
         self.report_status(cx);
         self.count_failure(cx);
+        let host = self.host(config);
+        let may_pass_probe = matches!(host.ready, Some(Ready::Command(_))) && host.container.is_none();
         let has_served = lock(&config.lives).has_served(self.number);
         if policy.restarts(fate) {
             self.started.1 = restart_delay(self.started.1, cx.monotonic() - self.started.0);
             cx.set_timer(self.started.1, Timer::Restart);
         } else if fate.is_stopping {
             cx.set_timer(Duration::ZERO, Timer::Stopped);
-        } else if self.is_unready(config) && !matches!(self.host(config).ready, Some(Ready::Command(_))) {
+        } else if self.is_unready(config) && !may_pass_probe {
             self.refuse_unready(cx, "has no process left");
         } else if has_served && config.programs.workload.is_some() && self.client.is_none() && !policy.may_die {
             cx.note("its last process ends");
@@ -424,6 +426,7 @@ impl Supervised {
                     self.ask_for_quiet(cx, &line);
                     continue;
                 }
+                _ if line.starts_with(super::sdk::GREETING) => continue,
                 (REMARKS, ..) => {
                     cx.note(line);
                     continue;

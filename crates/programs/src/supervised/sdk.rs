@@ -16,7 +16,7 @@ use super::root::{Item, Root};
 use super::tracees::SDK_OBJECT;
 use crate::process::excerpt;
 
-const FOLDER: &str = "/run/antithesis";
+pub(super) const FOLDER: &str = "/run/antithesis";
 const STOP_FAULTS: &str = "/run/antithesis/stop-faults";
 
 /// An SDK that finds this library reports only to it. Instrumented images have a stub there, which reports nothing.
@@ -35,6 +35,9 @@ pub(super) const REPORT_DESCRIPTOR: u64 = 0x7fff_0101;
 
 /// The stream of those arguments.
 pub(super) const STOP_STREAM: u8 = 8;
+
+/// With these words, Python's SDK greets the standard output of each process.
+pub(super) const GREETING: &str = "Assertion output will be sent to";
 
 const ARGUMENT_BYTES_MAX: usize = 64;
 const REPORT_BYTES_MAX: usize = 16 << 20;
@@ -60,7 +63,6 @@ fn add_folder(root: &mut Root) {
 }
 
 pub(super) fn add_to_image(root: &mut Root) -> Result<(), String> {
-    root.add_directory(b"/run", Owner::ROOT)?;
     add_folder(root);
     let library = root.resolve(LIBRARY.as_bytes())?;
     if root.get(&library).is_some() {

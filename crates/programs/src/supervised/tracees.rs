@@ -245,7 +245,7 @@ impl Tracees {
     fn run_to_step(&mut self, id: Tid, counter: &mut u64) -> nix::Result<Step> {
         let real = self.thread(id)?.real;
         let loader = self.process_of(id)?.loader;
-        let mut found = self.leave_switch_point(id)?.map_or_else(|| self.repeat_lap(id), Ok)?;
+        let mut found = self.leave_switch_point(id, counter)?.map_or_else(|| self.repeat_lap(id), Ok)?;
         let mut probes = 0;
         let step = loop {
             let status = match std::mem::replace(&mut found, spin::Found::Nothing) {

@@ -7,7 +7,7 @@ use rumormill_check::workload::RECOVERS;
 use rumormill_check::{TraceChecker, general};
 use rumormill_core::dynamic::Dynamic;
 use rumormill_core::explanation::Names;
-use rumormill_core::plan::{Fault, Timed};
+use rumormill_core::plan::{Fault, FaultKind, Timed};
 use rumormill_core::property::{Evidence, Gap, label, labels};
 use rumormill_core::time::nanos;
 use serde::{Deserialize, Serialize};
@@ -17,7 +17,7 @@ use super::{Handlers, Operations, Runs};
 use crate::engine::Engine;
 use crate::event::Layout;
 use crate::machine::{Control, Simulable};
-use crate::shard::activity::{activity_of, names_of};
+use crate::shard::activity::{activity_of, is_disturbance, names_of};
 use crate::testing::Summary;
 
 /// Why a search without failures is inconclusive.
@@ -151,6 +151,9 @@ pub(super) struct Witnessed {
     /// A test command that was to close a run, and did not end.
     #[serde(default)]
     unfinished: Option<String>,
+    /// For hosts that bring their own tests: whether some run has had each kind of fault that the plan asks for.
+    #[serde(default)]
+    faults: BTreeMap<String, bool>,
 }
 
 /// An owned version of [`Evidence`]. The variants are ordered from weakest to strongest.
@@ -163,7 +166,12 @@ enum Best {
 
 impl Witnessed {
     pub(super) fn add<P: Simulable, F: Layout<P>>(&mut self, run: &Engine<P, F>) {
-        for (name, evidence) in evidence_of(run) {
+        let has_template = run.shards[0].director.as_ref().is_some_and(|director| director.has_template());
+        if has_template {
+            self.add_faults(run);
+        }
+        // A template has no calls that could show a recovery.
+        for (name, evidence) in evidence_of(run).filter(|(name, _)| !has_template || *name != RECOVERS) {
             let best = match evidence {
                 Evidence::Seen => Best::Seen,
                 Evidence::NeedsOperations(which) => {
@@ -185,12 +193,29 @@ impl Witnessed {
         }
     }
 
+    /// Such runs are slow and few, and their programs can stop all faults.
+    fn add_faults<P: Simulable, F: Layout<P>>(&mut self, run: &Engine<P, F>) {
+        let nemeses = run.settings.plan.faults.iter().filter_map(|timed| match &timed.fault {
+            Fault::Nemesis(nemesis) => Some(nemesis),
+            _ => None,
+        });
+        for kind in nemeses.flat_map(|nemesis| &nemesis.kinds) {
+            let (name, is_one): (&str, fn(&Fault) -> bool) = match kind {
+                FaultKind::Crash | FaultKind::PowerCut => ("power cut", |it| matches!(it, Fault::Crash { .. })),
+                FaultKind::Sigkill => ("kill", |it| matches!(it, Fault::Kill { .. })),
+                _ => ("fault", is_disturbance),
+            };
+            *self.faults.entry(name.into()).or_default() |= run.shards[0].applied().any(|entry| is_one(&entry.fault));
+        }
+    }
+
     pub(super) fn merge(&mut self, other: Self) {
         other.best.into_iter().for_each(|(name, best)| self.keep(name, best));
         self.needs = self.needs.take().or(other.needs);
         self.undecided = self.undecided.take().or(other.undecided);
         self.storm = self.storm.take().or(other.storm);
         self.assertions.add(&other.assertions);
+        other.faults.into_iter().for_each(|(name, had)| *self.faults.entry(name).or_default() |= had);
         self.unfinished = self.unfinished.take().or(other.unfinished);
     }
 
@@ -224,7 +249,16 @@ pub(super) fn find_gaps(names: &[&str], summary: &Summary, witnessed: &Witnessed
         Inconclusive::new(Gap::NoRecovery, &format!("{what}, so that run was not checked. {advice}"))
     });
     let assertions = witnessed.assertions.lack().map(|text| Inconclusive::new(Gap::NoEvidence, &text));
-    let gaps = [undecided, storm, unfinished, operations, lack_of_commands(summary), assertions, idleness(summary)];
+    let gaps = [
+        undecided,
+        storm,
+        unfinished,
+        operations,
+        lack_of_commands(summary),
+        assertions,
+        lack_of_faults(witnessed),
+        idleness(summary),
+    ];
     let mut gaps: Vec<Inconclusive> = gaps.into_iter().flatten().collect();
     // Each of the other gaps explains a lack of evidence, so that the user has to allow only one.
     if gaps.iter().all(|it| it.gap == Gap::Storm) && !names.is_empty() && !names.iter().any(|it| witnessed.is_seen(it))
@@ -294,6 +328,12 @@ fn lack_of_commands(summary: &Summary) -> Option<Inconclusive> {
     let text = format!("a command never succeeded: {request}. Give it a time at which its host is up and stays up");
     // One that may fail need not succeed in a single run.
     Some(Inconclusive::new(if may_fail(request) { Gap::NoEvidence } else { Gap::Undecided }, &text))
+}
+
+fn lack_of_faults(witnessed: &Witnessed) -> Option<Inconclusive> {
+    let (name, _) = witnessed.faults.iter().find(|(_, had)| !**had)?;
+    let text = format!("no run had a {name}. Try more seeds, and runs that outlast any $ANTITHESIS_STOP_FAULTS");
+    Some(Inconclusive::new(Gap::NoEvidence, &text))
 }
 
 fn lack_of_recovery(runs: Runs) -> Option<Inconclusive> {

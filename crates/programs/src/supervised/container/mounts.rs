@@ -16,7 +16,7 @@ use crate::supervised::root::{Item, Tree, below, steps_to};
 const VOLUMES: &str = "/.volumes";
 
 /// An entry of a host's `mounts`. With nothing but a target, it is a volume without a name.
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(in crate::supervised) struct DeclaredMount {
     target: String,
@@ -48,6 +48,17 @@ struct Use<'a> {
 }
 
 type Containers<'a> = [(&'a Declared, Container)];
+
+/// Gives a host the tmpfs of `/dev/shm`, which the kernel has as a link to `/run/shm`.
+pub(super) fn add_shared_memory(host: &mut Declared) {
+    const PATH: &str = "/run/shm";
+    for mount in host.mounts.iter_mut().filter(|mount| below(b"/dev/shm", mount.target.as_bytes()).is_some()) {
+        mount.target = mount.target.replacen("/dev/shm", PATH, 1);
+    }
+    if host.mounts.iter().all(|mount| mount.target != PATH) {
+        host.mounts.push(DeclaredMount { target: PATH.into(), tmpfs: true, ..DeclaredMount::default() });
+    }
+}
 
 /// Resolves the links in as much of a path as exists.
 fn canonical(path: &Path) -> PathBuf {
@@ -135,18 +146,13 @@ pub(super) fn add_all(containers: &mut Containers<'_>, folder: &Path) -> Result<
         }
     }
     // A mount within another comes after it.
-    mounts.sort_by_key(|(it, ..)| it.declared.target.len());
+    mounts.sort_by_cached_key(|(it, ..)| containers[it.container].1.root.resolve(it.declared.target.as_bytes()));
     for (it, tree, volume) in mounts {
         let (host, container) = &mut containers[it.container];
         let wrong = |why: &str| format!("{}: the mount at {} {why}", host.name, it.declared.target);
         let path =
             container.root.resolve(it.declared.target.as_bytes()).map_err(|why| wrong(&format!("fails: {why}")))?;
-        if it.declared.tmpfs && [&b"/run"[..], b"/dev/shm"].contains(&&path[..]) {
-            // The kernel has its own files there.
-            continue;
-        } else if ["/dev", "/proc", "/sys"].iter().any(|own| below(own.as_bytes(), &path).is_some())
-            || below(&path, b"/run").is_some()
-        {
+        if path.is_empty() || ["/dev", "/proc", "/sys"].iter().any(|own| below(own.as_bytes(), &path).is_some()) {
             return Err(wrong("would hide files of the simulated kernel; choose another target"));
         }
         container.root.add(&path, tree, Owner::ROOT).map_err(|why| wrong(&format!("fails: {why}")))?;

@@ -7,7 +7,7 @@ use rumormill_core::coverage::hash;
 use rumormill_core::trace::{SETUP_COMPLETE, STOP_FAULTS};
 use rumormill_core::{Context, Duration, escape, time::nanos};
 
-use super::Supervised;
+use super::{Config, Supervised};
 use crate::supervised::sdk::{Assertion, Report};
 use crate::supervised::test_templates::assertion_of;
 
@@ -41,10 +41,16 @@ impl Supervised {
     /// Without a template, a service that ends by itself may be the test, and its exit code the check.
     pub(super) fn note_end(&mut self, cx: &mut Context<'_, Self>) {
         if cx.config.programs.own_tests.needs_checks && !cx.config.programs.has_templates() {
-            let name = format!("the end of {}", self.name(cx.config));
+            let name = self.see_end(cx.config);
             self.publish_standing(cx, &name, Standing::Satisfied);
-            self.assertions.seen.checks.insert(name);
         }
+    }
+
+    /// Counts a good or a bad end of the host as a check, and returns its name.
+    pub(super) fn see_end(&mut self, config: &Config) -> String {
+        let name = format!("the end of {}", self.name(config));
+        self.assertions.seen.checks.insert(name.clone());
+        name
     }
 
     /// Says what a search must see. Each host speaks for all, since another may never start.
@@ -68,6 +74,7 @@ impl Supervised {
         cx.note(format_args!("{name} fails"));
         let text = format!("{name}{FAILS_AT}{}{}{}", self.name(cx.config), escape::terminal(how), self.tail.describe());
         self.assertions.failure.get_or_insert(text);
+        self.assertions.seen.checks.insert(name.into());
     }
 
     /// Returns whether the report is an event, which belongs in the log.

@@ -211,8 +211,7 @@ impl Supervised {
             Some(Ready::Port(_)) => outcome.is_listening,
             Some(Ready::Line(text)) => outcome.lines.iter().any(|(_, line)| line.contains(text)),
             Some(Ready::Exit) => has_succeeded,
-            // A task can have the image of a server, and so its health check.
-            Some(_) => has_succeeded && self.host(cx.config).container.is_some(),
+            Some(_) => has_succeeded && self.host(cx.config).probing.is_some_and(|probing| probing.may_exit),
             None if self.client.is_some() => {
                 outcome.is_listening || cx.monotonic() - self.started.0 >= CLIENT_START_MAX
             }

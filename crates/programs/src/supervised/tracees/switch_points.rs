@@ -1,13 +1,14 @@
 //! Breakpoints at which a thread can lose its turn, although it makes no system call.
 
 use std::collections::BTreeMap;
-use std::ops::ControlFlow;
 use std::rc::Rc;
 use std::sync::Arc;
 
 use nix::errno::Errno;
 use nix::libc;
 use nix::sys::ptrace;
+use nix::sys::signal::Signal;
+use nix::sys::wait::WaitStatus;
 use rumormill_kernel::linux::{Step, Tid};
 
 use super::spin::Found;
@@ -100,13 +101,20 @@ impl Tracees {
     }
 
     /// If a thread stands at a switch point, lets it execute the original instruction.
-    pub(super) fn leave_switch_point(&mut self, id: Tid) -> nix::Result<Option<Found>> {
+    pub(super) fn leave_switch_point(&mut self, id: Tid, counter: &mut u64) -> nix::Result<Option<Found>> {
         let (real, address) = self.thread(id).map(|thread| (thread.real, thread.registers.rip))?;
         let Some(original) = self.process_of(id)?.switch_points.original_at(address) else { return Ok(None) };
         swap(real, address, original)?;
-        let stepped = self.step_over_instruction(id)?;
+        let mut found = self.step_over_instruction(id)?.break_value().unwrap_or(Found::Nothing);
+        // An instruction such as `rdtsc` faults, and can be recognized only while the breakpoint is gone.
+        if let Found::Stop(WaitStatus::Stopped(_, Signal::SIGSEGV)) = found {
+            let (registers, loader) = (self.fetch_registers(id)?, self.process_of(id)?.loader);
+            if self.processor.emulate(real, registers, loader, counter)? {
+                found = Found::Nothing;
+            }
+        }
         swap(real, address, BREAKPOINT)?;
-        Ok(Some(if let ControlFlow::Break(found) = stepped { found } else { Found::Nothing }))
+        Ok(Some(found))
     }
 
     pub(super) fn clear_switch_point(&mut self, id: Tid) -> nix::Result<()> {

@@ -11,7 +11,7 @@ use rumormill_core::property::label;
 use super::facts::Operation;
 use super::journal::{Input, Journal, Step};
 use super::losses::{Loss, reported};
-use super::narrate::{MARK, counted, seconds, shorten_to};
+use super::narrate::{self, MARK, counted, seconds, shorten_to};
 use super::output::{Line, most_telling, weight};
 use super::turning_point::TurningPoint;
 use super::{Explainer, Recorded};
@@ -127,13 +127,14 @@ impl Story<'_> {
         };
         let (journal, settings) = (&self.run.journal, self.explainer.settings);
         let hit = self.explainer.is_of_assertion().then(|| peers.resolve(settings.seed, settings.peers))?;
-        let acts = |step: &Step| journal.details.get(&step.id).is_some_and(|it| it.has_payload() || !it.only_sends());
-        let last =
-            journal.steps.iter().rfind(|step| step.id < fault_step.id && hit.contains(&step.peer) && acts(step))?;
-        let told = super::narrate::alone(self.run, last);
+        let own = journal.steps.iter().rev().filter(|step| step.id < fault_step.id && hit.contains(&step.peer));
+        let active =
+            own.filter(|step| journal.details.get(&step.id).is_some_and(|it| it.has_payload() || !it.only_sends()));
+        let told =
+            active.map(|step| narrate::alone(self.run, step)).find(|it| it.sent.is_some() || !it.effects.is_empty())?;
         let parts = [told.headline()].into_iter().chain(told.effects.into_iter().take(EFFECTS_MAX));
         let parts = Vec::from_iter(parts.map(|part| shorten_to(&part, QUOTE_MAX)));
-        Some(format!("its last step, at {}: {}", seconds(last.time), parts.join("; ")))
+        Some(format!("its last step, at {}: {}", seconds(told.time.as_nanos()), parts.join("; ")))
     }
 
     fn add_commands(&mut self) {
