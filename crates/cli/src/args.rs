@@ -46,7 +46,7 @@ pub struct JsonArgs {
 /// Which experiment, with which values.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Choice {
-    /// An experiment's name, a .star file, a .py protocol, or for run a saved .json failure; add --help for its parameters
+    /// An experiment's name, a .star file, a Compose file, a .py protocol, or for run a saved .json failure; add --help for its parameters
     pub(crate) experiment: String,
     /// Number of peers
     #[arg(long, value_name = "N")]

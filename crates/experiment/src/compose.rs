@@ -12,7 +12,7 @@ use starlark_syntax::lexer::{Lexer, Token};
 use crate::gallery::stem;
 use crate::program::{literal, resolved};
 use crate::write::quote;
-use crate::{Experiment, Problem};
+use crate::{Experiment, Problem, Program};
 
 const TEMPLATE: &str = include_str!("compose.star");
 
@@ -40,12 +40,22 @@ pub(crate) fn experiment(file: &Path) -> Result<Experiment, Problem> {
 }
 
 /// Replaces the calls in the source of an experiment file, and keeps the numbers of its lines.
-pub(crate) fn expand(mut source: String, experiment: &Path) -> Result<String, Problem> {
+pub(crate) fn expand(source: String, experiment: &Path) -> Result<String, Problem> {
     if !source.contains("compose") {
         return Ok(source);
     }
-    // The evaluation accepts tabs and a byte order mark, and reports all other mistakes.
-    let spaced = source.replace('\t', " ").replace('\u{feff}', "#_\n");
+    let folder = folder_of(experiment);
+    let expanded = expand_for(source.clone(), experiment, &folder)?;
+    // The hosts' paths start at the `folder` of `servers(..)`, which only an evaluation can tell.
+    match Program::named_by(&expanded).map(|program| resolved(&folder.join(program.folder))) {
+        Some(other) if other != folder => expand_for(source, experiment, &other),
+        _ => Ok(expanded),
+    }
+}
+
+fn expand_for(mut source: String, experiment: &Path, folder: &Path) -> Result<String, Problem> {
+    // The evaluation accepts these characters, and the lexer does not. Their stand-ins have as many bytes.
+    let spaced = source.replace('\t', " ").replace('\u{a0}', "  ").replace('\u{feff}', "\n\n\n");
     let lexer = Lexer::new(&spaced, &Dialect::AllOptionsInternal, CodeMap::new(String::new(), spaced.clone()));
     let tokens: Vec<(usize, Token, usize)> = lexer.map_while(Result::ok).collect();
     let is_ours = |token: &Token| matches!(token, Token::Identifier(name) if name == "compose");
@@ -65,7 +75,7 @@ pub(crate) fn expand(mut source: String, experiment: &Path) -> Result<String, Pr
         ] = call
             && is_ours(function)
         {
-            let hosts = hosts_of(&experiment.with_file_name(file), &folder_of(experiment))?;
+            let hosts = hosts_of(&experiment.with_file_name(file), folder)?;
             let line_feeds: String = source[*start..*end].matches('\n').collect();
             source.replace_range(*start..*end, &format!("({hosts}{line_feeds})"));
         }

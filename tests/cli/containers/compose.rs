@@ -26,7 +26,7 @@ services:
     project.write("in/compose.yaml", &file.replace('\n', "\r\n"));
     project.write("in/.env", "WORD=last\n");
     project.shell("mv images in");
-    project.experiment("compose('in/compose.yaml')", "stop = time_limit('5s')");
+    project.experiment("compose('in/compose.yaml'), folder = 'in/images'", "stop = time_limit('5s')");
     assert_eq!(
         project.log("t.star"),
         ["eager: starts", "db: hook", "db: up", "migrate: begins", "migrate: ends", "web_app: last {host}"]
@@ -134,4 +134,24 @@ fn a_search_without_any_fault_is_inconclusive() {
     let project = with_entry_point("", "$ANTITHESIS_STOP_FAULTS 99; setup_complete; sleep 999");
     project.run(EXPLORE).expect(3).expect_stdout(&["no run had a fault"]);
     project.run(&format!("{EXPLORE} --set nemesis=false")).expect(0);
+}
+
+#[test]
+fn a_service_must_be_healthy_again_after_a_restart() {
+    let keys =
+        "restart: always, tmpfs: /t, healthcheck: {test: 'test -e /t/up || sleep 999', interval: 1s, timeout: 1s}";
+    for (after_restart, code) in
+        [("sleep 20", 0), ("sleep 10; exit 1", 1), ("sleep 999", 1), ("kill -0 $old && exit 1", 1)]
+    {
+        let project = with_entry_point(
+            keys,
+            &format!("if read old </pid; then {after_restart}; fi; echo $$ >/pid; : >/t/up; sleep 999"),
+        );
+        project.experiment(
+            "compose('compose.yaml')",
+            "faults = [at('1s', kill('a')), at('2s', restart('a')), at('3s', final_reads())]",
+        );
+        let output = project.run("run t.star --no-record --json").expect(code).out;
+        assert_eq!(output.contains("a never recovers"), code == 1, "{output}");
+    }
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use rumormill_core::Instant;
 use rumormill_core::assertions::ASSERTION;
 use rumormill_core::trace::{
-    CLIENT, COMMAND_STARTED, COMMAND_SUCCEEDED, Event, FAILING, Kind, OUTPUT, POSITION, PROGRAM, RANGES, READY,
+    CLIENT, COMMAND_STARTED, COMMAND_SUCCEEDED, Event, Kind, OUTPUT, POSITION, PROGRAM, RANGES, READY, RECOVERING,
 };
 use rumormill_core::view::NOTES;
 use serde::Serialize;
@@ -181,7 +181,7 @@ impl Timeline {
                         COMMAND_SUCCEEDED,
                         COMMAND_STARTED,
                         ASSERTION,
-                        FAILING,
+                        RECOVERING,
                     ]
                     .contains(&&*event.name)))
         {

@@ -74,8 +74,8 @@ pub enum Timer {
     StopTimeout,
     /// A graceful stop is over. The host halts only now, so that the effects of its last step stand.
     Stopped,
-    /// The command has stayed up, unless it has failed more than this many times by now.
-    Recovered(u32),
+    /// Looks whether the host has recovered, unless a timer with a higher number has replaced it.
+    Recovery(u32),
 }
 
 impl Debug for Timer {
@@ -86,7 +86,7 @@ impl Debug for Timer {
             Self::Node(timer) => timer.fmt(f),
             Self::Restart => f.write_str("restart"),
             Self::StopTimeout => f.write_str("SIGKILL, since SIGTERM has not ended it"),
-            Self::Recovered(_) => f.write_str("has it stayed up?"),
+            Self::Recovery(_) => f.write_str("has it recovered?"),
             Self::Stopped => f.write_str("stopped"),
         }
     }

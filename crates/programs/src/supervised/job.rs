@@ -25,6 +25,8 @@ pub(super) enum Purpose {
     Setup,
     /// It tests whether the host is ready.
     Probe,
+    /// The same after a restart.
+    HealthCheck,
     /// A plan has asked for it, with a request that has this hash.
     Planned(OnFailure, u64),
     /// It follows the first start of the command.
@@ -76,7 +78,7 @@ pub(super) enum Action {
     Run(Job),
     Signal(Signal),
     KillTests,
-    /// Fails the run if the command is still in a loop of failures.
+    /// Fails the run if the host has not come back from a restart.
     DemandRecovery,
     /// Lets the programs go on that have asked for a time without faults.
     GrantQuiet,

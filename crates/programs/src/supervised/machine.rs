@@ -190,7 +190,14 @@ impl Machine {
                 program.harness.iter_mut().for_each(|harness| harness.add_order(&order));
                 return Ok(Input::Unpark);
             }
-            Cause::Restart(pid) => self.start(pid)?,
+            Cause::Restart(pid) => {
+                // A container begins its process ids anew, so no job may be left.
+                if host.container.is_some() && !kernel.has_exited() {
+                    outcome.ended_jobs.extend(interrupt(jobs));
+                    _ = self.with_guest(|kernel, guest| kernel.run(guest, Input::Kill));
+                }
+                self.start(pid)?;
+            }
             Cause::Job(job) => self.start_job(job, outcome)?,
             Cause::Signal(signal) => {
                 fate.is_signalled |= ENDING_SIGNALS.contains(&signal);
@@ -268,7 +275,7 @@ impl Machine {
             let why = Errno::from_raw(errno).desc();
             let advice = match host.container {
                 Some(_) if errno == Errno::ENOENT as i32 => {
-                    "Its image lacks that file, or the interpreter or loader that the file names"
+                    "Its image lacks that file, or the loader or interpreter that it names; check a script for carriage returns"
                 }
                 Some(_) if errno == Errno::EACCES as i32 => "Its user must be allowed to execute it; try chmod +x",
                 _ => "A script needs a first line such as #!/bin/sh",

@@ -3,22 +3,19 @@
 mod actions;
 mod assertions;
 mod config;
-mod crash_loop;
+mod launch;
 mod novelty;
+mod recovery;
 mod startup;
 mod test_commands;
 mod volumes;
 
 use std::sync::{Arc, Mutex, Weak};
 
-use rumormill_core::assertions::ASSERTIONS;
 use rumormill_core::coverage::hash;
-use rumormill_core::plan::{Ending, STOP_TIMEOUT, Servers, SiteSet, Strike};
-use rumormill_core::property::Property;
+use rumormill_core::plan::{Ending, STOP_TIMEOUT, SiteSet, Strike};
 use rumormill_core::trace::{CLIENT, PROGRAM};
-use rumormill_core::{
-    Context, Duration, Init, Instant, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Rng,
-};
+use rumormill_core::{Context, Duration, Instant, Never, PeerId, Protocol, Rng};
 use rumormill_kernel::driver::{Clocks, Driver, Input};
 use rumormill_kernel::linux::REPORT_STREAM;
 use rumormill_sim::lock_step::wire::REFUSED;
@@ -36,7 +33,7 @@ use super::lock;
 use super::log::Log;
 use super::machine::Machine;
 use super::policy::{Fate, restart_delay};
-use super::programs::{Host, Programs};
+use super::programs::Host;
 use super::sdk::STOP_STREAM;
 use super::shared_start::{self, Starting};
 use super::tail::Tail;
@@ -51,6 +48,9 @@ const TIMER_SLACK: u64 = 500_000;
 
 /// The most exits of one activation that become notes.
 const NOTES_MAX: usize = 200;
+
+/// As under Docker's init, each start of a container has the same process ids. A stale PID file thus names a living process.
+const CONTAINER_PID: u32 = 7;
 
 /// A peer that is an unmodified program.
 pub struct Supervised {
@@ -68,8 +68,7 @@ pub struct Supervised {
     fate: Fate,
     /// The monotonic time at which the command was last started, and the delay before that.
     started: (Instant, Duration),
-    /// How often in a row the command has failed soon after its start.
-    failures: u32,
+    recovery: recovery::Recovery,
     starting: Option<Starting>,
     startup: startup::Startup,
     commands: actions::Commands,
@@ -117,7 +116,7 @@ impl Supervised {
             node: None,
             fate: Fate::default(),
             started: (Instant::ZERO, Duration::ZERO),
-            failures: 0,
+            recovery: Default::default(),
             starting: None,
             startup: Default::default(),
             commands: Default::default(),
@@ -196,6 +195,7 @@ impl Supervised {
         }
         if !birth.is_idle {
             self.begin_command(cx);
+            self.begin_recovery(cx, cx.situation().incarnation > 0);
         }
         self.activate(cx, Some(Cause::Boot(birth.into())), None);
     }
@@ -252,7 +252,7 @@ impl Supervised {
             return;
         }
         self.report_status(cx);
-        self.count_failure(cx);
+        self.interrupt_recovery(cx);
         let host = self.host(config);
         let may_pass_probe = matches!(host.ready, Some(Ready::Command(_))) && host.container.is_none();
         let has_served = lock(&config.lives).has_served(self.number);
@@ -294,6 +294,9 @@ impl Supervised {
     }
 
     fn next_pid(&self, cx: &Context<'_, Self>) -> u32 {
+        if self.host(cx.config).container.is_some() {
+            return CONTAINER_PID;
+        }
         lock(&cx.config.lives).next_pid(self.number, is_of_0_1_2(cx))
     }
 
@@ -393,6 +396,7 @@ impl Supervised {
             Purpose::Setup => self.end_setup(cx, job, end),
             Purpose::Probe => self.end_probe(cx, job, end),
             Purpose::Planned(on_failure, request) => self.end_command(cx, job, end, on_failure, request),
+            Purpose::HealthCheck => self.end_health_check(cx, end),
             Purpose::PostStart => self.end_hook(cx, job, end),
             Purpose::Test(id) => self.end_test(cx, id, end),
             Purpose::Debugging => {}
@@ -477,10 +481,10 @@ impl Protocol for Supervised {
                 Some(Err(why)) => self.fail(cx.config, &why),
                 _ => self.run(cx, None),
             },
-            Timer::Recovered(failures) => self.recover_unless_failed_since(cx, failures),
+            Timer::Recovery(timer) => self.look_at_recovery(cx, timer),
             Timer::Restart => {
-                self.await_recovery(cx);
                 self.begin_command(cx);
+                self.begin_recovery(cx, false);
                 self.activate(cx, Some(Cause::Restart(self.next_pid(cx))), None);
             }
             Timer::StopTimeout => self.run(cx, Some(Input::Kill)),
@@ -517,71 +521,5 @@ impl Protocol for Supervised {
             cx.delay_stop();
             cx.set_timer(STOP_TIMEOUT, Timer::StopTimeout);
         }
-    }
-}
-
-impl Launch for Supervised {
-    fn config(_: &Parameters) -> Result<Config, ParameterError> {
-        Err(ParameterError::Range { name: "protocol".into(), why: "only Programs::config can configure it".into() })
-    }
-
-    fn init(config: &Config, Init { seat, rng, .. }: Init) -> Self {
-        let seed = *config.seed.get_or_init(|| rng.clone().next_u64());
-        if let Some(workload) = &config.programs.workload {
-            config.mix.get_or_init(|| workload.mix(seed));
-        }
-        Self::new(seat.peerid, rng)
-    }
-
-    fn request_with(_: &Config, text: &str) -> Option<String> {
-        (parse_call(text).is_some() || matches!(Action::parse(text), Some(Ok(_)))).then(|| text.into())
-    }
-
-    fn operation(config: &Config, rng: &mut Rng, id: u64) -> Option<String> {
-        match &config.cluster {
-            Some(cluster) => Some(cluster.draw(rng, id)),
-            // The simulator schedules these commands itself, and asks only whether there are calls.
-            None if let Some(command) = config.programs.own_tests.commands.first() => {
-                Some(format!("#{id} {}", serde_json::json!({ "f": command.name })))
-            }
-            None => {
-                Some(config.programs.workload.as_ref()?.draw(config.mix.get().copied().unwrap_or_default(), rng, id))
-            }
-        }
-    }
-
-    fn think_time(config: &Config) -> Option<Duration> {
-        config.programs.maelstrom.as_ref().map_or_else(|| config.mix.get()?.think_time, |it| it.think_time)
-    }
-
-    fn servers(config: &Config) -> Option<Servers> {
-        let final_calls = config.programs.workload.iter().flat_map(|it| it.final_calls()).collect();
-        let tests = &config.programs.own_tests;
-        Some(Servers {
-            hazards: config.hazards?,
-            final_calls,
-            commands: config.programs.judge_themselves().then(|| tests.commands.clone()),
-            awaits_setup: tests.awaits_setup == Some(true),
-        })
-    }
-
-    fn debug_view(&self) -> Option<String> {
-        Some("{}".into())
-    }
-}
-
-impl Programs {
-    /// Returns the properties of the programs and of their workload.
-    #[must_use]
-    pub fn properties(&self) -> Vec<Property<Supervised>> {
-        let about = "no process crashes, and no program exits with an error or breaks its protocol";
-        let no_error = Property::<Supervised>::never_each("no_error", about, |host| host.state.error.clone());
-        let history =
-            self.maelstrom.iter().map(|it| it.property()).chain(self.workload.iter().flat_map(|it| it.properties()));
-        let about = "no assertion of a program fails, and no command of a test template";
-        let assertions =
-            Property::<Supervised>::never_each(ASSERTIONS, about, |host| host.state.assertions.failure.clone());
-        // An assertion says more than the exit that follows it.
-        self.hazards.map(|_| assertions).into_iter().chain([no_error]).chain(history).collect()
     }
 }

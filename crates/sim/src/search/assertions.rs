@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use rumormill_core::assertions::{ANY_CHECK, ASSERTIONS, Standing};
+use rumormill_core::assertions::{ANY_CHECK, ASSERTIONS, FAILS_AT, Standing};
 use serde::{Deserialize, Serialize};
 
+use crate::Report;
 use crate::testing::Summary;
 
 /// The most assertions that a verdict names.
@@ -20,6 +21,12 @@ pub(crate) struct Assertions(BTreeMap<String, Count>);
 struct Count {
     runs: u64,
     is_required: bool,
+}
+
+/// Returns the name of the program's assertion that has failed. Each counts as a property of its own.
+pub(super) fn failed_assertion(report: &Report) -> Option<&str> {
+    let violation = report.violations.iter().find(|violation| violation.property == ASSERTIONS)?;
+    Some(violation.text.split_once(FAILS_AT)?.0)
 }
 
 impl Assertions {

@@ -22,7 +22,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use rumormill_check::workload::RECOVERS;
-use rumormill_core::assertions::ASSERTIONS;
 use rumormill_core::explanation::{Explanation, named_peers};
 use rumormill_core::plan::{Fault, FileSystemModel};
 use rumormill_core::trace::{Event, EventId, Kind};
@@ -278,7 +277,7 @@ impl Explainer<'_> {
     }
 
     fn is_of_assertion(&self) -> bool {
-        self.subject.hides_idle_steps && self.report.violations.first().is_some_and(|it| it.property == ASSERTIONS)
+        super::assertions::failed_assertion(&self.report).is_some()
     }
 
     fn never_recovers(&self) -> bool {

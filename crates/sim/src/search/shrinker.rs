@@ -10,10 +10,10 @@ mod coarse;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use rumormill_core::assertions::{ASSERTIONS, FAILS_AT};
 use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Latency, Nemesis, Peers, Plan, Timed};
 use rumormill_core::{Instant, Outcome, Value};
 
+use super::assertions::failed_assertion;
 use super::corpus::Reseeding;
 use super::jobs::reseed;
 use super::liveness::{is_liveness_failure, without_faults};
@@ -118,12 +118,6 @@ fn repeats_cold(search: &Search<'_>, settings: &Settings, report: &Report) -> Re
 /// far more than it delivers, and bytes, because large messages take longer to handle.
 pub(super) fn cost(report: &Report) -> u64 {
     report.events.max(report.messages.sent) + report.faults + report.messages.bytes / 16 + 20
-}
-
-/// Returns the name of the program's assertion that has failed. Each counts as a property of its own.
-fn failed_assertion(report: &Report) -> Option<&str> {
-    let violation = report.violations.iter().find(|violation| violation.property == ASSERTIONS)?;
-    Some(violation.text.split_once(FAILS_AT)?.0)
 }
 
 /// The default of [`Search::smaller`].

@@ -6,8 +6,8 @@ use std::time::Duration;
 use rumormill_core::assertions::ASSERTION;
 use rumormill_core::plan::{SiteSet, Situation, Strike};
 use rumormill_core::trace::{
-    CLIENT, COMMAND_STARTED, COMMAND_SUCCEEDED, COMPLETED, FAILING, GAVE_UP, Kind, LABEL, OMITTED, POSITION, PROGRAM,
-    RANGES, REACHED, READY, SETUP_COMPLETE, STOP_FAULTS, ranges_text, related_text,
+    CLIENT, COMMAND_STARTED, COMMAND_SUCCEEDED, COMPLETED, GAVE_UP, Kind, LABEL, OMITTED, POSITION, PROGRAM, RANGES,
+    REACHED, READY, RECOVERING, SETUP_COMPLETE, STOP_FAULTS, ranges_text, related_text,
 };
 use rumormill_core::view::{FAILED, INVOKED, RETURNED};
 use rumormill_core::{Effects, Host, Observation, PeerId, Protocol, Signature};
@@ -159,7 +159,7 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
                 ..
             } if RECORDING => None,
             Observation::Published {
-                name: ASSERTION | COMMAND_STARTED | FAILING | SETUP_COMPLETE | STOP_FAULTS,
+                name: ASSERTION | COMMAND_STARTED | RECOVERING | SETUP_COMPLETE | STOP_FAULTS,
                 ..
             } if RECORDING => None,
             Observation::Published { .. } => Some(Kind::Note),

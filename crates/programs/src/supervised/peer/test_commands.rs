@@ -2,7 +2,7 @@
 
 use rumormill_core::Context;
 use rumormill_core::assertions::{ANY_CHECK, Standing};
-use rumormill_core::plan::templates::Command;
+use rumormill_core::plan::templates::{Command, Role};
 use rumormill_core::trace::COMMAND_STARTED;
 use serde_json::{Value, json};
 
@@ -34,6 +34,7 @@ impl Supervised {
             running => running.map(|(_, other)| format!("{} is running", other.name)),
         };
         if let Some(obstacle) = obstacle {
+            self.refuse_if_first(config, command);
             return cx
                 .complete(id, &json!({ "type": "fail", "value": format!("not started: {obstacle}") }).to_string());
         }
@@ -46,6 +47,14 @@ impl Supervised {
         self.activate(cx, Some(Cause::Job(Job { purpose: Purpose::Test(id), command: vec![path_of(command)] })), None);
     }
 
+    /// The drivers would be blamed for what a first command has left undone.
+    fn refuse_if_first(&self, config: &Config, command: &Command) {
+        if command.role == Role::First {
+            let why = format!("has exited before {} was done; keep it running, as with `sleep infinity`", command.name);
+            self.refuse(config, &why);
+        }
+    }
+
     /// Returns the calls that are running on this host.
     pub(super) fn running_tests(&self, config: &Config) -> Vec<u64> {
         lock(&config.tests).iter().filter(|(_, command)| command.peer == self.number).map(|(id, _)| *id).collect()
@@ -53,7 +62,8 @@ impl Supervised {
 
     pub(super) fn end_test(&mut self, cx: &mut Context<'_, Self>, id: u64, end: &JobEnd) {
         let ended = lock(&cx.config.tests).extract_if(.., |(call, _)| *call == id).next();
-        let Some(name) = ended.map(|(_, command)| assertion_of(&command)) else { return };
+        let Some((_, command)) = ended else { return };
+        let name = assertion_of(&command);
         let outcome = match end {
             JobEnd::Exited(0) => {
                 self.publish_standing(cx, &name, Standing::Satisfied);
@@ -65,7 +75,10 @@ impl Supervised {
                 self.fail_assertion(cx, &name, &format!(": #{id} {end}"));
                 "fail"
             }
-            JobEnd::Interrupted => "info",
+            JobEnd::Interrupted => {
+                self.refuse_if_first(cx.config, &command);
+                "info"
+            }
             JobEnd::NotStarted(_) => {
                 let advice = "Its first line must name an interpreter of the image, and end without a carriage return";
                 self.refuse(cx.config, &format!("has {name}, which {end}. {advice}"))

@@ -1,4 +1,4 @@
-//! Ends a run of a template with an `eventually_` or a `finally_` command, and then waits for hosts that keep failing.
+//! Ends a run of a template with an `eventually_` or a `finally_` command, and then waits for hosts that have restarted.
 //!
 //! It goes only by the hosts' notes, so it also keeps the rules in a plan that has been shrunk.
 
@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rumormill_check::workload::success_of;
 use rumormill_core::plan::Fault;
 use rumormill_core::plan::templates::{Command, KILL_COMMANDS, RECOVERY_IS_DUE, Role};
-use rumormill_core::trace::{COMMAND_STARTED, COMPLETED, FAILING, LABEL};
+use rumormill_core::trace::{COMMAND_STARTED, COMPLETED, LABEL, RECOVERING};
 
 use super::{Template, call};
 use crate::director::{RunView, goals, one};
@@ -28,8 +28,8 @@ pub(in crate::director) struct Closing {
     running: BTreeMap<u64, u32>,
     has_started_driver: bool,
     has_killed: bool,
-    /// The hosts that are in a loop of failures and restarts.
-    failing: BTreeSet<u32>,
+    /// The hosts that have yet to come back from a restart.
+    recovering: BTreeSet<u32>,
     stage: Stage,
 }
 
@@ -53,7 +53,7 @@ impl Closing {
             running: BTreeMap::new(),
             has_started_driver: false,
             has_killed: false,
-            failing: BTreeSet::new(),
+            recovering: BTreeSet::new(),
             stage,
         }
     }
@@ -75,10 +75,10 @@ impl Closing {
             // A host shows its name when it boots.
             LABEL => {
                 self.has_killed |= self.running.extract_if(.., |_, host| *host == peer).count() > 0;
-                self.failing.remove(&peer);
+                self.recovering.remove(&peer);
             }
-            FAILING if note.value == 1 => _ = self.failing.insert(peer),
-            FAILING => _ = self.failing.remove(&peer),
+            RECOVERING if note.value == 1 => _ = self.recovering.insert(peer),
+            RECOVERING => _ = self.recovering.remove(&peer),
             _ => {}
         }
     }
@@ -114,10 +114,10 @@ impl Closing {
             }
             Stage::Running { name, .. } if !self.running.is_empty() => Stage::Unfinished(name),
             Stage::Running { .. } => Stage::Settling { until: time + self.within },
-            stage @ Stage::Settling { until } if time < until && !self.failing.is_empty() => stage,
+            stage @ Stage::Settling { until } if time < until && !self.recovering.is_empty() => stage,
             Stage::Settling { .. } => {
                 entries.extend(
-                    self.failing.iter().map(|it| Fault::Request { peers: one(*it), text: RECOVERY_IS_DUE.into() }),
+                    self.recovering.iter().map(|it| Fault::Request { peers: one(*it), text: RECOVERY_IS_DUE.into() }),
                 );
                 Stage::Over
             }

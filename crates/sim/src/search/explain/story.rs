@@ -140,10 +140,11 @@ impl Story<'_> {
     fn add_commands(&mut self) {
         let (told, skipped) = self.run.facts.commands.told();
         self.omit(skipped, "earlier command");
-        for (time, peer, text) in told {
+        // A start comes before all else of its instant.
+        for (time, peer, text) in told.into_iter().rev() {
             let text = format!("{} {text}", self.name(peer));
             if !self.entries.iter().any(|(at, lines)| *at == time && lines[0].ends_with(&text)) {
-                self.entries.push((time, vec![text]));
+                self.entries.insert(0, (time, vec![text]));
             }
         }
     }
@@ -268,7 +269,14 @@ impl Story<'_> {
         let restarts = self.run.journal.steps.iter().filter(|step| step.input == Input::Start && step.activation > 0);
         let restarted = BTreeSet::from_iter(restarts.map(|step| step.peer));
         let is_unusual = |line: &Line| self.turning_point.is_none() || self.is_marked(line);
-        lines.retain(|line| weight(&line.text) > 0 || is_unusual(line) && !restarted.contains(&line.peer));
+        // An assertion has few other leads.
+        let may_be_harmless = |line: &Line| restarted.contains(&line.peer) && !self.explainer.is_of_assertion();
+        lines.retain(|line| weight(&line.text) > 0 || is_unusual(line) && !may_be_harmless(line));
+        // A strike leaves a note at its host, and is told as a fault.
+        let faults = self.explainer.settings.plan.faults.iter().map(|timed| &timed.fault);
+        let strikes = faults.filter(|fault| matches!(fault, Fault::Strike { .. }));
+        let strikes = Vec::from_iter(strikes.map(|strike| strike.describe(self.explainer.settings.peers)));
+        lines.retain(|line| !strikes.iter().any(|strike| strike.ends_with(&format!(", {}", line.text))));
         lines
     }
 
