@@ -20,7 +20,7 @@ int main(void) {
         "\"function\":\"main\",\"class\":\"\",\"begin_line\":1,\"begin_column\":1}}}\n",
         holds ? "true" : "false");
     fclose(lines);
-    for (;;) pause();
+    for (;;) sleep(1);
 }
 "#;
 
