@@ -50,7 +50,7 @@ class Image:
 
     def user(self, name: str, uid: int) -> None:
         """Adds a user with a home folder, and a group of the same name and number."""
-        home = f"/home/{name}" if uid else "/root"
+        home = f"/var/lib/{name}" if uid else "/root"
         self.folder(home, owner=uid)
         lines = {"/etc/passwd": f"{name}:x:{uid}:{uid}::{home}:/bin/sh\n", "/etc/group": f"{name}:x:{uid}:\n"}
         for path, line in lines.items():
