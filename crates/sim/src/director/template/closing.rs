@@ -17,7 +17,7 @@ use crate::shard::buffer::Observed;
 const POLL: u64 = 20_000_000;
 
 /// The share of the runs in which an `eventually_` command does not wait for the others.
-const IMPATIENCE: f64 = 0.25;
+const EARLY_KILL_CHANCE: f64 = 0.25;
 
 #[derive(Clone)]
 pub(in crate::director) struct Closing {
@@ -88,8 +88,8 @@ impl Closing {
         self.stage = match self.stage.clone() {
             Stage::NotBegun => {
                 let may_kill = !self.template.with_role(|role| role == Role::Eventually).is_empty();
-                let is_impatient = may_kill && self.template.rng("patience").chance(IMPATIENCE);
-                Stage::Draining { until: if is_impatient { time } else { time + self.within } }
+                let kills_at_once = may_kill && self.template.rng("patience").chance(EARLY_KILL_CHANCE);
+                Stage::Draining { until: if kills_at_once { time } else { time + self.within } }
             }
             stage @ (Stage::Draining { until } | Stage::Running { until, .. })
                 if time < until && !self.running.is_empty() =>
