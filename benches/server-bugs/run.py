@@ -23,7 +23,7 @@ from searching import Failure, Outcome, Subject, violation_of
 
 BUG_BUDGET = 600
 HUNT_BUDGET = 1800
-SEARCH_COLUMNS = ["Version", "Result", "CPU s", "Seeds + branches", "Faults and calls", "Replays"]
+SEARCH_COLUMNS = ["Version", "Result", "CPU s", "Seeds + branches"]
 CELL_LENGTH = 160
 
 
@@ -72,6 +72,10 @@ def verdict(outcome: Outcome, with_find: str, without_find: str) -> str:
     return f"{words}; other symptoms: {causes(outcome.others)}" if outcome.others else words
 
 
+def effort(outcome: Outcome) -> list[str]:
+    return [f"{outcome.cpu:.0f}", f"{outcome.seeds} + {outcome.branches}"]
+
+
 def shrinking(failure: Failure) -> str:
     it = failure.shrunk
     remarks = [f"{it['was']['faults']} → {it['now']['faults']} in {failure.shrinking_cpu:.0f} s"]
@@ -116,7 +120,7 @@ class Benchmark:
 
     def replay(self, subject: Subject, outcome: Outcome) -> tuple[list[object], bool]:
         """Returns the figures of a search, and whether it has a find that is explained and always replays."""
-        figures = [f"{outcome.cpu:.0f}", f"{outcome.seeds} + {outcome.branches}"]
+        figures = effort(outcome)
         if outcome.find is None:
             return [*figures, "", ""], False
         count = sum(subject.replays(outcome.find) for _ in range(self.options.replays))
@@ -168,11 +172,13 @@ class Benchmark:
     def hunt(self, hunt: Hunt) -> list[object]:
         head = [" ".join([Path(hunt.experiment).name, *hunt.arguments]), hunt.version]
         if hunt.version not in self.installed:
-            return [*head, "skipped", "", "", "", ""]
+            return [*head, "skipped", "", ""]
         subject = self.subject("hunt", hunt.experiment, hunt.version, hunt.arguments)
         outcome = self.search(subject, None, self.options.budget)
-        violation = cell(violation_of(outcome.find.shrunk)) if outcome.find else ""
-        return [*head, verdict(outcome, violation, "passes"), *self.replay(subject, outcome)[0]]
+        words = f"fails: {causes(outcome.others)}" if outcome.others else "passes"
+        if outcome.error:
+            words = f"undecided: {cell(outcome.error)}; until then it {words}"
+        return [*head, words, *effort(outcome)]
 
     def hunts(self, hunts: Sequence[Hunt]) -> None:
         rows = []
@@ -186,7 +192,7 @@ class Benchmark:
 
 
 def print_bugs(title: str, results: Sequence[Result]) -> None:
-    table("#", title, *SEARCH_COLUMNS, "Fixed version")
+    table("#", title, *SEARCH_COLUMNS, "Faults and calls", "Replays", "Fixed version")
     for it in results:
         row(*it.cells)
     found, confirmed = sum(it.is_found for it in results), sum(it.is_confirmed for it in results)

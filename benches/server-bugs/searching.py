@@ -50,6 +50,9 @@ class Outcome:
     # Why it is neither a find nor a pass.
     error: str | None = None
 
+    def is_new(self, violation: str) -> bool:
+        return all(property_of(it.violation) != property_of(violation) for it in self.others)
+
 
 def violation_of(failure: dict[str, Any]) -> str:
     if violation := failure["violation"]:
@@ -86,15 +89,18 @@ class Subject:
         return contextlib.closing(Metered([RUMORMILL, *arguments, "--threads=1", "--json"], self.variables, output))
 
     def search(self, bug: Bug | None, first_seed: int, budget: float, shrinking: float) -> Outcome:
-        """Goes on past other failures until one has the bug's symptom. Only that one is shrunk."""
+        """Goes on past other failures until one has the bug's symptom. Only that one is shrunk.
+
+        Without a bug it uses its whole budget, and shrinks the first failure of each property.
+        """
         outcome = Outcome()
-        is_wanted = bug.matches if bug else lambda _: True
+        is_wanted = bug.matches if bug else outcome.is_new
         while outcome.cpu < budget:
             report, failure = self.explore(outcome, is_wanted, first_seed, budget, shrinking)
             if failure is None:
                 break
             print(f"  after {failure.cpu:.0f} CPU s: {failure.violation[:200]}", file=sys.stderr)
-            if is_wanted(failure.violation):
+            if bug and bug.matches(failure.violation):
                 outcome.find = failure
                 break
             outcome.others.append(failure)

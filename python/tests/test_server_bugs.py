@@ -91,11 +91,11 @@ def test_other_symptoms_are_no_find(benchmark):
     assert "| missed; other symptoms: 1 of `order`, 1 of `durable` |" in ended.stdout
 
 
-def test_a_hunt_reports_any_failure(benchmark):
+def test_a_hunt_goes_on_past_its_failures(benchmark):
     hunt = '[[hunts]]\nexperiment = "examples/servers/redis.star"\nversion = "old"'
     ended = benchmark(f'affected = "old"\nsymptom = ""\n{hunt}', "--hunt")
-    assert "| violates order: it crashed in frame 1 |" in ended.stdout
-    assert "| 0 of 2 |" in ended.stdout
+    assert "| fails: 1 of `order`, 1 of `durable` |" in ended.stdout
+    assert "| 7 + 0 |" in ended.stdout
 
 
 def test_what_cannot_be_installed_is_skipped(benchmark):
