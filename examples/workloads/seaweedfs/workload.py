@@ -1,0 +1,83 @@
+"""What SeaweedFS promises for blobs and files: a write succeeds only on all replicas, so any of them may be read.
+
+A write that fails may remain on some replicas, and concurrent ones have no order. So each client has its own keys, and
+reports a change as `{"key": .., "acknowledged": ..}`, which names the key even if the outcome is unknown.
+"""
+
+import random
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+from rumormill.checks import one_of, some_of
+
+History = list[Any]
+
+final_calls: list[tuple[str, object]] = [("read_all", {})]
+think_time = 0.2
+
+
+class Mix(NamedTuple):
+    weights: dict[str, float]
+    kinds: list[str]
+    slots: int
+    size: int
+
+
+def mix() -> Mix:
+    weights = some_of({"put": 8, "read": 4, "replace": 4, "delete": 3, "vacuum": 1}, always=["put", "vacuum"])
+    kinds = random.choice([["blob"], ["file"], ["blob", "file"]])
+    return Mix(weights, kinds, random.choice([1, 3, 8]), random.choice([0, 300, 9000]))
+
+
+def operation(id: int, mix: Mix) -> tuple[str, dict[str, object]]:
+    f = one_of(mix.weights)
+    if f == "vacuum":
+        return f, {"threshold": random.choice([0.001, 0.3])}
+    content = {"text": f"v{id}", "size": random.randint(0, mix.size)} if f in ("put", "replace") else {}
+    return f, {"slot": f"{random.choice(mix.kinds)}{random.randrange(mix.slots)}", **content}
+
+
+def content_of(change: Any) -> object:
+    if change.f == "delete":
+        return None
+    return [change.value["text"], len(change.value["text"]) + change.value["size"]]
+
+
+def changes_in(history: History) -> History:
+    return [it for it in history if it.f in ("put", "replace", "delete") and it.type != "fail"]
+
+
+def sightings(history: History) -> Iterator[tuple[str, object, History]]:
+    """What each read saw of a key at one server, with the earlier changes that may concern that key."""
+    changes = changes_in(history)
+    for read in (it for it in history if it.f in ("read", "read_all") and it.ok):
+        for key, server, content in read.result:
+            earlier = [it for it in changes if it.start < read.end and (not it.ok or it.result["key"] == key)]
+            yield f"#{read.id} finds {content or 'nothing'} in {key} at {server}", content, earlier
+
+
+def undone(history: History) -> Iterator[tuple[str, Any]]:
+    """The sightings that match neither the last acknowledged change, nor one with an unknown outcome."""
+    for description, content, changes in sightings(history):
+        done = [it for it in changes if it.ok and it.result["acknowledged"]]
+        unknown = [it for it in changes if not (it.ok and it.result["acknowledged"])]
+        if done and content not in map(content_of, [done[-1], *unknown]):
+            yield description, done[-1]
+
+
+def check_durable(history: History) -> None:
+    """Each replica has an acknowledged write until it is overwritten or deleted."""
+    for description, change in undone(history):
+        assert change.f == "delete", f"a write is lost: {description} after {change}"
+
+
+def check_deletes_hold(history: History) -> None:
+    """What was deleted does not come back."""
+    for description, change in undone(history):
+        assert change.f != "delete", f"a delete is lost: {description} after {change}"
+
+
+def check_intact(history: History) -> None:
+    """A read returns the whole of something that was written to its key."""
+    for description, content, changes in sightings(history):
+        assert content is None or content in map(content_of, changes), f"{description}, which nobody wrote there"
