@@ -14,13 +14,15 @@ initdb --no-sync --no-locale -A trust -D data >/dev/null || exit 2
 cp -a data control
 
 # 18.6 reads again after one failure. For 14.3, one is enough.
-strace -o /dev/null -P "$folder/data/pg_wal/000000010000000000000001" -e inject=pread64:error=EIO:when=30..31 \
+strace -o calls -P "$folder/data/pg_wal/000000010000000000000001" -e inject=pread64:error=EIO:when=30..31 \
     postgres --single -D data postgres </dev/null >/dev/null || true
+grep -qs INJECTED calls || { echo "no read has failed; check that strace works" >&2; exit 2; }
 
 count() {
     echo 'select count(*) from rows' | postgres --single -D "$1" postgres 2>/dev/null | sed -n 's/.*count = "\([0-9]*\)".*/\1/p'
 }
 expected=$(count control)
 found=$(count data)
+[ -n "$expected" ] && [ -n "$found" ] || { echo "the rows could not be counted" >&2; exit 2; }
 echo "$expected rows after an undisturbed recovery, and $found after the failed reads and another start"
 [ "$found" = "$expected" ]
