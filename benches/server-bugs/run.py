@@ -33,7 +33,7 @@ def parser() -> argparse.ArgumentParser:
     it.add_argument("--hunt", action="store_true", help="search the catalogue's hunts for any failure instead")
     it.add_argument("--list", action="store_true", help="only list the bugs or hunts")
     it.add_argument("--install", action="store_true", help="only install, and print each version's variables")
-    it.add_argument("--check", action="store_true", help="fail if a bug is skipped, missed or not confirmed")
+    it.add_argument("--check", action="store_true", help="fail unless each bug is confirmed, or each hunt passes")
     for name, default, about in [
         ("budget", None, f"CPU seconds of a search (default: {BUG_BUDGET}, and {HUNT_BUDGET} for a hunt)"),
         ("shrink-budget", 1800, "CPU seconds after which shrinking is interrupted (default: %(default)s)"),
@@ -172,13 +172,15 @@ class Benchmark:
     def hunt(self, hunt: Hunt) -> list[object]:
         head = [" ".join([Path(hunt.experiment).name, *hunt.arguments]), hunt.version]
         if hunt.version not in self.installed:
+            self.has_errors |= self.options.check
             return [*head, "skipped", "", ""]
         subject = self.subject("hunt", hunt.experiment, hunt.version, hunt.arguments)
         outcome = self.search(subject, None, self.options.budget)
-        words = f"fails: {causes(outcome.others)}" if outcome.others else "passes"
+        self.has_errors |= self.options.check and bool(outcome.others)
+        results = [f"fails: {causes(outcome.others)}"] if outcome.others else []
         if outcome.error:
-            words = f"undecided: {cell(outcome.error)}; until then it {words}"
-        return [*head, words, *effort(outcome)]
+            results.append(f"undecided: {cell(outcome.error)}")
+        return [*head, "; ".join(results) or "passes", *effort(outcome)]
 
     def hunts(self, hunts: Sequence[Hunt]) -> None:
         rows = []

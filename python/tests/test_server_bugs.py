@@ -93,7 +93,8 @@ def test_other_symptoms_are_no_find(benchmark):
 
 def test_a_hunt_goes_on_past_its_failures(benchmark):
     hunt = '[[hunts]]\nexperiment = "examples/servers/redis.star"\nversion = "old"'
-    ended = benchmark(f'affected = "old"\nsymptom = ""\n{hunt}', "--hunt")
+    ended = benchmark(f'affected = "old"\nsymptom = ""\n{hunt}', "--hunt", "--check")
+    assert ended.returncode == 1
     assert "| fails: 1 of `order`, 1 of `durable` |" in ended.stdout
     assert "| 7 + 0 |" in ended.stdout
 
