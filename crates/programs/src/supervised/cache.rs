@@ -34,6 +34,10 @@ impl<Value> Default for Cache<Value> {
 }
 
 impl<Value> Cache<Value> {
+    pub const fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     pub fn get(&mut self, key: Key) -> Option<&Value> {
         self.entries.get(&key).map(|(value, _)| value)
     }
@@ -50,6 +54,10 @@ impl<Value> Cache<Value> {
             self.entries.put(key, (value, bytes));
             self.bytes += bytes;
         }
+        self.shrink_to(budget);
+    }
+
+    pub fn shrink_to(&mut self, budget: usize) {
         while self.bytes > budget
             && let Some((_, (_, bytes))) = self.entries.pop_lru()
         {

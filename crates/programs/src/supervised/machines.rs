@@ -97,7 +97,7 @@ impl Machines {
                 let spacing = if ends_shared_start || left == 0 { 1 } else { SPACING };
                 let is_worth_it = running.unsaved_work >= spacing * running.snapshot_cost.max(WORK_MIN);
                 if (is_repeating || ends_shared_start) && is_worth_it {
-                    running.save(&self.snapshots, task.before);
+                    running.save(&self.snapshots, task.before, ends_shared_start);
                     if ends_shared_start && !self.saved_starts.insert(task.before) {
                         let why = "the starts that seeds share need more than --snapshot-memory";
                         note_obstacle(&self.snapshots, running.machine.name(), why.into());
@@ -191,12 +191,12 @@ impl Machines {
 }
 
 impl Running {
-    fn save(&mut self, snapshots: &SnapshotCache, key: Key) {
+    fn save(&mut self, snapshots: &SnapshotCache, key: Key, is_start: bool) {
         let began = Instant::now();
         match self.machine.snapshot(snapshots.memo.snapshot_budget()) {
             Ok((snapshot, bytes)) => {
                 tracing::debug!("saved {} in {:?}, {} KiB", snapshot.name(), began.elapsed(), bytes >> 10);
-                snapshots.put(key, snapshot, bytes);
+                if is_start { snapshots.put_start(key, snapshot, bytes) } else { snapshots.put(key, snapshot, bytes) }
             }
             Err(why) => note_obstacle(snapshots, self.machine.name(), why),
         }
