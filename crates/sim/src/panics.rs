@@ -30,12 +30,25 @@ pub fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, String> {
     })
 }
 
-/// Returns the source location in the text of a panic or of a failed `always!`, or the innermost one in a Python
-/// traceback.
+/// Returns the source location in the text of a panic, a failed `always!` or C's `assert`, or the innermost one in a
+/// Python traceback. Without any, the signal that has killed a program stands for it.
 pub(crate) fn location(text: &str) -> Option<String> {
     if let Some((_, rest)) = text.split_once("panicked at ").or(text.split_once("always! failed at ")) {
         return rest.split(": ").next().map(Into::into);
     }
+    location_in_traceback(text).or_else(|| location_of_assertion(text).or_else(|| fatal_signal(text)).map(Into::into))
+}
+
+/// glibc prints "program: file.c:12: function: Assertion `..' failed."
+fn location_of_assertion(text: &str) -> Option<&str> {
+    text.split_once(": Assertion `")?.0.rsplit(": ").nth(1)
+}
+
+fn fatal_signal(text: &str) -> Option<&str> {
+    text.lines().next()?.split_once(" was killed by signal ")?.1.split(['(', ')']).nth(1)
+}
+
+fn location_in_traceback(text: &str) -> Option<String> {
     let (file, rest) = text.rsplit_once("File \"")?.1.split_once("\", line ")?;
     Some(format!("{file}:{}", rest.split(|c: char| !c.is_ascii_digit()).next()?))
 }
@@ -56,4 +69,12 @@ fn install_hook() {
             LOCATION.set(location);
         }));
     });
+}
+
+#[test]
+fn crashes_of_programs_differ_by_assertion_or_signal() {
+    let killed = "db was killed by signal 6 (SIGABRT)";
+    assert_eq!(location(killed).unwrap(), "SIGABRT");
+    assert_eq!(location(&format!("{killed}\nkv: kv.c:12: recover: Assertion `a ? b : c' failed.")).unwrap(), "kv.c:12");
+    assert_eq!(location("db exited with code 1"), None);
 }
