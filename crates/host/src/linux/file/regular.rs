@@ -106,8 +106,15 @@ impl Kernel {
 impl Context<'_> {
     fn disk_fails(&mut self, node: Node, fault_point: &str) -> bool {
         let is_filled = fault_point == DISK_FULL && self.kernel.clocks.monotonic < self.kernel.disk_full_until;
-        is_filled && !self.kernel.files.inode(node).is_volatile
-            || self.kernel.can_fail(node) && self.guest.fault_point(fault_point)
+        let fails = is_filled && !self.kernel.files.inode(node).is_volatile
+            || self.kernel.can_fail(node) && self.guest.fault_point(fault_point);
+        if fails {
+            let refused = if fault_point == DISK_FULL { "has no space for" } else { "cannot read" };
+            self.kernel.losses.push(format!("the failing disk {refused} {}", self.kernel.files.name(node)));
+            // A program may try again and again.
+            self.kernel.losses.dedup();
+        }
+        fails
     }
 
     /// Fails if the disk lacks this much space.

@@ -40,8 +40,7 @@ impl Kernel {
                 }
                 SyncJob::Failing(node) => {
                     self.write_back(guest, node, 0..usize::MAX);
-                    self.files.fail_sync(node);
-                    return Err(libc::EIO);
+                    return self.fail_sync(node);
                 }
                 SyncJob::Range(node, ref range) => {
                     self.prepare_sync(guest, node, range.clone())?;
@@ -56,10 +55,18 @@ impl Kernel {
     fn prepare_sync(&mut self, guest: &mut dyn Guest, node: Node, range: Range<usize>) -> Result<(), Errno> {
         self.write_back(guest, node, range);
         if self.can_fail(node) && guest.fault_point(DISK_ERROR) {
-            self.files.fail_sync(node);
-            return Err(libc::EIO);
+            return self.fail_sync(node);
         }
         Ok(())
+    }
+
+    fn fail_sync(&mut self, node: Node) -> Result<(), Errno> {
+        if self.files.is_dirty(node) && !self.files.inode(node).is_directory() {
+            let name = self.files.name(node);
+            self.losses.push(format!("the failing disk lost the unsynced writes to {name}, which stay readable"));
+        }
+        self.files.fail_sync(node);
+        Err(libc::EIO)
     }
 }
 

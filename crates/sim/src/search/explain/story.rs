@@ -29,6 +29,9 @@ const EFFECTS_MAX: usize = 2;
 /// The maximum number of characters shown of a call, a reply or a message.
 const QUOTE_MAX: usize = 160;
 
+/// How the simulated kernel begins a note on what an error of the disk has done.
+const OF_FAILING_DISK: &str = "the failing disk ";
+
 struct Story<'a> {
     explainer: &'a Explainer<'a>,
     run: &'a Recorded,
@@ -272,7 +275,8 @@ impl Story<'_> {
         // An assertion has few other leads.
         let may_be_harmless = |line: &Line| restarted.contains(&line.peer) && !self.explainer.is_of_assertion();
         lines.retain(|line| weight(&line.text) > 0 || is_unusual(line) && !may_be_harmless(line));
-        // A strike leaves a note at its host, and is told as a fault.
+        // A fault point or a strike leaves a note at its host, and is told as a fault.
+        lines.retain(|line| !line.text.starts_with("the fault point \""));
         let faults = self.explainer.settings.plan.faults.iter().map(|timed| &timed.fault);
         let strikes = faults.filter(|fault| matches!(fault, Fault::Strike { .. }));
         let strikes = Vec::from_iter(strikes.map(|strike| strike.describe(self.explainer.settings.peers)));
@@ -293,7 +297,13 @@ impl Story<'_> {
             |line: &Line| 2 * (usize::from(self.involved.contains(&line.peer)) + usize::from(self.is_marked(line)));
         let entry = |line: &Line| {
             let mark = if self.is_marked(line) { MARK } else { "" };
-            (line.time, vec![format!("{mark}{} logs: {}", self.name(line.peer), line.text)])
+            let (name, text) = (self.name(line.peer), &line.text);
+            let told = if text.starts_with(OF_FAILING_DISK) {
+                format!("at {name}, {text}")
+            } else {
+                format!("{mark}{name} logs: {text}")
+            };
+            (line.time, vec![told])
         };
         let entries = Vec::from_iter(most_telling(&lines, bonus, OUTPUT_MAX).into_iter().map(entry));
         self.omit(count - entries.len(), "new log line");
