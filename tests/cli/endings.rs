@@ -163,6 +163,8 @@ fn a_saved_failure_keeps_its_path_and_says_what_differs_once_it_passes() {
     let texts = ["no longer fails", "the variable PYTHONPATH was not set"];
     command(again, &path, &[("PYTHONPATH", "lib")]).expect(0).expect_stderr(&texts);
     fs::write(folder.path().join("service"), "#!/bin/sh\n").unwrap();
+    let unchecked = format!("{again} --check none");
+    command(&unchecked, &path, &[]).expect(0).expect_stderr(&["the command line has chosen the checks"]);
     let fixed = command(again, &path, &[]).expect(0).json();
     assert!(fixed["no_longer_fails"][0].as_str().unwrap().ends_with("service has changed"), "{fixed:#}");
 }

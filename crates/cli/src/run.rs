@@ -170,6 +170,7 @@ pub(crate) fn print_explanation(explanation: &Explanation) {
 pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Interrupt) -> Result<Ended, Failure> {
     let experiment = resolved.experiment.clone();
     let has_nemesis = resolved.setup.plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Nemesis(_)));
+    let own_checks = resolved.order.check.is_some().then(|| "the command line has chosen the checks".to_string());
     rumormill_programs::lock_step::allow_breakpoints();
     let mut folder = None;
     let ended = workbench.run_to_end(resolved, &|| Box::new(RunBar::new()), &mut |handle| {
@@ -185,6 +186,7 @@ pub(crate) fn execute(resolved: Resolved, workbench: &Workbench, interrupt: &Int
     }
     let has_passed = file.outcome == Some(Outcome::Completed);
     let changes = has_passed.then(|| workbench.changes_since_saved(&experiment)).flatten();
+    let changes = changes.map(|changes| changes.into_iter().chain(own_checks).collect());
     Ok(Ended { file, folder, assessment, allowed: experiment.allowed_gaps(), has_nemesis, changes })
 }
 
