@@ -5,6 +5,7 @@ mod machine;
 mod nemesis;
 mod network;
 mod sites;
+mod tactics;
 mod targeting;
 #[doc(hidden)]
 pub mod templates;
@@ -24,6 +25,8 @@ pub use network::{Conditions, Latency, Matrix, NatKind, Network, Regions};
 pub use sites::Strike;
 #[doc(hidden)]
 pub use sites::{Hazards, SiteKind, SiteSet, template_of};
+#[doc(hidden)]
+pub use tactics::{Tactic, Tactics};
 pub use targeting::{Intercept, Messages, Trigger};
 
 /// A run's fault plan: network and disk models, scheduled faults and churn.

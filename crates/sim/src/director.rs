@@ -13,6 +13,7 @@ use rumormill_core::{Rng, time::nanos};
 
 mod aims;
 mod answers;
+mod campaign;
 mod chains;
 mod clients;
 mod episodes;
@@ -36,7 +37,7 @@ pub(crate) use ghosts::GhostCommand;
 use nemesis::ActiveNemesis;
 use quiet::Quiet;
 pub(crate) use readiness::Readiness;
-pub(crate) use survey::{CrashPoint, Sample, Survey};
+pub(crate) use survey::{Chosen, CrashPoint, Sample, Survey, Surveyed};
 use template::{Closing, Drivers, Template};
 
 use crate::Settings;
@@ -128,8 +129,8 @@ pub(crate) struct Director {
     nemeses: Vec<ActiveNemesis>,
     /// Set by a search that wants to know the run's crash points.
     pub(crate) survey: Option<Survey>,
-    /// The one at which this run strikes, and the seed of what follows.
-    pub(crate) crash_point: Option<(CrashPoint, u64)>,
+    /// Those at which this run has yet to strike, with the next one last.
+    chosen: Vec<Chosen>,
     clients: Vec<ActiveClients>,
     template: Option<Template>,
     drivers: Option<Drivers>,
@@ -196,7 +197,7 @@ impl Director {
             triggers: Vec::new(),
             nemeses: Vec::new(),
             survey: None,
-            crash_point: None,
+            chosen: Vec::new(),
             clients: Vec::new(),
             template,
             drivers: None,
@@ -291,6 +292,10 @@ impl Director {
     pub(crate) fn start_episodes(&mut self, time: u64) {
         self.reseeding.1 = true;
         self.nemeses.iter_mut().for_each(|nemesis| nemesis.start_episodes(time));
+    }
+
+    pub(crate) fn start_schism(&mut self, time: u64) {
+        self.nemeses.iter_mut().for_each(|nemesis| nemesis.start_schism(time));
     }
 
     /// Makes every nemesis heal at `time` at the latest.

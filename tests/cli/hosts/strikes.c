@@ -1,9 +1,12 @@
 /* Small programs that each have a bug which needs an aimed fault. Usage: strikes NAME broken|correct */
 #include <assert.h>
 #include <fcntl.h>
+#include <netdb.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -90,11 +93,61 @@ static void group(void) {
     append("acknowledged");
 }
 
+/* The broken one trusts that a sync in the background is over within 20 ms. */
+static void hasty(void) {
+    assert(size_of("log") >= size_of("acknowledged"));
+    for (;;) {
+        pthread_t writer;
+        pthread_create(&writer, NULL, commit, NULL);
+        usleep(20000);
+        if (is_correct) pthread_join(writer, NULL);
+        append("acknowledged");
+        if (!is_correct) pthread_join(writer, NULL);
+        usleep(200000);
+    }
+}
+
+/* It rebuilds its table after any but a clean stop. The broken one calls a stop clean although a sync has failed. */
+static void stop_cleanly(void) {
+    sigset_t stop;
+    sigemptyset(&stop);
+    sigaddset(&stop, SIGTERM);
+    sigprocmask(SIG_BLOCK, &stop, NULL);
+    char rows[4096];
+    int count = read(open("table", O_RDONLY), rows, sizeof rows);
+    assert(size_of("clean") == 0 || count <= 0 || !memchr(rows, 0, count));
+    unlink("clean");
+    sync();
+    unlink("table");
+    bool has_failed = false;
+    while (sigtimedwait(&stop, NULL, &(struct timespec){0, 50000000}) < 0) has_failed |= append("table");
+    has_failed |= append("table");
+    if (!is_correct || !has_failed) append("clean");
+    exit(0);
+}
+
+/* Sends a datagram to the host `db` after a second, or receives those. */
+static void exchange(bool is_sender) {
+    struct addrinfo *db;
+    assert(!getaddrinfo("db", "7000", &(struct addrinfo){.ai_family = AF_INET}, &db));
+    int endpoint = socket(AF_INET, SOCK_DGRAM, 0);
+    assert(!(is_sender ? connect : bind)(endpoint, db->ai_addr, db->ai_addrlen));
+    if (is_sender) {
+        sleep(1);
+        assert(send(endpoint, "x", 1, MSG_DONTWAIT) == 1);
+    }
+    for (char byte; recv(endpoint, &byte, 1, 0) == 1;) fputs("received\n", stderr);
+}
+
 int main(int count, char **words) {
     is_correct = count > 2 && !strcmp(words[2], "correct");
     if (!strcmp(words[1], "replace")) replace();
     if (!strcmp(words[1], "catch-up")) catch_up();
     if (!strcmp(words[1], "group")) group();
+    if (!strcmp(words[1], "send")) exchange(true);
+    if (!strcmp(words[1], "receive")) exchange(false);
+    if (!strcmp(words[1], "hasty")) hasty();
+    if (!strcmp(words[1], "stop-cleanly")) stop_cleanly();
     if (!strcmp(words[1], "increment")) {
         pthread_t other;
         pthread_create(&other, NULL, increment, NULL);

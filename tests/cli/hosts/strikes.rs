@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use super::{Log, rumormill, write};
-use crate::support::{CommandOutput, folder};
+use crate::support::{self, CommandOutput, folder};
 
 /// The searches of the correct and of the broken version.
 const UNGUIDED: [&str; 2] = ["--seeds 1..60 --no-guidance", "--seeds 1..200 --no-guidance"];
@@ -67,6 +67,44 @@ fn a_nemesis_stalls_a_thread_between_two_system_calls() {
     let plan = find("increment", r#"at("0s", nemesis("1s", kinds = ["pause"], settle = "20ms"))"#, UNGUIDED);
     assert_eq!(plan.matches("strike(").count(), 1, "{plan}");
     assert!(plan.contains("before the function ") && plan.contains(r#" of strikes", "stall""#), "{plan}");
+}
+
+#[test]
+fn a_sync_hangs_until_the_power_is_cut() {
+    let nemesis = r#"at("0s", nemesis("1s", kinds = ["pause", "power_cut"], settle = "20ms"))"#;
+    let plan = find("hasty", nemesis, ["--seeds 1..30 --no-guidance"; 2]);
+    assert!(plan.contains(r#""before fsync /host/log", "stall""#) && plan.contains("crash("), "{plan}");
+}
+
+#[test]
+fn a_server_is_switched_off_after_a_failed_sync() {
+    let folder = folder();
+    compile(folder.path());
+    let search = |version: &str, without: &str| {
+        let hosts = format!(r#"[host("db", ["./strikes", "stop-cleanly", "{version}"])], write_errors = True"#);
+        write(folder.path(), &hosts, r#"at("0s", nemesis("1s", kinds = ["crash"], settle = "20ms"))"#);
+        let mut command = support::rumormill(folder.path());
+        command.args(["explore", "t.star", "--seeds", "1..16"]).env("RUMORMILL_SEARCH_WITHOUT", without);
+        support::finish(command.spawn().unwrap())
+    };
+    search("correct", "").expect(0);
+    search("broken", "").expect(1).expect_stdout(&["the failing disk lost the unsynced writes to /host/table"]);
+    search("broken", "failed-sync,full-disk").expect(0);
+    search("broken", "failed-sink").expect(2).expect_stderr(&["RUMORMILL_SEARCH_WITHOUT", "`failed-sync`"]);
+}
+
+#[test]
+fn a_freeze_before_a_send_holds_the_packet_back() {
+    let folder = folder();
+    compile(folder.path());
+    let hosts = r#"[host("db", ["./strikes", "receive"]), host("sender", ["./strikes", "send"])]"#;
+    let before = "before send to port 7000, after connect, clock_nanosleep";
+    for (site, action, second) in
+        [(before, "freeze", 4), (before, "stall", 4), ("after send to port 7000", "freeze", 1)]
+    {
+        let faults = format!(r#"at("0s", strike("sender", "{site}", "{action}", during = "3s")), at("9s", wait())"#);
+        Log::of(folder.path(), hosts, &faults).assert_seconds("received", &[second]);
+    }
 }
 
 #[test]

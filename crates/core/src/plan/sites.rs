@@ -100,6 +100,8 @@ pub enum SiteKind {
     Metadata,
     /// It has opened a file that it has written earlier.
     Open,
+    /// It is about to send data to another host.
+    BeforeSend,
     /// It has sent data to another host.
     Send,
     /// It has made any system call.
@@ -108,7 +110,7 @@ pub enum SiteKind {
     Function,
 }
 
-const STARTS: [(&str, SiteKind); 12] = [
+const STARTS: [(&str, SiteKind); 13] = [
     ("before fsync ", SiteKind::BeforeSync),
     ("after fsync ", SiteKind::AfterSync),
     ("after write ", SiteKind::Write),
@@ -118,6 +120,7 @@ const STARTS: [(&str, SiteKind); 12] = [
     ("after resize ", SiteKind::Metadata),
     ("after remove ", SiteKind::Metadata),
     ("after open ", SiteKind::Open),
+    ("before send ", SiteKind::BeforeSend),
     ("after send ", SiteKind::Send),
     ("after the calls ", SiteKind::Call),
     ("before the function ", SiteKind::Function),
@@ -177,13 +180,15 @@ impl SiteSet {
     }
 }
 
-/// What a nemesis may do to the disks of servers, besides cutting their power.
+/// What a nemesis may do to servers, besides its kinds of faults.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Hazards {
     /// Syncs may fail, and disks fill up.
     pub disk_errors: bool,
     /// The files of a minority may be damaged.
     pub damaged_files: bool,
+    /// What it and the search leave out, for a measurement.
+    pub without: super::Tactics,
 }
 
 /// Replaces each word that has a digit by `#`, so that the files of one series, or the lines of one format, are equal.

@@ -135,19 +135,37 @@ impl Context<'_> {
         }
     }
 
-    /// The site has the port of the service, since that of its client differs each time.
-    pub(super) fn visit_send(&mut self, socket: SocketId) {
-        if !self.watches(SiteKind::Send) {
-            return;
-        }
+    /// Names the port of the service, since that of its client differs each time.
+    fn route_of(&mut self, socket: SocketId) -> Option<String> {
         let network = &mut self.kernel.network;
-        let site = match (network.getsockname(socket), network.getpeername(socket)) {
-            (_, Ok(remote)) if remote.ip().to_canonical().is_loopback() => return,
-            (Ok(local), Ok(remote)) if !network.listens_at(local.port()) => format!("to port {}", remote.port()),
-            (Ok(local), _) => format!("from port {}", local.port()),
-            (Err(_), _) => return,
-        };
-        self.visit(&format!("after send {site}"));
+        match (network.getsockname(socket).ok()?, network.getpeername(socket)) {
+            (_, Ok(remote)) if remote.ip().to_canonical().is_loopback() => None,
+            (local, Ok(remote)) if !network.listens_at(local.port()) => Some(format!("to port {}", remote.port())),
+            (local, _) => Some(format!("from port {}", local.port())),
+        }
+    }
+
+    /// If a fault strikes, the call begins anew after it.
+    pub(super) fn visit_send_start(&mut self, socket: SocketId) -> Result {
+        let has_begun = self.progress.is_retry || self.progress.transferred > 0 || self.progress.messages > 0;
+        if self.watches(SiteKind::BeforeSend)
+            && !has_begun
+            && let Some(route) = self.route_of(socket)
+            && let [_, first, second] = self.thread().pace.calls
+            && self.visit(&format!("before send {route}, after {first}, {second}")).is_some()
+        {
+            let deadline = Some(self.kernel.clocks.monotonic);
+            return Err(Error::Blocked(Wait { channels: Vec::new(), deadline, then: Then::Retry }));
+        }
+        Ok(())
+    }
+
+    pub(super) fn visit_send(&mut self, socket: SocketId) {
+        if self.watches(SiteKind::Send)
+            && let Some(route) = self.route_of(socket)
+        {
+            self.visit(&format!("after send {route}"));
+        }
     }
 
     fn visit_open(&mut self, fd: Fd) {

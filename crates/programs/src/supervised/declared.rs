@@ -33,6 +33,8 @@ pub(super) struct Servers {
     #[serde(default)]
     pub disk_errors: bool,
     #[serde(default)]
+    pub write_errors: bool,
+    #[serde(default)]
     pub damaged_files: bool,
     pub setup_complete: Option<bool>,
     #[serde(default)]

@@ -26,6 +26,9 @@ use crate::maelstrom::simulated::Settings;
 pub(super) use host::Host;
 use own_tests::OwnTests;
 
+/// The variable that names the [tactics](rumormill_core::plan::Tactic) to leave out.
+const WITHOUT: &str = "RUMORMILL_SEARCH_WITHOUT";
+
 /// The programs of an experiment.
 pub struct Programs {
     declared: Vec<Declared>,
@@ -39,6 +42,8 @@ pub struct Programs {
     pub(super) has_power_cuts: bool,
     /// Set for servers, at whose sites a nemesis aims.
     pub(super) hazards: Option<Hazards>,
+    /// Whether each read, write and sync of a server is a fault point.
+    has_disk_errors: bool,
     /// The CPU time after which a thread that makes no system call is in an endless loop.
     pub(super) timeout: Duration,
     pub(super) memo: Arc<Memo>,
@@ -60,6 +65,7 @@ impl Programs {
             code: None,
             has_power_cuts: false,
             hazards: None,
+            has_disk_errors: false,
             timeout,
             memo: Arc::new(Memo::new(SNAPSHOT_BYTES)),
             runners: Runners::default(),
@@ -91,15 +97,24 @@ impl Programs {
         container::create_all(&mut servers.hosts, folder, open)?;
         servers.settle_readiness()?;
         let own_tests = OwnTests::of(&servers)?;
-        let Servers { mut hosts, workload, power_cuts, disk_errors, damaged_files, .. } = servers;
+        let Servers { mut hosts, workload, power_cuts, disk_errors, write_errors, damaged_files, .. } = servers;
         for host in hosts.iter_mut().filter(|host| host.container.is_none()) {
             host.copies =
                 Copies::read(&host.files, folder).map_err(|why| format!("the files of {}: {why}", host.name))?;
         }
         let workload = workload.map(|text| Workload::new(&text, folder, timeout));
         let workload = workload.transpose().map_err(|why| format!("workload: {why}"))?;
-        let (has_power_cuts, hazards) = (power_cuts.unwrap_or(true), Some(Hazards { disk_errors, damaged_files }));
-        Ok(Arc::new(Self { workload, has_power_cuts, hazards, own_tests, ..Self::new(hosts, folder, timeout) }))
+        let without = std::env::var(WITHOUT).unwrap_or_default().parse().map_err(|why| format!("{WITHOUT}: {why}"))?;
+        let hazards = Some(Hazards { disk_errors: disk_errors || write_errors, damaged_files, without });
+        let has_power_cuts = power_cuts.unwrap_or(true);
+        Ok(Arc::new(Self {
+            workload,
+            has_power_cuts,
+            hazards,
+            has_disk_errors: disk_errors,
+            own_tests,
+            ..Self::new(hosts, folder, timeout)
+        }))
     }
 
     /// Reads the arguments of `maelstrom(..)`.

@@ -1,84 +1,20 @@
-//! Aims a nemesis's faults at the [sites](rumormill_core::plan::SiteSet) of servers.
-//!
-//! A run draws a few campaigns, each of which strikes some kinds of sites in one way. Every site gets about the same
-//! share of a campaign, however often it is visited. So a rename that happens once is hit as often as all commits together.
+//! Aims a nemesis's faults at the [sites](rumormill_core::plan::SiteSet) of servers: draws a few
+//! [campaigns](super::campaign), and plans the crashes that follow their strikes.
 
 use std::ops::Range;
 use std::time::Duration;
 
 use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
-use rumormill_core::plan::SiteKind::{AfterSync, BeforeSync, Call, Function, Metadata, Open, Send, Write};
-use rumormill_core::plan::{FaultKind, Hazards, Nemesis, SiteKind, SiteSet, Strike};
+use rumormill_core::plan::SiteKind::BeforeSync;
+use rumormill_core::plan::{FaultKind, Hazards, Nemesis, SiteSet, Strike, Tactic};
 use rumormill_core::time::nanos;
-use serde::{Deserialize, Serialize};
 
+use super::campaign::{Aim, CRASH_PARTS, Campaign, FREEZE_FOR_CRASH, LASTING, LEEWAY, MILLISECOND, draw_around};
 use super::log_uniform;
 use super::outage::Outage;
-use super::survey::CrashPoint;
+use super::survey::Chosen;
 use super::swarm::{Action, Injection};
-use crate::peers::Sparse;
-
-const MILLISECOND: u64 = 1_000_000;
-
-/// Shrinking moves a visit a little. So a strike is armed this much early, and a crash comes in the middle of a freeze
-/// of twice this length.
-pub(super) const LEEWAY: u64 = 10 * MILLISECOND;
-
-const FREEZE_FOR_CRASH: Strike = Strike::Freeze(Duration::from_nanos(2 * LEEWAY));
-
-/// A crash lasts between these parts of the nemesis's duration.
-const CRASH_PARTS: (u64, u64) = (100, 3);
-
-/// The sites at which a host can go down. Only its files and its packets outlive it, so the moment before one of these
-/// is as good as the moment after the previous one.
-const LASTING: [&[SiteKind]; 6] = [
-    &[BeforeSync, AfterSync, Write, Metadata, Send],
-    &[BeforeSync, AfterSync, Metadata],
-    &[BeforeSync, Write],
-    &[BeforeSync, AfterSync],
-    &[AfterSync, Metadata],
-    &[Send],
-];
-
-/// The probability of a stall at a visit of a function. A host reports only the first few, so these are not spread over time.
-const FUNCTION_CHANCE: f64 = 0.3;
-
-/// The probability that a recovering server crashes at its first visit of a site.
-/// Later visits pass, so each life gets further than the last.
-const RECOVERY_CHANCE: f64 = 0.35;
-
-/// What a campaign does.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub(crate) enum Aim {
-    Crash,
-    Pause,
-    StalledSync,
-    StallAtCall,
-    StallAtFunction,
-    SlowThread,
-    FailedSync,
-    FullDisk,
-    Damage,
-    /// Reboots this server at the steps of its recovery from an [`Outage`].
-    CrashInRecovery(u32),
-}
-
-#[derive(Clone)]
-struct Campaign {
-    aim: Aim,
-    sites: SiteSet,
-    from: u64,
-    /// The time from then until the end of the nemesis.
-    span: u64,
-    /// The number of strikes that it expects in that time, and how many more it may make.
-    expected: u64,
-    remaining: u64,
-    /// The typical duration of its faults.
-    length: u64,
-    /// For the hash of each site: the number of visits, and the time of the last.
-    visits: Sparse<(u64, u64)>,
-}
 
 /// The decision to strike at a visit.
 #[derive(Clone, Copy)]
@@ -88,13 +24,6 @@ pub(crate) struct Aimed {
     pub(crate) armed_at: u64,
     /// The salt of the nemesis that has decided, and the index of its campaign. A search's choice has none.
     campaign: Option<(u64, usize)>,
-}
-
-impl Aimed {
-    pub(super) fn at(point: &CrashPoint) -> Self {
-        let strike = if point.aim == Aim::Crash { FREEZE_FOR_CRASH } else { Strike::Fail };
-        Self { strike, armed_at: point.armed_at, campaign: None }
-    }
 }
 
 /// The campaigns of one run or branch.
@@ -107,12 +36,14 @@ pub(super) struct Aims {
     crashes: Vec<(u64, Injection, u32)>,
     /// When all servers crash, unless some fault has happened by then. A campaign's sites may never be visited.
     pub(super) fallback: Option<u64>,
-    /// The aims that the nemesis allows.
-    allowed: Vec<Aim>,
+    /// The aims at which a search may choose crash points.
+    surveyed: Vec<Aim>,
+    /// Whether the nemesis has both graceful stops and power cuts.
+    may_switch_off: bool,
+    may_stall: bool,
     victims: Vec<u32>,
-    /// The minority whose files may be damaged.
-    fragile: Vec<u32>,
     duration: u64,
+    end: u64,
     salt: u64,
 }
 
@@ -121,6 +52,7 @@ pub(super) struct Aims {
 pub(super) struct Targets {
     hazards: Hazards,
     victims: Vec<u32>,
+    /// The minority whose files may be damaged.
     fragile: Vec<u32>,
 }
 
@@ -134,110 +66,54 @@ impl Targets {
 
     /// Returns the aims that a nemesis allows, each as often as it is to be drawn.
     fn aims(&self, kinds: &[FaultKind]) -> Vec<Aim> {
-        let may_crash = kinds.iter().any(|it| *it == FaultKind::Crash || FaultKind::PARTS_OF_CRASH.contains(it));
+        let may_cut_power = has_way_down(kinds, FaultKind::PowerCut);
         let may_pause = kinds.contains(&FaultKind::Pause);
         let weights = [
-            (Aim::Crash, may_crash, 5),
-            (Aim::Pause, may_pause && self.victims.len() > 1, 2),
-            (Aim::StalledSync, may_pause, 1),
-            (Aim::StallAtCall, may_pause, 2),
-            (Aim::StallAtFunction, may_pause, 2),
-            (Aim::SlowThread, may_pause, 1),
-            (Aim::FailedSync, self.hazards.disk_errors, 3),
-            (Aim::FullDisk, self.hazards.disk_errors, 1),
-            (Aim::Damage, !self.fragile.is_empty(), 4),
+            (Tactic::Crash, Aim::Crash, may_crash(kinds), 5),
+            (Tactic::Pause, Aim::Pause, may_pause && self.victims.len() > 1, 2),
+            (Tactic::StalledSync, Aim::StalledSync, may_pause, 1),
+            (Tactic::StallAtCall, Aim::StallAtCall, may_pause, 3),
+            (Tactic::StallAtFunction, Aim::StallAtFunction, may_pause, 2),
+            (Tactic::SlowThread, Aim::SlowThread, may_pause, 2),
+            (Tactic::HungSync, Aim::HungSync, may_pause && may_cut_power, 2),
+            // What a failed sync has dropped stays readable until a crash.
+            (Tactic::FailedSync, Aim::FailedSync, self.hazards.disk_errors && may_crash(kinds), 3),
+            (Tactic::FullDisk, Aim::FullDisk, self.hazards.disk_errors, 1),
+            (Tactic::Damage, Aim::Damage, !self.fragile.is_empty(), 4),
         ];
-        let allowed = weights.into_iter().filter(|(_, is_allowed, _)| *is_allowed);
-        allowed.flat_map(|(aim, _, weight)| std::iter::repeat_n(aim, weight)).collect()
+        let allowed = weights.into_iter().filter(|(tactic, _, is_allowed, _)| *is_allowed && self.uses(*tactic));
+        allowed.flat_map(|(_, aim, _, weight)| std::iter::repeat_n(aim, weight)).collect()
+    }
+
+    const fn uses(&self, tactic: Tactic) -> bool {
+        !self.hazards.without.contains(tactic)
+    }
+
+    fn draw_campaign(&self, rng: &mut Rng, aim: Aim, window: &Range<u64>, duration: u64) -> Campaign {
+        let mut servers = match aim {
+            Aim::Damage => self.fragile.clone(),
+            Aim::CrashInRecovery(server) => vec![server],
+            _ => self.victims.clone(),
+        };
+        // One server then has on its disk what the others have only in their memories.
+        if aim == Aim::HungSync && servers.len() > 1 && rng.chance(0.8) {
+            servers.remove(rng.below(servers.len() as u64) as usize);
+        }
+        Campaign::draw(rng, aim, servers, window, duration)
     }
 }
 
-/// Returns about this many of the 64 groups of sites.
-fn some_groups(rng: &mut Rng, count: u64) -> u64 {
-    (0..count).fold(0, |groups, _| groups | 1 << rng.below(u64::BITS.into()))
+fn has_way_down(kinds: &[FaultKind], way: FaultKind) -> bool {
+    kinds.contains(&FaultKind::Crash) || kinds.contains(&way)
+}
+
+fn may_crash(kinds: &[FaultKind]) -> bool {
+    FaultKind::PARTS_OF_CRASH.into_iter().any(|way| has_way_down(kinds, way))
 }
 
 /// Draws a time in the last quarter.
 fn late_in(rng: &mut Rng, window: &Range<u64>) -> u64 {
     window.end - 1 - rng.below((window.end - window.start).div_ceil(4))
-}
-
-fn draw_around(rng: &mut Rng, length: u64) -> u64 {
-    (length / 2 + rng.below(length + 1)).next_multiple_of(MILLISECOND)
-}
-
-impl Campaign {
-    fn draw(rng: &mut Rng, aim: Aim, window: &Range<u64>, duration: u64) -> Self {
-        let lasting = LASTING[rng.below(LASTING.len() as u64) as usize];
-        // The kinds of sites, the range of the number of strikes, and the parts of `duration` that one lasts.
-        let (kinds, (fewest, most), (shortest, longest)): (&[SiteKind], _, _) = match aim {
-            Aim::Crash => (lasting, (2, 6), CRASH_PARTS),
-            // A pause matters to the other hosts, also those of a service that has no files.
-            Aim::Pause => (if lasting.contains(&Send) { lasting } else { LASTING[0] }, (2, 8), (20, 2)),
-            Aim::StalledSync => (&[BeforeSync], (2, 16), (100, 2)),
-            Aim::StallAtCall => (&[Call], (16, 128), (500, 15)),
-            Aim::StallAtFunction => (&[Function], (16, 64), (500, 25)),
-            Aim::SlowThread => (&[Call], (2, 16), (20, 2)),
-            Aim::FailedSync => (&[BeforeSync], (2, 5), (1, 1)),
-            Aim::FullDisk => (&[Write, Metadata], (1, 4), (100, 4)),
-            Aim::Damage => (&[Open], (2, 8), (1, 1)),
-            Aim::CrashInRecovery(_) => (&[BeforeSync, AfterSync, Write, Metadata], (4, 8), (1, 1)),
-        };
-        let groups = match kinds {
-            [Call] => {
-                let count = log_uniform(rng, 4, 64);
-                some_groups(rng, count)
-            }
-            [Function] => some_groups(rng, 3),
-            _ => u64::MAX,
-        };
-        // Early crashes would keep a server from ever getting to its later work, and functions are watched only briefly.
-        let starts_late = matches!(aim, Aim::Crash | Aim::StallAtFunction) && rng.chance(0.6);
-        let wait = if starts_late { rng.below((window.end - window.start) * 3 / 4 + 1) } else { 0 };
-        let expected = log_uniform(rng, fewest, most);
-        Self {
-            aim,
-            sites: SiteSet::new(kinds, groups),
-            from: window.start + wait,
-            span: (window.end - window.start - wait).max(1),
-            expected,
-            remaining: 2 * expected,
-            length: log_uniform(rng, duration / shortest, duration / longest),
-            visits: Sparse::default(),
-        }
-    }
-
-    fn is_active(&self, time: u64) -> bool {
-        self.remaining > 0 && time >= self.from
-    }
-
-    /// Returns the probability of a strike at a site that has had this many visits before.
-    fn chance(&self, time: u64, visits: u64) -> f64 {
-        match self.aim {
-            Aim::StallAtFunction => return FUNCTION_CHANCE,
-            Aim::CrashInRecovery(_) => return if visits == 0 { RECOVERY_CHANCE } else { 0.0 },
-            _ => {}
-        }
-        // What a server does first also gets a share.
-        let mean_gap = (time - self.from + self.span / 10) as f64 / (visits + 1) as f64;
-        let strikes_per_site = self.expected as f64 / (self.visits.len() + usize::from(visits == 0)) as f64;
-        (strikes_per_site * mean_gap / self.span as f64).min(0.5)
-    }
-
-    fn draw_strike(&self, rng: &mut Rng, time_left: u64) -> Strike {
-        let length = Duration::from_nanos(draw_around(rng, self.length).min(time_left - time_left % MILLISECOND));
-        let place = rng.below(1 << 30) as u32;
-        match self.aim {
-            Aim::Crash | Aim::CrashInRecovery(_) => FREEZE_FOR_CRASH,
-            Aim::Pause => Strike::Freeze(length),
-            Aim::StalledSync | Aim::StallAtCall | Aim::StallAtFunction => Strike::Stall(length),
-            Aim::SlowThread => Strike::Slow(length),
-            Aim::FailedSync => Strike::Fail,
-            Aim::FullDisk => Strike::FillDisk(length),
-            Aim::Damage if rng.chance(0.7) => Strike::FlipBit(place),
-            Aim::Damage => Strike::Truncate(place),
-        }
-    }
 }
 
 impl Aims {
@@ -247,7 +123,7 @@ impl Aims {
         let allowed = targets.aims(&nemesis.kinds);
         let count = if window.is_empty() { 0 } else { [0, 1, 1, 1, 2, 2, 3][rng.below(7) as usize] };
         let mut chosen: Vec<Aim> = (0..count).filter_map(|_| rng.choose(&allowed).copied()).collect();
-        let may_crash = allowed.contains(&Aim::Crash);
+        let may_crash = may_crash(&nemesis.kinds);
         // Most files are opened and read only at a start.
         if may_crash && chosen.contains(&Aim::Damage) {
             chosen.push(Aim::Crash);
@@ -255,28 +131,39 @@ impl Aims {
         chosen.sort();
         chosen.dedup();
         let duration = nanos(nemesis.duration);
+        let surveyed = [(Aim::Crash, may_crash), (Aim::FailedSync, allowed.contains(&Aim::FailedSync))];
+        let surveyed = surveyed.into_iter().filter(|(_, is_allowed)| *is_allowed && targets.uses(Tactic::CrashPoints));
         let mut aims = Self {
-            campaigns: chosen.iter().map(|aim| Campaign::draw(rng, *aim, &window, duration)).collect(),
+            campaigns: chosen.iter().map(|aim| targets.draw_campaign(rng, *aim, &window, duration)).collect(),
             is_alone: !chosen.is_empty() && rng.chance(0.6),
             crashes: Vec::new(),
             fallback: None,
-            allowed,
+            surveyed: surveyed.map(|(aim, _)| aim).collect(),
+            may_stall: nemesis.kinds.contains(&FaultKind::Pause),
+            may_switch_off: [FaultKind::Shutdown, FaultKind::PowerCut]
+                .iter()
+                .all(|way| has_way_down(&nemesis.kinds, *way)),
             victims: targets.victims.clone(),
-            fragile: targets.fragile.clone(),
             duration,
+            end: window.end,
             salt: rng.next_u64(),
         };
-        let blackout_chance = if chosen.contains(&Aim::FailedSync) { 0.8 } else { 0.15 };
+        let has_disk_errors = chosen.iter().any(|aim| matches!(aim, Aim::FailedSync | Aim::FullDisk));
+        let blackout_chance = if has_disk_errors { 0.8 } else { 0.15 };
         if may_crash && !chosen.is_empty() && rng.chance(blackout_chance) {
             aims.plan_blackout(late_in(rng, &window));
         } else if may_crash && !window.is_empty() {
             aims.fallback = Some(late_in(rng, &window));
         }
-        if may_crash && let Some(outage) = Outage::draw(seed, &targets.victims, &window) {
+        if may_crash
+            && targets.uses(Tactic::Outage)
+            && let Some(outage) = Outage::draw(seed, &targets.victims, &window)
+        {
             aims.crashes.extend(outage.crashes);
             if outage.crashes_in_recovery {
                 let recovery = outage.from..window.end;
-                aims.campaigns.push(Campaign::draw(rng, Aim::CrashInRecovery(outage.server), &recovery, duration));
+                let aim = Aim::CrashInRecovery(outage.server);
+                aims.campaigns.push(targets.draw_campaign(rng, aim, &recovery, duration));
             }
         }
         aims
@@ -303,12 +190,32 @@ impl Aims {
     pub(super) fn surveyed(&self, peer: u32) -> impl Iterator<Item = (Aim, SiteSet)> {
         let aims = [(Aim::Crash, LASTING[0]), (Aim::FailedSync, &[BeforeSync])];
         let allowed =
-            aims.into_iter().filter(move |(aim, _)| self.allowed.contains(aim) && self.victims.contains(&peer));
+            aims.into_iter().filter(move |(aim, _)| self.surveyed.contains(aim) && self.victims.contains(&peer));
         allowed.map(|(aim, kinds)| (aim, SiteSet::new(kinds, u64::MAX)))
     }
 
-    /// Replaces the campaigns by what follows the strike at a crash point, until `end`.
-    pub(super) fn follow(&mut self, rng: &mut Rng, point: &CrashPoint, end: u64) {
+    /// Returns for how long the other threads go on, and may overtake the one at a crash point, before the crash.
+    fn reprieve(&self, Chosen { point, variant }: &Chosen) -> u64 {
+        let rng = &mut Rng::new(hash(&("reprieve", variant)));
+        if point.aim != Aim::Crash || !self.may_stall || !rng.chance(0.3) {
+            return 0;
+        }
+        let time_left = self.end.saturating_sub(point.time + 2 * LEEWAY);
+        log_uniform(rng, self.duration / 20, self.duration / 2).min(time_left) / MILLISECOND * MILLISECOND
+    }
+
+    pub(super) fn strike_at(&self, chosen: &Chosen) -> Aimed {
+        let strike = match self.reprieve(chosen) {
+            _ if chosen.point.aim == Aim::FailedSync => Strike::Fail,
+            0 => FREEZE_FOR_CRASH,
+            reprieve => Strike::Stall(Duration::from_nanos(reprieve + 2 * LEEWAY)),
+        };
+        Aimed { strike, armed_at: chosen.point.armed_at, campaign: None }
+    }
+
+    /// Replaces the campaigns by what follows the strike at a crash point.
+    pub(super) fn follow(&mut self, rng: &mut Rng, chosen: &Chosen) {
+        let (point, time) = (&chosen.point, chosen.point.time + self.reprieve(chosen));
         self.campaigns.clear();
         self.crashes.clear();
         self.fallback = None;
@@ -316,25 +223,18 @@ impl Aims {
         self.is_alone = true;
         if point.aim == Aim::Crash {
             let length = log_uniform(rng, self.duration / CRASH_PARTS.0, self.duration / CRASH_PARTS.1);
-            self.plan_crashes(rng, point.time, point.peer, length);
+            self.plan_crashes(rng, time, point.peer, length);
+        } else if self.may_switch_off && rng.chance(0.7) {
+            return self.plan_switching_off(rng, time, point.peer);
         }
         // A wrong recovery, such as one that leaves a torn record in a log, often shows only at the next.
-        if self.allowed.contains(&Aim::Crash) && (point.aim == Aim::FailedSync || rng.chance(0.4)) {
-            self.plan_blackout(late_in(rng, &(point.time..end)));
+        if point.aim == Aim::FailedSync || rng.chance(0.4) {
+            self.plan_blackout(late_in(rng, &(time..self.end)));
         }
-    }
-
-    fn concerns(&self, campaign: &Campaign, time: u64, peer: u32) -> bool {
-        let is_target = match campaign.aim {
-            Aim::Damage => self.fragile.contains(&peer),
-            Aim::CrashInRecovery(server) => peer == server,
-            _ => self.victims.contains(&peer),
-        };
-        is_target && campaign.is_active(time)
     }
 
     pub(super) fn watched(&self, time: u64, peer: u32) -> SiteSet {
-        let campaigns = self.campaigns.iter().filter(|campaign| self.concerns(campaign, time, peer));
+        let campaigns = self.campaigns.iter().filter(|campaign| campaign.concerns(time, peer));
         campaigns.map(|campaign| campaign.sites).fold(SiteSet::default(), SiteSet::union)
     }
 
@@ -342,38 +242,44 @@ impl Aims {
     pub(super) fn decide(&self, time: u64, peer: u32, site: &str, end: u64) -> Option<Aimed> {
         let rng = &mut Rng::new(hash(&(self.salt, time, peer, site)));
         self.campaigns.iter().enumerate().find_map(|(index, campaign)| {
-            let (visits, last_visit) = campaign.visits.get(&hash(site)).copied().unwrap_or_default();
-            // A plan has no way to name the second visit at one instant.
-            let is_possible = last_visit < time && time + 2 * LEEWAY < end;
-            let is_target = self.concerns(campaign, time, peer) && campaign.sites.contains(site);
-            (is_possible && is_target && rng.chance(campaign.chance(time, visits))).then(|| Aimed {
-                strike: campaign.draw_strike(rng, end - time),
-                armed_at: time.saturating_sub(LEEWAY).max(last_visit + 1).max(campaign.from),
-                campaign: Some((self.salt, index)),
-            })
+            let (strike, armed_at) = campaign.decide(rng, time, peer, site, end)?;
+            Some(Aimed { strike, armed_at, campaign: Some((self.salt, index)) })
         })
     }
 
     /// Counts a visit, and plans the crashes that follow the decision at it.
     pub(super) fn visited(&mut self, time: u64, peer: u32, site: &str, aimed: Option<Aimed>) {
-        for index in 0..self.campaigns.len() {
-            // A visit that only others watch must not change the run.
-            if self.concerns(&self.campaigns[index], time, peer) && self.campaigns[index].sites.contains(site) {
-                let (visits, last_visit) = self.campaigns[index].visits.entry(hash(site)).or_default();
-                *visits += 1;
-                *last_visit = time;
-            }
-        }
-        let Some((_, index)) = aimed.and_then(|it| it.campaign).filter(|(salt, _)| *salt == self.salt) else { return };
+        self.campaigns.iter_mut().for_each(|campaign| campaign.count_visit(time, peer, site));
+        let Some(Aimed { strike, campaign: Some((salt, index)), .. }) = aimed else { return };
+        let Some(campaign) = self.campaigns.get_mut(index).filter(|_| salt == self.salt) else { return };
         self.fallback = None;
-        let campaign = &mut self.campaigns[index];
-        campaign.remaining = campaign.remaining.saturating_sub(1);
-        let length = campaign.length;
+        let power_cut = campaign.count_strike(time, site, strike);
+        let (length, rng) = (campaign.length, &mut Rng::new(hash(&(self.salt, time, peer))));
         match campaign.aim {
-            Aim::Crash => self.plan_crashes(&mut Rng::new(hash(&(self.salt, time, peer))), time, peer, length),
+            Aim::Crash => self.plan_crashes(rng, time, peer, length),
             Aim::CrashInRecovery(_) => self.crashes.push((time + LEEWAY, Injection::REBOOT, peer)),
+            Aim::FailedSync if self.may_switch_off && rng.chance(0.3) => self.plan_switching_off(rng, time, peer),
+            Aim::HungSync if let Some(at) = power_cut => self.plan_uneven_blackout(rng, at),
             _ => {}
         }
+    }
+
+    /// Stops a server gracefully, and then cuts its power. It believes that all is on its disk, and so repairs nothing
+    /// from its log (Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020).
+    fn plan_switching_off(&mut self, rng: &mut Rng, time: u64, peer: u32) {
+        let at = time + log_uniform(rng, self.duration / 1000, self.duration / 20);
+        // The nemesis varies a length by half, and ends it with its window.
+        self.crashes.push((at, Injection { action: Action::Stop, length: 2 * self.duration }, peer));
+        self.crashes.push((self.end - 1, Injection { action: Action::Unplug, length: 1 }, peer));
+    }
+
+    /// Takes all servers down. Mostly one comes back late, so that the others have to do without its data.
+    fn plan_uneven_blackout(&mut self, rng: &mut Rng, time: u64) {
+        let late = rng.choose(&self.victims).copied().filter(|_| self.victims.len() > 1 && rng.chance(0.8));
+        let absence =
+            Injection { action: Action::Crash, length: log_uniform(rng, self.duration / 8, self.duration / 3) };
+        let crash = |&peer| (time, if late == Some(peer) { absence } else { Injection::REBOOT }, peer);
+        self.crashes.extend(self.victims.iter().map(crash));
     }
 
     /// Takes down a host that has just been frozen, and sometimes others, for about this long.

@@ -6,6 +6,8 @@
 //!
 //! Clients may call just after a fault or a recovery, and an episode may begin a [chain](super::chains).
 
+mod schism;
+
 use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
 use rumormill_core::plan::{FaultKind, Nemesis};
@@ -42,6 +44,8 @@ struct Scene {
 /// Chooses the signals at which episodes begin, and the faults of each.
 #[derive(Clone)]
 pub(super) struct Episodes {
+    /// Whether the run has one [`schism`], and no other fault.
+    pub(super) is_schism: bool,
     /// The number of episodes that may still begin.
     remaining: u64,
     /// The earliest time of the next episode.
@@ -106,7 +110,8 @@ impl Episodes {
         let actions: Vec<Action> = actions.copied().collect();
         let [may_delay, may_duplicate, may_skew] =
             [FaultKind::Delay, FaultKind::Duplicate, FaultKind::Clock].map(|it| nemesis.kinds.contains(&it));
-        Self {
+        let episodes = Self {
+            is_schism: false,
             remaining: 1 + rng.below(4),
             earliest,
             eagerness: pick(rng, [0.1, 0.3, 0.6]),
@@ -127,7 +132,8 @@ impl Episodes {
             occurrences: Sparse::default(),
             scheduled: Vec::new(),
             captures: Vec::new(),
-        }
+        };
+        episodes.or_schism()
     }
 
     pub(super) fn due(&self) -> Option<u64> {
@@ -156,7 +162,10 @@ impl Episodes {
         }
         let other = flight.map_or_else(|| self.any_peer(rng), |flight| flight.to);
         let scene = Scene { time, peer, other, kind: flight.map(|flight| flight.kind) };
-        if is_link {
+        if self.is_schism {
+            self.remaining -= 1;
+            self.add_schism(rng, scene);
+        } else if is_link {
             self.add_link(rng, scene);
         } else if rng.chance(self.chaining) && self.chain.begin(rng) {
             self.remaining -= 1;

@@ -14,7 +14,7 @@ use super::clients::Burst;
 use super::episodes::{Episodes, Step};
 use super::ghosts::{GhostCommand, Ghosts};
 use super::schedulers::{draw_scheduler, scheduler_conditions};
-use super::survey::CrashPoint;
+use super::survey::Chosen;
 use super::swarm::{Action, Injection, Reaction, SwarmConfig};
 use super::{Decided, InFlight, RunView, Signal, log_uniform, one};
 
@@ -110,8 +110,7 @@ impl ActiveNemesis {
         }
         // In half of the branches, inject nothing after the initial faults, so the protocol runs on undisturbed.
         if focus.is_some() && self.rng.chance(0.5) || self.aims.is_alone {
-            self.swarm.reactivity = 0.0;
-            self.next_random = self.window.end;
+            self.stop_independent_faults();
         }
         for (at, _) in &mut self.recoveries {
             match self.rng.below(4) {
@@ -138,23 +137,42 @@ impl ActiveNemesis {
         let is_immediate = time > self.window.start || self.rng.chance(0.3);
         let wait = if is_immediate { 0 } else { self.rng.below(nanos(self.nemesis.duration) / 2 + 1) };
         let earliest = time.max(self.window.start) + wait;
-        self.episodes = Some(Episodes::draw(&mut self.rng, &self.nemesis, earliest, self.peers));
+        let episodes = self.episodes.insert(Episodes::draw(&mut self.rng, &self.nemesis, earliest, self.peers));
+        if episodes.is_schism {
+            self.injections.clear();
+        }
         // Sometimes leave out the independent faults, which can mask the effect of an episode.
-        if self.rng.chance(0.3) {
-            (self.swarm.reactivity, self.next_random) = (0.0, self.window.end);
+        if self.rng.chance(0.3) || episodes.is_schism {
+            self.stop_independent_faults();
         }
     }
 
-    /// Lets the strike at a crash point take its course. Other faults would cost time, and could mask its effect.
-    pub(super) fn follow(&mut self, point: &CrashPoint, variant: u64) {
-        self.rng = Rng::new(variant);
-        self.injections.clear();
+    /// Replaces all faults by one partition. It shows whether some group of peers can contradict the present state.
+    pub(super) fn start_schism(&mut self, time: u64) {
+        if !self.is_active(time) || !self.nemesis.kinds.contains(&FaultKind::Partition) {
+            return;
+        }
+        self.stop_independent_faults();
+        let healed = self.resolve(time, 0);
+        let action = if self.peers > 3 { Action::Split } else { Action::Isolate };
+        let target = self.any_peer();
+        self.injections = vec![(healed, Injection { action, length: nanos(self.nemesis.duration) }, target)];
+    }
+
+    fn stop_independent_faults(&mut self) {
         self.swarm.reactivity = 0.0;
         self.next_random = self.window.end;
+    }
+
+    /// Lets the strike at a crash point take its course. Other faults would cost time, and could mask its effect.
+    pub(super) fn follow(&mut self, chosen: &Chosen) {
+        self.rng = Rng::new(chosen.variant);
+        self.injections.clear();
+        self.stop_independent_faults();
         // A power cut would mostly undo the change that has just been made, and so repeat an earlier point.
-        let follows_change = matches!(SiteKind::of(&point.site), Some(SiteKind::Write | SiteKind::Metadata));
+        let follows_change = matches!(SiteKind::of(&chosen.point.site), Some(SiteKind::Write | SiteKind::Metadata));
         self.swarm.preferred_way = Some(self.draw_sudden_way(if follows_change { 0.7 } else { 0.0 }));
-        self.aims.follow(&mut self.rng, point, self.window.end);
+        self.aims.follow(&mut self.rng, chosen);
     }
 
     /// Draws between a kill and a power cut, as far as the nemesis has them.
@@ -252,18 +270,20 @@ impl ActiveNemesis {
                     self.inject(time, action, length, target, run_view, out);
                 }
                 Step::Call(burst) => self.bursts.push(burst),
-                Step::Resolve(spread) => self.resolve(time, spread),
+                Step::Resolve(spread) => _ = self.resolve(time, spread),
             }
         }
     }
 
     /// Brings all recoveries and ghosts forward to within `spread` nanoseconds of `time`, but after a reboot at that time.
-    fn resolve(&mut self, time: u64, spread: u64) {
+    /// Returns the time by which that is over.
+    fn resolve(&mut self, time: u64, spread: u64) -> u64 {
         let time = time + 1;
         for (at, _) in &mut self.recoveries {
             *at = (*at).min(time + 1 + self.rng.below(spread + 1));
         }
         self.ghosts.hasten(&mut self.rng, time, spread);
+        time + 1 + spread
     }
 
     pub(super) fn watches_signals(&self, time: u64) -> bool {
@@ -339,12 +359,21 @@ impl ActiveNemesis {
         let is_victim = self.victims.binary_search(&target).is_ok() && run_view.is_up(target);
         let peers = one(target);
         let (fault, recovery) = match action {
-            Action::Crash | Action::Reboot | Action::CrashSeveral | Action::Kill => {
+            Action::Crash | Action::Reboot | Action::CrashSeveral | Action::Kill | Action::Stop => {
                 let length = if action == Action::Reboot { 1 } else { nanos(length) };
                 let targets = if action == Action::CrashSeveral { self.group(target) } else { vec![target] };
                 let end = (action != Action::Kill).then_some(time + length);
-                return targets.into_iter().for_each(|target| self.crash(time, end, target, run_view, out));
+                for target in targets {
+                    let way = match action {
+                        Action::Stop => FaultKind::Shutdown,
+                        _ => self.swarm.way_down(&self.nemesis.kinds, time, target),
+                    };
+                    self.crash(time, end, target, way, run_view, out);
+                }
+                return;
             }
+            Action::Unplug if !self.down.contains(&target) => return,
+            Action::Unplug => (Fault::Crash { peers }, None),
             Action::Pause | Action::Clock if !is_victim => return,
             Action::Pause => (Fault::Pause { peers: peers.clone() }, Some(Fault::Resume { peers })),
             Action::Clock => {
@@ -393,7 +422,15 @@ impl ActiveNemesis {
     }
 
     /// Takes a peer down until `end`, or permanently for `None`, unless that would exceed the fault model.
-    fn crash(&mut self, time: u64, end: Option<u64>, peer: u32, run_view: &dyn RunView, out: &mut Decided) {
+    fn crash(
+        &mut self,
+        time: u64,
+        end: Option<u64>,
+        peer: u32,
+        way: FaultKind,
+        run_view: &dyn RunView,
+        out: &mut Decided,
+    ) {
         // A restart waits for a graceful stop, which can thus outlast its fault.
         let overdue = || run_view.stopping(&mut self.victims.iter().copied().filter(|it| !self.down.contains(it)));
         let has_room = self.nemesis.down_max.is_none_or(|most| self.down.len() + overdue() < most as usize)
@@ -404,7 +441,7 @@ impl ActiveNemesis {
         }
         self.down.push(peer);
         self.aims.fallback = None;
-        let fault = match self.swarm.way_down(&self.nemesis.kinds, time, peer) {
+        let fault = match way {
             FaultKind::Sigkill => Fault::Kill { peers: one(peer) },
             FaultKind::Shutdown => Fault::Shutdown { peers: one(peer) },
             _ => Fault::Crash { peers: one(peer) },

@@ -2,11 +2,16 @@
 
 use rumormill_core::plan::SiteSet;
 
-use super::aims::LEEWAY;
-use super::survey::Opening;
+use super::campaign::LEEWAY;
+use super::survey::{Chosen, Opening};
 use super::{ActiveNemesis, Aimed, Director};
 
 impl Director {
+    /// Makes the run strike at a crash point, and at those that lead to it.
+    pub(crate) fn strike_at(&mut self, last: &Chosen) {
+        self.chosen = std::iter::successors(Some(last), |it| it.point.after.as_deref()).cloned().collect();
+    }
+
     fn nemeses_at(&self, time: u64) -> impl Iterator<Item = &ActiveNemesis> {
         self.nemeses.iter().filter(move |nemesis| nemesis.is_active(time))
     }
@@ -28,8 +33,10 @@ impl Director {
 
     /// Decides whether one does. [`Director::visited`] must follow, after the activation.
     pub(crate) fn aim_at(&self, time: u64, peer: u32, site: &str) -> Option<Aimed> {
-        match &self.crash_point {
-            Some((point, _)) if point.is_at(time, peer, site) => Some(Aimed::at(point)),
+        match self.chosen.last() {
+            Some(next) if next.point.is_at(time, peer, site) => {
+                Some(self.nemeses[next.point.nemesis].aims.strike_at(next))
+            }
             _ => self.nemeses_at(time).find_map(|nemesis| nemesis.aims.decide(time, peer, site, nemesis.window().end)),
         }
     }
@@ -38,12 +45,14 @@ impl Director {
         for nemesis in self.nemeses.iter_mut().filter(|nemesis| nemesis.is_active(time)) {
             nemesis.aims.visited(time, peer, site, aimed);
         }
-        if let Some((point, variant)) = self.crash_point.take_if(|(point, _)| point.is_at(time, peer, site)) {
-            self.nemeses[point.nemesis].follow(&point, variant);
-            self.survey = None;
-        }
         let openings = self.openings(time, peer).filter_map(|(opening, sites)| sites.contains(site).then_some(opening));
         let openings = Vec::from_iter(openings);
         self.survey.iter_mut().for_each(|survey| survey.add(time, peer, site, &openings));
+        if let Some(chosen) = self.chosen.pop_if(|it| it.point.is_at(time, peer, site)) {
+            self.nemeses[chosen.point.nemesis].follow(&chosen);
+            if let Some(survey) = &mut self.survey {
+                survey.restart(chosen);
+            }
+        }
     }
 }

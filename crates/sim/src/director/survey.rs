@@ -2,14 +2,17 @@
 //!
 //! A run that is the same up to such a visit can then strike exactly there. [The search](crate::search) chooses which.
 
+mod series;
+
 use std::collections::BTreeMap;
 
 use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
 use serde::{Deserialize, Serialize};
 
-use super::aims::{Aim, LEEWAY};
+use super::campaign::{Aim, LEEWAY};
 use crate::peers::Sparse;
+use series::Series;
 
 /// Bounds the memory for a server that names each file anew.
 const SAMPLES_MAX: usize = 4096;
@@ -26,6 +29,16 @@ pub(crate) struct CrashPoint {
     pub(super) armed_at: u64,
     /// The index of the nemesis that may strike.
     pub(super) nemesis: usize,
+    /// The strike that leads to it, if only a branch has come to it.
+    pub(crate) after: Option<Box<Chosen>>,
+}
+
+/// A crash point at which a run strikes.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Chosen {
+    pub(crate) point: CrashPoint,
+    /// The seed of what follows.
+    pub(crate) variant: u64,
 }
 
 impl CrashPoint {
@@ -39,6 +52,14 @@ impl CrashPoint {
 pub(crate) struct Sample {
     pub(crate) point: CrashPoint,
     pub(crate) visits: u64,
+}
+
+/// The crash points that one run offers.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Surveyed {
+    pub(crate) samples: Vec<Sample>,
+    /// Those of one [`series`].
+    pub(crate) series: Vec<CrashPoint>,
 }
 
 /// What a nemesis could do at a visit.
@@ -56,6 +77,8 @@ pub(crate) struct Survey {
     last_sites: BTreeMap<u32, u64>,
     /// The time of the last visit, by a hash of the host and the site.
     last_visits: Sparse<u64>,
+    series: Series,
+    after: Option<Box<Chosen>>,
 }
 
 impl Survey {
@@ -63,12 +86,25 @@ impl Survey {
         if openings.is_empty() || self.samples.len() >= SAMPLES_MAX {
             return;
         }
+        self.series.add_visit(peer, site);
         let context = hash(&(peer, self.last_sites.insert(peer, hash(site))));
         let last_visit = self.last_visits.insert(hash(&(peer, site)), time).unwrap_or(0);
         // A plan has no way to name the second visit at one instant.
         for &Opening { nemesis, aim, since } in openings.iter().filter(|_| last_visit < time) {
             let armed_at = time.saturating_sub(LEEWAY).max(last_visit + 1).max(since);
-            let point = || CrashPoint { aim, site: site.into(), context, time, peer, armed_at, nemesis };
+            let point = || CrashPoint {
+                aim,
+                site: site.into(),
+                context,
+                time,
+                peer,
+                armed_at,
+                nemesis,
+                after: self.after.clone(),
+            };
+            if aim == Aim::FailedSync && self.after.is_none() {
+                self.series.add_sync(point());
+            }
             let key = hash(&(aim, site, context));
             let sample = self.samples.entry(key).or_insert_with(|| Sample { point: point(), visits: 0 });
             sample.visits += 1;
@@ -79,7 +115,28 @@ impl Survey {
         }
     }
 
-    pub(crate) fn into_samples(self) -> Vec<Sample> {
-        self.samples.into_values().collect()
+    /// Begins anew after a strike. A recovery from a rare step has steps of its own, which no seed may ever see.
+    pub(super) fn restart(&mut self, after: Chosen) {
+        self.samples.clear();
+        self.series = Series::default();
+        self.after = Some(after.into());
     }
+
+    pub(crate) fn finish(self) -> Surveyed {
+        Surveyed { samples: self.samples.into_values().collect(), series: self.series.choose() }
+    }
+}
+
+#[test]
+fn a_series_has_the_syncs_of_different_files() {
+    let series_of = |sites: &[&str]| {
+        let mut survey = Survey::default();
+        for (time, site) in (1..).zip(sites) {
+            survey.add(time, 1, site, &[Opening { nemesis: 0, aim: Aim::FailedSync, since: 0 }]);
+        }
+        Vec::from_iter(survey.finish().series.iter().map(|point| point.time))
+    };
+    let (write, sync) = ("after write /host/#", "before fsync /host/#");
+    assert_eq!(series_of(&[write, write, sync, "before fsync /host/log", sync, write, sync]), [3, 5]);
+    assert!(series_of(&[write, sync, write, sync]).is_empty());
 }

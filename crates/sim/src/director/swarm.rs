@@ -15,6 +15,10 @@ pub(super) enum Action {
     /// Crashes the target and a random set of other peers.
     CrashSeveral,
     Kill,
+    /// Stops the target gracefully. Only [aims](super::aims) use this and `Unplug`.
+    Stop,
+    /// Cuts the power of a target that the nemesis has already taken down.
+    Unplug,
     /// Partitions the target from all other peers.
     Isolate,
     /// Partitions the peers into two random groups.

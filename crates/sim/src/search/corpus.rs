@@ -40,8 +40,17 @@ pub(super) struct Reseeding {
     pub(super) seed: u64,
     /// The peer that was activated just before the reseeding. The first new faults favor it.
     pub(super) focus: Option<u32>,
-    /// Whether the nemesis injects episodes of correlated faults from here on.
-    pub(super) has_episodes: bool,
+    pub(super) style: Style,
+}
+
+/// The faults of a nemesis after a reseeding.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Style {
+    Independent,
+    /// Also episodes of correlated faults.
+    Episodes,
+    /// Only one partition, which begins at once.
+    Schism,
 }
 
 struct Cell {

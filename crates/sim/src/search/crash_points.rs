@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use rumormill_core::coverage::hash;
 
-use crate::director::{CrashPoint, Sample};
+use crate::director::{CrashPoint, Sample, Surveyed};
 
 /// Bound the memory for a server that names each file anew.
 const SITES_MAX: usize = 4096;
@@ -16,16 +16,21 @@ const CONTEXTS_MAX: usize = 64;
 /// How many untried points of one context are kept.
 const POINTS_MAX: usize = 4;
 
+/// A context is rare until it has had more visits than this in seeds.
+const RARE_VISITS: u64 = 8;
+
 /// One choice in so many favours the sites of many seeds. Rare ones never run out in a large server.
 const COMMON_EVERY: u64 = 3;
 
 #[derive(Default)]
 pub(super) struct CrashPoints {
-    /// By a hash of the aim and the site.
+    /// By [`key`].
     sites: BTreeMap<u64, Site>,
     /// The tries by [`Site::folder`]. Each temporary file with a random name looks rare, but they share a folder.
     folder_tries: BTreeMap<u64, u64>,
     choices: u64,
+    /// The last series of syncs since the last round, with its seed.
+    series: (u64, Vec<CrashPoint>),
 }
 
 #[derive(Default)]
@@ -59,13 +64,43 @@ impl Counts {
     }
 }
 
+/// A site counts as another one after a strike, or a rare step of a recovery would rank with the commits that share its site.
+fn key(point: &CrashPoint, is_of_branch: bool) -> u64 {
+    hash(&(point.aim, &point.site, is_of_branch))
+}
+
 fn entry_within<T: Default>(map: &mut BTreeMap<u64, T>, key: u64, limit: usize) -> Option<&mut T> {
     if map.len() < limit { Some(map.entry(key).or_default()) } else { map.get_mut(&key) }
 }
 
 impl CrashPoints {
-    pub(super) fn add(&mut self, seed: u64, Sample { point, visits }: Sample) {
-        let Some(site) = entry_within(&mut self.sites, hash(&(point.aim, &point.site)), SITES_MAX) else { return };
+    pub(super) fn add(&mut self, seed: u64, Surveyed { samples, series }: Surveyed) {
+        samples.into_iter().for_each(|sample| self.add_sample(seed, sample));
+        if !series.is_empty() {
+            self.series = (seed, series);
+        }
+    }
+
+    /// Returns up to this many points, and those of a series. Each comes with its seed.
+    pub(super) fn choose_round(&mut self, count: usize) -> Vec<(u64, CrashPoint)> {
+        let mut points = Vec::from_iter(std::iter::from_fn(|| self.choose()).take(count));
+        if count > 0 {
+            let (seed, series) = std::mem::take(&mut self.series);
+            points.extend(series.into_iter().map(|point| (seed, point)));
+        }
+        // A branch can then go on from the snapshots of the one before it.
+        points.sort_by_key(|(seed, point)| (std::cmp::Reverse(*seed), point.time));
+        points
+    }
+
+    fn add_sample(&mut self, seed: u64, Sample { point, visits }: Sample) {
+        let is_of_branch = point.after.is_some();
+        let in_seeds = self.sites.get(&key(&point, false)).and_then(|site| site.contexts.get(&point.context));
+        // A branch adds only what is rare. Seeds come to all else with one fault less.
+        if is_of_branch && in_seeds.is_some_and(|context| context.counts.visits > RARE_VISITS) {
+            return;
+        }
+        let Some(site) = entry_within(&mut self.sites, key(&point, is_of_branch), SITES_MAX) else { return };
         site.counts.visits += visits;
         site.folder = hash(&point.site.rsplit(' ').next().and_then(|path| Some(path.rsplit_once('/')?.0)));
         site.seeds += u64::from(site.last_seed.replace(seed) != Some(seed));
@@ -78,7 +113,7 @@ impl CrashPoints {
     }
 
     /// Returns a point that has not been tried, with its seed.
-    pub(super) fn choose(&mut self) -> Option<(u64, CrashPoint)> {
+    fn choose(&mut self) -> Option<(u64, CrashPoint)> {
         self.choices += 1;
         let sites = self.sites.values_mut().filter(|site| site.contexts.values().any(|it| !it.points.is_empty()));
         let site = if self.choices.is_multiple_of(COMMON_EVERY) {

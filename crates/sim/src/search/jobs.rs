@@ -10,14 +10,14 @@ use rumormill_core::property::Violation;
 use rumormill_core::{Duration, Instant, Outcome, Rng};
 use serde::{Deserialize, Serialize};
 
-use super::corpus::{Path, Reseeding};
+use super::corpus::{Path, Reseeding, Style};
 use super::evidence::{Witnessed, totals_of};
 use super::liveness::without_faults;
 use super::part::Failed;
 use super::subject::{Purpose, advance, advance_within, guarded, reason};
 use super::{Case, Fork, Search};
 use crate::determinism::RERUN_EVERY;
-use crate::director::{CrashPoint, Sample, Survey, log_uniform};
+use crate::director::{Chosen, Survey, Surveyed, log_uniform};
 use crate::machine::{CheckedEngine, Control};
 use crate::shard::coverage::Hit;
 use crate::shard::guards::{EVENT_LIMIT, NO_STORM};
@@ -44,11 +44,10 @@ pub(super) enum Job {
         variant: u64,
         events_max: u64,
     },
-    /// Runs a seed up to one of its crash points, and strikes there. What follows is drawn from `variant`.
+    /// Runs a seed up to one of its crash points, and strikes there.
     Strike {
         seed: u64,
-        point: CrashPoint,
-        variant: u64,
+        chosen: Chosen,
         events_max: u64,
     },
     /// Runs several branches from one point of a run, with a total budget of about `events` events.
@@ -75,8 +74,8 @@ pub(super) struct JobOutput {
     pub(super) witnessed: Witnessed,
     /// Each run's path, coverage and fault window.
     pub(super) runs: Vec<(Path, Vec<Hit>, Range<u64>)>,
-    /// The crash points of a seed's own run, each with that seed.
-    pub(super) crash_points: Vec<(u64, Sample)>,
+    /// The crash points of the run, with its seed.
+    pub(super) crash_points: Option<(u64, Surveyed)>,
     pub(super) failure: Option<Failed>,
     /// The outcome to report as the seed's.
     pub(super) outcome: Option<Outcome>,
@@ -155,9 +154,7 @@ impl Worker<'_> {
             &Job::Seed(seed) => self.run_seed(seed, &mut output),
             &Job::Audit(seed) => self.audit(seed, &mut output),
             &Job::Episodes { seed, variant, events_max } => self.run_episodes(seed, variant, events_max, &mut output),
-            Job::Strike { seed, point, variant, events_max } => {
-                self.strike(*seed, point, *variant, *events_max, &mut output)
-            }
+            Job::Strike { seed, chosen, events_max } => self.strike(*seed, chosen, *events_max, &mut output),
             Job::Branches { path, point, rng, events } => self.branch(path, point, rng.clone(), *events, &mut output),
         });
         if let Err(text) = result {
@@ -171,8 +168,7 @@ impl Worker<'_> {
         let settings = self.search.settings_of(seed);
         let Some((mut run, window)) = self.run_counted(&settings, output)? else { return Ok(()) };
         output.runs.push((Path { seed, peers: settings.peers, reseedings: Vec::new() }, take_hits(&mut run), window));
-        let survey = run.shards[0].director.as_mut().and_then(|director| director.survey.take());
-        output.crash_points.extend(survey.into_iter().flat_map(Survey::into_samples).map(|sample| (seed, sample)));
+        output.crash_points = take_crash_points(&mut run);
         Ok(())
     }
 
@@ -189,25 +185,21 @@ impl Worker<'_> {
         run
     }
 
-    fn strike(
-        &self,
-        seed: u64,
-        point: &CrashPoint,
-        variant: u64,
-        events_max: u64,
-        output: &mut JobOutput,
-    ) -> Result<(), String> {
+    fn strike(&self, seed: u64, chosen: &Chosen, events_max: u64, output: &mut JobOutput) -> Result<(), String> {
         let mut run = self.start(&self.search.settings_of(seed))?;
         run.shards[0].event_limit = events_max;
-        run.shards[0].direct(|director, _| director.crash_point = Some((point.clone(), variant)));
+        run.shards[0].direct(|director, _| director.strike_at(chosen));
         let reached = self.advance_branch(&mut run, Instant::MAX, output);
         output.totals.events = run.events();
         let Some(()) = reached else { return Ok(()) };
         output.witnessed.add(&*run);
+        let first = chosen.point.after.as_deref().unwrap_or(chosen);
         match run.scheduler.ended {
             Some(Outcome::Completed) => output.totals.branches = 1,
-            _ => output.failure = Some(Failed::of(&run, Some(Duration::from_nanos(point.time)))),
+            _ => output.failure = Some(Failed::of(&run, Some(Duration::from_nanos(first.point.time)))),
         }
+        // A branch has at most two strikes.
+        output.crash_points = take_crash_points(&mut run).filter(|_| chosen.point.after.is_none());
         Ok(())
     }
 
@@ -260,7 +252,7 @@ impl Worker<'_> {
         let settings = self.search.settings_of(seed);
         let mut run = self.start(&settings)?;
         let window = fault_window(&run);
-        let reseeding = Reseeding { time: 0, seed: variant, focus: None, has_episodes: true };
+        let reseeding = Reseeding { time: 0, seed: variant, focus: None, style: Style::Episodes };
         let Some(()) = advance(&mut run, Instant::ZERO, &mut |_| {}, self.is_over) else { return Ok(()) };
         reseed(&mut run, &reseeding);
         // Invariants seldom fail long after the faults, so most of these runs leave out the settling period.
@@ -373,14 +365,19 @@ impl Worker<'_> {
             time: point.time,
             seed: rng.next_u64(),
             focus: Some(point.peer),
-            has_episodes: !has_states && rng.chance(0.3),
+            style: match has_states {
+                true if rng.chance(0.15) => Style::Schism,
+                false if rng.chance(0.3) => Style::Episodes,
+                _ => Style::Independent,
+            },
         };
         reseed(run, &reseeding);
         // Abstract states reward each step towards a bug. Other coverage is coarser, so a branch must go further.
-        let (shortest, longest) = match (has_states, reseeding.has_episodes) {
-            (true, _) => (duration / 200, duration / 6),
-            (false, false) => (duration / 200, duration / 2),
-            (false, true) => (duration / 6, duration),
+        let (shortest, longest) = match reseeding.style {
+            Style::Independent if has_states => (duration / 200, duration / 6),
+            Style::Independent => (duration / 200, duration / 2),
+            Style::Schism => (duration / 8, duration / 4),
+            Style::Episodes => (duration / 6, duration),
         };
         let horizon = point.time + log_uniform(rng, shortest, longest);
         self.advance_branch(run, Instant::from_nanos(horizon), output)?;
@@ -413,8 +410,10 @@ impl Worker<'_> {
 pub(super) fn reseed(run: &mut CheckedEngine, reseeding: &Reseeding) {
     run.shards[0].direct(|director, _| {
         director.reseed(reseeding.seed, reseeding.time + 1, reseeding.focus);
-        if reseeding.has_episodes {
-            director.start_episodes(reseeding.time + 1);
+        match reseeding.style {
+            Style::Independent => {}
+            Style::Episodes => director.start_episodes(reseeding.time + 1),
+            Style::Schism => director.start_schism(reseeding.time + 1),
         }
     });
 }
@@ -438,6 +437,10 @@ pub(super) fn has_servers(run: &CheckedEngine) -> bool {
 
 fn fault_window(run: &CheckedEngine) -> Range<u64> {
     run.shards[0].director.as_ref().and_then(|director| director.fault_window()).unwrap_or_default()
+}
+
+fn take_crash_points(run: &mut CheckedEngine) -> Option<(u64, Surveyed)> {
+    Some((run.settings.seed, run.shards[0].director.as_mut()?.survey.take()?.finish()))
 }
 
 /// Returns what a run has covered since the last call.

@@ -10,6 +10,8 @@ use super::corpus::Corpus;
 use super::crash_points::CrashPoints;
 use super::jobs::{Job, JobOutput, branch_events_max, has_servers};
 use super::subject::{Purpose, guarded};
+use crate::Settings;
+use crate::director::Chosen;
 
 /// The number of seeds, and of branch points, per round of a search that is guided by abstract states.
 const SEEDS_PER_ROUND: u64 = 8;
@@ -38,10 +40,12 @@ impl Guidance {
         if !search.is_guided || search.tries_all_seeds {
             return Ok(Self::None);
         }
-        let (subject, settings) = (&search.subject, search.settings_of(*search.seeds.start()));
-        Ok(if !settings.plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Nemesis(_))) {
-            Self::None
-        } else if subject.has_abstract_states() {
+        // A parameter that differs between seeds may decide whether there is a nemesis.
+        let mut first = search.seeds.clone().take(SEEDS_PER_ROUND as usize).map(|seed| search.settings_of(seed));
+        let has_nemesis = |it: &Settings| it.plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Nemesis(_)));
+        let Some(settings) = first.find(has_nemesis) else { return Ok(Self::None) };
+        let subject = &search.subject;
+        Ok(if subject.has_abstract_states() {
             Self::AbstractStates
         } else if subject.reuses_work() && has_servers(&*subject.start(&settings, Purpose::Search)?) {
             Self::Servers
@@ -112,8 +116,9 @@ impl Planner {
         let strikes = if passed >= SEEDS_PER_ROUND { round.len() } else { 0 };
 
         let mut jobs = Vec::new();
-        for (seed, point) in std::iter::from_fn(|| self.crash_points.choose()).take(strikes) {
-            jobs.push(Job::Strike { seed, point, variant: self.variants.next_u64(), events_max });
+        for (seed, point) in self.crash_points.choose_round(strikes) {
+            let chosen = Chosen { point, variant: self.variants.next_u64() };
+            jobs.push(Job::Strike { seed, chosen, events_max });
         }
         for &(_, peers) in round.iter().cycle().take(points) {
             if let Some((path, point)) = self.corpus.choose(peers, &mut self.rng) {
@@ -135,8 +140,8 @@ impl Planner {
         for (path, hits, window) in output.runs.drain(..) {
             self.corpus.add(&path.into(), &hits, &window, &mut self.rng);
         }
-        for (seed, sample) in output.crash_points.drain(..) {
-            self.crash_points.add(seed, sample);
+        if let Some((seed, surveyed)) = output.crash_points.take() {
+            self.crash_points.add(seed, surveyed);
         }
     }
 }

@@ -14,7 +14,7 @@ use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Latency, Neme
 use rumormill_core::{Instant, Outcome, Value};
 
 use super::assertions::failed_assertion;
-use super::corpus::Reseeding;
+use super::corpus::{Reseeding, Style};
 use super::jobs::reseed;
 use super::liveness::{is_liveness_failure, without_faults};
 use super::part::panic_location;
@@ -88,7 +88,7 @@ pub(super) fn confirm(
             reason: reason(&run),
             active,
             needs_liveness: false,
-            has_episodes: branched_at == Some(Duration::ZERO),
+            style: if branched_at == Some(Duration::ZERO) { Style::Episodes } else { Style::Independent },
             tries: 0,
             events: 0,
             budget: subject.shrink_budget / 4 * 3,
@@ -167,8 +167,8 @@ struct Shrinker<'a> {
     adaptive: Settings,
     best: Settings,
     report: Report,
-    /// Whether the original run began with episodes of correlated faults. If so, new random faults have them too.
-    has_episodes: bool,
+    /// That of new random faults. They have episodes if the original run began with some.
+    style: Style,
     /// A description of the best run's failure.
     reason: String,
     /// The faults from which the original run does not recover.
@@ -321,8 +321,7 @@ impl Shrinker<'_> {
                 restrict(&mut smaller);
                 let (events, tries) = (self.events + events, self.tries + SHRINK_TRIES_MAX / 20);
                 while self.events < events && self.tries < tries {
-                    let reseeding =
-                        Reseeding { time: 0, seed: self.tries.into(), focus: None, has_episodes: self.has_episodes };
+                    let reseeding = Reseeding { time: 0, seed: self.tries.into(), focus: None, style: self.style };
                     let Some(run) = self.run(&smaller, Instant::MAX, |run| reseed(run, &reseeding)) else { break };
                     if self.fails(&run.report()) {
                         if !self.attempt(Settings { plan: run.concrete_plan(), ..smaller.clone() }) {
@@ -344,8 +343,7 @@ impl Shrinker<'_> {
         let settings = self.adaptive.clone();
         let is_late = |it: &Self| it.horizon() < Instant::MAX && it.report.events > SHORT_RUN;
         while settings.plan.is_adaptive() && is_late(self) && self.events < budget && self.tries < tries {
-            let reseeding =
-                Reseeding { time: 0, seed: self.tries.into(), focus: None, has_episodes: self.has_episodes };
+            let reseeding = Reseeding { time: 0, seed: self.tries.into(), focus: None, style: self.style };
             let until = Instant::ZERO + self.report.virtual_time / 4 * 3;
             let Some(run) = self.run(&settings, until, |run| reseed(run, &reseeding)) else { break };
             if self.fails(&run.report()) {

@@ -101,6 +101,12 @@ fn guided_search_finds_a_bug_that_random_search_misses() {
 }
 
 #[test]
+fn a_search_is_guided_although_its_first_seed_has_no_nemesis() {
+    let sometimes_calm = |seed| if seed == 1 { Settings::new(seed, 5) } else { settings(seed) };
+    assert!(Search::new::<Ladder<99>>(1..=8, sometimes_calm).run().summary.branches > 0);
+}
+
+#[test]
 fn counterexample_is_independent_of_thread_count() {
     let json = found(&Search::new::<Ladder<3>>(1..=1000, settings).threads(1)).json;
     assert_eq!(found(&Search::new::<Ladder<3>>(1..=1000, settings).threads(3)).json, json);

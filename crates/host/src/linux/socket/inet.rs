@@ -165,6 +165,7 @@ impl Family for Inet {
     }
 
     fn send(&self, cx: &mut Context<'_>, file: File, message: Outgoing<'_>) -> Result<usize> {
+        cx.visit_send_start(self.id)?;
         cx.kernel.network.tuning(self.id)?.expects_more = message.flags.contains(MessageFlags::MSG_MORE);
         if self.is_stream {
             return match cx.kernel.network.send(self.id, message.data, None) {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rumormill_core::assertions::ASSERTIONS;
 use rumormill_core::coverage::{Coverage, Probe, hash};
-use rumormill_core::plan::template_of;
+use rumormill_core::plan::{Tactic, template_of};
 
 use super::Supervised;
 use crate::supervised::Programs;
@@ -54,11 +54,12 @@ impl Programs {
     /// Returns what guides a search of servers.
     #[must_use]
     pub fn coverage(&self) -> Vec<Coverage<Supervised>> {
-        let items = [
-            item("log templates", |it| &it.lines),
-            item("pairs of file changes", |it| &it.changes),
-            item(ASSERTIONS, |it| &it.reported),
+        let Some(hazards) = self.hazards else { return Vec::new() };
+        let signals = [
+            (Tactic::LogTemplates, item("log templates", |it| &it.lines)),
+            (Tactic::FileChanges, item("pairs of file changes", |it| &it.changes)),
         ];
-        items.into_iter().filter(|_| self.hazards.is_some()).collect()
+        let signals = signals.into_iter().filter(|(tactic, _)| !hazards.without.contains(*tactic));
+        signals.map(|(_, item)| item).chain([item(ASSERTIONS, |it| &it.reported)]).collect()
     }
 }

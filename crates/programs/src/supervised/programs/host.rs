@@ -184,7 +184,7 @@ impl Programs {
             copies: declared.copies.clone(),
             system_files,
             disk_bytes: declared.disk_bytes()?,
-            has_disk_errors: self.hazards.is_some_and(|hazards| hazards.disk_errors),
+            has_disk_errors: self.has_disk_errors,
             is_root: declared.container.is_some() || declared.user()? == accounts::ROOT,
             is_client: declared.client,
             has_jitter: self.code.is_some(),

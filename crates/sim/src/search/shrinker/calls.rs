@@ -4,7 +4,7 @@
 use rumormill_core::plan::{Clients, Fault, FinalReads, Peers};
 use rumormill_core::{Instant, Outcome};
 
-use super::super::corpus::Reseeding;
+use super::super::corpus::{Reseeding, Style};
 use super::super::jobs::reseed;
 use super::super::liveness::without_faults;
 use super::{Shrinker, restrict};
@@ -51,7 +51,7 @@ impl Shrinker<'_> {
 
     /// Runs an adaptive plan with new random numbers, and accepts the run if it fails.
     pub(super) fn retry(&mut self, adaptive: &Settings) -> bool {
-        let reseeding = Reseeding { time: 0, seed: self.tries.into(), focus: None, has_episodes: false };
+        let reseeding = Reseeding { time: 0, seed: self.tries.into(), focus: None, style: Style::Independent };
         let run = self.run(adaptive, Instant::MAX, |run| reseed(run, &reseeding));
         let plan = run.filter(|run| self.fails(&run.report())).map(|run| run.concrete_plan());
         plan.is_some_and(|plan| self.attempt(Settings { plan, ..adaptive.clone() }))
