@@ -50,9 +50,14 @@ def changes_in(history: History) -> History:
 def sightings(history: History) -> Iterator[tuple[str, object, History]]:
     """What each read saw of a key at one server, with the earlier changes that may concern that key."""
     changes = changes_in(history)
+    slots = {it.result["key"]: it.value["slot"] for it in changes if it.ok}
+
+    def may_concern(change: Any, key: str) -> bool:
+        return bool(change.result["key"] == key) if change.ok else slots.get(key) in (None, change.value["slot"])
+
     for read in (it for it in history if it.f in ("read", "read_all") and it.ok):
         for key, server, content in read.result:
-            earlier = [it for it in changes if it.start < read.end and (not it.ok or it.result["key"] == key)]
+            earlier = [it for it in changes if it.start < read.end and may_concern(it, key)]
             yield f"#{read.id} finds {content or 'nothing'} in {key} at {server}", content, earlier
 
 
