@@ -74,7 +74,7 @@ fn an_acknowledgement_before_fsync_is_caught() {
 #[test]
 fn a_rename_without_fsync_of_the_directory_is_caught() {
     let loss = "at counter, the power cut lost: rename /count.new to /count (done at ";
-    fails(&["handed out twice", loss, "no sync of the directory"], |cluster| {
+    fails(&["handed out twice", loss, "no later sync of the directory"], |cluster| {
         counter(cluster, Mistake::ForgetsTheDirectory);
     });
 }

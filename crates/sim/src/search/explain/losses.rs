@@ -24,8 +24,6 @@ pub(super) struct Loss {
     /// The path to which the file was renamed after the change.
     pub renamed: Option<String>,
     pub is_torn: bool,
-    /// Whether the machine had begun a later sync, of any file, which the power cut interrupted.
-    pub was_syncing: bool,
 }
 
 impl Loss {
@@ -55,8 +53,6 @@ struct Record {
 #[derive(Default)]
 pub(super) struct Losses {
     records: BTreeMap<u32, VecDeque<Record>>,
-    /// For each peer, whether its last power cut interrupted a sync.
-    was_syncing: BTreeMap<u32, bool>,
     /// The losses of each boot, with the latest change first.
     pub all: VecDeque<Loss>,
 }
@@ -84,19 +80,9 @@ impl Losses {
     /// Finds the records that a starting peer's disk has dropped. A disk writes in order, so they are the last.
     pub fn start(&mut self, time: u64, peer: u32, is_stored: &dyn Fn(&[u8]) -> bool) {
         let records = self.records.entry(peer).or_default();
-        let mut was_syncing = false;
         while let Some(record) = records.pop_back_if(|record| !is_stored(record.key.as_bytes())) {
             let change = change_of(&record.key).unwrap_or_default().to_string();
-            was_syncing |= change.starts_with("fsync ") || change.starts_with("sync");
-            let loss = Loss {
-                peer,
-                booted: time,
-                change,
-                written: Some(record.time),
-                renamed: None,
-                is_torn: false,
-                was_syncing,
-            };
+            let loss = Loss { peer, booted: time, change, written: Some(record.time), renamed: None, is_torn: false };
             // Nobody has seen the effect of an awaited record, and records of other kinds lose no data.
             let is_of_contents =
                 ["write ", "resize ", "allocate ", "punch "].iter().any(|it| loss.change.starts_with(it));
@@ -104,13 +90,11 @@ impl Losses {
                 push(&mut self.all, loss);
             }
         }
-        self.was_syncing.insert(peer, was_syncing);
     }
 
     /// Takes the notes and the records of an activation.
     pub fn add(&mut self, time: u64, peer: u32, effects: &[Effect<Dynamic>]) {
         let records = self.records.entry(peer).or_default();
-        let was_syncing = self.was_syncing.get(&peer) == Some(&true);
         // Of equal changes, a power cut loses the latest. So the notes are matched from the end.
         let mut end = records.len();
         let mut renames: BTreeMap<&str, &str> = BTreeMap::new();
@@ -122,8 +106,7 @@ impl Losses {
             renames.extend(passed.filter_map(|it| change_of(&it.key)?.strip_prefix("rename ")?.split_once(" to ")));
             end = index.unwrap_or(end);
             let written = index.map(|index| records[index].time);
-            let mut loss =
-                Loss { peer, booted: time, change: change.into(), written, renamed: None, is_torn, was_syncing };
+            let mut loss = Loss { peer, booted: time, change: change.into(), written, renamed: None, is_torn };
             loss.renamed = renames.get(loss.path()).map(ToString::to_string);
             push(&mut self.all, loss);
         }

@@ -191,7 +191,9 @@ impl Story<'_> {
         })
     }
 
-    /// Tells one loss for each of a few files. It prefers what was written during a cited operation, then files that
+    /// Tells a few losses, or of many one for each of a few files.
+    ///
+    /// It prefers what was written during a cited operation, then files that
     /// the violation or unusual output names, then changes of contents or names over creations, and then the latest.
     fn add_losses(&mut self) {
         let all = self.run.journal.describer.iter().flat_map(|it| &it.losses.all);
@@ -209,7 +211,8 @@ impl Story<'_> {
         // With such a lead, the losses of earlier power cuts would only distract.
         let lead = losses.iter().filter(|loss| self.operation_of(loss).is_some()).filter_map(|loss| loss.written).min();
         losses.retain(|loss| Some(loss.booted) >= lead);
-        losses.retain(|loss| files.len() < FILES_MAX && files.insert((loss.peer, loss.last_path())));
+        let are_few = losses.len() <= FILES_MAX;
+        losses.retain(|loss| are_few || files.len() < FILES_MAX && files.insert((loss.peer, loss.last_path())));
         self.omit(count - losses.len(), "lost file change");
         for loss in losses {
             self.involved.insert(loss.peer);
@@ -222,10 +225,9 @@ impl Story<'_> {
         let during = self.operation_of(loss).map(|id| format!(", during #{id}")).unwrap_or_default();
         let when = loss.written.map(|time| format!("done at {}{during}; ", seconds(time))).unwrap_or_default();
         let object = if loss.is_of_directory() { "the directory" } else { "it" };
-        let sync = if loss.was_syncing { "had finished" } else { "followed" };
         let renamed = loss.renamed.as_ref().map(|path| format!(", later renamed to {path}")).unwrap_or_default();
         format!(
-            "at {}, the power cut {verb}: {}{renamed} ({when}no sync of {object} {sync})",
+            "at {}, the power cut {verb}: {}{renamed} ({when}no later sync of {object} had finished)",
             self.name(loss.peer),
             loss.change
         )
