@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
-use rumormill_core::plan::SiteKind::BeforeSync;
+use rumormill_core::plan::SiteKind::{BeforeSync, Metadata};
 use rumormill_core::plan::{FaultKind, Hazards, Nemesis, SiteSet, Strike, Tactic};
 use rumormill_core::time::nanos;
 
 use super::campaign::{Aim, CRASH_PARTS, Campaign, FREEZE_FOR_CRASH, LASTING, LEEWAY, MILLISECOND, draw_around};
-use super::log_uniform;
-use super::outage::Outage;
+use super::outage::{Outage, draw_absence};
 use super::survey::Chosen;
 use super::swarm::{Action, Injection};
+use super::{log_uniform, pick};
 
 /// The decision to strike at a visit.
 #[derive(Clone, Copy)]
@@ -32,8 +32,8 @@ pub(super) struct Aims {
     campaigns: Vec<Campaign>,
     /// Whether the run has no other faults, which cost time and can mask these.
     pub(super) is_alone: bool,
-    /// The crashes that the nemesis has yet to take, with their times and targets.
-    crashes: Vec<(u64, Injection, u32)>,
+    /// The faults that the nemesis has yet to take, with their times and targets.
+    planned: Vec<(u64, Injection, u32)>,
     /// When all servers crash, unless some fault has happened by then. A campaign's sites may never be visited.
     pub(super) fallback: Option<u64>,
     /// The aims at which a search may choose crash points.
@@ -123,6 +123,11 @@ impl Aims {
         let allowed = targets.aims(&nemesis.kinds);
         let count = if window.is_empty() { 0 } else { [0, 1, 1, 1, 2, 2, 3][rng.below(7) as usize] };
         let mut chosen: Vec<Aim> = (0..count).filter_map(|_| rng.choose(&allowed).copied()).collect();
+        // Stalls hide no other fault, so they also come on top.
+        let extra = pick(rng, [Aim::StallAtCall, Aim::StallAtFunction]);
+        if count > 0 && allowed.contains(&extra) && rng.chance(0.3) {
+            chosen.push(extra);
+        }
         let may_crash = may_crash(&nemesis.kinds);
         // Most files are opened and read only at a start.
         if may_crash && chosen.contains(&Aim::Damage) {
@@ -131,14 +136,13 @@ impl Aims {
         chosen.sort();
         chosen.dedup();
         let duration = nanos(nemesis.duration);
-        let surveyed = [(Aim::Crash, may_crash), (Aim::FailedSync, allowed.contains(&Aim::FailedSync))];
-        let surveyed = surveyed.into_iter().filter(|(_, is_allowed)| *is_allowed && targets.uses(Tactic::CrashPoints));
+        let is_surveyed = may_crash && targets.uses(Tactic::CrashPoints);
         let mut aims = Self {
             campaigns: chosen.iter().map(|aim| targets.draw_campaign(rng, *aim, &window, duration)).collect(),
             is_alone: !chosen.is_empty() && rng.chance(0.6),
-            crashes: Vec::new(),
+            planned: Vec::new(),
             fallback: None,
-            surveyed: surveyed.map(|(aim, _)| aim).collect(),
+            surveyed: if is_surveyed { [&[Aim::Crash], &allowed[..]].concat() } else { Vec::new() },
             may_stall: nemesis.kinds.contains(&FaultKind::Pause),
             may_switch_off: [FaultKind::Shutdown, FaultKind::PowerCut]
                 .iter()
@@ -159,36 +163,38 @@ impl Aims {
             && targets.uses(Tactic::Outage)
             && let Some(outage) = Outage::draw(seed, &targets.victims, &window)
         {
-            aims.crashes.extend(outage.crashes);
+            aims.planned.extend(outage.crashes);
             if outage.crashes_in_recovery {
                 let recovery = outage.from..window.end;
                 let aim = Aim::CrashInRecovery(outage.server);
                 aims.campaigns.push(targets.draw_campaign(rng, aim, &recovery, duration));
             }
+        } else if targets.uses(Tactic::Outage) {
+            aims.planned.extend(draw_absence(seed, &nemesis.kinds, &targets.victims, &window));
         }
         aims
     }
 
     pub(super) fn due(&self) -> Option<u64> {
-        self.crashes.iter().map(|(at, ..)| *at).chain(self.fallback).min()
+        self.planned.iter().map(|(at, ..)| *at).chain(self.fallback).min()
     }
 
-    /// Returns the crashes that are due, with their targets.
-    pub(super) fn take_crashes(&mut self, time: u64) -> Vec<(Injection, u32)> {
+    /// Returns the faults that are due, with their targets.
+    pub(super) fn take_planned(&mut self, time: u64) -> Vec<(Injection, u32)> {
         if self.fallback.take_if(|at| *at <= time).is_some() {
             self.plan_blackout(time);
         }
-        self.crashes.extract_if(.., |(at, ..)| *at <= time).map(|(_, injection, target)| (injection, target)).collect()
+        self.planned.extract_if(.., |(at, ..)| *at <= time).map(|(_, injection, target)| (injection, target)).collect()
     }
 
     /// What has gone wrong on a disk shows only once no host has it in memory.
     fn plan_blackout(&mut self, time: u64) {
-        self.crashes.extend(self.victims.iter().map(|peer| (time, Injection::REBOOT, *peer)));
+        self.planned.extend(self.victims.iter().map(|peer| (time, Injection::REBOOT, *peer)));
     }
 
     /// Returns the aims of a host's crash points, each with its sites.
     pub(super) fn surveyed(&self, peer: u32) -> impl Iterator<Item = (Aim, SiteSet)> {
-        let aims = [(Aim::Crash, LASTING[0]), (Aim::FailedSync, &[BeforeSync])];
+        let aims = [(Aim::Crash, LASTING[0]), (Aim::FailedSync, &[BeforeSync]), (Aim::FullDisk, &[Metadata])];
         let allowed =
             aims.into_iter().filter(move |(aim, _)| self.surveyed.contains(aim) && self.victims.contains(&peer));
         allowed.map(|(aim, kinds)| (aim, SiteSet::new(kinds, u64::MAX)))
@@ -207,6 +213,8 @@ impl Aims {
     pub(super) fn strike_at(&self, chosen: &Chosen) -> Aimed {
         let strike = match self.reprieve(chosen) {
             _ if chosen.point.aim == Aim::FailedSync => Strike::Fail,
+            // The disk has space again before the nemesis ends, since a crash point is at least this far from that.
+            _ if chosen.point.aim == Aim::FullDisk => Strike::FillDisk(Duration::from_nanos(2 * LEEWAY)),
             0 => FREEZE_FOR_CRASH,
             reprieve => Strike::Stall(Duration::from_nanos(reprieve + 2 * LEEWAY)),
         };
@@ -217,14 +225,17 @@ impl Aims {
     pub(super) fn follow(&mut self, rng: &mut Rng, chosen: &Chosen) {
         let (point, time) = (&chosen.point, chosen.point.time + self.reprieve(chosen));
         self.campaigns.clear();
-        self.crashes.clear();
+        self.planned.clear();
         self.fallback = None;
         self.salt = rng.next_u64();
         self.is_alone = true;
         if point.aim == Aim::Crash {
             let length = log_uniform(rng, self.duration / CRASH_PARTS.0, self.duration / CRASH_PARTS.1);
             self.plan_crashes(rng, time, point.peer, length);
-        } else if self.may_switch_off && rng.chance(0.7) {
+        } else if point.aim == Aim::FullDisk {
+            // The next snapshot or compaction may replace the incomplete file.
+            return self.plan_blackout(time + log_uniform(rng, LEEWAY, self.end - time - 1));
+        } else if self.may_switch_off && rng.chance(0.5) {
             return self.plan_switching_off(rng, time, point.peer);
         }
         // A wrong recovery, such as one that leaves a torn record in a log, often shows only at the next.
@@ -257,7 +268,7 @@ impl Aims {
         let (length, rng) = (campaign.length, &mut Rng::new(hash(&(self.salt, time, peer))));
         match campaign.aim {
             Aim::Crash => self.plan_crashes(rng, time, peer, length),
-            Aim::CrashInRecovery(_) => self.crashes.push((time + LEEWAY, Injection::REBOOT, peer)),
+            Aim::CrashInRecovery(_) => self.planned.push((time + LEEWAY, Injection::REBOOT, peer)),
             Aim::FailedSync if self.may_switch_off && rng.chance(0.3) => self.plan_switching_off(rng, time, peer),
             Aim::HungSync if let Some(at) = power_cut => self.plan_uneven_blackout(rng, at),
             _ => {}
@@ -269,8 +280,8 @@ impl Aims {
     fn plan_switching_off(&mut self, rng: &mut Rng, time: u64, peer: u32) {
         let at = time + log_uniform(rng, self.duration / 1000, self.duration / 20);
         // The nemesis varies a length by half, and ends it with its window.
-        self.crashes.push((at, Injection { action: Action::Stop, length: 2 * self.duration }, peer));
-        self.crashes.push((self.end - 1, Injection { action: Action::Unplug, length: 1 }, peer));
+        self.planned.push((at, Injection { action: Action::Stop, length: 2 * self.duration }, peer));
+        self.planned.push((self.end - 1, Injection { action: Action::Unplug, length: 1 }, peer));
     }
 
     /// Takes all servers down. Mostly one comes back late, so that the others have to do without its data.
@@ -279,7 +290,7 @@ impl Aims {
         let absence =
             Injection { action: Action::Crash, length: log_uniform(rng, self.duration / 8, self.duration / 3) };
         let crash = |&peer| (time, if late == Some(peer) { absence } else { Injection::REBOOT }, peer);
-        self.crashes.extend(self.victims.iter().map(crash));
+        self.planned.extend(self.victims.iter().map(crash));
     }
 
     /// Takes down a host that has just been frozen, and sometimes others, for about this long.
@@ -289,7 +300,7 @@ impl Aims {
             if victim == peer || rng.chance(share_of_others) {
                 let action = if rng.chance(0.4) { Action::Reboot } else { Action::Crash };
                 let at = time + if victim == peer { LEEWAY } else { 1 };
-                self.crashes.push((at, Injection { action, length: draw_around(rng, length) }, victim));
+                self.planned.push((at, Injection { action, length: draw_around(rng, length) }, victim));
             }
         }
     }

@@ -131,11 +131,11 @@ impl Campaign {
             Aim::CrashInRecovery(_) => (&[BeforeSync, AfterSync, Write, Metadata], (4, 8), (1, 1)),
         };
         let groups = match kinds {
-            [Call] => {
-                let count = log_uniform(rng, 4, 64);
-                some_groups(rng, count)
-            }
-            [Function] => some_groups(rng, 3),
+            // With all groups, a large program's busiest code gets the stalls. With few, a small one gets hardly any.
+            [Call] if rng.chance(0.5) => some_groups(rng, 16),
+            [Function] if rng.chance(0.6) => some_groups(rng, 3),
+            // A failure at one site may be fatal, and the recovery would repair what one at another site has done.
+            _ if aim == Aim::FailedSync && rng.chance(0.6) => rng.next_u64(),
             _ => u64::MAX,
         };
         // Early crashes would keep a server from ever getting to its later work, and functions are watched only briefly.

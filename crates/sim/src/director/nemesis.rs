@@ -244,7 +244,7 @@ impl ActiveNemesis {
             }
             out.push((time, fault));
         }
-        for (injection, target) in self.aims.take_crashes(time) {
+        for (injection, target) in self.aims.take_planned(time) {
             let length = self.length(time, injection);
             self.inject(time, injection.action, length, target, run_view, out);
         }

@@ -1,4 +1,4 @@
-//! Draws an *outage*: one server of a cluster is down for about half of a nemesis's time, and returns before its end.
+//! Draws an *outage*: one server of a cluster is away for about half of a nemesis's time, and returns before its end.
 //!
 //! Independent crashes are mostly over before a failure detector notices them. An outage leads to a failover, and then
 //! to a transfer of state, while the nemesis can still strike.
@@ -7,6 +7,7 @@ use std::ops::Range;
 
 use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
+use rumormill_core::plan::FaultKind;
 
 use super::swarm::{Action, Injection};
 
@@ -43,4 +44,22 @@ impl Outage {
         }
         Some(Self { server, from, crashes, crashes_in_recovery: rng.chance(0.7) })
     }
+}
+
+/// Draws an outage in which the server is paused or cut off. It returns with all that it believed, such as a lease.
+pub(super) fn draw_absence(
+    seed: u64,
+    kinds: &[FaultKind],
+    servers: &[u32],
+    window: &Range<u64>,
+) -> Option<(u64, Injection, u32)> {
+    let rng = &mut Rng::new(hash(&("absence", seed)));
+    if servers.len() < 2 || window.is_empty() || !rng.chance(CHANCE) {
+        return None;
+    }
+    let (kind, action) =
+        if rng.chance(0.7) { (FaultKind::Pause, Action::Pause) } else { (FaultKind::Partition, Action::Isolate) };
+    let eighth = (window.end - window.start).div_ceil(8);
+    let from = window.start + rng.below(3 * eighth);
+    kinds.contains(&kind).then_some((from, Injection { action, length: 3 * eighth }, *rng.choose(servers)?))
 }

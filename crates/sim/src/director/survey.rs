@@ -138,5 +138,6 @@ fn a_series_has_the_syncs_of_different_files() {
     };
     let (write, sync) = ("after write /host/#", "before fsync /host/#");
     assert_eq!(series_of(&[write, write, sync, "before fsync /host/log", sync, write, sync]), [3, 5]);
+    assert!(series_of(&[sync; 20]).is_empty());
     assert!(series_of(&[write, sync, write, sync]).is_empty());
 }

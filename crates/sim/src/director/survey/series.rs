@@ -4,14 +4,12 @@
 //! because these branches share all that precedes the series.
 
 use std::collections::BTreeMap;
-
-use rumormill_core::Rng;
+use std::ops::RangeInclusive;
 
 use super::CrashPoint;
 
-/// The fewest and the most syncs of a series.
-const LENGTH_MIN: usize = 2;
-const LENGTH_MAX: usize = 12;
+/// The numbers of syncs of a series that is worth its branches.
+const LENGTHS: RangeInclusive<usize> = 2..=12;
 
 /// The longest time between two of them, in nanoseconds.
 const GAP_MAX: u64 = 20_000_000;
@@ -20,9 +18,8 @@ const GAP_MAX: u64 = 20_000_000;
 pub(super) struct Series {
     /// Those that may go on, by host and path.
     open: BTreeMap<(u32, String), Vec<CrashPoint>>,
-    /// One of those that have ended, and the number of syncs in all of them.
+    /// The first that has ended. Later ones often belong to a recovery, in which a failure is fatal.
     chosen: Vec<CrashPoint>,
-    syncs: u64,
 }
 
 impl Series {
@@ -38,19 +35,17 @@ impl Series {
     pub(super) fn add_sync(&mut self, point: CrashPoint) {
         let Some(path) = point.site.strip_prefix("before fsync ").filter(|path| path.contains('#')) else { return };
         let points = self.open.entry((point.peer, path.into())).or_default();
-        let has_ended = points.len() == LENGTH_MAX || points.last().is_some_and(|it| point.time - it.time > GAP_MAX);
+        let has_ended = points.last().is_some_and(|it| point.time - it.time > GAP_MAX);
         let ended = if has_ended { std::mem::take(points) } else { Vec::new() };
+        // Of a series that is too long, only its last sync matters.
+        points.truncate(*LENGTHS.end());
         points.push(point);
         self.offer(ended);
     }
 
-    /// Reservoir sampling, weighted by length.
     fn offer(&mut self, ended: Vec<CrashPoint>) {
-        if ended.len() >= LENGTH_MIN {
-            self.syncs += ended.len() as u64;
-            if Rng::new(ended[0].time).below(self.syncs) < ended.len() as u64 {
-                self.chosen = ended;
-            }
+        if self.chosen.is_empty() && LENGTHS.contains(&ended.len()) {
+            self.chosen = ended;
         }
     }
 
