@@ -17,10 +17,23 @@ WEIGHTS = {
     "book": 1,
     "batch": 1,
     "ticket": 1,
-    "maintain": 2,
-    "audit": 0.5,
-    "reconnect": 0.2,
 }
+
+# The table that each of them writes.
+TABLES = {
+    "lists": "lists_{level}",
+    "change": "items",
+    "rows": "items",
+    "flags": "flags",
+    "bank": "accounts",
+    "book": "bookings",
+    "batch": "batch",
+    "ticket": "tickets",
+}
+
+# The numbers of other calls for each transaction, of which a seed draws one. Maintenance costs as much as dozens of
+# transactions, and too much of it only waits for its own locks. Every seed adds some rows, to show what a crash loses.
+CHORES = {"rows": [0.05], "maintain": [0.01, 0.04, 0.15], "audit": [0.01], "reconnect": [0, 0, 0.03]}
 
 MODELS = {
     "rows": "set",
@@ -50,6 +63,8 @@ class Mix(NamedTuple):
     changes: dict[str, float]
     maintenance: dict[str, float]
     level: str
+    # Maintenance is for the tables that are in use.
+    tables: list[str]
     keys: int
     calls_per_key: int
     most_steps: int
@@ -58,13 +73,23 @@ class Mix(NamedTuple):
 
 
 def draw_mix(
-    levels: Sequence[str], changes: Sequence[str], maintenance: Sequence[str], weights: Mapping[str, float] = WEIGHTS
+    levels: Sequence[str],
+    changes: Sequence[str],
+    maintenance: Sequence[str],
+    weights: Mapping[str, float] = WEIGHTS,
+    chores: Mapping[str, Sequence[float]] = CHORES,
 ) -> Mix:
+    transactions = some_of(weights)
+    total = sum(transactions.values())
+    level = random.choice(levels)
+    tables = [TABLES[one_of(transactions)].format(level=level) for _ in range(10)]
+    maintenance = [it for it in maintenance if "items" in tables or "items" not in it]
     return Mix(
-        weights=some_of(weights, always=["maintain", "audit"]),
+        weights={name: total * random.choice(rates) for name, rates in chores.items()} | transactions,
         changes=some_of(dict.fromkeys([*CHANGES, *changes], 1)),
         maintenance=dict.fromkeys(random.sample(maintenance, random.randint(1, len(maintenance) // 2)), 1),
-        level=random.choice(levels),
+        level=level,
+        tables=tables,
         keys=random.choice([2, 3, 8]),
         calls_per_key=random.choice([3, 10, 50]),
         most_steps=random.choice([2, 4, 6]),
@@ -122,7 +147,7 @@ def flag_steps(mix: Mix) -> list[list[Any]]:
 def fill(template: str, id: int, mix: Mix) -> list[str]:
     scratch = -random.randint(1, mix.busy_rows)
     shared = {
-        "table": random.choice(["items", "items", "accounts", "batch", "bookings", "flags", f"lists_{mix.level}"]),
+        "table": random.choice(mix.tables),
         "scratch": scratch,
         "item": item(scratch),
         "items": ", ".join(item(scratch - offset) for offset in range(random.choice([1, 8]))),

@@ -34,7 +34,8 @@ experiment(
             hosts(SESSIONS, ["python3", "postgres_client.py"], client = True),
         ],
         workload = "postgres_workload.py",
-        disk_errors = True,
+        # No `disk_errors`: recovery takes a read that fails with EIO for the end of the log.
+        write_errors = True,
     ),
     parameters = [choice(name, values[0], choices = values) for name, values in SETTINGS.items()],
     explore = SETTINGS,
@@ -44,7 +45,7 @@ experiment(
         at("0s", clients(len(SESSIONS), "5s", timeout = "2s")),
         # With one server, faults of the network would only keep the clients idle.
         # A server that keeps crashing gets little done, so at first it is left alone, and then it only stalls.
-        at("1500ms", nemesis("1500ms", kinds = ["pause"], settle = "0s")),
-        at("3s", nemesis("2s", kinds = ["crash", "pause", "clock"], settle = "100ms")),
+        at("500ms", nemesis("2500ms", kinds = ["pause"], settle = "0s")),
+        at("3s", nemesis("3s", kinds = ["crash", "pause", "clock"], settle = "100ms")),
     ],
 )

@@ -129,6 +129,9 @@ class Postgres(Session):
             return self.run(f"lock items in access share mode; {WITHOUT_INDEXES}; select {columns} from items")
         return self.run(f"{self.random.choice(PLANS)}; select {columns} from items where {condition}")
 
+    def checkpoint(self) -> None:
+        self.run("checkpoint")
+
     def verify(self) -> None:
         self.run(AMCHECK.format(options=", heapallindexed => true" if self.version >= 11 else ""))
 

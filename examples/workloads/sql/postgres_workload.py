@@ -2,7 +2,7 @@
 
 import random
 
-from operations import FINAL_CALLS, MODELS, Mix, draw_mix, operation, think_time
+from operations import CHORES, FINAL_CALLS, MODELS, Mix, draw_mix, operation, think_time
 from promises import check_durable, check_fresh, check_indexes, check_intact, check_no_phantoms, check_tickets
 
 __all__ = [
@@ -42,8 +42,8 @@ INDEXES = {
 
 # A version that lacks a statement refuses it, and the call fails.
 MAINTENANCE = [
-    "checkpoint",
-    "select pg_switch_wal(); checkpoint",
+    # Version 10 has segments of 16 MB. To fill one with `open_datasync` blocks all commits for seconds.
+    "select pg_switch_wal() where current_setting('wal_segment_size') = '1MB'; checkpoint",
     "analyze {table}",
     "vacuum {table}",
     "vacuum freeze {table}",
@@ -56,6 +56,9 @@ MAINTENANCE = [
     "alter table items alter column hits type bigint using hits + 1",
 ]
 
+# `checkpoint_timeout` cannot be below 30 s, so calls stand in for the timer. Each should find new pages to write.
+OWN_CHORES = {"checkpoint": [0.005, 0.02], "rows": [0.1, 0.3]}
+
 models = MODELS | LEVELS
 final_calls = FINAL_CALLS
 
@@ -67,4 +70,4 @@ def mix() -> Mix:
         for it in ["btree", method]
         for how in ["", "concurrently"]
     ]
-    return draw_mix(list(LEVELS), CHANGES, MAINTENANCE + builds)
+    return draw_mix(list(LEVELS), CHANGES, MAINTENANCE + builds, chores=CHORES | OWN_CHORES)

@@ -7,8 +7,8 @@ TAGS = 20
 SCRATCH_ROWS = 150
 
 
-def item(id: int) -> str:
-    return f"({id}, {id % ACCOUNTS}, {id % TAGS}, 0, repeat('x', 200))"
+def item(id: int, length: int = 200) -> str:
+    return f"({id}, {id % ACCOUNTS}, {id % TAGS}, 0, repeat('x', {length}))"
 
 
 def statements() -> list[str]:

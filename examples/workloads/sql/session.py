@@ -230,14 +230,19 @@ class Session(ABC):
         self.may_have_committed = True
         for statement in statements:
             self.run(statement)
+        # The next maintenance might repair what this one has damaged.
+        if "items" in statements[-1]:
+            self.verify()
 
     def reconnect(self) -> None:
         self.close()
         self.connect()
 
     def rows_add(self, id: int) -> None:
+        # Long rows soon fill a page. Nothing then writes it again, which would hide a loss.
+        row = item(id, length=self.random.choice([20, 1500]))
         with self.transaction(is_single=True):
-            self.run(f"insert into items values {item(id)}")
+            self.run(f"insert into items values {row}")
 
     def rows_read(self) -> list[int]:
         return [id for (id,) in self.run("select id from items where id + 0 >= 0")]

@@ -10,6 +10,9 @@ SETTINGS = {
 JOURNAL = "journal_mode={journal_mode}"
 SESSIONS = ["c1", "c2", "c3", "c4"]
 
+# A server that keeps crashing gets little done, so at first it only stalls. Each nemesis draws other sites.
+STALLS = [at("%ds" % start, nemesis("2s", kinds = ["pause"], settle = "0s")) for start in range(0, 12, 2)]
+
 experiment(
     title = "SQLite",
     about = "Processes share a database, with transactions, checkpoints, backups and vacuuming, under all faults.",
@@ -32,10 +35,8 @@ experiment(
     network = latency(uniform = ("100us", "1ms")),
     faults = [
         at("0s", shared_start(seeds = 8)),
-        at("0s", clients(len(SESSIONS), "4s", timeout = "2s")),
+        at("0s", clients(len(SESSIONS), "13s", timeout = "2s")),
         # The network is no part of SQLite.
-        # A server that keeps crashing gets little done, so at first it only stalls.
-        at("0s", nemesis("3s", kinds = ["pause"], settle = "0s")),
-        at("3s", nemesis("1s", kinds = ["crash", "pause"], settle = "100ms")),
-    ],
+        at("12s", nemesis("1s", kinds = ["crash", "pause"], settle = "100ms")),
+    ] + STALLS,
 )

@@ -22,7 +22,7 @@ BUSY_TIMEOUT = 0.1
 PRAGMAS: dict[str, list[object]] = {
     "synchronous": ["extra"],
     "cache_size": [5, 50, 2000],
-    "mmap_size": [0, 0, 1 << 24],
+    "mmap_size": [0, 1 << 24],
     "wal_autocheckpoint": [0, 1, 20, 200],
     "journal_size_limit": [-1, 0, 20000],
     "secure_delete": ["off", "on"],
@@ -86,6 +86,11 @@ class Sqlite(Session):
     def verify(self) -> None:
         require_ok("the database", self.run("pragma integrity_check"))
 
+    def checkpoint(self) -> None:
+        """Most are of the default kind, which blocks nobody."""
+        mode = "passive" if self.chance(0.8) else self.random.choice(["full", "restart", "truncate"])
+        self.run(f"pragma wal_checkpoint({mode})")
+
     def backup(self) -> None:
         """An online backup is a consistent snapshot, even if it is made in steps."""
         deadline = time.monotonic() + BUSY_TIMEOUT
@@ -111,8 +116,17 @@ def create(session: Sqlite) -> None:
     session.close()
 
 
+def reap(*_: object) -> None:
+    with suppress(ChildProcessError):
+        while ended := os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG):
+            if ended.si_code == os.CLD_KILLED:
+                os.sync()
+
+
 def serve(session: Sqlite) -> None:
-    signal.signal(signal.SIGCHLD, signal.SIG_IGN)
+    # The commit of a killed process can be visible without being durable, and SQLite promises nothing else.
+    os.sync()
+    signal.signal(signal.SIGCHLD, reap)
     listener = socket.create_server(("", PORT))
     print(f"SQLite {sqlite3.sqlite_version}", flush=True)
     while True:

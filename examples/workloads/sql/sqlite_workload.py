@@ -1,6 +1,8 @@
 """Transactions, checkpoints, backups and schema changes on one SQLite database, from several processes."""
 
-from operations import FINAL_CALLS, MODELS, WEIGHTS, Mix, draw_mix, operation, think_time
+import random
+
+from operations import CHORES, FINAL_CALLS, MODELS, Mix, draw_mix, operation, think_time
 from promises import check_durable, check_fresh, check_indexes, check_intact, check_no_phantoms, check_tickets
 
 __all__ = [
@@ -21,7 +23,6 @@ CHANGES = [
 ]
 
 MAINTENANCE = [
-    *(f"pragma wal_checkpoint({mode})" for mode in ["passive", "full", "restart", "truncate"]),
     "vacuum",
     "pragma incremental_vacuum({tag})",
     "pragma shrink_memory",
@@ -30,10 +31,15 @@ MAINTENANCE = [
     "begin immediate; alter table items add column extra default {tag}; alter table items drop column extra; commit",
 ]
 
+# Checkpoints are cheap, and many applications run their own.
+OWN_CHORES = {"checkpoint": [0.05, 0.5, 1], "reconnect": [0, 0.02, 0.1], "backup": [0, 0, 0.02], "die": [0, 0, 0.02]}
+
 # "Isolation In SQLite": all transactions are serializable.
 models = MODELS | {"serializable": "list-append serializable"}
 final_calls = FINAL_CALLS
 
 
 def mix() -> Mix:
-    return draw_mix(["serializable"], CHANGES, MAINTENANCE, WEIGHTS | {"reconnect": 1, "backup": 0.3, "die": 0.2})
+    drawn = draw_mix(["serializable"], CHANGES, MAINTENANCE, chores=CHORES | OWN_CHORES)
+    # There is one writer at a time. Busier clients would only queue, and never let the log start over.
+    return drawn._replace(think_time=random.choice([0.02, 0.05]))
