@@ -46,6 +46,8 @@ class Bug:
     checks: Sequence[str]
     # A regular expression, which is looked for in "violates PROPERTY: TEXT". A dot also matches a line break.
     symptom: str = ""
+    # Another, for a fault that the saved plan must have. It tells apart two bugs that violate one property.
+    fault: str = ""
     fixed: str | None = None
     arguments: Sequence[str] = ()
     # These replace `arguments` for the fixed version.
@@ -53,8 +55,9 @@ class Bug:
     # Whether it was set aside while the workloads and the search were tuned.
     held_out: bool = False
 
-    def matches(self, violation: str) -> bool:
-        return property_of(violation) in self.checks and re.search(self.symptom, violation, re.DOTALL) is not None
+    def matches(self, violation: str, plan: str) -> bool:
+        has_symptom = property_of(violation) in self.checks and re.search(self.symptom, violation, re.DOTALL)
+        return bool(has_symptom and re.search(self.fault, plan))
 
 
 @dataclass(frozen=True)

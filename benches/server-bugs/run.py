@@ -149,7 +149,7 @@ class Benchmark:
         subject = self.subject(f"bug-{bug.number}", bug.experiment, bug.affected, bug.arguments)
         outcome = self.search(subject, bug, self.options.budget)
         figures, is_sound = self.replay(subject, outcome)
-        keeps_symptom = outcome.find is not None and bug.matches(violation_of(outcome.find.shrunk))
+        keeps_symptom = outcome.find is not None and bug.matches(violation_of(outcome.find.shrunk), outcome.find.plan)
         words = verdict(outcome, "found" if keeps_symptom else "found, but shrunk to another symptom", "missed")
         fixed, has_passed = self.fixed(bug)
         is_confirmed = keeps_symptom and is_sound and has_passed

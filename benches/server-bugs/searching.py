@@ -20,6 +20,9 @@ ANNOUNCEMENT = re.compile(r"^shrinking it; until then it is saved as (.*)\n", re
 # The CPU seconds for a replay, and for an interrupted search to end its run and write its report.
 GRACE = 300
 
+# Takes a violation and its saved experiment.
+Filter = Callable[[str, str], bool]
+
 
 @dataclass
 class Failure:
@@ -30,6 +33,8 @@ class Failure:
     # The `failure` of `explore --json`.
     shrunk: dict[str, Any]
     shrinking_cpu: float
+    # The text of the saved experiment.
+    plan: str
 
     @property
     def is_explained(self) -> bool:
@@ -60,9 +65,9 @@ def violation_of(failure: dict[str, Any]) -> str:
     return f"outcome: {failure['outcome']}"
 
 
-def saved_violation(file: Path) -> str:
+def saved_violation(plan: str) -> str:
     """The announcement has only the first line of a crash report. The saved experiment begins with all of it."""
-    comments = itertools.takewhile(lambda line: not line.startswith("# Saved by"), file.read_text().splitlines())
+    comments = itertools.takewhile(lambda line: not line.startswith("# Saved by"), plan.splitlines())
     text = "\n".join(line[2:] for line in comments if line.startswith("#"))
     return re.sub(r"^.*? with seed \d+ ", "", text).strip()
 
@@ -94,13 +99,13 @@ class Subject:
         Without a bug it uses its whole budget, and shrinks the first failure of each property.
         """
         outcome = Outcome()
-        is_wanted = bug.matches if bug else outcome.is_new
+        is_wanted: Filter = bug.matches if bug else lambda violation, _: outcome.is_new(violation)
         while outcome.cpu < budget:
             report, failure = self.explore(outcome, is_wanted, first_seed, budget, shrinking)
             if failure is None:
                 break
             print(f"  after {failure.cpu:.0f} CPU s: {failure.violation[:200]}", file=sys.stderr)
-            if bug and bug.matches(failure.violation):
+            if bug and bug.matches(failure.violation, failure.plan):
                 outcome.find = failure
                 break
             outcome.others.append(failure)
@@ -115,7 +120,7 @@ class Subject:
         return outcome
 
     def explore(
-        self, outcome: Outcome, is_wanted: Callable[[str], bool], first_seed: int, budget: float, shrinking: float
+        self, outcome: Outcome, is_wanted: Filter, first_seed: int, budget: float, shrinking: float
     ) -> tuple[dict[str, Any], Failure | None]:
         """Runs one `explore`, and adds its work to `outcome`. Returns its report, and a failure within the budget."""
         output = self.folder / f"from-seed-{first_seed}.json"
@@ -128,8 +133,9 @@ class Subject:
             if announcement:
                 # The file is gone if shrinking is already over.
                 with contextlib.suppress(FileNotFoundError):
-                    violation = saved_violation(self.folder / announcement[1])
-                if violation is None or is_wanted(violation):
+                    plan = (self.folder / announcement[1]).read_text()
+                    violation = saved_violation(plan)
+                if violation is None or is_wanted(violation, plan):
                     command.wait(shrinking)
             command.interrupt()
             command.wait(GRACE)
@@ -144,7 +150,9 @@ class Subject:
         outcome.branches += report["summary"]["branches"]
         if (shrunk := report["failure"]) and is_in_time:
             outcome.seeds += shrunk["branched_at_s"] is None
-            return report, Failure(outcome.cpu, violation or violation_of(shrunk), shrunk, command.cpu - searching_cpu)
+            plan = (self.folder / shrunk["file"]).read_text()
+            shrinking_cpu = command.cpu - searching_cpu
+            return report, Failure(outcome.cpu, violation or violation_of(shrunk), shrunk, shrinking_cpu, plan)
         if shrunk:
             outcome.error = f"just after the budget, a run {violation_of(shrunk)}"
         elif obstacle := report["nondeterminism"] or report["inconclusive"]:
