@@ -131,8 +131,10 @@ static void exchange(bool is_sender) {
     struct addrinfo *db;
     assert(!getaddrinfo("db", "7000", &(struct addrinfo){.ai_family = AF_INET}, &db));
     int endpoint = socket(AF_INET, SOCK_DGRAM, 0);
-    assert(!(is_sender ? connect : bind)(endpoint, db->ai_addr, db->ai_addrlen));
+    struct sockaddr_in own = {AF_INET, htons(7000)};
+    assert(!bind(endpoint, (struct sockaddr *)&own, sizeof own));
     if (is_sender) {
+        assert(!connect(endpoint, db->ai_addr, db->ai_addrlen));
         sleep(1);
         assert(send(endpoint, "x", 1, MSG_DONTWAIT) == 1);
     }

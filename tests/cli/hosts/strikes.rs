@@ -98,9 +98,9 @@ fn a_freeze_before_a_send_holds_the_packet_back() {
     let folder = folder();
     compile(folder.path());
     let hosts = r#"[host("db", ["./strikes", "receive"]), host("sender", ["./strikes", "send"])]"#;
-    let before = "before send to port 7000, after connect, clock_nanosleep";
+    let before = "before send from port 7000, after connect, clock_nanosleep";
     for (site, action, second) in
-        [(before, "freeze", 4), (before, "stall", 4), ("after send to port 7000", "freeze", 1)]
+        [(before, "freeze", 4), (before, "stall", 4), ("after send from port 7000", "freeze", 1)]
     {
         let faults = format!(r#"at("0s", strike("sender", "{site}", "{action}", during = "3s")), at("9s", wait())"#);
         Log::of(folder.path(), hosts, &faults).assert_seconds("received", &[second]);
