@@ -91,6 +91,10 @@ def test_other_symptoms_are_no_find(benchmark):
     assert "| missed; other symptoms: 1 of `order`, 1 of `durable` |" in ended.stdout
 
 
+def test_a_symptom_without_its_fault_is_no_find(benchmark):
+    assert "| missed; other symptoms: " in benchmark('affected = "old"\nfault = "fsync"').stdout
+
+
 def test_a_hunt_goes_on_past_its_failures(benchmark):
     hunt = '[[hunts]]\nexperiment = "examples/servers/redis.star"\nversion = "old"'
     ended = benchmark(f'affected = "old"\nsymptom = ""\n{hunt}', "--hunt", "--check")
@@ -132,3 +136,12 @@ def test_the_default_search_finds_the_lost_update_of_mariadb(tmp_path):
         pytest.skip(ended.stdout.splitlines()[0])
     assert ended.returncode == 0, ended.stdout + ended.stderr
     assert "1 of 1 found, and 1 confirmed" in ended.stdout
+
+
+def test_a_bug_is_missed_in_one_round_without_aimed_crashes():
+    script = RUNNER.with_name("tactics.py")
+    options = ["--programs=stale_watermark", "--without=crash,crash-points", "--starts=1", "--seeds=8"]
+    variables = {**os.environ, "RUMORMILL_BENCH_PROGRAM": os.environ.get("RUMORMILL", "rumormill")}
+    table = subprocess.check_output([sys.executable, "-B", script, *options], env=variables, text=True)
+    assert "| nothing | missed |" not in table
+    assert "| crash,crash-points | missed |" in table

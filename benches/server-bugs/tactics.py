@@ -1,0 +1,63 @@
+"""Measures each tactic of a search of servers against a search without it, on the programs of benches/tactics."""
+
+import argparse
+import contextlib
+import shutil
+from pathlib import Path
+
+from measuring import ROOT, RUMORMILL, is_installed, measure, row, scratch, table
+from metered import Metered
+from searching import ANNOUNCEMENT, GRACE, report_in
+
+PROGRAMS = ROOT / "benches/tactics"
+# The names of `Tactic` in crates/core. `damage` is left out, since nothing else damages files.
+TACTICS = [
+    *["crash", "pause", "stalled-sync", "hung-sync", "stall-at-call", "stall-at-function", "slow-thread"],
+    *["failed-sync", "full-disk", "outage", "crash-points", "log-templates", "file-changes"],
+]
+SEEDS_BETWEEN_STARTS = 1000
+
+
+def runs_until_failure(experiment: Path, without: str, seeds: range) -> int | None:
+    """Counts seeds and branches. Unlike a time, that is the same on any machine."""
+    output = experiment.with_suffix(".json")
+    words = [RUMORMILL, "explore", experiment.name, f"--seeds={seeds[0]}..{seeds[-1]}", "--threads=1", "--json"]
+    with contextlib.closing(Metered(words, {"RUMORMILL_SEARCH_WITHOUT": without}, output)) as command:
+        if any(map(ANNOUNCEMENT.search, command.run_for(float("inf")))):
+            command.interrupt()
+            command.wait(GRACE)
+    report = report_in(output)
+    if "summary" not in report:
+        raise SystemExit(f"{experiment.name}: {report.get('error') or command.errors}")
+    return report["held"] + report["summary"]["branches"] + 1 if report["failure"] else None
+
+
+def main() -> None:
+    known = sorted(it.stem for it in PROGRAMS.glob("*.star"))
+    parser = argparse.ArgumentParser(prog="cargo xtask bench tactics", description=__doc__)
+    parser.add_argument("--programs", nargs="+", choices=known, default=known)
+    parser.add_argument("--without", nargs="*", default=TACTICS, help="one row each; commas join tactics in a row")
+    parser.add_argument("--starts", type=int, default=3, help="searches from other first seeds (default: %(default)s)")
+    parser.add_argument("--seeds", type=int, default=100, help="those of one search (default: %(default)s)")
+    options = parser.parse_args()
+    if min(options.starts, options.seeds) < 1:
+        parser.error("--starts and --seeds must be at least 1")
+    if not is_installed(RUMORMILL, "cc"):
+        return
+    first_seeds = [1 + start * SEEDS_BETWEEN_STARTS for start in range(options.starts)]
+    searches = [range(first, first + options.seeds) for first in first_seeds]
+    with scratch() as folder:
+        for name in options.programs:
+            measure("cc", "-O1", "-pthread", PROGRAMS / f"{name}.c", "-o", name)
+            shutil.copy(PROGRAMS / f"{name}.star", folder)
+        table("Without", *options.programs)
+        for without in ["", *options.without]:
+            cells = []
+            for name in options.programs:
+                counts = [runs_until_failure(folder / f"{name}.star", without, seeds) for seeds in searches]
+                cells.append(", ".join(str(count or "missed") for count in counts))
+            row(without or "nothing", *cells)
+
+
+if __name__ == "__main__":
+    main()
