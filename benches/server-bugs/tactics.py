@@ -29,6 +29,8 @@ def runs_until_failure(experiment: Path, without: str, seeds: range) -> int | No
     report = report_in(output)
     if "summary" not in report:
         raise SystemExit(f"{experiment.name}: {report.get('error') or command.errors}")
+    if not report["failure"] and (report["nondeterminism"] or report["held"] < len(seeds)):
+        raise SystemExit(f"{experiment.name}: the search ended early, which is no miss\n{command.errors}")
     return report["held"] + report["summary"]["branches"] + 1 if report["failure"] else None
 
 
