@@ -81,7 +81,10 @@ class Client:
         return {key: (next(replies), next(replies) or []) for key in keys}
 
     def replicate(self, command: str) -> None:
-        if not self.send(command, "WAIT 1 500"):
+        confirmations = self.send(command, "WAIT 1 500")
+        # Version 2.14 can answer it twice, and the next command would get that reply: see docs/new-bugs.md.
+        del self.streams["master"]
+        if not confirmations:
             raise Refused("the replica lags")
 
     def compare(self) -> object:
