@@ -67,9 +67,14 @@ def causes(failures: Sequence[Failure]) -> str:
     return ", ".join(f"{count} of `{name}`" for name, count in counts.items())
 
 
+def refusals(outcome: Outcome) -> list[str]:
+    return [f"refused seeds: {', '.join(map(str, outcome.refused))}"] if outcome.refused else []
+
+
 def verdict(outcome: Outcome, with_find: str, without_find: str) -> str:
     words = with_find if outcome.find else f"undecided: {cell(outcome.error)}" if outcome.error else without_find
-    return f"{words}; other symptoms: {causes(outcome.others)}" if outcome.others else words
+    others = [f"other symptoms: {causes(outcome.others)}"] if outcome.others else []
+    return "; ".join([words, *others, *refusals(outcome)])
 
 
 def effort(outcome: Outcome) -> list[str]:
@@ -139,7 +144,7 @@ class Benchmark:
         subject = self.subject(f"fixed-{bug.number}", bug.experiment, bug.fixed, arguments)
         outcome = self.search(subject, bug, self.options.fixed_budget)
         words = verdict(outcome, "**has the symptom**", "lacks the symptom" if outcome.others else "passes")
-        has_passed = not (outcome.find or outcome.others or outcome.error)
+        has_passed = not (outcome.find or outcome.others or outcome.error or outcome.refused)
         return f"{bug.fixed}: {words} ({outcome.cpu:.0f} s, {outcome.seeds} seeds)", has_passed
 
     def bug(self, bug: Bug) -> Result:
@@ -176,11 +181,11 @@ class Benchmark:
             return [*head, "skipped", "", ""]
         subject = self.subject("hunt", hunt.experiment, hunt.version, hunt.arguments)
         outcome = self.search(subject, None, self.options.budget)
-        self.has_errors |= self.options.check and bool(outcome.others)
+        self.has_errors |= self.options.check and bool(outcome.others or outcome.refused)
         results = [f"fails: {causes(outcome.others)}"] if outcome.others else []
         if outcome.error:
             results.append(f"undecided: {cell(outcome.error)}")
-        return [*head, "; ".join(results) or "passes", *effort(outcome)]
+        return [*head, "; ".join((results or ["passes"]) + refusals(outcome)), *effort(outcome)]
 
     def hunts(self, hunts: Sequence[Hunt]) -> None:
         rows = []

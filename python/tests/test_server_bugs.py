@@ -26,6 +26,8 @@ seed = int(sys.argv[3].removeprefix("--seeds=").partition(".")[0])
 report = {"held": 0, "summary": {"branches": 0}, "failure": None, "nondeterminism": None, "inconclusive": None}
 report["checked"] = ["order", "durable"]
 print(*sys.argv, file=sys.stderr)
+if os.environ.get("SPINS") and seed <= 3:
+    sys.exit("error: seed 3: db has run for 10s without a system call")
 if os.environ.get("BROKEN") and seed <= 2:
     comment = "x with seed 1 violates {property}: {text}".format(**violation(seed))
     with open("saved.star", "w") as file:
@@ -46,6 +48,7 @@ print(json.dumps(report))
 CATALOGUE = """
 versions.old.environment.BROKEN = "{root}"
 versions.new = {}
+versions.spinning.environment.SPINS = "{root}"
 versions.absent.conda = ["server"]
 [[bugs]]
 number = 1
@@ -82,6 +85,13 @@ def test_a_find_has_the_symptom_replays_and_is_fixed(benchmark, tmp_path):
     assert "| 2 of 2 | new: passes (" in ended.stdout
     (log,) = tmp_path.glob("bug-1-*/from-seed-2.log")
     assert "--skip-check=order" in log.read_text()
+
+
+def test_a_search_goes_on_past_a_refused_seed_but_confirms_nothing(benchmark):
+    ended = benchmark('affected = "old"\nfixed = "spinning"', "--check")
+    assert ended.returncode == 1
+    assert "| spinning: passes; refused seeds: 3 (" in ended.stdout
+    assert " 7 seeds) |" in ended.stdout
 
 
 def test_other_symptoms_are_no_find(benchmark):
