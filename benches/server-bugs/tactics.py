@@ -13,7 +13,7 @@ PROGRAMS = ROOT / "benches/tactics"
 # The names of `Tactic` in crates/core. `damage` is left out, since nothing else damages files.
 TACTICS = [
     *["crash", "pause", "stalled-sync", "hung-sync", "stall-at-call", "stall-at-function", "slow-thread"],
-    *["failed-sync", "full-disk", "outage", "crash-points", "log-templates", "file-changes"],
+    *["failed-sync", "full-disk", "outage", "crash-points", "pause-points", "log-templates", "file-changes"],
 ]
 SEEDS_BETWEEN_STARTS = 1000
 

@@ -38,6 +38,8 @@ pub enum Tactic {
     LogTemplates,
     /// Branches begin at rare pairs of changes of files.
     FileChanges,
+    /// Branches hold a host before a send, or a sync until a crash, at the sites that seeds have passed.
+    PausePoints,
 }
 
 /// A set of tactics. Its text is their names, with commas between them.

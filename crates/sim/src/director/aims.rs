@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
-use rumormill_core::plan::SiteKind::{BeforeSync, Metadata};
+use rumormill_core::plan::SiteKind::{BeforeSend, BeforeSync, Metadata};
 use rumormill_core::plan::{FaultKind, Hazards, Nemesis, SiteSet, Strike, Tactic};
 use rumormill_core::time::nanos;
 
@@ -15,6 +15,9 @@ use super::outage::{Outage, draw_absence};
 use super::survey::Chosen;
 use super::swarm::{Action, Injection};
 use super::{log_uniform, pick};
+
+/// The wait at a pause point lasts between these parts of the nemesis's duration, which is meant to be longer than a timeout or a batch.
+const PAUSE_PARTS: (u64, u64) = (5, 2);
 
 /// The decision to strike at a visit.
 #[derive(Clone, Copy)]
@@ -136,13 +139,19 @@ impl Aims {
         chosen.sort();
         chosen.dedup();
         let duration = nanos(nemesis.duration);
-        let is_surveyed = may_crash && targets.uses(Tactic::CrashPoints);
+        let is_surveyed = |aim: &Aim| {
+            if aim.is_pause() {
+                targets.uses(Tactic::PausePoints)
+            } else {
+                may_crash && targets.uses(Tactic::CrashPoints)
+            }
+        };
         let mut aims = Self {
             campaigns: chosen.iter().map(|aim| targets.draw_campaign(rng, *aim, &window, duration)).collect(),
             is_alone: !chosen.is_empty() && rng.chance(0.6),
             planned: Vec::new(),
             fallback: None,
-            surveyed: if is_surveyed { [&[Aim::Crash], &allowed[..]].concat() } else { Vec::new() },
+            surveyed: allowed.iter().copied().chain([Aim::Crash]).filter(is_surveyed).collect(),
             may_stall: nemesis.kinds.contains(&FaultKind::Pause),
             may_switch_off: [FaultKind::Shutdown, FaultKind::PowerCut]
                 .iter()
@@ -193,21 +202,31 @@ impl Aims {
     }
 
     /// Returns the aims of a host's crash points, each with its sites.
-    pub(super) fn surveyed(&self, peer: u32) -> impl Iterator<Item = (Aim, SiteSet)> {
-        let aims = [(Aim::Crash, LASTING[0]), (Aim::FailedSync, &[BeforeSync]), (Aim::FullDisk, &[Metadata])];
+    pub(super) fn surveyed(&self, time: u64, peer: u32) -> impl Iterator<Item = (Aim, SiteSet)> {
+        let aims = [
+            (Aim::Crash, LASTING[0]),
+            (Aim::FailedSync, &[BeforeSync]),
+            (Aim::FullDisk, &[Metadata]),
+            (Aim::Pause, &[BeforeSend]),
+            (Aim::HungSync, &[BeforeSync]),
+        ];
+        let has_time_to_pause = time + self.duration / PAUSE_PARTS.0 + 2 * LEEWAY < self.end;
         let allowed =
             aims.into_iter().filter(move |(aim, _)| self.surveyed.contains(aim) && self.victims.contains(&peer));
-        allowed.map(|(aim, kinds)| (aim, SiteSet::new(kinds, u64::MAX)))
+        let possible = allowed.filter(move |(aim, _)| has_time_to_pause || !aim.is_pause());
+        possible.map(|(aim, kinds)| (aim, SiteSet::new(kinds, u64::MAX)))
     }
 
-    /// Returns for how long the other threads go on, and may overtake the one at a crash point, before the crash.
+    /// Returns for how long the other threads or hosts go on, and may overtake the one at a crash point.
     fn reprieve(&self, Chosen { point, variant }: &Chosen) -> u64 {
         let rng = &mut Rng::new(hash(&("reprieve", variant)));
-        if point.aim != Aim::Crash || !self.may_stall || !rng.chance(0.3) {
-            return 0;
-        }
+        let (shortest, longest) = match point.aim {
+            aim if aim.is_pause() => PAUSE_PARTS,
+            Aim::Crash if self.may_stall && rng.chance(0.3) => (20, 2),
+            _ => return 0,
+        };
         let time_left = self.end.saturating_sub(point.time + 2 * LEEWAY);
-        log_uniform(rng, self.duration / 20, self.duration / 2).min(time_left) / MILLISECOND * MILLISECOND
+        log_uniform(rng, self.duration / shortest, self.duration / longest).min(time_left) / MILLISECOND * MILLISECOND
     }
 
     pub(super) fn strike_at(&self, chosen: &Chosen) -> Aimed {
@@ -216,6 +235,7 @@ impl Aims {
             // The disk has space again before the nemesis ends, since a crash point is at least this far from that.
             _ if chosen.point.aim == Aim::FullDisk => Strike::FillDisk(Duration::from_nanos(2 * LEEWAY)),
             0 => FREEZE_FOR_CRASH,
+            length if chosen.point.aim == Aim::Pause => Strike::Freeze(Duration::from_nanos(length)),
             reprieve => Strike::Stall(Duration::from_nanos(reprieve + 2 * LEEWAY)),
         };
         Aimed { strike, armed_at: chosen.point.armed_at, campaign: None }
@@ -229,7 +249,10 @@ impl Aims {
         self.fallback = None;
         self.salt = rng.next_u64();
         self.is_alone = true;
-        if point.aim == Aim::Crash {
+        if point.aim == Aim::Pause {
+            return;
+        }
+        if matches!(point.aim, Aim::Crash | Aim::HungSync) {
             let length = log_uniform(rng, self.duration / CRASH_PARTS.0, self.duration / CRASH_PARTS.1);
             self.plan_crashes(rng, time, point.peer, length);
         } else if point.aim == Aim::FullDisk {

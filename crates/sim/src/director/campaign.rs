@@ -65,6 +65,13 @@ pub(crate) enum Aim {
     HungSync,
 }
 
+impl Aim {
+    /// Whether a search tries it at *pause points*, where a host or a sync waits for long while the others go on.
+    pub(crate) const fn is_pause(self) -> bool {
+        matches!(self, Self::Pause | Self::HungSync)
+    }
+}
+
 #[derive(Clone)]
 pub(super) struct Campaign {
     pub(super) aim: Aim,

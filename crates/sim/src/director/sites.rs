@@ -21,7 +21,9 @@ impl Director {
         let has_time = move |it: &ActiveNemesis| it.is_active(time) && it.is_active(time + 2 * LEEWAY);
         let nemeses = self.nemeses.iter().enumerate().filter(move |(_, it)| self.survey.is_some() && has_time(it));
         nemeses.flat_map(move |(nemesis, it)| {
-            it.aims.surveyed(peer).map(move |(aim, sites)| (Opening { nemesis, aim, since: it.active_since() }, sites))
+            it.aims
+                .surveyed(time, peer)
+                .map(move |(aim, sites)| (Opening { nemesis, aim, since: it.active_since() }, sites))
         })
     }
 

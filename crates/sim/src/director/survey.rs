@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
+use rumormill_core::plan::SiteKind;
 use serde::{Deserialize, Serialize};
 
 use super::campaign::{Aim, LEEWAY};
@@ -62,6 +63,13 @@ pub(crate) struct Surveyed {
     pub(crate) series: Vec<CrashPoint>,
 }
 
+impl Surveyed {
+    pub(crate) fn take_pause_points(&mut self) -> Self {
+        let samples = self.samples.extract_if(.., |sample| sample.point.aim.is_pause()).collect();
+        Self { samples, series: Vec::new() }
+    }
+}
+
 /// What a nemesis could do at a visit.
 pub(super) struct Opening {
     pub(super) nemesis: usize,
@@ -87,7 +95,11 @@ impl Survey {
             return;
         }
         self.series.add_visit(peer, site);
-        let context = hash(&(peer, self.last_sites.insert(peer, hash(site))));
+        let context = hash(&(peer, self.last_sites.get(&peer).copied()));
+        // Each send has such a site before it, which would hide the one that matters.
+        if SiteKind::of(site) != Some(SiteKind::BeforeSend) {
+            self.last_sites.insert(peer, hash(site));
+        }
         let last_visit = self.last_visits.insert(hash(&(peer, site)), time).unwrap_or(0);
         // A plan has no way to name the second visit at one instant.
         for &Opening { nemesis, aim, since } in openings.iter().filter(|_| last_visit < time) {

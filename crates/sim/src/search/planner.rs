@@ -22,6 +22,9 @@ const POINTS_PER_ROUND: usize = 24;
 const RAMP_SEEDS: usize = 128;
 const JOBS_PER_SEED: usize = 3;
 
+/// Pause points are tried once so many seeds have passed. Until then a large server has more untried crashes than branches.
+const SEEDS_BEFORE_PAUSES: u64 = 48;
+
 /// The number of seeds per thread in one round of an unguided search.
 const SEEDS_PER_THREAD: u64 = 64;
 
@@ -62,6 +65,7 @@ pub(super) struct Planner {
     seeds: RangeInclusive<u64>,
     pub(super) corpus: Corpus,
     crash_points: CrashPoints,
+    pause_points: CrashPoints,
     /// While branches are next: the seeds of this round with their cluster sizes, through which those will cycle.
     round: Option<Vec<(u64, u32)>>,
     /// The events of all seeds' own runs.
@@ -78,6 +82,7 @@ impl Planner {
             threads: search.threads,
             corpus: Corpus::default(),
             crash_points: CrashPoints::default(),
+            pause_points: CrashPoints::default(),
             round: None,
             seed_events: 0,
             rng: Rng::new(*seeds.start()),
@@ -114,9 +119,11 @@ impl Planner {
         };
         // A few seeds cannot tell which sites are rare.
         let strikes = if passed >= SEEDS_PER_ROUND { round.len() } else { 0 };
+        let pauses = if passed >= SEEDS_BEFORE_PAUSES { round.len() / 2 } else { 0 };
 
         let mut jobs = Vec::new();
-        for (seed, point) in self.crash_points.choose_round(strikes) {
+        for (seed, point) in [self.crash_points.choose_round(strikes), self.pause_points.choose_round(pauses)].concat()
+        {
             let chosen = Chosen { point, variant: self.variants.next_u64() };
             jobs.push(Job::Strike { seed, chosen, events_max });
         }
@@ -140,7 +147,8 @@ impl Planner {
         for (path, hits, window) in output.runs.drain(..) {
             self.corpus.add(&path.into(), &hits, &window, &mut self.rng);
         }
-        if let Some((seed, surveyed)) = output.crash_points.take() {
+        if let Some((seed, mut surveyed)) = output.crash_points.take() {
+            self.pause_points.add(seed, surveyed.take_pause_points());
             self.crash_points.add(seed, surveyed);
         }
     }
