@@ -31,17 +31,34 @@ pub fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, String> {
 }
 
 /// Returns the source location in the text of a panic, a failed `always!` or C's `assert`, or the innermost one in a
-/// Python traceback. Without any, the signal that has killed a program stands for it.
+/// Python traceback. Without any, the way in which a program has ended stands for it.
 pub(crate) fn location(text: &str) -> Option<String> {
     if let Some((_, rest)) = text.split_once("panicked at ").or(text.split_once("always! failed at ")) {
         return rest.split(": ").next().map(Into::into);
     }
-    location_in_traceback(text).or_else(|| location_of_assertion(text).or_else(|| fatal_signal(text)).map(Into::into))
+    location_in_traceback(text)
+        .or_else(|| location_of_assertion(text).map(Into::into))
+        .or_else(|| panic_of_go(text))
+        .or_else(|| fatal_signal(text).map(Into::into))
+        .or_else(|| exit_code(text))
 }
 
 /// glibc prints "program: file.c:12: function: Assertion `..' failed."
 fn location_of_assertion(text: &str) -> Option<&str> {
     text.split_once(": Assertion `")?.0.rsplit(": ").nth(1)
+}
+
+/// The innermost frames are often a logger's, so the message tells more. Its numbers and quoted keys differ between runs.
+fn panic_of_go(text: &str) -> Option<String> {
+    let is_its_message = |line: &&str| line.starts_with("panic: ") || line.starts_with("fatal error: ");
+    let message = text.lines().map(str::trim).find(is_its_message)?;
+    let is_constant = |word: &&str| !word.contains(|it: char| it.is_ascii_digit() || it == '"');
+    Some(Vec::from_iter(message.split_whitespace().filter(is_constant)).join(" "))
+}
+
+fn exit_code(text: &str) -> Option<String> {
+    let (_, rest) = text.lines().next()?.split_once(" exited with the code ")?;
+    Some(format!("exit code {}", rest.split(|it: char| !it.is_ascii_digit()).next()?))
 }
 
 fn fatal_signal(text: &str) -> Option<&str> {
@@ -77,4 +94,12 @@ fn crashes_of_programs_differ_by_assertion_or_signal() {
     assert_eq!(location(killed).unwrap(), "SIGABRT");
     assert_eq!(location(&format!("{killed}\nkv: kv.c:12: recover: Assertion `a ? b : c' failed.")).unwrap(), "kv.c:12");
     assert_eq!(location("db exited with code 1"), None);
+}
+
+#[test]
+fn exits_of_programs_differ_by_panic_or_code() {
+    let exited = "db exited with the code 2. Its last lines:";
+    assert_eq!(location(exited).unwrap(), "exit code 2");
+    let panicked = format!("{exited}\n    panic: 8a65 commit 57 of \"key\" is out of range [21, 26]\n    goroutine 1");
+    assert_eq!(location(&panicked).unwrap(), "panic: commit of is out of range");
 }

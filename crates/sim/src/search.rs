@@ -40,6 +40,7 @@ mod events;
 mod evidence;
 mod exhaustive;
 mod explain;
+mod gravity;
 mod isolation;
 mod jobs;
 mod liveness;

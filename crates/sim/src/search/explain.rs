@@ -29,7 +29,7 @@ use rumormill_core::{Instant, Outcome, Parameters, time::nanos};
 
 use super::liveness::is_liveness_failure;
 use super::part::failure_text;
-use super::subject::{Purpose, Subject, advance, advance_within, guarded, with_grace};
+use super::subject::{Purpose, Subject, advance, advance_within, guarded, with_grace, with_grace_to_repeat};
 use crate::lock_step::wire::HUNG;
 use crate::machine::{CheckedEngine, Control};
 use crate::shard::activity::activity_of;
@@ -107,7 +107,8 @@ fn with_explainer<T>(
     guarded(|| {
         let mut run = subject.start(settings, Purpose::Audit)?;
         run.shards.iter_mut().for_each(|shard| shard.activity = Some(Box::default()));
-        advance(&mut run, Instant::MAX, &mut |_| {}, &with_grace(is_cancelled)).ok_or(INTERRUPTED)?;
+        advance(&mut run, Instant::MAX, &mut |_| {}, &with_grace_to_repeat(subject, is_cancelled))
+            .ok_or(INTERRUPTED)?;
         let omitted = activity_of(&run.shards, false).omitted.into_iter().collect();
         let (report, concrete) = (run.report(), &Settings { plan: run.concrete_plan(), ..settings.clone() });
         let settings = &Settings { plan: run.scripted_plan(), ..settings.clone() };
@@ -357,7 +358,8 @@ impl Explainer<'_> {
                 losses.extend(event.cause.map(|sent| (sent, event.text.clone())));
             }
         };
-        let ended = advance_within(&mut engine, Instant::MAX, events_max, &mut sink, &with_grace(self.is_cancelled));
+        let is_over = with_grace_to_repeat(self.subject, self.is_cancelled);
+        let ended = advance_within(&mut engine, Instant::MAX, events_max, &mut sink, &is_over);
         if ended.is_none() && engine.events() <= events_max {
             return Err(INTERRUPTED.into());
         }

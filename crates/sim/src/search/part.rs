@@ -42,7 +42,7 @@ impl Part {
 pub struct Cause {
     /// The violated property, or else the run's outcome, `nondeterminism` or `invalid`.
     pub cause: String,
-    /// The source location of a panic, an exception or an assertion, or else the signal that killed a program.
+    /// The source location of a panic, an exception or an assertion, or else a program's signal or exit code.
     #[serde(default)]
     pub location: Option<String>,
     /// The number of failing seeds.

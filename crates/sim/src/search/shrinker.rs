@@ -45,6 +45,9 @@ const SHORT_RUN: u64 = 100;
 /// If a search of hosts has needed this many runs, shrinking cannot afford to find the failure anew.
 const RARE_RUNS: u64 = 3;
 
+/// Nor can it if one run has more events than this.
+const LONG_RUN: u64 = 10_000;
+
 /// The parameters besides `peers` that shrinking may reduce. Reducing others, such as a quorum size, could add a bug.
 pub const WORKLOAD_SIZES: [&str; 3] = ["clients", "calls", "operations"];
 
@@ -86,6 +89,7 @@ pub(super) fn confirm(
             best: settings,
             report,
             reason: reason(&run),
+            unapplied: run.unapplied_faults(),
             active,
             needs_liveness: false,
             style: if branched_at == Some(Duration::ZERO) { Style::Episodes } else { Style::Independent },
@@ -171,6 +175,8 @@ struct Shrinker<'a> {
     style: Style,
     /// A description of the best run's failure.
     reason: String,
+    /// The entries that never happened in the last accepted run.
+    unapplied: Vec<Timed>,
     /// The faults from which the original run does not recover.
     active: BTreeSet<ActiveFault>,
     /// Whether the original run satisfies liveness once its faults are removed. If so, candidates must too.
@@ -191,11 +197,16 @@ impl Shrinker<'_> {
         }
         self.needs_liveness = self.is_live_without_faults(&original);
         let has_hosts = self.search.subject.reuses_work();
-        let is_rare = has_hosts && !self.search.subject.has_races && search_events > RARE_RUNS * self.report.events;
+        let is_dear = self.report.events > LONG_RUN;
+        let is_rare =
+            has_hosts && !self.search.subject.has_races && (is_dear || search_events > RARE_RUNS * self.report.events);
         if failed_assertion(&self.report).is_some() {
             self.shrink_assertion(is_rare);
         } else if is_rare {
-            self.retry_smaller(RETRY_EVENTS.0);
+            // A smaller search than the one that has found it would only use up the few tries.
+            if !is_dear && search_events <= RETRY_EVENTS.0 {
+                self.retry_smaller(RETRY_EVENTS.0);
+            }
         } else if !(has_hosts && self.retry_with_few_calls()) {
             self.retry_smaller(search_events.clamp(RETRY_EVENTS.0, RETRY_EVENTS.1));
             self.retry_earlier();
@@ -289,6 +300,7 @@ impl Shrinker<'_> {
         let run = self.run(&candidate, until, |_| {});
         let Some(run) = run else { return false };
         let (report, reason) = (run.report(), reason(&run));
+        let unapplied = run.unapplied_faults();
         // Hosts that were ready later than before have delayed the entries.
         if ready_at(&candidate.plan).is_some() {
             candidate.plan = run.concrete_plan();
@@ -301,6 +313,7 @@ impl Shrinker<'_> {
             && (!has_other_input || !self.needs_liveness || self.is_live_without_faults(&candidate));
         if is_kept {
             (self.best, self.report, self.reason) = (candidate, report, reason);
+            self.unapplied = unapplied;
         }
         (self.search.progress)(Progress::Shrinking { tries: self.tries, settings: &self.best, report: &self.report });
         is_kept
@@ -411,7 +424,17 @@ impl Shrinker<'_> {
 
     /// Tries to remove churn, remove default link conditions, or make the latency constant.
     fn simplify_network(&mut self) -> bool {
-        let lighter = lighter_plans(&Plan { faults: Vec::new(), ..self.best.plan.clone() });
+        let mut lighter = lighter_plans(&Plan { faults: Vec::new(), ..self.best.plan.clone() });
+        // The timeouts of hosts are set for the declared latency, so even correct ones may fail with a higher one.
+        if self.search.subject.reuses_work()
+            && let Latency::Uniform { max, .. } | Latency::Constant(max) = self.best.plan.network.latency
+        {
+            for plan in &mut lighter {
+                if let Latency::Constant(latency) = &mut plan.network.latency {
+                    *latency = max.min(*latency);
+                }
+            }
+        }
         lighter
             .into_iter()
             .any(|lighter| self.attempt_plan(|plan| (plan.network, plan.churn) = (lighter.network, lighter.churn)))

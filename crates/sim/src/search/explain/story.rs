@@ -15,6 +15,7 @@ use super::narrate::{self, MARK, counted, seconds, shorten_to};
 use super::output::{Line, most_telling, weight};
 use super::turning_point::TurningPoint;
 use super::{Explainer, Recorded};
+use crate::search::gravity::Gravity;
 use crate::search::part::failure_text;
 use crate::search::recoveries::is_input;
 
@@ -104,9 +105,13 @@ impl Story<'_> {
         let turning_step = self.turning_point.and_then(|point| point.step).map(|step| step.id);
         // What an operation has done is at risk soon after it, however much later that is noticed.
         let focus = self.run.facts.operations.values().map(|it| *it.span().end()).min().unwrap_or(self.end);
+        let ends_life = |fault: &Fault| matches!(fault, Fault::Crash { .. } | Fault::Kill { .. });
+        let crashes = faults.iter().filter(|(_, fault)| self.explainer.subject.hides_idle_steps && ends_life(fault));
+        let next_crash = crashes.map(|(step, _)| step).find(|step| step.time >= focus).map(|step| step.id);
         faults.sort_by_key(|(step, fault)| {
             let is_mild = matches!(fault, Fault::Link { .. } | Fault::Conditions(_) | Fault::Intercept { .. });
-            (Some(step.id) != turning_step, is_mild, step.time.abs_diff(focus))
+            let is_lead = [turning_step, next_crash].contains(&Some(step.id));
+            (!is_lead, is_mild, Gravity::of(fault), step.time.abs_diff(focus))
         });
         self.omit(faults.len().saturating_sub(FAULTS_MAX), "fault");
         faults.truncate(FAULTS_MAX);

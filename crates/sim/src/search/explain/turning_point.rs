@@ -10,6 +10,7 @@ use super::journal::{Input, Journal, Step};
 use super::{Explainer, Recorded, narrate};
 use crate::director::InFlight;
 use crate::machine::Control;
+use crate::search::gravity::Gravity;
 use crate::search::liveness::without_faults;
 use crate::search::recoveries::{is_input, is_recovery};
 use crate::search::subject::{Purpose, advance_within};
@@ -51,6 +52,8 @@ pub(super) fn find(explainer: &Explainer<'_>, run: &Recorded, relevant: &[Step])
     faults.retain(|(_, it)| {
         !is_input(it) && !is_recovery(it) && !matches!(it, Fault::Link { .. } | Fault::Conditions(_))
     });
+    // Without any one stall a fragile run may pass, which says little about its cause.
+    faults.sort_by_key(|(_, fault)| Gravity::of(fault));
     let (needed, others) = faults.into_iter().partition(|(fault, _)| relevant.iter().any(|step| affects(fault, step)));
     let [needed, others] = [needed, others].map(|faults: Vec<(&Step, &Fault)>| {
         faults.into_iter().take(CANDIDATES_MAX).map(|(step, fault)| {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use rumormill_core::plan::{Fault, Plan, Timed};
 
+use super::super::gravity::Gravity;
 use super::super::liveness::without_faults;
 use super::super::recoveries::is_recovery;
 use super::{Shrinker, is_command};
@@ -24,10 +25,20 @@ fn is_removable(timed: &Timed) -> bool {
     !timed.fault.is_scaffolding() && !is_command(&timed.fault) && !is_recovery(&timed.fault)
 }
 
-/// Returns the name of a fault, or the kind of a call.
+fn is_jitter(timed: &Timed) -> bool {
+    Gravity::of(&timed.fault) == Gravity::Jitter
+}
+
+/// Whether an entry is of a kind that a run has hundreds of.
+fn is_background(timed: &Timed) -> bool {
+    is_jitter(timed) || is_removable(timed) && matches!(timed.fault, Fault::Request { .. })
+}
+
+/// Returns the name of a fault, the action of a strike, or the kind of a call.
 fn class_of(fault: &Fault) -> String {
     match fault {
         Fault::Request { text, .. } => calls::kind_of(calls::split(text).map_or(text, |(_, operation)| operation)),
+        Fault::Strike { strike, .. } => strike.name().into(),
         _ => fault.name().into(),
     }
 }
@@ -44,21 +55,57 @@ fn cut_after(plan: &mut Plan, time: Duration, may_hurry: bool) {
 }
 
 impl Shrinker<'_> {
-    fn removable_times(&self) -> Vec<Duration> {
-        self.best.plan.faults.iter().filter(|timed| is_removable(timed)).map(|timed| timed.at).collect()
+    fn times_of(&self, is_chosen: fn(&Timed) -> bool) -> Vec<Duration> {
+        self.best.plan.faults.iter().filter(|timed| is_chosen(timed)).map(|timed| timed.at).collect()
     }
 
     pub(super) fn shrink_coarsely(&mut self) {
-        if self.removable_times().len() <= SHORT_PLAN {
+        if self.times_of(is_removable).len() <= SHORT_PLAN {
             return;
         }
-        // All that precedes a cut repeats exactly, so this step works for the most fragile race.
+        // A run without faults after each success would take half of the tries. For safety, one at the end will do.
+        if self.needs_liveness && !self.is_liveness {
+            let original = (self.best.clone(), self.report.clone(), self.reason.clone());
+            self.needs_liveness = false;
+            self.cut();
+            self.needs_liveness = true;
+            if self.is_live_without_faults(&self.best.clone()) || self.is_exhausted() {
+                return;
+            }
+            (self.best, self.report, self.reason) = original;
+        }
+        self.cut();
+    }
+
+    fn cut(&mut self) {
+        _ = self.attempt(without_faults(&self.best)) || self.remove(is_jitter);
+        // All that precedes a cut repeats exactly, so these steps work for the most fragile race.
         let may_hurry = !self.is_liveness && !self.best.plan.faults.iter().any(|timed| is_command(&timed.fault));
-        let latest_first = self.removable_times().into_iter().rev().collect();
+        let latest_first = self.times_of(is_removable).into_iter().rev().collect();
         self.bisect(latest_first, |plan, time| cut_after(plan, time, may_hurry));
-        self.attempt(without_faults(&self.best));
-        self.bisect(self.removable_times(), |plan, time| plan.faults.retain(|it| it.at >= time || !is_removable(it)));
+        self.remove_unapplied();
+        _ = self.attempt(without_faults(&self.best)) || self.remove(is_jitter);
+        // The crash that shows a loss can come long after the last call that matters.
+        if self.times_of(is_background) != self.times_of(is_removable) {
+            let latest_first = self.times_of(is_background).into_iter().rev().collect();
+            self.bisect(latest_first, |plan, time| plan.faults.retain(|it| it.at <= time || !is_background(it)));
+        }
+        self.bisect(self.times_of(is_removable), |plan, time| {
+            plan.faults.retain(|it| it.at >= time || !is_removable(it))
+        });
+        self.remove_unapplied();
         self.remove_classes();
+        self.remove_unapplied();
+    }
+
+    fn remove(&mut self, is_chosen: impl Fn(&Timed) -> bool) -> bool {
+        self.attempt_plan(|plan| plan.faults.retain(|timed| !is_chosen(timed)))
+    }
+
+    /// Removes what was due after the violation, and the strikes at sites that no host comes to any more.
+    fn remove_unapplied(&mut self) {
+        let unapplied = std::mem::take(&mut self.unapplied);
+        self.remove(|timed| is_removable(timed) && unapplied.contains(timed));
     }
 
     /// Cuts the plan at the last of the times at which that keeps the failure. The first changes nothing.
@@ -79,7 +126,7 @@ impl Shrinker<'_> {
         let mut classes = Vec::from_iter(counts.into_iter().filter(|(_, count)| *count > 2));
         classes.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
         for (class, _) in classes {
-            self.attempt_plan(|plan| plan.faults.retain(|it| !is_removable(it) || class_of(&it.fault) != class));
+            self.remove(|timed| is_removable(timed) && class_of(&timed.fault) == class);
         }
     }
 }

@@ -1,0 +1,47 @@
+//! Shrinking and explaining a failure whose plan has many faults that do not matter.
+
+use super::{rumormill, write};
+use crate::support::folder;
+
+/// It ignores a failed sync. After a restart without its data, it works for a while and then gives up.
+const CARELESS: &str = r#"[host("db", sh("""
+    test -e saved || { echo 1 >data; sync data; : >saved; sync .; exit; }
+    for i in $(seq 40); do echo >>log; done
+    grep -q 1 data"""))]"#;
+
+fn loss_among_stalls() -> String {
+    let stall = |at| format!(r#"at("{at}ms", strike("db", "after write /host/log", "stall", during = "2ms")),"#);
+    let stalls = String::from_iter((1000..1030).map(stall));
+    let loss = r#"at("0s", strike("db", "before fsync /host/data", "fail")), at("1s", crash(1)), at("1s", restart(1))"#;
+    format!(r#"{loss}, {stalls} at("3s", wait())"#)
+}
+
+#[test]
+fn a_story_tells_a_failed_sync_and_a_crash_before_later_stalls() {
+    let folder = folder();
+    write(folder.path(), CARELESS, &loss_among_stalls());
+    let output = rumormill(folder.path(), "run t.star --no-record").expect(1).out;
+    let story = output.split_once("What happened").unwrap().1.split_once("Left out:").unwrap().0;
+    assert!(story.contains("before fsync /host/data (the turning point)") && story.contains("db crashes"), "{story}");
+}
+
+#[test]
+fn shrinking_removes_the_stalls_but_not_the_failed_sync() {
+    let folder = folder();
+    write(folder.path(), CARELESS, &loss_among_stalls());
+    let found = rumormill(folder.path(), "explore t.star --seed 1 --json").expect(1).json();
+    assert_eq!(found["failure"]["now"]["faults"], 3, "{found}");
+}
+
+#[test]
+fn shrinking_keeps_the_exit_code_and_the_highest_latency() {
+    let folder = folder();
+    let host = r#"[host("db", sh("test -e begun && exit 3; : >begun; sleep 2; exit 4"))]"#;
+    write(folder.path(), host, r#"at("1s", kill(1)), at("1s", restart(1)), at("3s", wait())"#);
+    let file = folder.path().join("t.star");
+    let text = std::fs::read_to_string(&file).unwrap();
+    std::fs::write(file, text.replace("faults =", r#"network = latency(uniform = ("1ms", "2ms")), faults ="#)).unwrap();
+    let found = rumormill(folder.path(), "explore t.star --seed 1 --json").expect(1).json();
+    let saved = std::fs::read_to_string(folder.path().join(found["failure"]["file"].as_str().unwrap())).unwrap();
+    assert!(saved.contains("exited with the code 3") && saved.contains(r#"constant = "2ms""#), "{saved}");
+}
