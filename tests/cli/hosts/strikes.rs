@@ -72,7 +72,7 @@ fn a_nemesis_stalls_a_thread_between_two_system_calls() {
 #[test]
 fn a_sync_hangs_until_the_power_is_cut() {
     let nemesis = r#"at("0s", nemesis("1s", kinds = ["pause", "power_cut"], settle = "20ms"))"#;
-    let plan = find("hasty", nemesis, ["--seeds 1..30 --no-guidance"; 2]);
+    let plan = find("hasty", nemesis, ["--seeds 1..30 --no-guidance", "--seeds 1..60 --no-guidance"]);
     assert!(plan.contains(r#""before fsync /host/log", "stall""#) && plan.contains("crash("), "{plan}");
 }
 
