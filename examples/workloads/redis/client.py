@@ -89,7 +89,9 @@ class Client(Cluster):
     def maintain(self, node: int, line: str) -> None:
         if line.endswith(("FORCE", "TAKEOVER")) and not self.has_faults:
             raise Failed
-        self.ask(self.nodes[node], *line.split())
+        # A primary refuses a failover, and one that cannot have happened excuses no loss.
+        if isinstance(self.pipeline(self.nodes[node], line.split())[0], Refused):
+            raise Failed
 
     def move_replica(self, tag: str, to: str) -> None:
         """Gives a replica of one shard to another."""

@@ -11,6 +11,8 @@ from rumormill.client import Failed
 PORT = 6379
 SLOTS = 16384
 TIMEOUT = 0.3
+# A few round trips. Clients that wait longer for a dead node make hardly any calls during its failover.
+CONNECT_TIMEOUT = 0.03
 REDIRECTIONS = 4
 
 Command = Sequence[object]
@@ -30,7 +32,8 @@ def fields_of(info: str) -> dict[str, str]:
 
 class Connection:
     def __init__(self, node: str) -> None:
-        self.socket = socket.create_connection((node, PORT), TIMEOUT)
+        self.socket = socket.create_connection((node, PORT), CONNECT_TIMEOUT)
+        self.socket.settimeout(TIMEOUT)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.replies = self.socket.makefile("rb")
 

@@ -7,6 +7,8 @@ import random
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
+from rumormill.checks import one_of, some_of
+
 History = list[Any]
 
 NODES = 6
@@ -35,6 +37,8 @@ WRITES = [
 UPKEEP = ["BGREWRITEAOF", "BGSAVE", "CLIENT KILL TYPE replica", "SCRIPT FLUSH"]
 FAILOVERS = ["CLUSTER FAILOVER", "CLUSTER FAILOVER", "CLUSTER FAILOVER FORCE", "CLUSTER FAILOVER TAKEOVER"]
 
+WEIGHTS = {"append": 6, "read": 3, "change": 8, "peek": 2, "maintain": 2, "reshard": 1, "move_replica": 2}
+
 final_calls = [(f, {"tag": tag}) for f in ("converge", "read") for tag in TAGS]
 think_time = 0.05
 
@@ -43,23 +47,20 @@ class Mix(NamedTuple):
     tags: list[str]
     writes: list[str]
     maintenance: list[str]
-    reshards: bool
-    moves_replicas: bool
+    weights: dict[str, float]
 
 
 def mix() -> Mix:
     tags = random.sample(TAGS, random.randint(1, len(TAGS)))
     writes = [line for kind in random.sample(WRITES, random.randint(1, 4)) for line in kind]
+    weights = some_of(WEIGHTS, always=["append"])
     # A replica need not know that its primary is moving a slot, so an operator does not fail over meanwhile.
-    reshards = random.random() < 0.4
-    maintenance = [it for it in UPKEEP + ([] if reshards else FAILOVERS) if random.random() < 0.4]
-    return Mix(tags, writes, maintenance, reshards, moves_replicas=random.random() < 0.5)
+    maintenance = UPKEEP + ([] if "reshard" in weights else FAILOVERS)
+    return Mix(tags, writes, random.sample(maintenance, random.randint(1, 4)), weights)
 
 
 def operation(id: int, mix: Mix) -> tuple[str, dict[str, object]]:
-    weights = {"append": 8, "read": 3, "change": 8, "peek": 2}
-    weights |= {"maintain": 2 * bool(mix.maintenance), "reshard": mix.reshards, "move_replica": mix.moves_replicas}
-    (f,) = random.choices(list(weights), list(weights.values()))
+    f = one_of(mix.weights)
     if f == "maintain":
         return f, {"node": random.randrange(NODES), "line": random.choice(mix.maintenance)}
     if f == "reshard":
@@ -72,7 +73,7 @@ def operation(id: int, mix: Mix) -> tuple[str, dict[str, object]]:
         templates = random.choices(mix.writes, k=random.randint(1, 3))
         lines = [it.replace("#", str(id)).replace("?", str(random.randint(1, 6))) for it in templates]
         return f, {"tag": tag, "id": id, "lines": lines, "script": random.random() < 0.3}
-    if mix.reshards and f != "peek":
+    if "reshard" in mix.weights and f != "peek":
         tag = random.choice([tag, MOVING])
     return f, {"tag": tag, "id": id} if f == "append" else {"tag": tag}
 
