@@ -29,3 +29,10 @@ def test_a_check_tells_what_may_follow_a_put(name, allowed, forbidden):
     CHECKS[name](history([PUT, *allowed]))
     with pytest.raises(AssertionError, match="finds"):
         CHECKS[name](history([PUT, *forbidden]))
+
+
+def test_a_read_need_not_see_a_change_that_overlaps_it():
+    put, deletion, stale = history([PUT, delete(DONE), read(["v1", 2])])
+    with pytest.raises(AssertionError, match="a delete is lost"):
+        CHECKS["deletes_hold"]([put, deletion, stale])
+    CHECKS["deletes_hold"]([put, deletion, stale._replace(start=deletion.start)])

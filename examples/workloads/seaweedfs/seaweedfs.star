@@ -5,7 +5,8 @@ CLIENTS = ["client1", "client2", "client3"]
 CLIENT = ["python3", "-S", "client.py"]
 
 WEED = ["weed", "-logtostderr"]
-MASTER = WEED + ["master", "-ip={host}", "-mdir=/host", "-peers=none", "-telemetry=false", "-defaultReplication={replication}"]
+# Without `-resumeState`, a restarted master hands out the ids of volumes again whose server is down.
+MASTER = WEED + ["master", "-ip={host}", "-mdir=/host", "-peers=none", "-resumeState", "-telemetry=false", "-defaultReplication={replication}"]
 VOLUME = WEED + ["volume", "-ip={host}", "-dir=/host", "-master=master:9333", "-index={index}", "-preStopSeconds=0"]
 FILER = WEED + ["filer", "-ip={host}", "-master=master:9333", "-saveToFilerLimit={inline_bytes}"]
 # A volume server rebuilds the sorted index of a read-only volume if it is missing, but trusts an incomplete one.

@@ -47,8 +47,8 @@ def changes_in(history: History) -> History:
     return [it for it in history if it.f in ("put", "replace", "delete") and it.type != "fail"]
 
 
-def sightings(history: History) -> Iterator[tuple[str, object, History]]:
-    """What each read saw of a key at one server, with the earlier changes that may concern that key."""
+def sightings(history: History) -> Iterator[tuple[str, object, History, float]]:
+    """What each read saw of a key at one server, the changes that may concern that key, and the read's start."""
     changes = changes_in(history)
     slots = {it.result["key"]: it.value["slot"] for it in changes if it.ok}
 
@@ -58,14 +58,14 @@ def sightings(history: History) -> Iterator[tuple[str, object, History]]:
     for read in (it for it in history if it.f in ("read", "read_all") and it.ok):
         for key, server, content in read.result:
             earlier = [it for it in changes if it.start < read.end and may_concern(it, key)]
-            yield f"#{read.id} finds {content or 'nothing'} in {key} at {server}", content, earlier
+            yield f"#{read.id} finds {content or 'nothing'} in {key} at {server}", content, earlier, read.start
 
 
 def undone(history: History) -> Iterator[tuple[str, Any]]:
-    """The sightings that match neither the last acknowledged change, nor one with an unknown outcome."""
-    for description, content, changes in sightings(history):
-        done = [it for it in changes if it.ok and it.result["acknowledged"]]
-        unknown = [it for it in changes if not (it.ok and it.result["acknowledged"])]
+    """The sightings that match neither the last acknowledged change, nor an overlapping or doubtful one."""
+    for description, content, changes, start in sightings(history):
+        done = [it for it in changes if it.ok and it.result["acknowledged"] and it.end <= start]
+        unknown = [it for it in changes if it not in done]
         if done and content not in map(content_of, [done[-1], *unknown]):
             yield description, done[-1]
 
@@ -84,5 +84,5 @@ def check_deletes_hold(history: History) -> None:
 
 def check_intact(history: History) -> None:
     """A read returns the whole of something that was written to its key."""
-    for description, content, changes in sightings(history):
+    for description, content, changes, _ in sightings(history):
         assert content is None or content in map(content_of, changes), f"{description}, which nobody wrote there"
