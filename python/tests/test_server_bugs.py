@@ -148,10 +148,14 @@ def test_the_default_search_finds_the_lost_update_of_mariadb(tmp_path):
     assert "1 of 1 found, and 1 confirmed" in ended.stdout
 
 
-def test_a_bug_is_missed_in_one_round_without_aimed_crashes():
+@pytest.mark.parametrize(
+    ("program", "without", "seeds"),
+    [("stale_watermark", "crash,crash-points", 8), ("overtaken_flush", "pause-points", 54)],
+)
+def test_a_bug_is_found_only_with_its_tactics(program, without, seeds):
     script = RUNNER.with_name("tactics.py")
-    options = ["--programs=stale_watermark", "--without=crash,crash-points", "--starts=1", "--seeds=8"]
+    options = [f"--programs={program}", f"--without={without}", "--starts=1", f"--seeds={seeds}"]
     variables = {**os.environ, "RUMORMILL_BENCH_PROGRAM": os.environ.get("RUMORMILL", "rumormill")}
     table = subprocess.check_output([sys.executable, "-B", script, *options], env=variables, text=True)
     assert "| nothing | missed |" not in table
-    assert "| crash,crash-points | missed |" in table
+    assert f"| {without} | missed |" in table
