@@ -120,7 +120,7 @@ class Benchmark:
 
     def search(self, subject: Subject, bug: Bug | None, budget: int) -> Outcome:
         outcome = subject.search(bug, self.options.first_seed, budget, self.options.shrink_budget)
-        self.has_errors |= outcome.error is not None
+        self.has_errors |= outcome.error is not None or bool(outcome.refused)
         return outcome
 
     def replay(self, subject: Subject, outcome: Outcome) -> tuple[list[object], bool]:
@@ -143,8 +143,8 @@ class Benchmark:
         arguments = bug.arguments if bug.fixed_arguments is None else bug.fixed_arguments
         subject = self.subject(f"fixed-{bug.number}", bug.experiment, bug.fixed, arguments)
         outcome = self.search(subject, bug, self.options.fixed_budget)
-        words = verdict(outcome, "**has the symptom**", "lacks the symptom" if outcome.others else "passes")
         has_passed = not (outcome.find or outcome.others or outcome.error or outcome.refused)
+        words = verdict(outcome, "**has the symptom**", "passes" if has_passed else "lacks the symptom")
         return f"{bug.fixed}: {words} ({outcome.cpu:.0f} s, {outcome.seeds} seeds)", has_passed
 
     def bug(self, bug: Bug) -> Result:
@@ -181,11 +181,11 @@ class Benchmark:
             return [*head, "skipped", "", ""]
         subject = self.subject("hunt", hunt.experiment, hunt.version, hunt.arguments)
         outcome = self.search(subject, None, self.options.budget)
-        self.has_errors |= self.options.check and bool(outcome.others or outcome.refused)
+        self.has_errors |= self.options.check and bool(outcome.others)
         results = [f"fails: {causes(outcome.others)}"] if outcome.others else []
         if outcome.error:
             results.append(f"undecided: {cell(outcome.error)}")
-        return [*head, "; ".join((results or ["passes"]) + refusals(outcome)), *effort(outcome)]
+        return [*head, "; ".join(results + refusals(outcome)) or "passes", *effort(outcome)]
 
     def hunts(self, hunts: Sequence[Hunt]) -> None:
         rows = []

@@ -88,9 +88,9 @@ def test_a_find_has_the_symptom_replays_and_is_fixed(benchmark, tmp_path):
 
 
 def test_a_search_goes_on_past_a_refused_seed_but_confirms_nothing(benchmark):
-    ended = benchmark('affected = "old"\nfixed = "spinning"', "--check")
+    ended = benchmark('affected = "old"\nfixed = "spinning"')
     assert ended.returncode == 1
-    assert "| spinning: passes; refused seeds: 3 (" in ended.stdout
+    assert "| spinning: lacks the symptom; refused seeds: 3 (" in ended.stdout
     assert " 7 seeds) |" in ended.stdout
 
 
