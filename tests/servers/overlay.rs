@@ -9,6 +9,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::tracker::Tracker;
+use crate::support::hosts::Hosts;
 use crate::support::{Running, eventually, folder, rumormill, run};
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -150,4 +151,19 @@ fn nodes_discover_each_other_through_a_tracker() {
         (overlay["links"].as_array().unwrap().len() == 6).then_some(())
     });
     assert!(shown.is_some(), "{}", tracker.get("/v1/overlay"));
+}
+
+#[test]
+fn a_node_with_a_tracker_passes_over_a_taken_echo_port_or_waits_for_it() {
+    let Some(hosts) = Hosts::new(1) else { return };
+    // This tracker is in the way of a node on the first default port.
+    let tracker = hosts.serve(1, "rumormill tracker --listen 127.0.0.1:7401 --http 127.0.0.1:80", "log");
+    let node = "rumormill overlay node --tracker 127.0.0.1:7401 --epoch 2s";
+    assert_eq!(hosts.serve(1, node, "log")["http"], "http://127.0.0.1:7402");
+    hosts.serve(1, &format!("{node} --listen 127.0.0.1:7400"), "log");
+    assert!(eventually(LIMIT, || hosts.read("log").contains("cannot request its key").then_some(())).is_some());
+
+    hosts.run(1, &format!("kill -9 {}", tracker["pid"])).expect(0);
+    let ask = "bash -c 'exec 3<>/dev/tcp/127.0.0.1/7401; echo WHO >&3; head -n1 <&3'";
+    assert!(eventually(LIMIT, || hosts.run(1, ask).out.starts_with("WHO@").then_some(())).is_some());
 }

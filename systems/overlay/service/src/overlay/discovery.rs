@@ -16,9 +16,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::Contact;
-use super::Settings;
 use super::node::{Node, WeakNode};
+use super::{Contact, OverlayError, Settings};
 use crate::tracker::{AUTH, UNAUTHORIZED};
 use rumormill_service::connections::USUAL;
 use rumormill_service::tcp;
@@ -62,13 +61,18 @@ struct Discovery {
 }
 
 /// Discovers other nodes and announces this one, until the node is dropped.
-pub(super) async fn run(weak: WeakNode, tracker: TrackerClient, number: u32) {
+pub(super) async fn run(weak: WeakNode, tracker: TrackerClient, number: u32, listener: Option<TcpListener>) {
     let Some(node) = weak.get() else { return };
     let (Contact { key, address }, epoch) = (node.contact(), node.settings().epoch);
     drop(node);
     // Dropping the `JoinSet` aborts the echo server.
     let mut echoing = JoinSet::new();
-    echoing.spawn(echo(SocketAddr::new(address.ip(), address.port().saturating_add(1)), key));
+    echoing.spawn(async move {
+        match listener {
+            Some(listener) => echo(listener, key).await,
+            None => echo(wait_for_echo_port(address, epoch).await, key).await,
+        }
+    });
     let Some(me) = Name::parse(&address.to_string()) else { return };
     let mut discovery = Discovery { tracker, known: BTreeSet::from([me.clone()]), me, number };
     let (mut turn, mut was_unreachable) = (0, false);
@@ -213,14 +217,30 @@ async fn request_key(node: &Name) -> Option<Contact> {
     timeout(RESPONSE_TIMEOUT, asked).await.ok()?
 }
 
-/// Runs the echo server, which responds to the tracker's probes and to key requests.
-async fn echo(address: SocketAddr, key: PeerKey) {
-    let listener = match TcpListener::bind(address).await {
-        Ok(listener) => listener,
-        Err(error) => {
-            return tracing::warn!(%error, %address, "nodes that know only this node's address cannot request its key");
+/// Binds the echo port of the node at this address.
+pub(crate) async fn bind_echo_port(node: SocketAddr) -> Result<TcpListener, OverlayError> {
+    let address = SocketAddr::new(node.ip(), node.port().saturating_add(1));
+    TcpListener::bind(address).await.map_err(|source| OverlayError::Listen { address, source })
+}
+
+/// Any program's outgoing connection may hold the port for a while.
+async fn wait_for_echo_port(node: SocketAddr, interval: Duration) -> TcpListener {
+    let mut has_warned = false;
+    loop {
+        match bind_echo_port(node).await {
+            Ok(listener) => return listener,
+            Err(_) if has_warned => {}
+            Err(error) => {
+                tracing::warn!(%error, "nodes that know only this node's address cannot request its key; retrying");
+            }
         }
-    };
+        has_warned = true;
+        sleep(interval).await;
+    }
+}
+
+/// Runs the echo server, which responds to the tracker's probes and to key requests.
+async fn echo(listener: TcpListener, key: PeerKey) {
     let permits = std::sync::Arc::new(tokio::sync::Semaphore::new(USUAL.connections));
     while let Ok(permit) = std::sync::Arc::clone(&permits).acquire_owned().await {
         let mut stream = BufReader::new(tcp::accept(&listener).await);

@@ -23,7 +23,7 @@
 //! connect only to the ports that the node exposes.
 
 mod api;
-mod discovery;
+pub(crate) mod discovery;
 mod error;
 mod forward;
 mod node;

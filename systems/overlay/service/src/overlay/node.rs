@@ -9,6 +9,7 @@ use rumormill_net::{Indications, NodeHandle};
 use rumormill_overlay_protocol::Router;
 use rumormill_overlay_protocol::overlay;
 use rumormill_overlay_protocol::router::{Indication, Neighbor, Request, StreamId, WiringReport};
+use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
 use super::forward::{Forwarded, Forwards, connect_exposed};
@@ -55,6 +56,11 @@ impl Node {
     /// # Errors
     /// If the settings are invalid, or the node cannot be started.
     pub async fn start(settings: Settings) -> Result<Self, OverlayError> {
+        Self::start_with(settings, None).await
+    }
+
+    /// Like [`Node::start`], for a caller that may have bound the echo port already.
+    pub(crate) async fn start_with(settings: Settings, echo: Option<TcpListener>) -> Result<Self, OverlayError> {
         let config = settings.config()?;
         let mut contacts = settings.join.clone();
         contacts.extend(known::load(&settings.folder, KNOWN));
@@ -73,7 +79,7 @@ impl Node {
         let node = Self(Arc::new(inner));
         tokio::spawn(dispatch(Arc::downgrade(&node.0), indications));
         if let Some(tracker) = discovery::TrackerClient::of(&node.0.settings) {
-            let discovery = tokio::spawn(discovery::run(node.weak(), tracker, next_member));
+            let discovery = tokio::spawn(discovery::run(node.weak(), tracker, next_member, echo));
             *node.0.discovery.lock().unwrap_or_else(PoisonError::into_inner) = Some(discovery);
         }
         Ok(node)

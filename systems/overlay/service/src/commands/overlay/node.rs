@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use crate::overlay::discovery::bind_echo_port;
 use crate::overlay::{Api, Contact, Node, OverlayError, Settings};
 use anyhow::anyhow;
 use rumormill_net::NodeError;
@@ -62,6 +63,8 @@ async fn run(args: &NodeArgs, settings: Settings) -> CommandResult {
 /// programs reach the HTTP API on the same port number by TCP.
 async fn start(args: &NodeArgs, mut settings: Settings) -> Result<(Node, Api), Failure> {
     let addresses = listen_addresses(args.listen, args.advertise, PORTS.step_by(2))?;
+    // With a tracker the node also needs the port above its own. A port that the user has chosen is kept anyway.
+    let chooses_echo_port = args.tracker.is_some() && args.advertise.is_none() && addresses.len() > 1;
     let mut last = None;
     for listen in addresses {
         let listener = match TcpListener::bind(loopback(listen.port())).await {
@@ -72,7 +75,9 @@ async fn start(args: &NodeArgs, mut settings: Settings) -> Result<(Node, Api), F
             }
         };
         settings.listen = SocketAddr::new(listen.ip(), listener.local_addr().map_err(Failure::run)?.port());
-        match Node::start(settings.clone()).await {
+        let echo = if chooses_echo_port { Some(bind_echo_port(settings.listen).await) } else { None };
+        let started = async { Node::start_with(settings.clone(), echo.transpose()?).await };
+        match started.await {
             Ok(node) => {
                 let api = Api::open(node.clone(), listener).map_err(Failure::run)?;
                 return Ok((node, api));
@@ -80,6 +85,7 @@ async fn start(args: &NodeArgs, mut settings: Settings) -> Result<(Node, Api), F
             Err(OverlayError::Node(error @ (NodeError::Socket(_) | NodeError::Thread(_)))) => {
                 last = Some(error.to_string());
             }
+            Err(error @ OverlayError::Listen { .. }) => last = Some(error.to_string()),
             Err(error @ (OverlayError::Node(_) | OverlayError::Settings(_))) => return Err(Failure::input(error)),
             Err(error) => return Err(Failure::run(error)),
         }
