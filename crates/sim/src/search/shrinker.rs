@@ -27,6 +27,9 @@ use crate::{Digest, Report, Settings, lighter_plans};
 /// The maximum number of runs that shrinking tries. With long runs, the event budget is exhausted first.
 pub const SHRINK_TRIES_MAX: u32 = 10_000;
 
+/// However long a run of hosts is, it takes at most this part of the budget. The first cuts alone need about twenty tries.
+const HOST_TRIES_MIN: u64 = 40;
+
 /// The bounds of the event budget for reproducing the failure with smaller settings.
 const RETRY_EVENTS: (u64, u64) = (50_000, 1_000_000);
 
@@ -259,7 +262,13 @@ impl Shrinker<'_> {
             prepare(&mut run);
             Ok(advance(&mut run, until, &mut |_| {}, self.is_cancelled).map(|()| run))
         });
-        run.ok().flatten().inspect(|run| self.events += (self.search.subject.cost)(&run.report()))
+        run.ok().flatten().inspect(|run| self.events += self.charge_for(&run.report()))
+    }
+
+    fn charge_for(&self, report: &Report) -> u64 {
+        let subject = &self.search.subject;
+        let cost = (subject.cost)(report);
+        if subject.reuses_work() { cost.min(subject.shrink_budget / HOST_TRIES_MIN) } else { cost }
     }
 
     /// Returns the time at which to stop a candidate, because a later violation would not improve on the best run.

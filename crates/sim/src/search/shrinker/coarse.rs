@@ -69,7 +69,9 @@ impl Shrinker<'_> {
             self.needs_liveness = false;
             self.cut();
             self.needs_liveness = true;
-            if self.is_live_without_faults(&self.best.clone()) || self.is_exhausted() {
+            // That run is due even if the cuts have spent the budget.
+            self.budget = self.budget.max(self.events + 1);
+            if self.is_live_without_faults(&self.best.clone()) || (self.is_cancelled)() {
                 return;
             }
             (self.best, self.report, self.reason) = original;
