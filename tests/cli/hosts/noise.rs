@@ -45,3 +45,17 @@ fn shrinking_keeps_the_exit_code_and_the_highest_latency() {
     let saved = std::fs::read_to_string(folder.path().join(found["failure"]["file"].as_str().unwrap())).unwrap();
     assert!(saved.contains("exited with the code 3") && saved.contains(r#"constant = "2ms""#), "{saved}");
 }
+
+#[test]
+fn a_story_tells_the_step_that_a_kill_interrupts_and_all_lines_of_a_quiet_server() {
+    let folder = folder();
+    let script = "test -e half && exit 3; sleep 1; echo merging; : >half; rm half; sleep 9";
+    let restart = |at| format!(r#"at("{at}00ms", kill(1)), at("{at}00ms", restart(1)),"#);
+    let restarts = String::from_iter((1..5).map(restart));
+    let stall = r#"at("1s", strike("db", "after create /host/half", "stall", during = "2s"))"#;
+    let faults = format!(r#"{restarts} {stall}, {} at("5s", wait())"#, restart(20));
+    write(folder.path(), &format!(r#"[host("db", sh("{script}"))]"#), &faults);
+    let output = rumormill(folder.path(), "run t.star --no-record").expect(1).out;
+    let story = output.split_once("What happened").unwrap().1.split_once("Left out:").unwrap().0;
+    assert!(story.contains("after create /host/half") && story.contains("db logs: merging"), "{story}");
+}

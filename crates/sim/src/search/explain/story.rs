@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill_core::plan::{DiskFate, Fault};
 use rumormill_core::property::label;
+use rumormill_core::time::nanos;
 
 use super::facts::Operation;
 use super::journal::{Input, Journal, Step};
@@ -83,6 +84,15 @@ pub(super) fn last_exchange<'a>(journal: &'a Journal, operation: &Operation) -> 
     Some([request, answer])
 }
 
+/// Returns the step of the last strike that still lasts at the step `lead`. Its site tells what a crash has interrupted.
+fn strike_in_effect(faults: &[(&Step, &Fault)], lead: usize) -> Option<usize> {
+    let (lead, _) = faults.iter().find(|(step, _)| step.id == lead)?;
+    faults.iter().rev().find_map(|(step, fault)| {
+        let Fault::Strike { strike, .. } = fault else { return None };
+        (step.id < lead.id && lead.time <= step.time + nanos(strike.length()?)).then_some(step.id)
+    })
+}
+
 impl Story<'_> {
     fn name(&self, peer: u32) -> String {
         self.run.facts.names.of(peer)
@@ -108,9 +118,10 @@ impl Story<'_> {
         let ends_life = |fault: &Fault| matches!(fault, Fault::Crash { .. } | Fault::Kill { .. });
         let crashes = faults.iter().filter(|(_, fault)| self.explainer.subject.hides_idle_steps && ends_life(fault));
         let next_crash = crashes.map(|(step, _)| step).find(|step| step.time >= focus).map(|step| step.id);
+        let struck = [turning_step, next_crash].map(|lead| strike_in_effect(&faults, lead?));
         faults.sort_by_key(|(step, fault)| {
             let is_mild = matches!(fault, Fault::Link { .. } | Fault::Conditions(_) | Fault::Intercept { .. });
-            let is_lead = [turning_step, next_crash].contains(&Some(step.id));
+            let is_lead = [turning_step, next_crash].contains(&Some(step.id)) || struck.contains(&Some(step.id));
             (!is_lead, is_mild, Gravity::of(fault), step.time.abs_diff(focus))
         });
         self.omit(faults.len().saturating_sub(FAULTS_MAX), "fault");
@@ -275,6 +286,16 @@ impl Story<'_> {
         lines.retain(|line| (start..=self.end).contains(&line.time) && reported(&line.text).is_none());
         // An indented line continues another.
         lines.retain(|line| !line.text.starts_with(char::is_whitespace));
+        // A fault point or a strike leaves a note at its host, and is told as a fault.
+        lines.retain(|line| !line.text.starts_with("the fault point \""));
+        let faults = self.explainer.settings.plan.faults.iter().map(|timed| &timed.fault);
+        let strikes = faults.filter(|fault| matches!(fault, Fault::Strike { .. }));
+        let strikes = Vec::from_iter(strikes.map(|strike| strike.describe(self.explainer.settings.peers)));
+        lines.retain(|line| !strikes.iter().any(|strike| strike.ends_with(&format!(", {}", line.text))));
+        // The few lines of a quiet program need no choice.
+        if lines.len() <= OUTPUT_MAX {
+            return lines;
+        }
         // A host that restarts has much to say that is new, and harmless.
         let restarts = self.run.journal.steps.iter().filter(|step| step.input == Input::Start && step.activation > 0);
         let restarted = BTreeSet::from_iter(restarts.map(|step| step.peer));
@@ -282,12 +303,6 @@ impl Story<'_> {
         // An assertion has few other leads.
         let may_be_harmless = |line: &Line| restarted.contains(&line.peer) && !self.explainer.is_of_assertion();
         lines.retain(|line| weight(&line.text) > 0 || is_unusual(line) && !may_be_harmless(line));
-        // A fault point or a strike leaves a note at its host, and is told as a fault.
-        lines.retain(|line| !line.text.starts_with("the fault point \""));
-        let faults = self.explainer.settings.plan.faults.iter().map(|timed| &timed.fault);
-        let strikes = faults.filter(|fault| matches!(fault, Fault::Strike { .. }));
-        let strikes = Vec::from_iter(strikes.map(|strike| strike.describe(self.explainer.settings.peers)));
-        lines.retain(|line| !strikes.iter().any(|strike| strike.ends_with(&format!(", {}", line.text))));
         lines
     }
 
