@@ -67,14 +67,10 @@ def causes(failures: Sequence[Failure]) -> str:
     return ", ".join(f"{count} of `{name}`" for name, count in counts.items())
 
 
-def refusals(outcome: Outcome) -> list[str]:
-    return [f"refused seeds: {', '.join(map(str, outcome.refused))}"] if outcome.refused else []
-
-
 def verdict(outcome: Outcome, with_find: str, without_find: str) -> str:
     words = with_find if outcome.find else f"undecided: {cell(outcome.error)}" if outcome.error else without_find
     others = [f"other symptoms: {causes(outcome.others)}"] if outcome.others else []
-    return "; ".join([words, *others, *refusals(outcome)])
+    return "; ".join([words, *others])
 
 
 def effort(outcome: Outcome) -> list[str]:
@@ -120,7 +116,7 @@ class Benchmark:
 
     def search(self, subject: Subject, bug: Bug | None, budget: int) -> Outcome:
         outcome = subject.search(bug, self.options.first_seed, budget, self.options.shrink_budget)
-        self.has_errors |= outcome.error is not None or bool(outcome.refused)
+        self.has_errors |= outcome.error is not None
         return outcome
 
     def replay(self, subject: Subject, outcome: Outcome) -> tuple[list[object], bool]:
@@ -143,7 +139,7 @@ class Benchmark:
         arguments = bug.arguments if bug.fixed_arguments is None else bug.fixed_arguments
         subject = self.subject(f"fixed-{bug.number}", bug.experiment, bug.fixed, arguments)
         outcome = self.search(subject, bug, self.options.fixed_budget)
-        has_passed = not (outcome.find or outcome.others or outcome.error or outcome.refused)
+        has_passed = not (outcome.find or outcome.others or outcome.error)
         words = verdict(outcome, "**has the symptom**", "passes" if has_passed else "lacks the symptom")
         return f"{bug.fixed}: {words} ({outcome.cpu:.0f} s, {outcome.seeds} seeds)", has_passed
 
@@ -185,7 +181,7 @@ class Benchmark:
         results = [f"fails: {causes(outcome.others)}"] if outcome.others else []
         if outcome.error:
             results.append(f"undecided: {cell(outcome.error)}")
-        return [*head, "; ".join(results + refusals(outcome)) or "passes", *effort(outcome)]
+        return [*head, "; ".join(results) or "passes", *effort(outcome)]
 
     def hunts(self, hunts: Sequence[Hunt]) -> None:
         rows = []

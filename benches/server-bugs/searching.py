@@ -17,8 +17,6 @@ from metered import Metered
 LAST_SEED = 2**64 - 1
 # How `explore` announces a failure before it shrinks it.
 ANNOUNCEMENT = re.compile(r"^shrinking it; until then it is saved as (.*)\n", re.MULTILINE)
-# How it gives up on a run in which a thread spins, which other seeds need not have.
-SPINNING = re.compile(r"seed (\d+): .* without a system call")
 # The CPU seconds for a replay, and for an interrupted search to end its run and write its report.
 GRACE = 300
 
@@ -54,8 +52,6 @@ class Outcome:
     # The failures with other symptoms.
     others: list[Failure] = field(default_factory=list)
     skipped_checks: list[str] = field(default_factory=list)
-    # The seeds that could not be simulated.
-    refused: list[int] = field(default_factory=list)
     # Why it is neither a find nor a pass.
     error: str | None = None
 
@@ -106,13 +102,6 @@ class Subject:
         is_wanted: Filter = bug.matches if bug else lambda violation, _: outcome.is_new(violation)
         while outcome.cpu < budget:
             report, failure = self.explore(outcome, is_wanted, first_seed, budget, shrinking)
-            if spinning := SPINNING.search(outcome.error or ""):
-                seed = int(spinning[1])
-                outcome.refused.append(seed)
-                outcome.seeds += seed - first_seed
-                outcome.error = None
-                first_seed = seed + 1
-                continue
             if failure is None:
                 break
             print(f"  after {failure.cpu:.0f} CPU s: {failure.violation[:200]}", file=sys.stderr)

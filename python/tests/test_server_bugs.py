@@ -26,8 +26,8 @@ seed = int(sys.argv[3].removeprefix("--seeds=").partition(".")[0])
 report = {"held": 0, "summary": {"branches": 0}, "failure": None, "nondeterminism": None, "inconclusive": None}
 report["checked"] = ["order", "durable"]
 print(*sys.argv, file=sys.stderr)
-if os.environ.get("SPINS") and seed <= 3:
-    sys.exit("error: seed 3: db has run for 10s without a system call")
+if os.environ.get("SPINS"):
+    report["inconclusive"] = {"text": "a run did not end"}
 if os.environ.get("BROKEN") and seed <= 2:
     comment = "x with seed 1 violates {property}: {text}".format(**violation(seed))
     with open("saved.star", "w") as file:
@@ -87,11 +87,10 @@ def test_a_find_has_the_symptom_replays_and_is_fixed(benchmark, tmp_path):
     assert "--skip-check=order" in log.read_text()
 
 
-def test_a_search_goes_on_past_a_refused_seed_but_confirms_nothing(benchmark):
+def test_an_inconclusive_search_confirms_nothing(benchmark):
     ended = benchmark('affected = "old"\nfixed = "spinning"')
     assert ended.returncode == 1
-    assert "| spinning: lacks the symptom; refused seeds: 3 (" in ended.stdout
-    assert " 7 seeds) |" in ended.stdout
+    assert "| spinning: undecided: a run did not end (" in ended.stdout
 
 
 def test_other_symptoms_are_no_find(benchmark):
@@ -148,14 +147,14 @@ def test_the_default_search_finds_the_lost_update_of_mariadb(tmp_path):
     assert "1 of 1 found, and 1 confirmed" in ended.stdout
 
 
-@pytest.mark.parametrize(
-    ("program", "without", "seeds"),
-    [("stale_watermark", "crash,crash-points", 8), ("overtaken_flush", "pause-points", 54)],
-)
-def test_a_bug_is_found_only_with_its_tactics(program, without, seeds):
+def tactics_without_crashes(*options):
     script = RUNNER.with_name("tactics.py")
-    options = [f"--programs={program}", f"--without={without}", "--starts=1", f"--seeds={seeds}"]
+    options = ["--programs=stale_watermark", "--without=crash,crash-points", "--starts=1", "--seeds=8", *options]
     variables = {**os.environ, "RUMORMILL_BENCH_PROGRAM": os.environ.get("RUMORMILL", "rumormill")}
-    table = subprocess.check_output([sys.executable, "-B", script, *options], env=variables, text=True)
+    return subprocess.check_output([sys.executable, "-B", script, *options], env=variables, text=True)
+
+
+def test_a_bug_is_found_only_with_its_tactics():
+    table = tactics_without_crashes()
     assert "| nothing | missed |" not in table
-    assert f"| {without} | missed |" in table
+    assert "| crash,crash-points | missed |" in table

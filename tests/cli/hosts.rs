@@ -3,6 +3,7 @@
 mod debug;
 mod noise;
 mod strikes;
+mod stuck;
 mod workloads;
 
 use std::fs;

@@ -45,7 +45,9 @@ pub(crate) fn report(found: &Found, json: JsonArgs, interrupt: &Interrupt) -> Co
         _ if found.cancelled || interrupt.is_asked() => Ok(Exit::Interrupted),
         Some(_) => Ok(Exit::Failed),
         None if found.nondeterminism.is_some() => Ok(Exit::Failed),
-        None if found.held == 0 => inconclusive("nothing was checked: no run ended in time; raise --time-budget", json),
+        None if found.held == 0 && found.inconclusive.is_none() => {
+            inconclusive("nothing was checked: no run ended in time; raise --time-budget", json)
+        }
         None => {
             let exit = found.inconclusive.as_ref().map_or(Ok(Exit::Success), |why| inconclusive(&why.text, json));
             found.storm.iter().filter(|_| !json.json).for_each(|file| print_saved(file, ""));

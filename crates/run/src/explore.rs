@@ -66,7 +66,7 @@ pub struct Found {
     pub nondeterminism: Option<Nondeterminism>,
     /// If no seed failed but the search is still inconclusive, the reason.
     pub inconclusive: Option<Inconclusive>,
-    /// If that reason is a message storm, the experiment file of a run that shows it.
+    /// If that reason is a message storm or an endless loop, the experiment file of a run that shows it.
     pub storm: Option<PathBuf>,
     /// The failures, grouped by cause. There can be several causes only if all seeds are tried.
     pub causes: Vec<Cause>,
@@ -334,11 +334,10 @@ impl Workbench {
             None => {}
         }
         let (summary, mut inconclusive) = (findings.summary, findings.inconclusive);
+        let is_storm = inconclusive.as_ref().is_some_and(|why| why.gap == search::Gap::Storm);
+        let ends = if is_storm { "violates no_storm" } else { "does not end" };
         let storm = inconclusive.as_mut().and_then(|why| why.run.take()).map(|json| {
-            prepared.save_run(
-                &Run { json: &json, ends: "violates no_storm", explanation: &[], is_unshrunk: false },
-                search.folder,
-            )
+            prepared.save_run(&Run { json: &json, ends, explanation: &[], is_unshrunk: false }, search.folder)
         });
         Ok(Found {
             held: summary.seeds,

@@ -377,7 +377,7 @@ impl<'a> Search<'a> {
         }
         let Findings { summary, finding, inconclusive, .. } = self.run();
         match finding {
-            None if summary.seeds == 0 => Err(Failure::NoSeeds),
+            None if summary.seeds == 0 && inconclusive.is_none() => Err(Failure::NoSeeds),
             None => inconclusive.map_or(Ok(summary), |mut why| {
                 let case = why.run.as_deref().and_then(|json| Case::parse(json).ok());
                 why.text.extend(case.map(|case| case.save(self.folder.as_deref(), &self.subject)));

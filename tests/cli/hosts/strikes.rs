@@ -108,6 +108,20 @@ fn a_freeze_before_a_send_holds_the_packet_back() {
 }
 
 #[test]
+fn a_longer_search_goes_back_to_pause_a_host_before_its_send() {
+    let folder = folder();
+    compile(folder.path());
+    let hosts = r#"[host("db", ["./strikes", "receive"]), host("sender", ["./strikes", "send"])]"#;
+    write(folder.path(), hosts, r#"at("0s", nemesis("4s", kinds = ["pause"], settle = "20ms"))"#);
+    let [with, without] = ["", "late-points"].map(|left_out| {
+        let mut command = support::rumormill(folder.path());
+        command.args(["explore", "t.star", "--seeds=1..48", "--json"]).env("RUMORMILL_SEARCH_WITHOUT", left_out);
+        support::finish(command.spawn().unwrap()).expect(0).json()["summary"]["branches"].as_u64().unwrap()
+    });
+    assert!(with > without, "{with} and {without} branches");
+}
+
+#[test]
 fn a_sync_does_not_cover_a_write_that_follows_its_start() {
     let faults = r#"at("0s", strike("db", "before fsync /host/log", "stall", during = "20ms")),
         at("1s", crash(1)), at("1s", restart(1)), at("2s", wait())"#;

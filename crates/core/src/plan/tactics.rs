@@ -36,10 +36,8 @@ pub enum Tactic {
     CrashPoints,
     /// Branches begin at rare lines of output.
     LogTemplates,
-    /// Branches begin at rare pairs of changes of files.
-    FileChanges,
-    /// Branches hold a host before a send, or a sync until a crash, at the sites that seeds have passed.
-    PausePoints,
+    /// Branches hold a host before a send, hold a sync, or damage a file, at the sites that seeds have passed.
+    LatePoints,
 }
 
 /// A set of tactics. Its text is their names, with commas between them.

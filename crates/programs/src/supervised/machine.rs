@@ -11,6 +11,7 @@ use rumormill_core::coverage::hash;
 use rumormill_core::{Rng, Wire};
 use rumormill_kernel::driver::{Clocks, Effects, Input};
 use rumormill_kernel::linux::{JOB_STREAMS, Kernel, Pid, Stop};
+use rumormill_sim::lock_step::wire::STUCK;
 
 use super::activation::{Activation, Answer, Birth, Cause, Outcome, Question};
 use super::declared::Ready;
@@ -227,8 +228,8 @@ impl Machine {
         let setting = setting.unwrap_or("`timeout` in the experiment");
         match self.processes.real().take_stuck() {
             Some(timeout) => format!(
-                "has run for {timeout:?} without a system call, and is at the address {what}. Another thread gets its \
-                 turn only at a system call, or in a loop that changes nothing. If it is only slow, raise {setting}"
+                "has run for {timeout:?} {STUCK} {what}. Another thread gets its turn only at a system call, \
+                 or in a loop that changes nothing. If it is only slow, raise {setting}"
             ),
             None => format!("used {what}, which is not simulated"),
         }

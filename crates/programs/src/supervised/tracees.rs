@@ -259,7 +259,7 @@ impl Tracees {
                     break Step::Call(Call(it.orig_rax.cast_signed(), [it.rdi, it.rsi, it.rdx, it.r10, it.r8, it.r9]));
                 }
                 _ if self.tools.progress.is_stuck.load(Relaxed) => {
-                    break Step::Stopped(Stop::Unsupported(format!("{:#x}", it.rip)));
+                    break Step::Stopped(Stop::Unsupported(self.describe_address(real, it.rip)));
                 }
                 WaitStatus::Stopped(_, PROBE) => {
                     found = self.look_for_spin(id, probes)?;

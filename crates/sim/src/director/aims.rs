@@ -6,17 +6,19 @@ use std::time::Duration;
 
 use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
-use rumormill_core::plan::SiteKind::{BeforeSend, BeforeSync, Metadata};
+use rumormill_core::plan::SiteKind::{BeforeSend, BeforeSync, Metadata, Open};
 use rumormill_core::plan::{FaultKind, Hazards, Nemesis, SiteSet, Strike, Tactic};
 use rumormill_core::time::nanos;
 
-use super::campaign::{Aim, CRASH_PARTS, Campaign, FREEZE_FOR_CRASH, LASTING, LEEWAY, MILLISECOND, draw_around};
+use super::campaign::{
+    Aim, CRASH_PARTS, Campaign, FREEZE_FOR_CRASH, LASTING, LEEWAY, MILLISECOND, draw_around, draw_damage,
+};
 use super::outage::{Outage, draw_absence};
 use super::survey::Chosen;
 use super::swarm::{Action, Injection};
 use super::{log_uniform, pick};
 
-/// The wait at a pause point lasts between these parts of the nemesis's duration, which is meant to be longer than a timeout or a batch.
+/// The wait at a late point lasts between these parts of the nemesis's duration, which is meant to be longer than a timeout or a batch.
 const PAUSE_PARTS: (u64, u64) = (5, 2);
 
 /// The decision to strike at a visit.
@@ -44,6 +46,7 @@ pub(super) struct Aims {
     /// Whether the nemesis has both graceful stops and power cuts.
     may_switch_off: bool,
     may_stall: bool,
+    fragile: Vec<u32>,
     victims: Vec<u32>,
     duration: u64,
     end: u64,
@@ -140,8 +143,8 @@ impl Aims {
         chosen.dedup();
         let duration = nanos(nemesis.duration);
         let is_surveyed = |aim: &Aim| {
-            if aim.is_pause() {
-                targets.uses(Tactic::PausePoints)
+            if aim.is_late() {
+                targets.uses(Tactic::LatePoints) && (may_crash || *aim != Aim::StalledSync)
             } else {
                 may_crash && targets.uses(Tactic::CrashPoints)
             }
@@ -157,6 +160,7 @@ impl Aims {
                 .iter()
                 .all(|way| has_way_down(&nemesis.kinds, *way)),
             victims: targets.victims.clone(),
+            fragile: targets.fragile.clone(),
             duration,
             end: window.end,
             salt: rng.next_u64(),
@@ -209,10 +213,13 @@ impl Aims {
             (Aim::FullDisk, &[Metadata]),
             (Aim::Pause, &[BeforeSend]),
             (Aim::HungSync, &[BeforeSync]),
+            (Aim::StalledSync, &[BeforeSync]),
+            (Aim::Damage, &[Open]),
         ];
         let has_time_to_pause = time + self.duration / PAUSE_PARTS.0 + 2 * LEEWAY < self.end;
+        let targets = |aim: Aim| if aim == Aim::Damage { &self.fragile } else { &self.victims };
         let allowed =
-            aims.into_iter().filter(move |(aim, _)| self.surveyed.contains(aim) && self.victims.contains(&peer));
+            aims.into_iter().filter(move |(aim, _)| self.surveyed.contains(aim) && targets(*aim).contains(&peer));
         let possible = allowed.filter(move |(aim, _)| has_time_to_pause || !aim.is_pause());
         possible.map(|(aim, kinds)| (aim, SiteSet::new(kinds, u64::MAX)))
     }
@@ -234,23 +241,34 @@ impl Aims {
             _ if chosen.point.aim == Aim::FailedSync => Strike::Fail,
             // The disk has space again before the nemesis ends, since a crash point is at least this far from that.
             _ if chosen.point.aim == Aim::FullDisk => Strike::FillDisk(Duration::from_nanos(2 * LEEWAY)),
+            _ if chosen.point.aim == Aim::Damage => draw_damage(&mut Rng::new(chosen.variant)),
             0 => FREEZE_FOR_CRASH,
             length if chosen.point.aim == Aim::Pause => Strike::Freeze(Duration::from_nanos(length)),
+            length if chosen.point.aim == Aim::StalledSync => Strike::Stall(Duration::from_nanos(length)),
             reprieve => Strike::Stall(Duration::from_nanos(reprieve + 2 * LEEWAY)),
         };
         Aimed { strike, armed_at: chosen.point.armed_at, campaign: None }
     }
 
-    /// Replaces the campaigns by what follows the strike at a crash point.
-    pub(super) fn follow(&mut self, rng: &mut Rng, chosen: &Chosen) {
-        let (point, time) = (&chosen.point, chosen.point.time + self.reprieve(chosen));
+    /// Ends the campaigns, and drops the faults that they have planned.
+    pub(super) fn cease(&mut self) {
         self.campaigns.clear();
         self.planned.clear();
         self.fallback = None;
+    }
+
+    /// Replaces the campaigns by what follows the strike at a crash point.
+    pub(super) fn follow(&mut self, rng: &mut Rng, chosen: &Chosen) {
+        let (point, time) = (&chosen.point, chosen.point.time + self.reprieve(chosen));
+        self.cease();
         self.salt = rng.next_u64();
         self.is_alone = true;
-        if point.aim == Aim::Pause {
+        if matches!(point.aim, Aim::Pause | Aim::Damage) {
             return;
+        }
+        if point.aim == Aim::StalledSync {
+            // The thread now works off a backlog, which it never has otherwise. This leaves time for a few syncs.
+            return self.planned.push((time + rng.below(2 * LEEWAY), Injection::REBOOT, point.peer));
         }
         if matches!(point.aim, Aim::Crash | Aim::HungSync) {
             let length = log_uniform(rng, self.duration / CRASH_PARTS.0, self.duration / CRASH_PARTS.1);
@@ -325,6 +343,29 @@ impl Aims {
                 let at = time + if victim == peer { LEEWAY } else { 1 };
                 self.planned.push((at, Injection { action, length: draw_around(rng, length) }, victim));
             }
+        }
+    }
+}
+
+#[test]
+fn a_late_point_waits_for_long_and_its_crash_comes_during_a_hung_sync_but_after_a_stalled_one() {
+    let duration = 1000 * MILLISECOND;
+    for (variant, aim) in (0..20).zip([Aim::Pause, Aim::HungSync, Aim::StalledSync].into_iter().cycle()) {
+        let (site, context, time, armed_at, nemesis, after) = Default::default();
+        let point = super::CrashPoint { aim, peer: 1, site, context, time, armed_at, nemesis, after };
+        let chosen = Chosen { point, variant };
+        let mut aims = Aims { duration, end: duration, victims: vec![1], ..Aims::default() };
+        let strike = aims.strike_at(&chosen).strike;
+        aims.follow(&mut Rng::new(variant), &chosen);
+        match (aim, strike, aims.due()) {
+            (Aim::Pause, Strike::Freeze(length), None) => assert!(nanos(length) >= duration / 5),
+            (Aim::HungSync, Strike::Stall(length), Some(crash)) => {
+                assert!((duration / 5..nanos(length)).contains(&crash))
+            }
+            (Aim::StalledSync, Strike::Stall(length), Some(crash)) => {
+                assert!((duration / 5..=crash).contains(&nanos(length)))
+            }
+            other => panic!("{other:?}"),
         }
     }
 }

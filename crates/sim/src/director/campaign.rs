@@ -66,9 +66,14 @@ pub(crate) enum Aim {
 }
 
 impl Aim {
-    /// Whether a search tries it at *pause points*, where a host or a sync waits for long while the others go on.
+    /// Whether, at a point that a search has chosen, a host or a sync waits for long while the others go on.
     pub(crate) const fn is_pause(self) -> bool {
-        matches!(self, Self::Pause | Self::HungSync)
+        matches!(self, Self::Pause | Self::HungSync | Self::StalledSync)
+    }
+
+    /// Whether its points are *late points*, which a search tries only after some dozen seeds.
+    pub(crate) const fn is_late(self) -> bool {
+        self.is_pause() || matches!(self, Self::Damage)
     }
 }
 
@@ -115,6 +120,11 @@ fn family(site: &str) -> u64 {
 
 pub(super) fn draw_around(rng: &mut Rng, length: u64) -> u64 {
     (length / 2 + rng.below(length + 1)).next_multiple_of(MILLISECOND)
+}
+
+pub(super) fn draw_damage(rng: &mut Rng) -> Strike {
+    let place = rng.below(1 << 30) as u32;
+    if rng.chance(0.7) { Strike::FlipBit(place) } else { Strike::Truncate(place) }
 }
 
 impl Campaign {
@@ -234,7 +244,6 @@ impl Campaign {
             None => draw_around(rng, self.length),
         };
         let length = Duration::from_nanos(length.min((end - time) / MILLISECOND * MILLISECOND));
-        let place = rng.below(1 << 30) as u32;
         match self.aim {
             Aim::Crash | Aim::CrashInRecovery(_) => FREEZE_FOR_CRASH,
             Aim::Pause => Strike::Freeze(length),
@@ -242,8 +251,7 @@ impl Campaign {
             Aim::SlowThread => Strike::Slow(length),
             Aim::FailedSync => Strike::Fail,
             Aim::FullDisk => Strike::FillDisk(length),
-            Aim::Damage if rng.chance(0.7) => Strike::FlipBit(place),
-            Aim::Damage => Strike::Truncate(place),
+            Aim::Damage => draw_damage(rng),
         }
     }
 }

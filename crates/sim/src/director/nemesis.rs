@@ -10,6 +10,7 @@ use rumormill_core::plan::{
 use rumormill_core::{Rng, time::nanos};
 
 use super::aims::{Aims, Targets};
+use super::campaign::Aim;
 use super::clients::Burst;
 use super::episodes::{Episodes, Step};
 use super::ghosts::{GhostCommand, Ghosts};
@@ -153,6 +154,7 @@ impl ActiveNemesis {
             return;
         }
         self.stop_independent_faults();
+        self.aims.cease();
         let healed = self.resolve(time, 0);
         let action = if self.peers > 3 { Action::Split } else { Action::Isolate };
         let target = self.any_peer();
@@ -171,7 +173,8 @@ impl ActiveNemesis {
         self.stop_independent_faults();
         // A power cut would mostly undo the change that has just been made, and so repeat an earlier point.
         let follows_change = matches!(SiteKind::of(&chosen.point.site), Some(SiteKind::Write | SiteKind::Metadata));
-        self.swarm.preferred_way = Some(self.draw_sudden_way(if follows_change { 0.7 } else { 0.0 }));
+        let may_follow_change = follows_change || chosen.point.aim == Aim::StalledSync;
+        self.swarm.preferred_way = Some(self.draw_sudden_way(if may_follow_change { 0.7 } else { 0.0 }));
         self.aims.follow(&mut self.rng, chosen);
     }
 

@@ -64,8 +64,8 @@ pub(crate) struct Surveyed {
 }
 
 impl Surveyed {
-    pub(crate) fn take_pause_points(&mut self) -> Self {
-        let samples = self.samples.extract_if(.., |sample| sample.point.aim.is_pause()).collect();
+    pub(crate) fn take_late_points(&mut self) -> Self {
+        let samples = self.samples.extract_if(.., |sample| sample.point.aim.is_late()).collect();
         Self { samples, series: Vec::new() }
     }
 }
@@ -96,8 +96,8 @@ impl Survey {
         }
         self.series.add_visit(peer, site);
         let context = hash(&(peer, self.last_sites.get(&peer).copied()));
-        // Each send has such a site before it, which would hide the one that matters.
-        if SiteKind::of(site) != Some(SiteKind::BeforeSend) {
+        // These sites change nothing, and would hide the one that matters.
+        if !matches!(SiteKind::of(site), Some(SiteKind::BeforeSend | SiteKind::Open)) {
             self.last_sites.insert(peer, hash(site));
         }
         let last_visit = self.last_visits.insert(hash(&(peer, site)), time).unwrap_or(0);

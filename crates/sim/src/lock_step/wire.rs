@@ -19,6 +19,9 @@ pub const LINE_BYTES_MAX: u64 = 16 << 20;
 /// The prefix that marks an error in the program's source. Such an error ends a search without a counterexample.
 pub const REFUSED: &str = rumormill_core::property::REFUSED;
 
+/// The part of such an error that marks a thread which computes or spins for longer than its timeout.
+pub const STUCK: &str = "without a system call, and is at the address";
+
 /// The start of the error of a program that hangs.
 pub const HUNG: &str = "the program did not reply in time";
 

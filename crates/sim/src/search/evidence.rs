@@ -28,7 +28,7 @@ pub struct Inconclusive {
     pub gap: Gap,
     /// The cause and the remedy.
     pub text: String,
-    /// For [`Gap::Storm`], a run that shows it, in the format that [`replay`](crate::testing::replay) reads.
+    /// For [`Gap::Storm`] and for an endless loop, a run that shows it, in the format that [`replay`](crate::testing::replay) reads.
     #[serde(default)]
     pub run: Option<String>,
 }
@@ -154,6 +154,25 @@ pub(super) struct Witnessed {
     /// For hosts that bring their own tests: whether some run has had each kind of fault that the plan asks for.
     #[serde(default)]
     faults: BTreeMap<String, bool>,
+    #[serde(default)]
+    pub(super) stuck: StuckRuns,
+}
+
+/// The runs that were given up because their faults had led a thread into a loop without system calls.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct StuckRuns {
+    pub(super) count: u64,
+    /// The description and the JSON of the first.
+    pub(super) first: Option<(String, String)>,
+}
+
+impl StuckRuns {
+    fn gap(&self) -> Option<Inconclusive> {
+        let (count, (why, run)) = (self.count, self.first.as_ref()?);
+        let text =
+            format!("{count} of the runs did not end, so a fault may lead to an endless loop. The first was {why}");
+        Some(Inconclusive { run: Some(run.clone()), ..Inconclusive::new(Gap::Undecided, &text) })
+    }
 }
 
 /// An owned version of [`Evidence`]. The variants are ordered from weakest to strongest.
@@ -217,6 +236,8 @@ impl Witnessed {
         self.assertions.add(&other.assertions);
         other.faults.into_iter().for_each(|(name, had)| *self.faults.entry(name).or_default() |= had);
         self.unfinished = self.unfinished.take().or(other.unfinished);
+        self.stuck.count += other.stuck.count;
+        self.stuck.first = self.stuck.first.take().or(other.stuck.first);
     }
 
     fn keep(&mut self, name: String, best: Best) {
@@ -250,6 +271,7 @@ pub(super) fn find_gaps(names: &[&str], summary: &Summary, witnessed: &Witnessed
     });
     let assertions = witnessed.assertions.lack().map(|text| Inconclusive::new(Gap::NoEvidence, &text));
     let gaps = [
+        witnessed.stuck.gap(),
         undecided,
         storm,
         unfinished,

@@ -11,11 +11,11 @@ use rumormill_core::{Duration, Instant, Outcome, Rng};
 use serde::{Deserialize, Serialize};
 
 use super::corpus::{Path, Reseeding, Style};
-use super::evidence::{Witnessed, totals_of};
+use super::evidence::{StuckRuns, Witnessed, totals_of};
 use super::liveness::without_faults;
 use super::part::Failed;
 use super::subject::{Purpose, advance, advance_within, guarded, reason};
-use super::{Case, Fork, Search};
+use super::{Case, Fork, Search, Subject};
 use crate::determinism::RERUN_EVERY;
 use crate::director::{Chosen, Survey, Surveyed, log_uniform};
 use crate::machine::{CheckedEngine, Control};
@@ -91,13 +91,21 @@ pub(super) struct JobOutput {
 }
 
 impl JobOutput {
+    fn stuck(job: &Job, why: &str, json: &str) -> Self {
+        let run = if let Job::Seed(_) = job { "seed" } else { "a branch of seed" };
+        let mut output = Self::default();
+        output.witnessed.stuck =
+            StuckRuns { count: 1, first: Some((format!("{run} {}: {why}", job.seed()), json.into())) };
+        output
+    }
+
     /// Records how a seed's own run has ended.
-    fn record_end(&mut self, run: &CheckedEngine) -> Report {
+    fn record_end(&mut self, subject: &Subject, run: &CheckedEngine) -> Report {
         let report = run.report();
         let has_passed = report.outcome == Outcome::Completed;
         self.witnessed.add(run);
         (self.outcome, self.digest) = (Some(report.outcome), has_passed.then_some(report.digest.0));
-        self.failure = (!has_passed).then(|| Failed::of(run, None));
+        self.failure = (!has_passed).then(|| Failed::of(subject, run, None));
         report
     }
 }
@@ -123,6 +131,11 @@ impl Worker<'_> {
         if let Some(control) = first.failure.as_ref().and_then(Failed::unrecovered).and_then(|it| self.control(it)) {
             return if let Job::Seed(_) = job { control } else { JobOutput::default() };
         }
+        if let Some(Failed::Stuck { text, run, .. }) = &first.failure
+            && self.may_pass_over(job)
+        {
+            return JobOutput::stuck(job, text, run);
+        }
         if first.digest.is_none() || !(seed - self.search.seeds.start()).is_multiple_of(RERUN_EVERY) {
             return first;
         }
@@ -146,6 +159,18 @@ impl Worker<'_> {
         let mut output = JobOutput::default();
         guarded(|| self.run_counted(&without_faults(settings), &mut output)).ok()??;
         (output.totals.activity.runs.unrecovered > 0).then_some(output)
+    }
+
+    /// Whether the search goes on after a job that is stuck. If its seed is so even without faults, most others will
+    /// be too, and each would take the whole timeout.
+    fn may_pass_over(&self, job: &Job) -> bool {
+        let &Job::Seed(seed) = job else { return true };
+        let settings = self.search.settings_of(seed);
+        let calm = without_faults(&settings);
+        let mut output = JobOutput::default();
+        calm != settings
+            && guarded(|| self.run_counted(&calm, &mut output)).is_ok()
+            && !matches!(output.failure, Some(Failed::Stuck { .. }))
     }
 
     pub(super) fn run_here(&self, job: &Job) -> JobOutput {
@@ -196,7 +221,10 @@ impl Worker<'_> {
         let first = chosen.point.after.as_deref().unwrap_or(chosen);
         match run.scheduler.ended {
             Some(Outcome::Completed) => output.totals.branches = 1,
-            _ => output.failure = Some(Failed::of(&run, Some(Duration::from_nanos(first.point.time)))),
+            _ => {
+                output.failure =
+                    Some(Failed::of(&self.search.subject, &run, Some(Duration::from_nanos(first.point.time))))
+            }
         }
         // A branch has at most two strikes.
         output.crash_points = take_crash_points(&mut run).filter(|_| chosen.point.after.is_none());
@@ -208,7 +236,7 @@ impl Worker<'_> {
         let mut run = self.start(settings)?;
         run.shards[0].activity = Some(Box::default());
         let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, self.is_over) else { return Ok(None) };
-        output.totals.events = output.record_end(&run).events;
+        output.totals.events = output.record_end(&self.search.subject, &run).events;
         if output.failure.is_some() {
             return Ok(None);
         }
@@ -243,7 +271,7 @@ impl Worker<'_> {
     fn audit(&self, seed: u64, output: &mut JobOutput) -> Result<(), String> {
         let mut run = self.surveying(self.search.subject.start_cold(&self.search.settings_of(seed), Purpose::Audit)?);
         let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, self.is_over) else { return Ok(()) };
-        output.record_end(&run);
+        output.record_end(&self.search.subject, &run);
         Ok(())
     }
 
@@ -283,7 +311,7 @@ impl Worker<'_> {
             hits.retain(|hit| !has_states || is_assertion(hit));
             output.runs.push((path, hits, if has_states { 0..0 } else { fault_window(&run) }));
         } else {
-            output.failure = Some(Failed::of(&run, Some(Duration::ZERO)));
+            output.failure = Some(Failed::of(&self.search.subject, &run, Some(Duration::ZERO)));
         }
         Ok(())
     }
@@ -367,6 +395,8 @@ impl Worker<'_> {
             focus: Some(point.peer),
             style: match has_states {
                 true if rng.chance(0.15) => Style::Schism,
+                // Crash points take care of the disks, but nothing else cuts a link at one step of a server.
+                false if has_servers(run) && rng.chance(0.6) => Style::Schism,
                 false if rng.chance(0.3) => Style::Episodes,
                 _ => Style::Independent,
             },
@@ -396,7 +426,8 @@ impl Worker<'_> {
         output.witnessed.add(&*run);
         if run.scheduler.ended.is_some_and(|outcome| outcome != Outcome::Completed) {
             let first_reseeding = path.reseedings.first().unwrap_or(&reseeding);
-            output.failure = Some(Failed::of(run, Some(Duration::from_nanos(first_reseeding.time))));
+            output.failure =
+                Some(Failed::of(&self.search.subject, run, Some(Duration::from_nanos(first_reseeding.time))));
             return None;
         }
         output.totals.branches += 1;

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::corpus::{Corpus, Covered};
 use super::evidence::{self, Witnessed};
-use super::{Activity, Finding, Findings, Search, shrinker};
-use crate::lock_step::wire::HUNG;
+use super::{Activity, Finding, Findings, Search, Subject, shrinker};
+use crate::lock_step::wire::{HUNG, STUCK};
 use crate::machine::{CheckedEngine, Control};
 use crate::testing::Summary;
 use crate::{Digest, Report, Settings};
@@ -68,8 +68,20 @@ impl Cause {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Failed {
     Run(Box<FailedRun>),
-    Nondeterminism { seed: u64, text: String },
-    Invalid { seed: u64, text: String },
+    Nondeterminism {
+        seed: u64,
+        text: String,
+    },
+    Invalid {
+        seed: u64,
+        text: String,
+    },
+    /// One thread never let another run. `run` is the JSON that replays this.
+    Stuck {
+        seed: u64,
+        text: String,
+        run: String,
+    },
 }
 
 /// The settings of a failed run, with a concrete plan.
@@ -85,13 +97,17 @@ pub(super) struct FailedRun {
 }
 
 impl Failed {
-    pub(super) fn of(run: &CheckedEngine, branched_at: Option<Duration>) -> Self {
+    pub(super) fn of(subject: &Subject, run: &CheckedEngine, branched_at: Option<Duration>) -> Self {
         let (report, plan) = (run.report(), run.concrete_plan());
-        if let Some(text) = report.refusal() {
-            return Self::Invalid { seed: run.settings.seed, text: text.into() };
+        let (seed, settings) = (run.settings.seed, Settings { plan, ..run.settings.clone() });
+        match report.refusal() {
+            Some(text) if text.contains(STUCK) => {
+                return Self::Stuck { seed, text: text.into(), run: subject.case_of(&settings, &report) };
+            }
+            Some(text) => return Self::Invalid { seed, text: text.into() },
+            None => {}
         }
         let cause = report.violations.first().map_or(report.outcome.name(), |violation| &violation.property).into();
-        let settings = Settings { plan, ..run.settings.clone() };
         Self::Run(Box::new(FailedRun {
             cause,
             location: panic_location(&report),
@@ -111,7 +127,7 @@ impl Failed {
         let (cause, seed) = match self {
             Self::Run(run) => (run.cause.as_str(), run.settings.seed),
             Self::Nondeterminism { seed, .. } => ("nondeterminism", *seed),
-            Self::Invalid { seed, .. } => ("invalid", *seed),
+            Self::Invalid { seed, .. } | Self::Stuck { seed, .. } => ("invalid", *seed),
         };
         let location = if let Self::Run(run) = self { run.location.clone() } else { None };
         Cause { cause: cause.into(), location, count: 1, seeds: vec![seed] }
@@ -146,7 +162,8 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() ->
     (summary.properties, summary.vacuous) = all.iter().copied().chain(recovers).partition(|it| witnessed.is_seen(it));
     // If the protocol has its own properties, the built-in ones do not count as evidence.
     let names = if search.subject.own.is_empty() { &all } else { &search.subject.own };
-    let inconclusive = (failure.is_none() && summary.seeds > 0).then(|| {
+    let has_runs = summary.seeds > 0 || witnessed.stuck.count > 0;
+    let inconclusive = (failure.is_none() && has_runs).then(|| {
         evidence::find_gaps(names, &summary, &witnessed).into_iter().find(|it| !search.allowed.contains(&it.gap))
     });
     summary.message_orders = corpus.values(0);
@@ -164,7 +181,7 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() ->
             shrinker::confirm(search, settings, Digest(run.digest), summary.events, run.branched_at, is_over)
         }
         Failed::Nondeterminism { seed, text } => Some(Finding::Nondeterminism { seed, text }),
-        Failed::Invalid { seed, text } => Some(Finding::Invalid { seed, text }),
+        Failed::Invalid { seed, text } | Failed::Stuck { seed, text, .. } => Some(Finding::Invalid { seed, text }),
     });
     Findings { summary, finding, causes, inconclusive: inconclusive.flatten(), is_cancelled: search.is_cancelled() }
 }

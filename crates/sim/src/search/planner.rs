@@ -22,8 +22,8 @@ const POINTS_PER_ROUND: usize = 24;
 const RAMP_SEEDS: usize = 128;
 const JOBS_PER_SEED: usize = 3;
 
-/// Pause points are tried once so many seeds have passed. Until then a large server has more untried crashes than branches.
-const SEEDS_BEFORE_PAUSES: u64 = 48;
+/// Late points and log templates get their branches once so many seeds have passed. Until then a large server has more untried crashes than branches.
+const EARLY_SEEDS: u64 = 48;
 
 /// The number of seeds per thread in one round of an unguided search.
 const SEEDS_PER_THREAD: u64 = 64;
@@ -65,7 +65,7 @@ pub(super) struct Planner {
     seeds: RangeInclusive<u64>,
     pub(super) corpus: Corpus,
     crash_points: CrashPoints,
-    pause_points: CrashPoints,
+    late_points: CrashPoints,
     /// While branches are next: the seeds of this round with their cluster sizes, through which those will cycle.
     round: Option<Vec<(u64, u32)>>,
     /// The events of all seeds' own runs.
@@ -82,7 +82,7 @@ impl Planner {
             threads: search.threads,
             corpus: Corpus::default(),
             crash_points: CrashPoints::default(),
-            pause_points: CrashPoints::default(),
+            late_points: CrashPoints::default(),
             round: None,
             seed_events: 0,
             rng: Rng::new(*seeds.start()),
@@ -111,19 +111,18 @@ impl Planner {
         let events = self.seed_events / passed.max(1);
         let events_max = branch_events_max(events);
         let ramped = |most: usize| most * (passed as usize - round.len()).min(RAMP_SEEDS) / RAMP_SEEDS;
+        let late = if passed >= EARLY_SEEDS { round.len() } else { 0 };
         let [points, episodes] = match self.guidance {
             Guidance::AbstractStates => [POINTS_PER_ROUND, 2 * round.len()],
             // Each seed of servers has its own settings and mix of calls, which a branch only repeats.
-            Guidance::Servers => [ramped(round.len() / 2); 2],
+            Guidance::Servers => [late, ramped(round.len() / 2)],
             Guidance::Coverage | Guidance::None => [ramped(JOBS_PER_SEED * round.len()); 2],
         };
         // A few seeds cannot tell which sites are rare.
         let strikes = if passed >= SEEDS_PER_ROUND { round.len() } else { 0 };
-        let pauses = if passed >= SEEDS_BEFORE_PAUSES { round.len() / 2 } else { 0 };
 
         let mut jobs = Vec::new();
-        for (seed, point) in [self.crash_points.choose_round(strikes), self.pause_points.choose_round(pauses)].concat()
-        {
+        for (seed, point) in [self.crash_points.choose_round(strikes), self.late_points.choose_round(late)].concat() {
             let chosen = Chosen { point, variant: self.variants.next_u64() };
             jobs.push(Job::Strike { seed, chosen, events_max });
         }
@@ -148,7 +147,7 @@ impl Planner {
             self.corpus.add(&path.into(), &hits, &window, &mut self.rng);
         }
         if let Some((seed, mut surveyed)) = output.crash_points.take() {
-            self.pause_points.add(seed, surveyed.take_pause_points());
+            self.late_points.add(seed, surveyed.take_late_points());
             self.crash_points.add(seed, surveyed);
         }
     }

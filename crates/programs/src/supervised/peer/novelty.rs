@@ -10,7 +10,7 @@ use super::Supervised;
 use crate::supervised::Programs;
 use crate::supervised::activation::Outcome;
 
-/// The most lines and file changes of one outcome that count, and the bytes of a line.
+/// The most lines of one outcome that count, and the bytes of a line.
 const ITEMS_MAX: usize = 32;
 const LINE_BYTES_MAX: usize = 160;
 
@@ -18,9 +18,6 @@ const LINE_BYTES_MAX: usize = 160;
 #[derive(Default)]
 pub(super) struct Novelty {
     lines: Vec<u64>,
-    /// Each stands for a change of a file together with the one before it.
-    changes: Vec<u64>,
-    last_change: u64,
     /// Its satisfied assertions, and its guidance.
     pub reported: Vec<u64>,
 }
@@ -28,17 +25,12 @@ pub(super) struct Novelty {
 impl Novelty {
     pub fn clear(&mut self) {
         self.lines.clear();
-        self.changes.clear();
         self.reported.clear();
     }
 
     pub fn add(&mut self, outcome: &Outcome) {
         for (_, line) in outcome.lines.iter().take(ITEMS_MAX) {
             self.lines.push(hash(&template_of(&line[..line.floor_char_boundary(LINE_BYTES_MAX)])));
-        }
-        for record in outcome.effects.journal.iter().take(ITEMS_MAX) {
-            let change = hash(&template_of(&record.key));
-            self.changes.push(hash(&(std::mem::replace(&mut self.last_change, change), change)));
         }
     }
 }
@@ -55,11 +47,8 @@ impl Programs {
     #[must_use]
     pub fn coverage(&self) -> Vec<Coverage<Supervised>> {
         let Some(hazards) = self.hazards else { return Vec::new() };
-        let signals = [
-            (Tactic::LogTemplates, item("log templates", |it| &it.lines)),
-            (Tactic::FileChanges, item("pairs of file changes", |it| &it.changes)),
-        ];
-        let signals = signals.into_iter().filter(|(tactic, _)| !hazards.without.contains(*tactic));
-        signals.map(|(_, item)| item).chain([item(ASSERTIONS, |it| &it.reported)]).collect()
+        let templates =
+            (!hazards.without.contains(Tactic::LogTemplates)).then(|| item("log templates", |it| &it.lines));
+        templates.into_iter().chain([item(ASSERTIONS, |it| &it.reported)]).collect()
     }
 }

@@ -83,6 +83,21 @@ impl Tracees {
         Ok(())
     }
 
+    /// Returns an address of code with its function, or else its file.
+    pub(super) fn describe_address(&self, thread: RealId, address: u64) -> String {
+        let regions = regions::read(thread, "maps").unwrap_or_default();
+        let Some(region) = regions.iter().find(|it| it.range.contains(&address) && it.path.starts_with('/')) else {
+            return format!("{address:#x}");
+        };
+        let offset = address - region.range.start + region.offset;
+        let functions = self.tools.functions.of(&region.path, self.root());
+        let function = functions.iter().filter(|it| it.offset <= offset).max_by_key(|it| it.offset);
+        match function.and_then(|it| it.site.strip_prefix("before ")) {
+            Some(function) => format!("{address:#x}, in {function}"),
+            None => format!("{address:#x}, in {}", self.root().path_in_host(&region.path)),
+        }
+    }
+
     /// Returns the site of the function at whose breakpoint a thread stands.
     pub fn function_at(&mut self, id: Tid) -> Option<Arc<str>> {
         let address = self.thread(id).ok()?.registers.rip;

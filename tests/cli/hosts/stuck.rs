@@ -1,0 +1,49 @@
+//! Searches in which a fault leads a thread into a loop without system calls.
+
+use std::fs;
+use std::process::Command;
+
+use super::{rumormill, write};
+use crate::support::{CommandOutput, folder};
+
+const LOOP: &str = "while :; do n=$((n + 1)); done";
+
+/// Restarts a host that runs `first` and, in its second life, `second`.
+fn search(first: &str, second: &str, seeds: &str) -> CommandOutput {
+    let folder = folder();
+    let script = format!("if test -e begun; then {second}; else : >begun; {first}; fi; sleep 9");
+    let hosts = format!(r#"[host("db", sh("{script}"))], timeout = "500ms""#);
+    write(folder.path(), &hosts, r#"at("1s", kill(1)), at("1s", restart(1)), at("2s", wait())"#);
+    rumormill(folder.path(), &format!("explore t.star --seeds {seeds}"))
+}
+
+#[test]
+fn a_search_goes_on_after_a_loop_that_needs_a_fault_and_is_no_pass() {
+    let expected = ["inconclusive: 2 of the runs did not end", "seed 1: db has run for 500ms without a system call"];
+    search(":", LOOP, "1..2").expect(3).expect_stdout(&expected);
+}
+
+#[test]
+fn a_loop_that_needs_no_fault_ends_the_search() {
+    search(LOOP, ":", "1..100").expect(2).expect_stderr(&["seed 1: db has run for 500ms without a system call"]);
+}
+
+#[test]
+fn a_loop_is_saved_with_its_strike_and_names_its_function() {
+    let folder = folder();
+    let code = r#"#include <fcntl.h>
+        #include <unistd.h>
+        void give_up(void) { for (volatile long laps = 0;; laps++) {} }
+        int main() {
+            for (int log = creat("log", 0600);; usleep(50000))
+                if (write(log, "x", 1) != 1 || fsync(log)) give_up();
+        }"#;
+    fs::write(folder.path().join("p.c"), code).unwrap();
+    assert!(Command::new("cc").args(["p.c", "-o", "p"]).current_dir(folder.path()).status().unwrap().success());
+    let hosts = r#"[host("db", ["./p"])], write_errors = True, timeout = "500ms""#;
+    write(folder.path(), hosts, r#"at("0s", nemesis("1s", kinds = ["crash"], settle = "20ms"))"#);
+    let found = rumormill(folder.path(), "explore t.star --seeds 1..16 --json").expect(3).json();
+    assert!(found["held"].as_u64().unwrap() > 0, "{found}");
+    let replay = rumormill(folder.path(), &format!("run --no-record {}", found["storm"]));
+    replay.expect(2).expect_stderr(&["in the function give_up of p"]);
+}
