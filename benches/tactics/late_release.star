@@ -1,0 +1,9 @@
+HOSTS = hosts(3, ["./late_release", "{version}"], environment = {"HOST_NUMBER": "{host_number}"})
+
+experiment(
+    title = "late_release",
+    protocol = servers(HOSTS),
+    parameters = [choice("version", "broken", choices = ["broken", "correct"])],
+    network = latency(uniform = ("1ms", "5ms")),
+    faults = [at("0s", nemesis("2s", settle = "300ms"))],
+)
