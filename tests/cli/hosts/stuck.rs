@@ -42,6 +42,9 @@ fn a_loop_is_saved_with_its_strike_and_names_its_function() {
     assert!(Command::new("cc").args(["p.c", "-o", "p"]).current_dir(folder.path()).status().unwrap().success());
     let hosts = r#"[host("db", ["./p"])], write_errors = True, timeout = "500ms""#;
     write(folder.path(), hosts, r#"at("0s", nemesis("1s", kinds = ["crash"], settle = "20ms"))"#);
+    // Not even this makes it a pass.
+    let text = fs::read_to_string(folder.path().join("t.star")).unwrap();
+    fs::write(folder.path().join("t.star"), text.replace("faults =", r#"allow = ["undecided"], faults ="#)).unwrap();
     let found = rumormill(folder.path(), "explore t.star --seeds 1..16 --json").expect(3).json();
     assert!(found["held"].as_u64().unwrap() > 0, "{found}");
     let replay = rumormill(folder.path(), &format!("run --no-record {}", found["storm"]));

@@ -167,11 +167,12 @@ pub(super) struct StuckRuns {
 }
 
 impl StuckRuns {
-    fn gap(&self) -> Option<Inconclusive> {
+    /// No experiment can allow this gap, since that would let an endless loop pass.
+    pub(super) fn gap(&self) -> Option<Inconclusive> {
         let (count, (why, run)) = (self.count, self.first.as_ref()?);
         let text =
             format!("{count} of the runs did not end, so a fault may lead to an endless loop. The first was {why}");
-        Some(Inconclusive { run: Some(run.clone()), ..Inconclusive::new(Gap::Undecided, &text) })
+        Some(Inconclusive { gap: Gap::Undecided, text, run: Some(run.clone()) })
     }
 }
 
@@ -271,7 +272,6 @@ pub(super) fn find_gaps(names: &[&str], summary: &Summary, witnessed: &Witnessed
     });
     let assertions = witnessed.assertions.lack().map(|text| Inconclusive::new(Gap::NoEvidence, &text));
     let gaps = [
-        witnessed.stuck.gap(),
         undecided,
         storm,
         unfinished,

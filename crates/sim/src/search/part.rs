@@ -164,7 +164,8 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>, is_over: &dyn Fn() ->
     let names = if search.subject.own.is_empty() { &all } else { &search.subject.own };
     let has_runs = summary.seeds > 0 || witnessed.stuck.count > 0;
     let inconclusive = (failure.is_none() && has_runs).then(|| {
-        evidence::find_gaps(names, &summary, &witnessed).into_iter().find(|it| !search.allowed.contains(&it.gap))
+        let mut gaps = evidence::find_gaps(names, &summary, &witnessed).into_iter();
+        witnessed.stuck.gap().or_else(|| gaps.find(|it| !search.allowed.contains(&it.gap)))
     });
     summary.message_orders = corpus.values(0);
     for (item, coverage) in (1..).zip(search.subject.coverage.iter()) {
