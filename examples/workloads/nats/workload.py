@@ -3,6 +3,7 @@
 A replica may lag, so each read first publishes a marker and then reads one replica up to it.
 """
 
+import itertools
 import math
 import random
 from collections.abc import Iterator
@@ -135,6 +136,21 @@ def check_replicas_agree(history: History) -> None:
         for sequence, text in read.result["messages"]:
             other, earlier = first.setdefault((read.value["stream"], sequence), (text, read))
             assert text == other, f"message {sequence} is {other} in {name_of(earlier)}, but {text} in {name_of(read)}"
+
+
+def check_replicas_converge(history: History) -> None:
+    """After the last fault all replicas have the same messages, even if the cluster as a whole has lost some."""
+    final_reads = [it for it in successes(history, "read") if "replica" in it.value]
+    for earlier, later in itertools.permutations(final_reads, 2):
+        is_other_replica = earlier.result["replica"] != later.result["replica"]
+        if earlier.end < later.start and earlier.value["stream"] == later.value["stream"] and is_other_replica:
+            texts = dict(earlier.result["messages"])
+            # Meanwhile a limit can push old messages out, but none can appear before the earlier marker.
+            for sequence, text in later.result["messages"]:
+                assert sequence > earlier.result["end"] or texts.get(sequence) == text, (
+                    f"replicas differ after the faults: message {sequence} is {texts.get(sequence, 'missing')} "
+                    f"in {name_of(earlier)}, but {text} in {name_of(later)}"
+                )
 
 
 def check_ordered(history: History) -> None:
