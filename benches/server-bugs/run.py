@@ -98,6 +98,8 @@ class Benchmark:
     def __init__(self, catalogue: Catalogue, options: argparse.Namespace) -> None:
         self.catalogue, self.options = catalogue, options
         self.installed: dict[str, dict[str, str]] = {}
+        # By experiment, version and arguments. One version fixes several bugs, and its search would only repeat.
+        self.passes: dict[tuple[str, ...], Outcome] = {}
         self.has_errors = False
 
     def install(self, names: Sequence[str | None]) -> None:
@@ -137,9 +139,13 @@ class Benchmark:
         if bug.fixed not in self.installed:
             return f"{bug.fixed}: skipped", False
         arguments = bug.arguments if bug.fixed_arguments is None else bug.fixed_arguments
-        subject = self.subject(f"fixed-{bug.number}", bug.experiment, bug.fixed, arguments)
-        outcome = self.search(subject, bug, self.options.fixed_budget)
+        key = (bug.experiment, bug.fixed, *arguments)
+        if (outcome := self.passes.get(key)) is None:
+            subject = self.subject(f"fixed-{bug.number}", bug.experiment, bug.fixed, arguments)
+            outcome = self.search(subject, bug, self.options.fixed_budget)
         has_passed = not (outcome.find or outcome.others or outcome.error)
+        if has_passed:
+            self.passes[key] = outcome
         words = verdict(outcome, "**has the symptom**", "passes" if has_passed else "lacks the symptom")
         return f"{bug.fixed}: {words} ({outcome.cpu:.0f} s, {outcome.seeds} seeds)", has_passed
 

@@ -1,6 +1,7 @@
 """The runner of benches/server-bugs, with a stand-in for the binary, and with one real bug."""
 
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -87,6 +88,13 @@ def test_a_find_has_the_symptom_replays_and_is_fixed(benchmark, tmp_path):
     assert "--skip-check=order" in log.read_text()
 
 
+def test_a_version_that_fixes_two_bugs_is_searched_once(benchmark, tmp_path):
+    keys = 'affected = "old"\nfixed = "new"\n'
+    second = CATALOGUE[CATALOGUE.index("[[bugs]]") :].replace("number = 1", "number = 2")
+    assert benchmark(keys + second + keys).stdout.count("| new: passes (") == 2
+    assert len(list(tmp_path.glob("fixed-*"))) == 1
+
+
 def test_an_inconclusive_search_confirms_nothing(benchmark):
     ended = benchmark('affected = "old"\nfixed = "spinning"')
     assert ended.returncode == 1
@@ -158,3 +166,9 @@ def test_a_bug_is_found_only_with_its_tactics():
     table = tactics_without_crashes()
     assert "| nothing | missed |" not in table
     assert "| crash,crash-points | missed |" in table
+
+
+def test_failing_seeds_are_counted():
+    table = tactics_without_crashes("--keep-going")
+    assert re.search(r"\| nothing \| [1-8] \|", table)
+    assert "| crash,crash-points | 0 |" in table
