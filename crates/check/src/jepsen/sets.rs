@@ -6,7 +6,7 @@ use super::{Analysis, BadInput, Datum, Entry, Model, Outcome};
 
 struct Element<'a> {
     add: &'a Entry<'a>,
-    /// The earliest-completing operation that proves the element is present: its `add`, or a read.
+    /// The earliest-completing operation that proves the element is present: its `add`, or for `set-full` a read.
     known: Option<&'a Entry<'a>>,
     /// The last-invoked read that returned the element. `absent` is the last-invoked read that did not.
     present: Option<&'a Entry<'a>>,
@@ -56,6 +56,8 @@ pub(super) fn check(model: Model, entries: &[Entry<'_>], analysis: &mut Analysis
         let as_final = finals.get(&read.index).copied();
         for (value, element) in &mut elements {
             match members.next_if_eq(value) {
+                // As in Jepsen, `set` promises nothing of an addition with an unknown outcome. It may be at only one replica.
+                Some(_) if model == Model::Set => element.present = Some(read),
                 Some(_) => (element.present, element.known) = (Some(read), earlier(element.known, read)),
                 None => (element.absent, element.finally_absent) = (Some(read), as_final.or(element.finally_absent)),
             }

@@ -251,6 +251,15 @@ fn every_final_read_of_a_set_is_checked() {
 }
 
 #[test]
+fn only_set_full_demands_an_unacknowledged_element_once_it_has_been_read() {
+    let additions = "0 invoke add :value 1 | 0 ok add | 1 invoke add :value 2 | 1 info add";
+    let reads = "0 invoke read | 0 ok read :value [1 2] | 0 invoke read | 0 ok read :value [1]";
+    let history = read(&edn(&format!("{additions} | {reads}")));
+    assert_verdict(&checker("set"), history.clone(), "valid:");
+    assert_verdict(&checker("set-full"), history, "invalid: lost");
+}
+
+#[test]
 fn version_order_inference_follows_checker_options() {
     let stale = |reader| {
         let txns = [(0, "[:w :k 10]"), (0, "[:w :k 20]"), (reader, "[:r :k 10]")];
