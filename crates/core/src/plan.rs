@@ -68,6 +68,19 @@ pub struct Timed {
     pub fault: Fault,
 }
 
+impl Timed {
+    /// Returns its time, or that at which its nemesis has settled or its clients' last call has timed out.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn end(&self) -> Duration {
+        self.at.saturating_add(match &self.fault {
+            Fault::Nemesis(nemesis) => nemesis.duration.saturating_add(nemesis.settle),
+            Fault::Clients(clients) => clients.duration.saturating_add(clients.timeout),
+            _ => Duration::ZERO,
+        })
+    }
+}
+
 /// A fault, or the recovery from one.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

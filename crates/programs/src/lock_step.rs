@@ -116,6 +116,12 @@ impl Host {
         &self.warnings
     }
 
+    /// Whether its workload allows stale reads until the final ones.
+    #[must_use]
+    pub fn is_eventual(&self) -> bool {
+        self.workload.as_ref().is_some_and(|workload| workload.model.is_eventual())
+    }
+
     /// Whether the peers are processes on simulated machines.
     #[must_use]
     pub fn has_machines(&self) -> bool {

@@ -218,6 +218,7 @@ impl Director {
                 let closing = director.template.clone().map(|template| Closing::new(template, nanos(reads.within)));
                 let mut reads = ActiveFinalReads::new(reads, from, plan.is_adaptive(), seed, peers);
                 reads.declared.extend(director.servers.iter().flat_map(|servers| servers.final_calls.clone()));
+                reads.hosts = director.has_servers().then_some(peers as usize);
                 reads.closing = closing;
                 director.final_reads = Some(reads);
             } else {

@@ -39,6 +39,61 @@ fn a_bank_has_the_accounts_amounts_and_total_of_its_options() {
     simulate("accounts=1").expect(2).expect_stderr(&["needs a number from 2"]);
 }
 
+/// Stands in for three replicas, and tries them in turn after each addition.
+const ROAMING_CLIENT: &str = r#"
+import sys
+from rumormill.client import serve
+items, reads = [], []
+def call(f, value):
+    if f == "add":
+        reads.clear()
+        return items.append(value)
+    reads.append(f)
+    return items[1:] if sys.argv[1] == "lossy" and len(reads) % 3 == 0 else items
+serve(call)
+"#;
+
+#[test]
+fn the_final_reads_of_a_cluster_reach_the_one_replica_that_has_lost_an_element() {
+    let folder = folder();
+    fs::write(folder.path().join("client.py"), ROAMING_CLIENT).unwrap();
+    let simulate = |third_replica: &str| {
+        let client = format!(r#"host("c", ["python3", "-S", "client.py", "{third_replica}"], client = True)"#);
+        let servers = format!(r#"[hosts(3, ["sleep", "1000"]), {client}], workload = "set""#);
+        write(folder.path(), &servers, r#"at("0s", clients(1, "300ms"))"#);
+        rumormill(folder.path(), "run t.star --no-record")
+    };
+    simulate("whole").expect(0);
+    simulate("lossy").expect(1).expect_stdout(&["a final read lacks"]);
+}
+
+/// Stands in for a replica that gets each element this many seconds late.
+const LAGGING_CLIENT: &str = r#"
+import sys, time
+from rumormill.client import serve
+arrivals = {}
+def call(f, value):
+    if f == "add":
+        return arrivals.update({value: time.monotonic() + int(sys.argv[1])})
+    return [element for element, arrival in arrivals.items() if arrival < time.monotonic()]
+serve(call)
+"#;
+
+#[test]
+fn set_full_has_ten_seconds_to_converge_unless_the_final_reads_have_a_time() {
+    let folder = folder();
+    fs::write(folder.path().join("client.py"), LAGGING_CLIENT).unwrap();
+    let simulate = |lag: u32, entry: &str| {
+        let client = format!(r#"host("c", ["python3", "-S", "client.py", "{lag}"], client = True)"#);
+        let faults = format!(r#"at("0s", clients(1, "300ms")), {entry}"#);
+        write(folder.path(), &format!(r#"[{client}], workload = "set-full""#), &faults);
+        rumormill(folder.path(), "run t.star --no-record")
+    };
+    simulate(9, "").expect(0);
+    simulate(11, "").expect(1).expect_stdout(&["a final read lacks"]);
+    simulate(11, r#"at("12s", final_reads())"#).expect(0);
+}
+
 const TICKETS: &str = r#"
 import random
 open(__file__ + ".real", "w")

@@ -29,6 +29,13 @@ impl Model {
         Checker::new(self).all_calls(id)
     }
 
+    /// Whether a read may be stale, so that replicas need time to converge before the final reads.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_eventual(self) -> bool {
+        matches!(self, Self::SetFull)
+    }
+
     /// Returns the `f` of each operation that the model has.
     fn functions(self) -> &'static [&'static str] {
         match self {
@@ -136,6 +143,7 @@ impl Checker {
         Property::on_trace(name, about, move || Recorder {
             checker: checker.clone(),
             history: History::default(),
+            final_reads_from: None,
             is_decided: false,
         })
     }
@@ -173,6 +181,8 @@ impl Workload {
 struct Recorder {
     checker: Checker,
     history: History,
+    /// The time at which the plan's final reads have begun.
+    final_reads_from: Option<u64>,
     is_decided: bool,
 }
 
@@ -246,12 +256,28 @@ impl Recorder {
         if self.checker.prefix.is_some() {
             history.to_mut().operations.retain(|it| self.checker.model.functions().contains(&&*it.f));
         }
+        if let Some(time) = self.final_reads_from.filter(|_| self.checker.model.is_eventual()) {
+            end_with_converged_reads(&mut history.to_mut().operations, time);
+        }
         history
     }
 }
 
+/// Marks the reads from `time` on as final, and ends the history before the next update, which has no time to spread.
+fn end_with_converged_reads(operations: &mut Vec<Operation>, time: u64) {
+    let is_late = |operation: &Operation| operation.times[0] >= time;
+    if let Some(end) = operations.iter().find(|it| is_late(it) && !it.is_read()).map(|update| update.invoked) {
+        // A read that overlaps the update may have its element.
+        operations.retain(|it| if it.is_read() { it.completed.is_some_and(|at| at < end) } else { it.invoked < end });
+    }
+    operations.iter_mut().for_each(|it| it.is_final = is_late(it));
+}
+
 impl Monitor for Recorder {
     fn event(&mut self, event: &Event) -> Result<(), String> {
+        if event.kind == Kind::Fault && event.name == "final_reads" {
+            self.final_reads_from = Some(event.time.as_nanos());
+        }
         let known = self.history.operations.len();
         // Record an update's argument as its value, and ignore the value in the reply.
         self.history.observe(event, |operation| operation.is_read() || operation.f == "txn")?;
@@ -287,6 +313,10 @@ impl Monitor for Recorder {
             Evidence::Seen if !self.is_decided => Evidence::NeedsOperations("a successful read after its updates"),
             evidence => evidence,
         }
+    }
+
+    fn is_liveness(&self) -> bool {
+        self.checker.model.is_eventual()
     }
 
     fn reads_only_history(&self) -> bool {

@@ -172,6 +172,12 @@ impl Programs {
         self.inherited = environment;
     }
 
+    /// Whether their workload allows stale reads until the final ones.
+    #[must_use]
+    pub fn is_eventual(&self) -> bool {
+        self.workload.as_ref().is_some_and(|workload| workload.is_eventual())
+    }
+
     /// Whether the programs have clients, and no final reads of their own.
     #[must_use]
     pub fn needs_final_reads(&self) -> bool {

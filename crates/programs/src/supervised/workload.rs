@@ -76,6 +76,10 @@ impl Workload {
         self.models.iter().rev().find_map(|(_, checker)| f.strip_prefix(checker.prefix.as_deref().unwrap_or_default()))
     }
 
+    pub fn is_eventual(&self) -> bool {
+        self.models.iter().any(|(_, checker)| checker.model.is_eventual())
+    }
+
     pub fn final_calls(&self) -> impl Iterator<Item = String> {
         self.own.iter().flat_map(|own| &own.contents.final_calls).map(Value::to_string)
     }

@@ -171,6 +171,11 @@ pub trait Runnable: Send + Sync {
         let _ = plan;
     }
 
+    /// Whether its workload allows stale reads until the final ones.
+    fn is_eventual(&self) -> bool {
+        false
+    }
+
     /// Adds the entries that a plan has by default, such as final reads. The plan of a saved run gets none.
     fn add_defaults(&self, plan: &mut Plan) {
         let _ = plan;

@@ -147,6 +147,10 @@ impl Runnable for External {
         self.config(parameters, false).map(draw) == Ok(Ok(None))
     }
 
+    fn is_eventual(&self) -> bool {
+        self.host.as_ref().is_some_and(|host| host.is_eventual())
+    }
+
     fn add_defaults(&self, plan: &mut Plan) {
         if self.host.as_ref().is_some_and(|host| host.has_machines()) {
             plan.add_machine_defaults(FileSystemModel::Default, Some(FinalReads::WITHIN));

@@ -175,6 +175,10 @@ impl Runnable for Entry {
         self.programs.aim(plan);
     }
 
+    fn is_eventual(&self) -> bool {
+        self.programs.is_eventual()
+    }
+
     fn add_defaults(&self, plan: &mut Plan) {
         let recovery_time = self.programs.needs_final_reads().then_some(FinalReads::WITHIN);
         plan.add_machine_defaults(FileSystemModel::Default, recovery_time);

@@ -23,6 +23,9 @@ use crate::shard::buffer::Observed;
 /// The maximum number of peers that one round calls.
 const CALLEES_MAX: usize = 5;
 
+/// Clients that pick their servers at random leave out a given one with a probability below e⁻³, or 5 %.
+const READS_PER_SERVER: usize = 3;
+
 /// The pause after a first round that failed. It doubles until `within` has room for `ROUNDS` rounds. Many are needed,
 /// because a client may pick one of several servers at random, of which only the leader answers.
 const FIRST_PAUSE: u64 = 50_000_000;
@@ -40,6 +43,8 @@ pub(super) struct ActiveFinalReads {
     peers: Vec<u32>,
     /// The reads that the workload asks for. Without any, they are guessed from its calls.
     pub(super) declared: Vec<String>,
+    /// In a test of servers: the number of its hosts, with those of the clients.
+    pub(super) hosts: Option<usize>,
     /// What takes the place of the reads in a run of a test template.
     pub(super) closing: Option<Closing>,
     /// Those of `peers` that have declared themselves clients of the service.
@@ -96,6 +101,7 @@ impl ActiveFinalReads {
         Self {
             peers: plan.peers.resolve(seed, peers),
             declared: Vec::new(),
+            hosts: None,
             closing: None,
             clients: BTreeMap::new(),
             plan,
@@ -226,9 +232,21 @@ impl ActiveFinalReads {
     fn plan_goals(&mut self, run_view: &dyn RunView) -> VecDeque<Goal> {
         let requests = run_view.requests();
         self.next_id = self.next_id.max(goals::last_id(&requests) + 1);
-        let mut goals = goals::plan(&requests, &self.declared, &self.answers, &mut self.rng, run_view);
+        let reads_min = self.rounds_to_reach_servers();
+        let mut goals = goals::plan(&requests, &self.declared, reads_min, &self.answers, &mut self.rng, run_view);
         goals.extend(self.clients.keys().map(|&client| Goal::Reply(client)));
         goals
+    }
+
+    /// Only one replica may have lost something, and the clients choose which one they read.
+    fn rounds_to_reach_servers(&self) -> usize {
+        let servers = self.hosts.map_or(0, |hosts| hosts - self.clients.len());
+        // A workload's own final calls can name their servers.
+        if servers < 2 || !self.declared.is_empty() {
+            return 1;
+        }
+        let reads = READS_PER_SERVER * servers.min(CALLEES_MAX);
+        reads.div_ceil(self.clients.len().clamp(1, CALLEES_MAX))
     }
 
     /// Returns whether a goal for one peer is already met, or cannot be demanded.

@@ -102,9 +102,11 @@ pub(super) fn last_id(requests: &[&str]) -> u64 {
 
 /// Plans reads of what the `requests` have touched, one other operation, a success at each server, and the same reads again.
 /// The first reads show a loss before an update can hide it, and the last ones let a checker judge the updates.
+/// Both times the reads repeat until they are `reads_min`.
 pub(super) fn plan(
     requests: &[&str],
     declared: &[String],
+    reads_min: usize,
     answers: &Answers,
     rng: &mut Rng,
     run_view: &dyn RunView,
@@ -140,7 +142,8 @@ pub(super) fn plan(
     let read_at = |peer| calls.iter().find(|(id, it)| succeeded.get(id) == Some(&peer) && is_read(it));
     let server = |peer| Goal::Server { peer, read: read_at(peer).map(|(_, it)| it.to_string()) };
     let servers = answers.servers().into_iter().map(server);
-    reads.iter().cloned().chain(other).chain(servers).chain(reads.iter().cloned()).chain(drain).collect()
+    let reads = reads.iter().cycle().take(reads.len().max(reads_min)).cloned();
+    reads.clone().chain(other).chain(servers).chain(reads).chain(drain).collect()
 }
 
 /// Returns a transaction that reads the keys of calls such as `{"f":"txn","value":[["append",1,7]]}`.

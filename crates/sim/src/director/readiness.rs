@@ -44,15 +44,6 @@ struct Starting {
     last_lines: VecDeque<String>,
 }
 
-/// Returns the time at which an entry has done all that it does.
-fn end_of(timed: &Timed) -> Duration {
-    match &timed.fault {
-        Fault::Nemesis(nemesis) => timed.at + nemesis.duration + nemesis.settle,
-        Fault::Clients(clients) => timed.at + clients.duration + clients.timeout,
-        _ => timed.at,
-    }
-}
-
 impl Readiness {
     /// If a schedule waits for hosts, takes the entries that this delays. Final reads stay, and are postponed instead.
     pub(crate) fn take_from(schedule: &mut Vec<&Timed>, settings: &Settings) -> Option<Self> {
@@ -123,7 +114,7 @@ impl Readiness {
 
     /// Returns an error if only the delay keeps the plan from ending in time, for which no program is to blame.
     pub(super) fn overrun(&self, delay: Duration) -> Option<String> {
-        let end = self.held.iter().map(end_of).filter(|end| *end <= self.time_limit).max()? + delay;
+        let end = self.held.iter().map(Timed::end).filter(|end| *end <= self.time_limit).max()? + delay;
         let [ready, end_text, limit] = [self.from + delay, end, self.time_limit].map(span);
         (end > self.time_limit).then(|| {
             format!(

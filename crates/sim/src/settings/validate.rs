@@ -192,16 +192,12 @@ impl Settings {
 
     /// Rejects a time limit that cuts off the nemesis's settling period or the clients' last timeout, because even a
     /// correct protocol would then fail.
-    fn fits_time_limit(&self, field: &str, Timed { at, fault }: &Timed) -> Result<(), SettingsError> {
-        let end = match fault {
-            Fault::Nemesis(nemesis) => *at + nemesis.duration + nemesis.settle,
-            Fault::Clients(clients) => *at + clients.duration + clients.timeout,
-            _ => return Ok(()),
-        };
-        if end <= self.time_limit {
+    fn fits_time_limit(&self, field: &str, timed: &Timed) -> Result<(), SettingsError> {
+        let end = timed.end();
+        if end <= self.time_limit || !matches!(timed.fault, Fault::Nemesis(_) | Fault::Clients(_)) {
             return Ok(());
         }
-        let (name, limit) = (fault.name(), self.time_limit);
+        let (name, limit) = (timed.fault.name(), self.time_limit);
         let why = format!("{name}() needs until {end:?}, but the time limit is {limit:?}; raise that, or shorten it");
         Err(SettingsError::Value { field: field.into(), why })
     }
