@@ -10,7 +10,7 @@ mod delivery;
 mod listing;
 mod options;
 mod packet;
-mod ports;
+pub(crate) mod ports;
 mod tcp;
 mod udp;
 

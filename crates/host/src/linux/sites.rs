@@ -11,6 +11,7 @@ use super::prelude::*;
 use super::wait::{State, Then, Wait};
 use super::{Call, Completion};
 use crate::net::SocketId;
+use crate::net::ports::EPHEMERAL_PORTS;
 
 /// While a thread is slow, it is late after each call by up to this part of that time.
 const SLOW_STEPS: u64 = 50;
@@ -53,6 +54,11 @@ fn site_of_change(text: &str) -> Option<String> {
         _ => return None,
     };
     Some(format!("after {verb} {}", template_of(paths)))
+}
+
+/// A port that the kernel has chosen would make each visit a site of its own, which a search takes for a rare one.
+fn site_port(port: u16) -> String {
+    if EPHEMERAL_PORTS.contains(&port) { "#".into() } else { port.to_string() }
 }
 
 impl Context<'_> {
@@ -140,8 +146,10 @@ impl Context<'_> {
         let network = &mut self.kernel.network;
         match (network.getsockname(socket).ok()?, network.getpeername(socket)) {
             (_, Ok(remote)) if remote.ip().to_canonical().is_loopback() => None,
-            (local, Ok(remote)) if !network.listens_at(local.port()) => Some(format!("to port {}", remote.port())),
-            (local, _) => Some(format!("from port {}", local.port())),
+            (local, Ok(remote)) if !network.listens_at(local.port()) => {
+                Some(format!("to port {}", site_port(remote.port())))
+            }
+            (local, _) => Some(format!("from port {}", site_port(local.port()))),
         }
     }
 

@@ -9,7 +9,7 @@ use super::tcp::State;
 use super::{Kind, Network, Owner, Socket, SocketId};
 use crate::{Errno, SECOND};
 
-const EPHEMERAL_PORTS: std::ops::Range<u16> = 32_768..61_000;
+pub(crate) const EPHEMERAL_PORTS: std::ops::Range<u16> = 32_768..61_000;
 
 /// Linux's `TCP_TIMEWAIT_LEN`.
 const TIME_WAIT: u64 = 60 * SECOND;
