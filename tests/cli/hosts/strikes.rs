@@ -22,7 +22,7 @@ fn explore(folder: &Path, [name, version]: [&str; 2], faults: &str, search: &str
     rumormill(folder, &format!("explore t.star {search} --json"))
 }
 
-/// Finds the bug of a program, and returns the saved plan after replaying it. The correct version must pass.
+/// Finds the bug of a program, and returns the saved plan and the story's renames after replaying it. The correct version must pass.
 fn find(name: &str, faults: &str, [passing, failing]: [&str; 2]) -> String {
     let folder = folder();
     compile(folder.path());
@@ -31,13 +31,14 @@ fn find(name: &str, faults: &str, [passing, failing]: [&str; 2]) -> String {
     let file = found["failure"]["file"].as_str().unwrap();
     rumormill(folder.path(), &format!("run --no-record --json {file}")).expect(1).expect_stdout(&["SIGABRT"]);
     let text = fs::read_to_string(folder.path().join(file)).unwrap();
-    text.lines().filter(|line| line.trim_start().starts_with("at(")).collect()
+    text.lines().filter(|line| line.trim_start().starts_with("at(") || line.contains("last renames")).collect()
 }
 
 #[test]
 fn a_search_goes_back_to_kill_a_host_between_two_rare_calls() {
     let plan = find("replace", r#"at("0s", nemesis("1s", kinds = ["sigkill"], settle = "20ms"))"#, ONE_ROUND);
     assert!(plan.contains(r#""after remove /host/state", "freeze""#), "{plan}");
+    assert!(plan.contains("remove /host/state at "), "{plan}");
 }
 
 #[test]
@@ -105,6 +106,14 @@ fn a_freeze_before_a_send_holds_the_packet_back() {
         let faults = format!(r#"at("0s", strike("sender", "{site}", "{action}", during = "3s")), at("9s", wait())"#);
         Log::of(folder.path(), hosts, &faults).assert_seconds("received", &[second]);
     }
+}
+
+#[test]
+fn all_ephemeral_ports_are_one_site() {
+    let hosts =
+        r#"[host("a", ["bash", "-c", "sleep 1; echo >/dev/udp/b/7000; echo sent"]), host("b", ["sleep", "9"])]"#;
+    let faults = r#"at("0s", strike("a", "after send from port #", "freeze", during = "3s")), at("5s", wait())"#;
+    Log::of(folder().path(), hosts, faults).assert_seconds("sent", &[4]);
 }
 
 #[test]

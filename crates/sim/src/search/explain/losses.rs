@@ -77,6 +77,13 @@ fn push<T>(queue: &mut VecDeque<T>, item: T) {
 }
 
 impl Losses {
+    /// Returns a peer's renames and removals with their times, the latest first.
+    pub fn renames_and_removals(&self, peer: u32) -> impl Iterator<Item = (u64, &str)> {
+        let records = self.records.get(&peer).into_iter().flatten().rev();
+        let changes = records.filter_map(|record| Some((record.time, change_of(&record.key)?)));
+        changes.filter(|(_, change)| change.starts_with("rename ") || change.starts_with("remove "))
+    }
+
     /// Finds the records that a starting peer's disk has dropped. A disk writes in order, so they are the last.
     pub fn start(&mut self, time: u64, peer: u32, is_stored: &dyn Fn(&[u8]) -> bool) {
         let records = self.records.entry(peer).or_default();

@@ -24,6 +24,7 @@ use crate::search::recoveries::is_input;
 const OPERATIONS_MAX: usize = 4;
 const FAULTS_MAX: usize = 6;
 const FILES_MAX: usize = 4;
+const RENAMES_MAX: usize = 2;
 const LINKS_MAX: usize = 3;
 const OUTPUT_MAX: usize = 8;
 const EFFECTS_MAX: usize = 2;
@@ -132,7 +133,7 @@ impl Story<'_> {
             if Some(step.id) == turning_step {
                 text += " (the turning point)";
             }
-            let last_act = self.last_act_before(step, fault);
+            let last_act = self.last_act_before(step, fault).or_else(|| self.last_renames_before(step, fault));
             self.entries.push((step.time, [text].into_iter().chain(last_act).collect()));
         }
     }
@@ -154,6 +155,19 @@ impl Story<'_> {
         let parts = [told.headline()].into_iter().chain(told.effects.into_iter().take(EFFECTS_MAX));
         let parts = Vec::from_iter(parts.map(|part| shorten_to(&part, QUOTE_MAX)));
         Some(format!("its last step, at {}: {}", seconds(told.time.as_nanos()), parts.join("; ")))
+    }
+
+    /// A crash can leave a rotation or a checkpoint half done, without the loss of any change.
+    fn last_renames_before(&self, crash: &Step, fault: &Fault) -> Option<String> {
+        let (Fault::Crash { peers } | Fault::Kill { peers }) = fault else { return None };
+        let (journal, settings) = (&self.run.journal, self.explainer.settings);
+        let [peer] = peers.resolve(settings.seed, settings.peers)[..] else { return None };
+        let start = journal.steps.iter().rfind(|it| it.peer == peer && it.input == Input::Start && it.id < crash.id)?;
+        let changes = journal.describer.as_ref()?.losses.renames_and_removals(peer);
+        let latest = changes.filter(|(time, _)| (start.time..crash.time).contains(time)).take(RENAMES_MAX);
+        let mut told = Vec::from_iter(latest.map(|(time, change)| format!("{change} at {}", seconds(time))));
+        told.reverse();
+        (!told.is_empty()).then(|| format!("its last renames or removals: {}", told.join("; ")))
     }
 
     fn add_commands(&mut self) {
