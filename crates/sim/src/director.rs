@@ -31,6 +31,7 @@ mod swarm;
 mod template;
 
 pub(crate) use aims::Aimed;
+pub(crate) use campaign::Aim;
 use clients::ActiveClients;
 use final_reads::ActiveFinalReads;
 pub(crate) use ghosts::GhostCommand;
@@ -38,6 +39,7 @@ use nemesis::ActiveNemesis;
 use quiet::Quiet;
 pub(crate) use readiness::Readiness;
 pub(crate) use survey::{Chosen, CrashPoint, Sample, Survey, Surveyed};
+pub(crate) use swarm::Style;
 use template::{Closing, Drivers, Template};
 
 use crate::Settings;
@@ -119,8 +121,8 @@ pub(crate) struct Director {
     servers: Option<Servers>,
     /// The rest of the plan, until the hosts are ready.
     readiness: Option<Readiness>,
-    /// The seed of the latest reseeding, and whether episodes have followed it. Delayed generators begin with these.
-    reseeding: (u64, bool),
+    /// The seed and the style of the latest reseeding. Delayed generators begin with these.
+    reseeding: (u64, Style),
     /// The end of the plan's shared start, if it has one.
     shared_until: Option<u64>,
     /// Faults that name a role, with their times.
@@ -191,7 +193,7 @@ impl Director {
             has_sessions,
             servers,
             readiness,
-            reseeding: (seed, false),
+            reseeding: (seed, Style::Independent),
             shared_until: plan.shared_start(seed).map(|start| start.until),
             role_faults: Vec::new(),
             triggers: Vec::new(),
@@ -263,11 +265,9 @@ impl Director {
         self.shared_until = self.shared_until.map(|until| readiness.shared_until(until, delay));
         self.final_reads.iter_mut().for_each(|final_reads| final_reads.postpone(nanos(delay), time + 1));
         readiness.delayed_by(delay).for_each(|timed| self.add(timed));
-        let (seed, has_episodes) = self.reseeding;
+        let (seed, style) = self.reseeding;
         self.reseed(seed, time + 1, None);
-        if has_episodes {
-            self.start_episodes(time + 1);
-        }
+        self.start_style(time + 1, style);
     }
 
     /// Returns the end of the shared start, which lasts at least until the hosts are ready.
@@ -282,21 +282,24 @@ impl Director {
 
     /// Reseeds all random decisions from `time` on. If given, the nemesis's first faults favor the peer `focus`.
     pub(crate) fn reseed(&mut self, seed: u64, time: u64, focus: Option<u32>) {
-        self.reseeding = (seed, false);
+        self.reseeding = (seed, Style::Independent);
         let mut streams = Rng::new(mix(seed ^ 0x6e65_6d65_7369_7321));
         self.nemeses.iter_mut().for_each(|nemesis| nemesis.reseed(streams.next_u64(), time, focus));
         self.clients.iter_mut().for_each(|clients| clients.reseed(streams.next_u64(), time));
         self.drivers.iter_mut().for_each(|drivers| drivers.reseed(streams.next_u64(), time));
     }
 
-    /// Makes every nemesis inject correlated faults until it is reseeded.
-    pub(crate) fn start_episodes(&mut self, time: u64) {
-        self.reseeding.1 = true;
-        self.nemeses.iter_mut().for_each(|nemesis| nemesis.start_episodes(time));
-    }
-
-    pub(crate) fn start_schism(&mut self, time: u64) {
-        self.nemeses.iter_mut().for_each(|nemesis| nemesis.start_schism(time));
+    /// Makes every nemesis inject faults of this style until it is reseeded.
+    pub(crate) fn start_style(&mut self, time: u64, style: Style) {
+        self.reseeding.1 = style;
+        for nemesis in &mut self.nemeses {
+            match style {
+                Style::Independent => {}
+                Style::Episodes => nemesis.start_episodes(time),
+                Style::Schism => nemesis.start_schism(time),
+                Style::LonePause => nemesis.start_lone_pause(),
+            }
+        }
     }
 
     /// Makes every nemesis heal at `time` at the latest.

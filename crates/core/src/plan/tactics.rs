@@ -36,8 +36,10 @@ pub enum Tactic {
     CrashPoints,
     /// Branches begin at rare lines of output.
     LogTemplates,
-    /// Branches hold a host before a send, hold a sync, or damage a file, at the sites that seeds have passed.
+    /// Branches hold a host at a send, hold a sync or a function, or damage a file, at the sites that seeds have passed.
     LatePoints,
+    /// Further runs have no fault but one long pause of a server.
+    LonePause,
 }
 
 /// A set of tactics. Its text is their names, with commas between them.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
-use rumormill_core::plan::SiteKind::{BeforeSend, BeforeSync, Metadata, Open};
+use rumormill_core::plan::SiteKind::{BeforeSend, BeforeSync, Metadata, Open, Send};
 use rumormill_core::plan::{FaultKind, Hazards, Nemesis, SiteSet, Strike, Tactic};
 use rumormill_core::time::nanos;
 
@@ -45,6 +45,7 @@ pub(super) struct Aims {
     surveyed: Vec<Aim>,
     /// Whether the nemesis has both graceful stops and power cuts.
     may_switch_off: bool,
+    may_crash: bool,
     may_stall: bool,
     fragile: Vec<u32>,
     victims: Vec<u32>,
@@ -91,7 +92,7 @@ impl Targets {
         allowed.flat_map(|(_, aim, _, weight)| std::iter::repeat_n(aim, weight)).collect()
     }
 
-    const fn uses(&self, tactic: Tactic) -> bool {
+    pub(super) const fn uses(&self, tactic: Tactic) -> bool {
         !self.hazards.without.contains(tactic)
     }
 
@@ -155,6 +156,7 @@ impl Aims {
             planned: Vec::new(),
             fallback: None,
             surveyed: allowed.iter().copied().chain([Aim::Crash]).filter(is_surveyed).collect(),
+            may_crash,
             may_stall: nemesis.kinds.contains(&FaultKind::Pause),
             may_switch_off: [FaultKind::Shutdown, FaultKind::PowerCut]
                 .iter()
@@ -211,17 +213,27 @@ impl Aims {
             (Aim::Crash, LASTING[0]),
             (Aim::FailedSync, &[BeforeSync]),
             (Aim::FullDisk, &[Metadata]),
-            (Aim::Pause, &[BeforeSend]),
+            (Aim::Pause, &[BeforeSend, Send]),
             (Aim::HungSync, &[BeforeSync]),
             (Aim::StalledSync, &[BeforeSync]),
             (Aim::Damage, &[Open]),
         ];
-        let has_time_to_pause = time + self.duration / PAUSE_PARTS.0 + 2 * LEEWAY < self.end;
         let targets = |aim: Aim| if aim == Aim::Damage { &self.fragile } else { &self.victims };
         let allowed =
             aims.into_iter().filter(move |(aim, _)| self.surveyed.contains(aim) && targets(*aim).contains(&peer));
-        let possible = allowed.filter(move |(aim, _)| has_time_to_pause || !aim.is_pause());
+        let possible = allowed.filter(move |(aim, _)| self.has_time_to_pause(time) || !aim.is_pause());
         possible.map(|(aim, kinds)| (aim, SiteSet::new(kinds, u64::MAX)))
+    }
+
+    /// Whether a search may lengthen this strike. Functions are too dear to watch, so only those with a stall are points.
+    pub(super) fn may_lengthen(&self, time: u64, aimed: Aimed) -> bool {
+        let campaign = aimed.campaign.filter(|(salt, _)| *salt == self.salt).and_then(|(_, it)| self.campaigns.get(it));
+        campaign.is_some_and(|it| it.aim == Aim::StallAtFunction && self.surveyed.contains(&it.aim))
+            && self.has_time_to_pause(time)
+    }
+
+    const fn has_time_to_pause(&self, time: u64) -> bool {
+        time + self.duration / PAUSE_PARTS.0 + 2 * LEEWAY < self.end
     }
 
     /// Returns for how long the other threads or hosts go on, and may overtake the one at a crash point.
@@ -244,7 +256,9 @@ impl Aims {
             _ if chosen.point.aim == Aim::Damage => draw_damage(&mut Rng::new(chosen.variant)),
             0 => FREEZE_FOR_CRASH,
             length if chosen.point.aim == Aim::Pause => Strike::Freeze(Duration::from_nanos(length)),
-            length if chosen.point.aim == Aim::StalledSync => Strike::Stall(Duration::from_nanos(length)),
+            length if matches!(chosen.point.aim, Aim::StalledSync | Aim::StallAtFunction) => {
+                Strike::Stall(Duration::from_nanos(length))
+            }
             reprieve => Strike::Stall(Duration::from_nanos(reprieve + 2 * LEEWAY)),
         };
         Aimed { strike, armed_at: chosen.point.armed_at, campaign: None }
@@ -263,8 +277,19 @@ impl Aims {
         self.cease();
         self.salt = rng.next_u64();
         self.is_alone = true;
+        if point.aim == Aim::Pause && rng.chance(0.5) {
+            // A backlog of calls would make the server ask the others, and so learn what it has missed.
+            let cut = Injection { action: Action::TurnAway, length: time - point.time };
+            self.planned.push((point.time + 1, cut, point.peer));
+        }
         if matches!(point.aim, Aim::Pause | Aim::Damage) {
             return;
+        }
+        if point.aim == Aim::StallAtFunction {
+            // A race can spoil only what is on the disk, such as a snapshot, and the next one would repair that.
+            let at = (time + log_uniform(rng, self.duration / 100, self.duration / 4)).min(self.end - 1);
+            let restarts = self.may_crash && rng.chance(0.7);
+            return self.planned.extend(restarts.then_some((at, Injection::REBOOT, point.peer)));
         }
         if point.aim == Aim::StalledSync {
             // The thread now works off a backlog, which it never has otherwise. This leaves time for a few syncs.
@@ -350,15 +375,24 @@ impl Aims {
 #[test]
 fn a_late_point_waits_for_long_and_its_crash_comes_during_a_hung_sync_but_after_a_stalled_one() {
     let duration = 1000 * MILLISECOND;
-    for (variant, aim) in (0..20).zip([Aim::Pause, Aim::HungSync, Aim::StalledSync].into_iter().cycle()) {
+    let late = [Aim::Pause, Aim::HungSync, Aim::StalledSync, Aim::StallAtFunction];
+    for (variant, aim) in (0..20).zip(late.into_iter().cycle()) {
         let (site, context, time, armed_at, nemesis, after) = Default::default();
         let point = super::CrashPoint { aim, peer: 1, site, context, time, armed_at, nemesis, after };
         let chosen = Chosen { point, variant };
-        let mut aims = Aims { duration, end: duration, victims: vec![1], ..Aims::default() };
+        let mut aims = Aims { duration, end: duration, victims: vec![1], may_crash: true, ..Aims::default() };
         let strike = aims.strike_at(&chosen).strike;
         aims.follow(&mut Rng::new(variant), &chosen);
         match (aim, strike, aims.due()) {
-            (Aim::Pause, Strike::Freeze(length), None) => assert!(nanos(length) >= duration / 5),
+            (Aim::StallAtFunction, Strike::Stall(length), crash) => {
+                assert!((duration / 5..crash.unwrap_or(duration)).contains(&nanos(length)))
+            }
+            (Aim::Pause, Strike::Freeze(length), _) => {
+                assert!(nanos(length) >= duration / 5);
+                assert!(
+                    aims.planned.iter().all(|(_, it, _)| (it.action, it.length) == (Action::TurnAway, nanos(length)))
+                );
+            }
             (Aim::HungSync, Strike::Stall(length), Some(crash)) => {
                 assert!((duration / 5..nanos(length)).contains(&crash))
             }

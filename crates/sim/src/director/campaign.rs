@@ -66,9 +66,9 @@ pub(crate) enum Aim {
 }
 
 impl Aim {
-    /// Whether, at a point that a search has chosen, a host or a sync waits for long while the others go on.
+    /// Whether, at a point that a search has chosen, a host, a sync or a thread waits for long while the others go on.
     pub(crate) const fn is_pause(self) -> bool {
-        matches!(self, Self::Pause | Self::HungSync | Self::StalledSync)
+        matches!(self, Self::Pause | Self::HungSync | Self::StalledSync | Self::StallAtFunction)
     }
 
     /// Whether its points are *late points*, which a search tries only after some dozen seeds.

@@ -1,25 +1,27 @@
 //! A running nemesis: draws faults from its swarm configuration and schedules their recoveries.
 
+#[cfg(test)]
+mod tests;
+
 use std::ops::Range;
 use std::time::Duration;
 
 use rumormill_core::coverage::hash;
 use rumormill_core::plan::{
-    Conditions, DiskFate, Fault, FaultKind, Hazards, Intercept, Messages, Nemesis, Peers, SiteKind,
+    Conditions, DiskFate, Fault, FaultKind, Hazards, Intercept, Messages, Nemesis, Peers, SiteKind, Tactic,
 };
 use rumormill_core::{Rng, time::nanos};
 
 use super::aims::{Aims, Targets};
-use super::campaign::Aim;
+use super::campaign::{Aim, draw_around};
 use super::clients::Burst;
 use super::episodes::{Episodes, Step};
 use super::ghosts::{GhostCommand, Ghosts};
+use super::outage::draw_lone_pause;
 use super::schedulers::{draw_scheduler, scheduler_conditions};
 use super::survey::Chosen;
 use super::swarm::{Action, Injection, Reaction, SwarmConfig};
 use super::{Decided, InFlight, RunView, Signal, log_uniform, one};
-
-const MILLISECOND: u64 = 1_000_000;
 
 #[derive(Clone)]
 pub(super) struct ActiveNemesis {
@@ -159,6 +161,18 @@ impl ActiveNemesis {
         let action = if self.peers > 3 { Action::Split } else { Action::Isolate };
         let target = self.any_peer();
         self.injections = vec![(healed, Injection { action, length: nanos(self.nemesis.duration) }, target)];
+    }
+
+    /// Replaces all faults by one long pause. Any other could keep the rest of the cluster from taking over.
+    pub(super) fn start_lone_pause(&mut self) {
+        if self.targets.as_ref().is_some_and(|targets| targets.uses(Tactic::LonePause))
+            && let Some(pause) = draw_lone_pause(&mut self.rng, &self.nemesis.kinds, &self.victims, &self.window)
+        {
+            self.stop_independent_faults();
+            self.aims.cease();
+            self.aims.is_alone = true;
+            self.injections = vec![pause];
+        }
     }
 
     fn stop_independent_faults(&mut self) {
@@ -343,7 +357,10 @@ impl ActiveNemesis {
 
     /// Samples a duration around `injection.length`, rounded up to milliseconds and capped at the fault window's end.
     fn length(&mut self, time: u64, injection: Injection) -> Duration {
-        let length = (injection.length / 2 + self.rng.below(injection.length + 1)).next_multiple_of(MILLISECOND);
+        let length = match injection.action {
+            Action::TurnAway => injection.length,
+            _ => draw_around(&mut self.rng, injection.length),
+        };
         Duration::from_nanos(length.min(self.window.end - time))
     }
 
@@ -374,6 +391,22 @@ impl ActiveNemesis {
                     self.crash(time, end, target, way, run_view, out);
                 }
                 return;
+            }
+            Action::Suspend => {
+                self.inject(time, Action::Pause, length, target, run_view, out);
+                (self.partition(Action::Isolate, target), Some(Fault::Heal))
+            }
+            Action::PauseApart => {
+                self.inject(time, Action::Pause, length * 4 / 5, target, run_view, out);
+                let others = self.victims.iter().copied().filter(|server| *server != target);
+                (Fault::Cut { from: peers, to: Peers::Numbers(others.collect()), both: true }, Some(Fault::Heal))
+            }
+            Action::TurnAway => {
+                let clients = Vec::from_iter((1..=self.peers).filter(|peer| !self.victims.contains(peer)));
+                if clients.is_empty() || !self.nemesis.kinds.contains(&FaultKind::Partition) {
+                    return;
+                }
+                (Fault::Cut { from: Peers::Numbers(clients), to: peers, both: false }, Some(Fault::Heal))
             }
             Action::Unplug if !self.down.contains(&target) => return,
             Action::Unplug => (Fault::Crash { peers }, None),

@@ -9,6 +9,7 @@ use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
 use rumormill_core::plan::FaultKind;
 
+use super::pick;
 use super::swarm::{Action, Injection};
 
 /// The smallest cluster that has a majority without one of its servers.
@@ -62,4 +63,27 @@ pub(super) fn draw_absence(
     let eighth = (window.end - window.start).div_ceil(8);
     let from = window.start + rng.below(3 * eighth);
     kinds.contains(&kind).then_some((from, Injection { action, length: 3 * eighth }, *rng.choose(servers)?))
+}
+
+/// Draws the only fault of a run: a pause that begins early, and leaves time for a failover and for calls after it.
+///
+/// The kernel of a paused process queues what arrives, and that backlog may tell it what it has missed. So most of these
+/// pauses keep the other servers away from it, or the clients too.
+pub(super) fn draw_lone_pause(
+    rng: &mut Rng,
+    kinds: &[FaultKind],
+    servers: &[u32],
+    window: &Range<u64>,
+) -> Option<(u64, Injection, u32)> {
+    if window.is_empty() || !kinds.contains(&FaultKind::Pause) {
+        return None;
+    }
+    let action = if kinds.contains(&FaultKind::Partition) {
+        pick(rng, [Action::Pause, Action::Suspend, Action::Suspend, Action::PauseApart, Action::PauseApart])
+    } else {
+        Action::Pause
+    };
+    let eighth = (window.end - window.start).div_ceil(8);
+    let from = window.start + eighth + rng.below(2 * eighth);
+    Some((from, Injection { action, length: 4 * eighth }, *rng.choose(servers)?))
 }

@@ -2,7 +2,7 @@
 
 use rumormill_core::plan::SiteSet;
 
-use super::campaign::LEEWAY;
+use super::campaign::{Aim, LEEWAY};
 use super::survey::{Chosen, Opening};
 use super::{ActiveNemesis, Aimed, Director};
 
@@ -48,7 +48,11 @@ impl Director {
             nemesis.aims.visited(time, peer, site, aimed);
         }
         let openings = self.openings(time, peer).filter_map(|(opening, sites)| sites.contains(site).then_some(opening));
-        let openings = Vec::from_iter(openings);
+        let longer_stall = aimed.and_then(|aimed| {
+            let nemesis = self.nemeses.iter().position(|it| it.aims.may_lengthen(time, aimed))?;
+            Some(Opening { nemesis, aim: Aim::StallAtFunction, since: aimed.armed_at })
+        });
+        let openings = Vec::from_iter(openings.chain(longer_stall));
         self.survey.iter_mut().for_each(|survey| survey.add(time, peer, site, &openings));
         if let Some(chosen) = self.chosen.pop_if(|it| it.point.is_at(time, peer, site)) {
             self.nemeses[chosen.point.nemesis].follow(&chosen);

@@ -64,8 +64,8 @@ pub(crate) struct Surveyed {
 }
 
 impl Surveyed {
-    pub(crate) fn take_late_points(&mut self) -> Self {
-        let samples = self.samples.extract_if(.., |sample| sample.point.aim.is_late()).collect();
+    pub(crate) fn take_points(&mut self, is_wanted: fn(Aim) -> bool) -> Self {
+        let samples = self.samples.extract_if(.., |sample| is_wanted(sample.point.aim)).collect();
         Self { samples, series: Vec::new() }
     }
 }
@@ -97,7 +97,7 @@ impl Survey {
         self.series.add_visit(peer, site);
         let context = hash(&(peer, self.last_sites.get(&peer).copied()));
         // These sites change nothing, and would hide the one that matters.
-        if !matches!(SiteKind::of(site), Some(SiteKind::BeforeSend | SiteKind::Open)) {
+        if !matches!(SiteKind::of(site), Some(SiteKind::BeforeSend | SiteKind::Open | SiteKind::Function)) {
             self.last_sites.insert(peer, hash(site));
         }
         let last_visit = self.last_visits.insert(hash(&(peer, site)), time).unwrap_or(0);

@@ -3,8 +3,21 @@
 use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
 use rumormill_core::plan::{FaultKind, Nemesis};
+use serde::{Deserialize, Serialize};
 
 use super::log_uniform;
+
+/// The faults of a nemesis after a reseeding.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Style {
+    Independent,
+    /// Also episodes of correlated faults.
+    Episodes,
+    /// Only one partition, which begins at once.
+    Schism,
+    /// Only one long pause of a server.
+    LonePause,
+}
 
 /// A specific way to inject a `FaultKind` at a target peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,6 +39,12 @@ pub(super) enum Action {
     /// Cuts some of the target's links.
     Cut,
     Pause,
+    /// Pauses and isolates the target, like a suspended virtual machine. Only a [lone pause](super::outage) uses this and `PauseApart`.
+    Suspend,
+    /// Pauses the target, and cuts it off from the other servers until after it has resumed.
+    PauseApart,
+    /// Cuts the links from the clients to a target that an aim has frozen, for exactly as long.
+    TurnAway,
     /// Drops all messages on some links.
     Drop,
     /// Drops a fraction of the messages.

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use rumormill_core::Rng;
 use serde::{Deserialize, Serialize};
 
+use crate::director::Style;
 use crate::peers::Sparse;
 use crate::shard::coverage::Hit;
 
@@ -41,16 +42,6 @@ pub(super) struct Reseeding {
     /// The peer that was activated just before the reseeding. The first new faults favor it.
     pub(super) focus: Option<u32>,
     pub(super) style: Style,
-}
-
-/// The faults of a nemesis after a reseeding.
-#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Style {
-    Independent,
-    /// Also episodes of correlated faults.
-    Episodes,
-    /// Only one partition, which begins at once.
-    Schism,
 }
 
 struct Cell {

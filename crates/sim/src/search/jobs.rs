@@ -10,14 +10,14 @@ use rumormill_core::property::Violation;
 use rumormill_core::{Duration, Instant, Outcome, Rng};
 use serde::{Deserialize, Serialize};
 
-use super::corpus::{Path, Reseeding, Style};
+use super::corpus::{Path, Reseeding};
 use super::evidence::{StuckRuns, Witnessed, totals_of};
 use super::liveness::without_faults;
 use super::part::Failed;
 use super::subject::{Purpose, advance, advance_within, guarded, reason};
 use super::{Case, Fork, Search, Subject};
 use crate::determinism::RERUN_EVERY;
-use crate::director::{Chosen, Survey, Surveyed, log_uniform};
+use crate::director::{Chosen, Style, Survey, Surveyed, log_uniform};
 use crate::machine::{CheckedEngine, Control};
 use crate::shard::coverage::Hit;
 use crate::shard::guards::{EVENT_LIMIT, NO_STORM};
@@ -38,9 +38,10 @@ pub(super) enum Job {
     Seed(u64),
     /// Runs a seed again, with the sampled properties.
     Audit(u64),
-    /// Runs the settings of a seed with episodes of correlated faults, which are drawn from `variant`.
-    Episodes {
+    /// Runs the settings of a seed with faults of another style, which are drawn from `variant`.
+    Restyled {
         seed: u64,
+        style: Style,
         variant: u64,
         events_max: u64,
     },
@@ -62,7 +63,7 @@ pub(super) enum Job {
 impl Job {
     pub(super) fn seed(&self) -> u64 {
         match self {
-            Self::Seed(seed) | Self::Audit(seed) | Self::Episodes { seed, .. } | Self::Strike { seed, .. } => *seed,
+            Self::Seed(seed) | Self::Audit(seed) | Self::Restyled { seed, .. } | Self::Strike { seed, .. } => *seed,
             Self::Branches { path, .. } => path.seed,
         }
     }
@@ -178,7 +179,9 @@ impl Worker<'_> {
         let result = guarded(|| match job {
             &Job::Seed(seed) => self.run_seed(seed, &mut output),
             &Job::Audit(seed) => self.audit(seed, &mut output),
-            &Job::Episodes { seed, variant, events_max } => self.run_episodes(seed, variant, events_max, &mut output),
+            &Job::Restyled { seed, style, variant, events_max } => {
+                self.run_restyled(seed, style, variant, events_max, &mut output)
+            }
             Job::Strike { seed, chosen, events_max } => self.strike(*seed, chosen, *events_max, &mut output),
             Job::Branches { path, point, rng, events } => self.branch(path, point, rng.clone(), *events, &mut output),
         });
@@ -276,11 +279,18 @@ impl Worker<'_> {
     }
 
     /// Runs a branch that departs from a seed's run at time zero, and has episodes of correlated faults.
-    fn run_episodes(&self, seed: u64, variant: u64, events_max: u64, output: &mut JobOutput) -> Result<(), String> {
+    fn run_restyled(
+        &self,
+        seed: u64,
+        style: Style,
+        variant: u64,
+        events_max: u64,
+        output: &mut JobOutput,
+    ) -> Result<(), String> {
         let settings = self.search.settings_of(seed);
         let mut run = self.start(&settings)?;
         let window = fault_window(&run);
-        let reseeding = Reseeding { time: 0, seed: variant, focus: None, style: Style::Episodes };
+        let reseeding = Reseeding { time: 0, seed: variant, focus: None, style };
         let Some(()) = advance(&mut run, Instant::ZERO, &mut |_| {}, self.is_over) else { return Ok(()) };
         reseed(&mut run, &reseeding);
         // Invariants seldom fail long after the faults, so most of these runs leave out the settling period.
@@ -407,7 +417,7 @@ impl Worker<'_> {
             Style::Independent if has_states => (duration / 200, duration / 6),
             Style::Independent => (duration / 200, duration / 2),
             Style::Schism => (duration / 8, duration / 4),
-            Style::Episodes => (duration / 6, duration),
+            Style::Episodes | Style::LonePause => (duration / 6, duration),
         };
         let horizon = point.time + log_uniform(rng, shortest, longest);
         self.advance_branch(run, Instant::from_nanos(horizon), output)?;
@@ -441,11 +451,7 @@ impl Worker<'_> {
 pub(super) fn reseed(run: &mut CheckedEngine, reseeding: &Reseeding) {
     run.shards[0].direct(|director, _| {
         director.reseed(reseeding.seed, reseeding.time + 1, reseeding.focus);
-        match reseeding.style {
-            Style::Independent => {}
-            Style::Episodes => director.start_episodes(reseeding.time + 1),
-            Style::Schism => director.start_schism(reseeding.time + 1),
-        }
+        director.start_style(reseeding.time + 1, reseeding.style);
     });
 }
 

@@ -11,7 +11,7 @@ use super::crash_points::CrashPoints;
 use super::jobs::{Job, JobOutput, branch_events_max, has_servers};
 use super::subject::{Purpose, guarded};
 use crate::Settings;
-use crate::director::Chosen;
+use crate::director::{Aim, Chosen, Style};
 
 /// The number of seeds, and of branch points, per round of a search that is guided by abstract states.
 const SEEDS_PER_ROUND: u64 = 8;
@@ -22,7 +22,7 @@ const POINTS_PER_ROUND: usize = 24;
 const RAMP_SEEDS: usize = 128;
 const JOBS_PER_SEED: usize = 3;
 
-/// Late points and log templates get their branches once so many seeds have passed. Until then a large server has more untried crashes than branches.
+/// Late points, log templates and lone pauses get their branches once so many seeds have passed. Until then a large server has more untried crashes than branches.
 const EARLY_SEEDS: u64 = 48;
 
 /// The number of seeds per thread in one round of an unguided search.
@@ -66,6 +66,10 @@ pub(super) struct Planner {
     pub(super) corpus: Corpus,
     crash_points: CrashPoints,
     late_points: CrashPoints,
+    /// The late points at functions. A large server has so many that they would crowd out the others.
+    functions: CrashPoints,
+    /// Whether some run could have paused a server of a cluster.
+    may_pause_server: bool,
     /// While branches are next: the seeds of this round with their cluster sizes, through which those will cycle.
     round: Option<Vec<(u64, u32)>>,
     /// The events of all seeds' own runs.
@@ -83,6 +87,8 @@ impl Planner {
             corpus: Corpus::default(),
             crash_points: CrashPoints::default(),
             late_points: CrashPoints::default(),
+            functions: CrashPoints::default(),
+            may_pause_server: false,
             round: None,
             seed_events: 0,
             rng: Rng::new(*seeds.start()),
@@ -122,7 +128,9 @@ impl Planner {
         let strikes = if passed >= SEEDS_PER_ROUND { round.len() } else { 0 };
 
         let mut jobs = Vec::new();
-        for (seed, point) in [self.crash_points.choose_round(strikes), self.late_points.choose_round(late)].concat() {
+        let shares =
+            [(&mut self.crash_points, strikes), (&mut self.late_points, late), (&mut self.functions, late / 2)];
+        for (seed, point) in shares.into_iter().flat_map(|(points, count)| points.choose_round(count)) {
             let chosen = Chosen { point, variant: self.variants.next_u64() };
             jobs.push(Job::Strike { seed, chosen, events_max });
         }
@@ -131,8 +139,11 @@ impl Planner {
                 jobs.push(Job::Branches { path, point, rng: Rng::new(self.rng.next_u64()), events });
             }
         }
-        for &(seed, _) in round.iter().cycle().take(episodes) {
-            jobs.push(Job::Episodes { seed, variant: self.variants.next_u64(), events_max });
+        let lone_pauses = if self.may_pause_server { late / 2 } else { 0 };
+        for (style, count) in [(Style::Episodes, episodes), (Style::LonePause, lone_pauses)] {
+            for &(seed, _) in round.iter().cycle().take(count) {
+                jobs.push(Job::Restyled { seed, style, variant: self.variants.next_u64(), events_max });
+            }
         }
         jobs
     }
@@ -147,7 +158,9 @@ impl Planner {
             self.corpus.add(&path.into(), &hits, &window, &mut self.rng);
         }
         if let Some((seed, mut surveyed)) = output.crash_points.take() {
-            self.late_points.add(seed, surveyed.take_late_points());
+            self.may_pause_server |= surveyed.samples.iter().any(|sample| sample.point.aim == Aim::Pause);
+            self.functions.add(seed, surveyed.take_points(|aim| aim == Aim::StallAtFunction));
+            self.late_points.add(seed, surveyed.take_points(Aim::is_late));
             self.crash_points.add(seed, surveyed);
         }
     }

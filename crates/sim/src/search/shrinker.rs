@@ -14,13 +14,14 @@ use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Latency, Neme
 use rumormill_core::{Instant, Outcome, Value};
 
 use super::assertions::failed_assertion;
-use super::corpus::{Reseeding, Style};
+use super::corpus::Reseeding;
 use super::jobs::reseed;
 use super::liveness::{is_liveness_failure, without_faults};
 use super::part::panic_location;
 use super::recoveries::{ActiveFault, is_input, is_recovery, remove_redundant_recoveries};
 use super::subject::{Purpose, advance, guarded, reason, with_grace};
 use super::{Counterexample, Finding, Progress, Search};
+use crate::director::Style;
 use crate::machine::{CheckedEngine, Control};
 use crate::{Digest, Report, Settings, lighter_plans};
 

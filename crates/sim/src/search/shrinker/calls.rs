@@ -4,11 +4,12 @@
 use rumormill_core::plan::{Clients, Fault, FinalReads, Peers};
 use rumormill_core::{Instant, Outcome};
 
-use super::super::corpus::{Reseeding, Style};
+use super::super::corpus::Reseeding;
 use super::super::jobs::reseed;
 use super::super::liveness::without_faults;
 use super::{Shrinker, restrict};
 use crate::Settings;
+use crate::director::Style;
 use crate::machine::Control;
 
 /// The clients call for this part of their time, in at most so many runs.
