@@ -52,6 +52,7 @@ def lists(**result):
 X, Y = ["a", "x", 2, 2, 1, 0], ["a", "y", 3, 2, 2, 0]
 START = [put("x", 2), put("y", 3, X)]
 UNKNOWN_DELETE = "delete", {"keys": "a"}, None
+UNKNOWN_ATTACH = "attach", {"keys": "a", "value": "z"}, None
 GRANT = "grant", {"lease": 7, "ttl": 9}, {"lease": 7, "found": True}
 REVOKE = "revoke", {}, {"lease": 7, "found": True}
 ADD_ROLE = "add_role", {"name": "r"}, {}
@@ -65,6 +66,8 @@ CASES = [
     ("agreement", [get(3, Y), get(3, Y)], [get(3, Y), get(3, ["a", "y", 3, 3, 1, 0])]),
     ("reads", [get(3, Y)], [get(3, X)]),
     ("reads", [UNKNOWN_DELETE, get(4)], [UNKNOWN_DELETE, get(3)]),
+    ("reads", [UNKNOWN_ATTACH, get(5)], [UNKNOWN_ATTACH, get(4)]),
+    ("reads", [UNKNOWN_ATTACH, get(7)], [UNKNOWN_ATTACH, put("w", 5, ["a", "z", 4, 2, 3, 7]), get(7)]),
     ("reads", [get(4, Y)], [get(4)]),
     ("transactions", [txn(succeeded=False)], [txn(succeeded=True)]),
     ("watch_order", [poll(X), poll(Y)], [poll(X), poll(X, Y)]),

@@ -145,6 +145,9 @@ def check_reads(history: History) -> None:
     revisions = {key: sorted(changes[key]) for key in KEYS}
     leased = {it.value["value"] for it in history if it.f == "attach"}
     unknown_deletions = {it.value[0] for it in store.writes(history) if it.call.type == "info" and not it.value[1]}
+    seen = {row.value for _, row in store.sightings(history)}
+    unknown_attachments = [it.value for it in history if it.f == "attach" and it.type == "info"]
+    unseen_attachments = {it["keys"] for it in unknown_attachments if it["value"] not in seen}
 
     for state in store.states(history):
         for key in state.keys:
@@ -160,6 +163,9 @@ def check_reads(history: History) -> None:
             elif value and (value in leased or key in unknown_deletions):
                 # A deletion that nobody has seen still needs a revision of its own.
                 is_explained = not acknowledged.issuperset(range(last + 1, state.revision + 1))
+            elif value and key in unseen_attachments:
+                # A delayed `attach` can replace the value, and then expire. Each needs a revision.
+                is_explained = len(set(range(last + 1, state.revision + 1)) - acknowledged) > 1
             else:
                 is_explained = value is None
             assert is_explained, (
