@@ -127,7 +127,8 @@ fn a_longer_search_goes_back_to_pause_a_host_before_its_send() {
         command.args(["explore", "t.star", "--seeds=1..48", "--json"]).env("RUMORMILL_SEARCH_WITHOUT", left_out);
         support::finish(command.spawn().unwrap()).expect(0).json()["summary"]["branches"].as_u64().unwrap()
     });
-    assert!(with > without, "{with} and {without} branches");
+    // The last round has twelve seeds. Its lone pauses and stalled functions add at most as many branches.
+    assert!(with > without + 12, "{with} and {without} branches");
 }
 
 #[test]
