@@ -286,7 +286,7 @@ impl Aims {
             return;
         }
         if point.aim == Aim::StallAtFunction {
-            // A race can spoil only what is on the disk, such as a snapshot, and the next one would repair that.
+            // A snapshot that a race has corrupted shows only if the server restarts before it writes the next.
             let at = (time + log_uniform(rng, self.duration / 100, self.duration / 4)).min(self.end - 1);
             let restarts = self.may_crash && rng.chance(0.7);
             return self.planned.extend(restarts.then_some((at, Injection::REBOOT, point.peer)));
