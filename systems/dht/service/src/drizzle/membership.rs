@@ -14,7 +14,7 @@ use super::message::{Message, UPDATED_SUCC};
 use super::peer::{OPERATION_TIMEOUT, PAUSE, Peer};
 use super::ring::Phase;
 
-/// The time limit for handing keys to a joining node before inserting it. Any remaining keys follow later.
+/// The time limit for handing keys to a neighbor before a join or a leave. After a join, any remaining keys follow later.
 const HANDOFF_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Maximum number of attempts when a neighbor is down or busy.
@@ -135,6 +135,14 @@ impl Peer {
         self.transfer_all(new, keys, HANDOFF_TIMEOUT).await
     }
 
+    /// Sends the successor all values that this node owns. It may have lost its copies in a restart, or dropped them as
+    /// surplus. They are not marked for replication, since a large store could then never leave in time.
+    async fn refresh_copies(&self) {
+        let (me, succ) = (self.me(), self.ring().succ().clone());
+        let keys = self.with(|state| state.keys_of(me.id));
+        self.transfer_all(&succ, keys, HANDOFF_TIMEOUT).await;
+    }
+
     /// Hands off all values, and leaves the network.
     pub async fn leave(&self) -> Result<(), DrizzleError> {
         let _placing = self.membership_lock.lock().await;
@@ -144,6 +152,7 @@ impl Peer {
         let mut kept = 0;
         if !self.ring().is_alone() {
             self.with(|state| state.change(|ring| ring.phase = Phase::Leaving));
+            self.refresh_copies().await;
             let replication = async {
                 for _ in 0..ATTEMPTS_MAX {
                     self.replicate_all().await;

@@ -7,7 +7,7 @@ use tokio::task::LocalSet;
 use tokio::time::{Instant, sleep};
 
 use super::exchange::exchange;
-use super::ring::Ring;
+use super::ring::{Phase, Ring};
 use super::{DrizzleError, Found, Key, Node, Settings, VALUE_BYTES_MAX};
 
 /// Values that contain the protocol's delimiters and markers, and other encoding edge cases.
@@ -132,6 +132,38 @@ fn keys_are_handed_off_on_joins_and_leaves() {
             assert!(matches!(left.leave().await, Err(DrizzleError::Out)));
         }
         assert_eq!(nodes[0].size().await.unwrap(), 1);
+    });
+}
+
+#[test]
+fn a_copy_to_a_former_successor_does_not_count() {
+    run(async {
+        let nodes = [node().await, node().await, node().await];
+        let [owner, former, next] = &nodes;
+        let key = owner.write("blue").await.unwrap();
+        // This phase keeps stabilization from copying the value too.
+        owner.peer.change(|ring| ring.phase = Phase::Leaving);
+        owner.peer.change(|ring| ring.set_succ(former.me()));
+        let replacement = async { owner.peer.change(|ring| ring.set_succ(next.me())) };
+        tokio::join!(biased; owner.peer.replicate_all(), replacement);
+        let has_copy = |node: &Node| node.peer.with(|state| state.get(&key)).is_some();
+        assert_eq!((has_copy(former), has_copy(next), owner.owes()), (true, false, 1));
+
+        owner.peer.replicate_all().await;
+        assert_eq!((has_copy(next), owner.owes()), (true, 0));
+    });
+}
+
+#[test]
+fn a_leave_hands_off_a_value_whose_copy_is_gone() {
+    run(async {
+        let mut nodes = ring(2).await;
+        let key = Key::of("blue");
+        nodes.sort_by_key(|node| node.peer.ring().owns(key.place()));
+        let [other, owner] = &nodes[..] else { panic!("two nodes") };
+        owner.peer.with(|state| state.put(key.clone(), "blue")).unwrap();
+        owner.leave().await.unwrap();
+        assert_eq!(other.read(&key).await.unwrap(), Found::Value("blue".into()));
     });
 }
 

@@ -160,14 +160,20 @@ impl Peer {
 
     /// Copies an unreplicated key to its owner, or to the successor if this node owns it. Returns true on success.
     async fn replicate(&self, key: &Key) -> bool {
-        let (me, succ) = (self.me(), self.ring().succ().clone());
-        let to = if self.ring().owns(key.place()) { Ok(succ) } else { self.owner_from(me.clone(), key).await };
+        let me = self.me();
+        let succ_if_owner = || self.ring().owns(key.place()).then(|| self.ring().succ().clone());
+        let before = succ_if_owner();
+        let to = match before.clone() {
+            Some(succ) => Ok(succ),
+            None => self.owner_from(me.clone(), key).await,
+        };
         let Ok(to) = to else { return false };
         if to == me {
             // The ring is changing.
             return false;
         }
-        let transferred = self.transfer(&to, key).await;
+        // If a neighbor has joined or left meanwhile, the copy is on the wrong node, and a leave would lose the value.
+        let transferred = self.transfer(&to, key).await.filter(|_| succ_if_owner() == before);
         if let Some(value) = &transferred {
             self.with(|state| state.mark_replicated(key, value));
         }
