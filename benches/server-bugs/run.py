@@ -67,10 +67,14 @@ def causes(failures: Sequence[Failure]) -> str:
     return ", ".join(f"{count} of `{name}`" for name, count in counts.items())
 
 
+def late_remarks(outcome: Outcome) -> list[str]:
+    return [f"just after the budget, a run {cell(outcome.late_violation)}"] if outcome.late_violation else []
+
+
 def verdict(outcome: Outcome, with_find: str, without_find: str) -> str:
     words = with_find if outcome.find else f"undecided: {cell(outcome.error)}" if outcome.error else without_find
     others = [f"other symptoms: {causes(outcome.others)}"] if outcome.others else []
-    return "; ".join([words, *others])
+    return "; ".join([words, *others, *late_remarks(outcome)])
 
 
 def effort(outcome: Outcome) -> list[str]:
@@ -143,7 +147,7 @@ class Benchmark:
         if (outcome := self.passes.get(key)) is None:
             subject = self.subject(f"fixed-{bug.number}", bug.experiment, bug.fixed, arguments)
             outcome = self.search(subject, bug, self.options.fixed_budget)
-        has_passed = not (outcome.find or outcome.others or outcome.error)
+        has_passed = not (outcome.has_failed or outcome.error)
         if has_passed:
             self.passes[key] = outcome
         words = verdict(outcome, "**has the symptom**", "passes" if has_passed else "lacks the symptom")
@@ -183,8 +187,9 @@ class Benchmark:
             return [*head, "skipped", "", ""]
         subject = self.subject("hunt", hunt.experiment, hunt.version, hunt.arguments)
         outcome = self.search(subject, None, self.options.budget)
-        self.has_errors |= self.options.check and bool(outcome.others)
+        self.has_errors |= self.options.check and outcome.has_failed
         results = [f"fails: {causes(outcome.others)}"] if outcome.others else []
+        results += late_remarks(outcome)
         if outcome.error:
             results.append(f"undecided: {cell(outcome.error)}")
         return [*head, "; ".join(results) or "passes", *effort(outcome)]

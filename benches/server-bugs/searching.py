@@ -52,8 +52,14 @@ class Outcome:
     # The failures with other symptoms.
     others: list[Failure] = field(default_factory=list)
     skipped_checks: list[str] = field(default_factory=list)
+    # That of a run which ended just after the budget. It is no find, but it rules out a pass.
+    late_violation: str | None = None
     # Why it is neither a find nor a pass.
     error: str | None = None
+
+    @property
+    def has_failed(self) -> bool:
+        return bool(self.find or self.others or self.late_violation)
 
     def is_new(self, violation: str) -> bool:
         return all(property_of(it.violation) != property_of(violation) for it in self.others)
@@ -154,7 +160,7 @@ class Subject:
             shrinking_cpu = command.cpu - searching_cpu
             return report, Failure(outcome.cpu, violation or violation_of(shrunk), shrunk, shrinking_cpu, plan)
         if shrunk:
-            outcome.error = f"just after the budget, a run {violation_of(shrunk)}"
+            outcome.late_violation = violation_of(shrunk)
         elif obstacle := report["nondeterminism"] or report["inconclusive"]:
             outcome.error = obstacle["text"]
         return report, None

@@ -43,6 +43,8 @@ else:
     signal.sigwait([signal.SIGINT])
     child.kill()
     report["held"] = 5
+    if os.environ.get("LATE"):
+        report["failure"] = {"violation": violation(2)}
 print(json.dumps(report))
 """
 
@@ -50,6 +52,7 @@ CATALOGUE = """
 versions.old.environment.BROKEN = "{root}"
 versions.new = {}
 versions.spinning.environment.SPINS = "{root}"
+versions.late.environment.LATE = "{root}"
 versions.absent.conda = ["server"]
 [[bugs]]
 number = 1
@@ -99,6 +102,13 @@ def test_an_inconclusive_search_confirms_nothing(benchmark):
     ended = benchmark('affected = "old"\nfixed = "spinning"')
     assert ended.returncode == 1
     assert "| spinning: undecided: a run did not end (" in ended.stdout
+
+
+def test_a_failure_just_after_the_budget_is_no_find_no_pass_and_no_error(benchmark):
+    ended = benchmark('affected = "late"\nfixed = "late"')
+    assert ended.returncode == 0
+    assert "| missed; just after the budget, a run violates durable" in ended.stdout
+    assert "passes" not in ended.stdout
 
 
 def test_other_symptoms_are_no_find(benchmark):
