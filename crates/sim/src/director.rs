@@ -30,7 +30,7 @@ mod survey;
 mod swarm;
 mod template;
 
-pub(crate) use aims::Aimed;
+pub(crate) use aims::{Aimed, Lone};
 pub(crate) use campaign::Aim;
 use clients::ActiveClients;
 use final_reads::ActiveFinalReads;
@@ -297,9 +297,14 @@ impl Director {
                 Style::Independent => {}
                 Style::Episodes => nemesis.start_episodes(time),
                 Style::Schism => nemesis.start_schism(time),
-                Style::LonePause => nemesis.start_lone_pause(),
+                Style::Lone(lone) => nemesis.start_lone(lone),
             }
         }
+    }
+
+    /// Returns those that some nemesis allows.
+    pub(crate) fn lone_faults(&self) -> Vec<Lone> {
+        Lone::ALL.into_iter().filter(|lone| self.nemeses.iter().any(|nemesis| nemesis.allows(*lone))).collect()
     }
 
     /// Makes every nemesis heal at `time` at the latest.

@@ -34,6 +34,13 @@ fn find(name: &str, faults: &str, [passing, failing]: [&str; 2]) -> String {
     text.lines().filter(|line| line.trim_start().starts_with("at(") || line.contains("last renames")).collect()
 }
 
+/// Counts those of a search that passes without these tactics.
+fn count_branches(folder: &Path, seeds: &str, without: &str) -> u64 {
+    let mut command = support::rumormill(folder);
+    command.args(["explore", "t.star", "--seeds", seeds, "--json"]).env("RUMORMILL_SEARCH_WITHOUT", without);
+    support::finish(command.spawn().unwrap()).expect(0).json()["summary"]["branches"].as_u64().unwrap()
+}
+
 #[test]
 fn a_search_goes_back_to_kill_a_host_between_two_rare_calls() {
     let plan = find("replace", r#"at("0s", nemesis("1s", kinds = ["sigkill"], settle = "20ms"))"#, ONE_ROUND);
@@ -122,13 +129,17 @@ fn a_longer_search_goes_back_to_pause_a_host_before_its_send() {
     compile(folder.path());
     let hosts = r#"[host("db", ["./strikes", "receive"]), host("sender", ["./strikes", "send"])]"#;
     write(folder.path(), hosts, r#"at("0s", nemesis("4s", kinds = ["pause"], settle = "20ms"))"#);
-    let [with, without] = ["", "late-points"].map(|left_out| {
-        let mut command = support::rumormill(folder.path());
-        command.args(["explore", "t.star", "--seeds=1..48", "--json"]).env("RUMORMILL_SEARCH_WITHOUT", left_out);
-        support::finish(command.spawn().unwrap()).expect(0).json()["summary"]["branches"].as_u64().unwrap()
-    });
-    // The last round has twelve seeds. Its lone pauses and stalled functions add at most as many branches.
-    assert!(with > without + 12, "{with} and {without} branches");
+    // Stalled functions are late points too.
+    let left_out = ["stall-at-function", "stall-at-function,late-points"];
+    let [with, without] = left_out.map(|left_out| count_branches(folder.path(), "1..48", left_out));
+    assert!(with > without, "{with} and {without} branches");
+}
+
+#[test]
+fn every_fourth_seed_of_a_cluster_runs_again_with_a_lone_outage() {
+    let folder = folder();
+    write(folder.path(), r#"hosts(3, ["sleep", "9"])"#, r#"at("0s", nemesis("1s", kinds = ["power_cut"]))"#);
+    assert_eq!(["", "outage"].map(|left_out| count_branches(folder.path(), "1..8", left_out)), [2, 0]);
 }
 
 #[test]

@@ -1,6 +1,8 @@
 //! Aims a nemesis's faults at the [sites](rumormill_core::plan::SiteSet) of servers: draws a few
 //! [campaigns](super::campaign), and plans the crashes that follow their strikes.
 
+mod lone;
+
 use std::ops::Range;
 use std::time::Duration;
 
@@ -17,6 +19,7 @@ use super::outage::{Outage, draw_absence};
 use super::survey::Chosen;
 use super::swarm::{Action, Injection};
 use super::{log_uniform, pick};
+pub(crate) use lone::Lone;
 
 /// The wait at a late point lasts between these parts of the nemesis's duration, which is meant to be longer than a timeout or a batch.
 const PAUSE_PARTS: (u64, u64) = (5, 2);
@@ -92,16 +95,12 @@ impl Targets {
         allowed.flat_map(|(_, aim, _, weight)| std::iter::repeat_n(aim, weight)).collect()
     }
 
-    pub(super) const fn uses(&self, tactic: Tactic) -> bool {
+    const fn uses(&self, tactic: Tactic) -> bool {
         !self.hazards.without.contains(tactic)
     }
 
     fn draw_campaign(&self, rng: &mut Rng, aim: Aim, window: &Range<u64>, duration: u64) -> Campaign {
-        let mut servers = match aim {
-            Aim::Damage => self.fragile.clone(),
-            Aim::CrashInRecovery(server) => vec![server],
-            _ => self.victims.clone(),
-        };
+        let mut servers = if aim == Aim::Damage { self.fragile.clone() } else { self.victims.clone() };
         // One server then has on its disk what the others have only in their memories.
         if aim == Aim::HungSync && servers.len() > 1 && rng.chance(0.8) {
             servers.remove(rng.below(servers.len() as u64) as usize);
@@ -110,7 +109,7 @@ impl Targets {
     }
 }
 
-fn has_way_down(kinds: &[FaultKind], way: FaultKind) -> bool {
+pub(super) fn has_way_down(kinds: &[FaultKind], way: FaultKind) -> bool {
     kinds.contains(&FaultKind::Crash) || kinds.contains(&way)
 }
 
@@ -178,16 +177,19 @@ impl Aims {
             && targets.uses(Tactic::Outage)
             && let Some(outage) = Outage::draw(seed, &targets.victims, &window)
         {
-            aims.planned.extend(outage.crashes);
-            if outage.crashes_in_recovery {
-                let recovery = outage.from..window.end;
-                let aim = Aim::CrashInRecovery(outage.server);
-                aims.campaigns.push(targets.draw_campaign(rng, aim, &recovery, duration));
-            }
+            aims.plan_outage(rng, outage);
         } else if targets.uses(Tactic::Outage) {
             aims.planned.extend(draw_absence(seed, &nemesis.kinds, &targets.victims, &window));
         }
         aims
+    }
+
+    fn plan_outage(&mut self, rng: &mut Rng, outage: Outage) {
+        self.planned.extend(outage.crashes);
+        if outage.crashes_in_recovery {
+            let (aim, recovery) = (Aim::CrashInRecovery(outage.server), outage.from..self.end);
+            self.campaigns.push(Campaign::draw(rng, aim, vec![outage.server], &recovery, self.duration));
+        }
     }
 
     pub(super) fn due(&self) -> Option<u64> {

@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use rumormill_core::coverage::hash;
 use rumormill_core::plan::{
-    Conditions, DiskFate, Fault, FaultKind, Hazards, Intercept, Messages, Nemesis, Peers, SiteKind, Tactic,
+    Conditions, DiskFate, Fault, FaultKind, Hazards, Intercept, Messages, Nemesis, Peers, SiteKind,
 };
 use rumormill_core::{Rng, time::nanos};
 
-use super::aims::{Aims, Targets};
+use super::aims::{Aims, Lone, Targets, has_way_down};
 use super::campaign::{Aim, draw_around};
 use super::clients::Burst;
 use super::episodes::{Episodes, Step};
@@ -22,6 +22,9 @@ use super::schedulers::{draw_scheduler, scheduler_conditions};
 use super::survey::Chosen;
 use super::swarm::{Action, Injection, Reaction, SwarmConfig};
 use super::{Decided, InFlight, RunView, Signal, log_uniform, one};
+
+/// The share of kills, as against power cuts, among the runs that have only aimed faults.
+const KILL_CHANCE: f64 = 0.25;
 
 #[derive(Clone)]
 pub(super) struct ActiveNemesis {
@@ -109,7 +112,7 @@ impl ActiveNemesis {
         if let Some(targets) = &self.targets {
             self.aims = Aims::draw(seed, &self.nemesis, targets, time..self.window.end);
             // In a graceful stop, a server would finish the step at which it was struck.
-            self.swarm.preferred_way = self.aims.is_alone.then(|| self.draw_sudden_way(0.25));
+            self.swarm.preferred_way = self.aims.is_alone.then(|| self.draw_sudden_way(KILL_CHANCE));
         }
         // In half of the branches, inject nothing after the initial faults, so the protocol runs on undisturbed.
         if focus.is_some() && self.rng.chance(0.5) || self.aims.is_alone {
@@ -163,15 +166,29 @@ impl ActiveNemesis {
         self.injections = vec![(healed, Injection { action, length: nanos(self.nemesis.duration) }, target)];
     }
 
-    /// Replaces all faults by one long pause. Any other could keep the rest of the cluster from taking over.
-    pub(super) fn start_lone_pause(&mut self) {
-        if self.targets.as_ref().is_some_and(|targets| targets.uses(Tactic::LonePause))
-            && let Some(pause) = draw_lone_pause(&mut self.rng, &self.nemesis.kinds, &self.victims, &self.window)
-        {
-            self.stop_independent_faults();
-            self.aims.cease();
-            self.aims.is_alone = true;
-            self.injections = vec![pause];
+    pub(super) fn allows(&self, lone: Lone) -> bool {
+        !self.window.is_empty() && self.targets.as_ref().is_some_and(|it| it.allows(lone, &self.nemesis.kinds))
+    }
+
+    /// Replaces all faults by this one, if it is allowed.
+    pub(super) fn start_lone(&mut self, lone: Lone) {
+        if !self.allows(lone) {
+            return;
+        }
+        self.stop_independent_faults();
+        self.injections.clear();
+        self.aims.cease();
+        self.aims.is_alone = true;
+        match lone {
+            Lone::Pause => {
+                let pause = draw_lone_pause(&mut self.rng, &self.nemesis.kinds, &self.victims, &self.window);
+                self.injections.extend(pause);
+            }
+            Lone::Outage => {
+                self.swarm.preferred_way = Some(self.draw_sudden_way(KILL_CHANCE));
+                self.aims.plan_lone_outage(&mut self.rng, &self.window);
+            }
+            Lone::Damage => self.aims.plan_lone_damage(&mut self.rng, &self.window),
         }
     }
 
@@ -194,7 +211,7 @@ impl ActiveNemesis {
 
     /// Draws between a kill and a power cut, as far as the nemesis has them.
     fn draw_sudden_way(&mut self, kill_chance: f64) -> FaultKind {
-        let has_power_cuts = self.nemesis.kinds.iter().any(|it| matches!(it, FaultKind::Crash | FaultKind::PowerCut));
+        let has_power_cuts = has_way_down(&self.nemesis.kinds, FaultKind::PowerCut);
         if has_power_cuts && !self.rng.chance(kill_chance) { FaultKind::PowerCut } else { FaultKind::Sigkill }
     }
 
@@ -358,7 +375,7 @@ impl ActiveNemesis {
     /// Samples a duration around `injection.length`, rounded up to milliseconds and capped at the fault window's end.
     fn length(&mut self, time: u64, injection: Injection) -> Duration {
         let length = match injection.action {
-            Action::TurnAway => injection.length,
+            Action::TurnAway | Action::KeepDown => injection.length,
             _ => draw_around(&mut self.rng, injection.length),
         };
         Duration::from_nanos(length.min(self.window.end - time))
@@ -379,13 +396,15 @@ impl ActiveNemesis {
         let is_victim = self.victims.binary_search(&target).is_ok() && run_view.is_up(target);
         let peers = one(target);
         let (fault, recovery) = match action {
-            Action::Crash | Action::Reboot | Action::CrashSeveral | Action::Kill | Action::Stop => {
+            Action::Crash | Action::KeepDown | Action::Reboot | Action::CrashSeveral | Action::Kill | Action::Stop => {
                 let length = if action == Action::Reboot { 1 } else { nanos(length) };
                 let targets = if action == Action::CrashSeveral { self.group(target) } else { vec![target] };
                 let end = (action != Action::Kill).then_some(time + length);
                 for target in targets {
                     let way = match action {
                         Action::Stop => FaultKind::Shutdown,
+                        // Its kernel then refuses the clients at once, so they keep the other servers busy.
+                        Action::KeepDown if has_way_down(&self.nemesis.kinds, FaultKind::Sigkill) => FaultKind::Sigkill,
                         _ => self.swarm.way_down(&self.nemesis.kinds, time, target),
                     };
                     self.crash(time, end, target, way, run_view, out);

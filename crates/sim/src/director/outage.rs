@@ -13,7 +13,7 @@ use super::pick;
 use super::swarm::{Action, Injection};
 
 /// The smallest cluster that has a majority without one of its servers.
-const SERVERS_MIN: usize = 3;
+pub(super) const SERVERS_MIN: usize = 3;
 
 /// The share of runs that have an outage.
 const CHANCE: f64 = 0.4;
@@ -45,6 +45,20 @@ impl Outage {
         }
         Some(Self { server, from, crashes, crashes_in_recovery: rng.chance(0.7) })
     }
+
+    /// Draws one for a run without other faults. The others restart only near its end, when they are furthest ahead.
+    pub(super) fn draw_lone(rng: &mut Rng, servers: &[u32], window: &Range<u64>) -> Option<Self> {
+        let eighth = (window.end - window.start).div_ceil(8);
+        let server = *rng.choose(servers)?;
+        let from = window.start + rng.below(eighth);
+        let length = 3 * eighth + rng.below(2 * eighth);
+        let mut crashes = vec![(from, Injection { action: Action::KeepDown, length }, server)];
+        if rng.chance(0.7) {
+            let others = servers.iter().filter(|other| **other != server);
+            crashes.extend(others.map(|other| (from + length - rng.below(eighth), Injection::REBOOT, *other)));
+        }
+        Some(Self { server, from, crashes, crashes_in_recovery: true })
+    }
 }
 
 /// Draws an outage in which the server is paused or cut off. It returns with all that it believed, such as a lease.
@@ -75,9 +89,6 @@ pub(super) fn draw_lone_pause(
     servers: &[u32],
     window: &Range<u64>,
 ) -> Option<(u64, Injection, u32)> {
-    if window.is_empty() || !kinds.contains(&FaultKind::Pause) {
-        return None;
-    }
     let action = if kinds.contains(&FaultKind::Partition) {
         pick(rng, [Action::Pause, Action::Suspend, Action::Suspend, Action::PauseApart, Action::PauseApart])
     } else {

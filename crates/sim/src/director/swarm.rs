@@ -15,14 +15,16 @@ pub(crate) enum Style {
     Episodes,
     /// Only one partition, which begins at once.
     Schism,
-    /// Only one long pause of a server.
-    LonePause,
+    /// Only this fault of a server.
+    Lone(super::Lone),
 }
 
 /// A specific way to inject a `FaultKind` at a target peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Action {
     Crash,
+    /// Crashes the target for exactly its length. Only a [lone outage](super::outage) uses this.
+    KeepDown,
     /// Crashes the target and restarts it immediately.
     Reboot,
     /// Crashes the target and a random set of other peers.

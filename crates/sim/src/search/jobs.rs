@@ -17,7 +17,7 @@ use super::part::Failed;
 use super::subject::{Purpose, advance, advance_within, guarded, reason};
 use super::{Case, Fork, Search, Subject};
 use crate::determinism::RERUN_EVERY;
-use crate::director::{Chosen, Style, Survey, Surveyed, log_uniform};
+use crate::director::{Chosen, Lone, Style, Survey, Surveyed, log_uniform};
 use crate::machine::{CheckedEngine, Control};
 use crate::shard::coverage::Hit;
 use crate::shard::guards::{EVENT_LIMIT, NO_STORM};
@@ -77,6 +77,8 @@ pub(super) struct JobOutput {
     pub(super) runs: Vec<(Path, Vec<Hit>, Range<u64>)>,
     /// The crash points of the run, with its seed.
     pub(super) crash_points: Option<(u64, Surveyed)>,
+    /// Those that a seed could have had instead of its own faults.
+    pub(super) lone_faults: Vec<Lone>,
     pub(super) failure: Option<Failed>,
     /// The outcome to report as the seed's.
     pub(super) outcome: Option<Outcome>,
@@ -197,6 +199,7 @@ impl Worker<'_> {
         let Some((mut run, window)) = self.run_counted(&settings, output)? else { return Ok(()) };
         output.runs.push((Path { seed, peers: settings.peers, reseedings: Vec::new() }, take_hits(&mut run), window));
         output.crash_points = take_crash_points(&mut run);
+        output.lone_faults = run.shards[0].director.as_ref().map(|it| it.lone_faults()).unwrap_or_default();
         Ok(())
     }
 
@@ -278,7 +281,7 @@ impl Worker<'_> {
         Ok(())
     }
 
-    /// Runs a branch that departs from a seed's run at time zero, and has episodes of correlated faults.
+    /// Runs a branch that departs from a seed's run at time zero, and has faults of this style.
     fn run_restyled(
         &self,
         seed: u64,
@@ -417,7 +420,7 @@ impl Worker<'_> {
             Style::Independent if has_states => (duration / 200, duration / 6),
             Style::Independent => (duration / 200, duration / 2),
             Style::Schism => (duration / 8, duration / 4),
-            Style::Episodes | Style::LonePause => (duration / 6, duration),
+            Style::Episodes | Style::Lone(_) => (duration / 6, duration),
         };
         let horizon = point.time + log_uniform(rng, shortest, longest);
         self.advance_branch(run, Instant::from_nanos(horizon), output)?;

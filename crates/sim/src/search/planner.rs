@@ -1,8 +1,10 @@
 //! Chooses the jobs of each round. In a guided search, rounds alternate between new seeds and branches.
 
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use rumormill_core::Rng;
+use rumormill_core::coverage::hash;
 use rumormill_core::plan::Fault;
 
 use super::Search;
@@ -11,7 +13,7 @@ use super::crash_points::CrashPoints;
 use super::jobs::{Job, JobOutput, branch_events_max, has_servers};
 use super::subject::{Purpose, guarded};
 use crate::Settings;
-use crate::director::{Aim, Chosen, Style};
+use crate::director::{Aim, Chosen, Lone, Style};
 
 /// The number of seeds, and of branch points, per round of a search that is guided by abstract states.
 const SEEDS_PER_ROUND: u64 = 8;
@@ -22,7 +24,8 @@ const POINTS_PER_ROUND: usize = 24;
 const RAMP_SEEDS: usize = 128;
 const JOBS_PER_SEED: usize = 3;
 
-/// Late points, log templates and lone pauses get their branches once so many seeds have passed. Until then a large server has more untried crashes than branches.
+/// Late points, log templates, lone pauses and lone damage get their branches once so many seeds have passed.
+/// Until then a large server has more untried crashes than branches.
 const EARLY_SEEDS: u64 = 48;
 
 /// The number of seeds per thread in one round of an unguided search.
@@ -58,6 +61,23 @@ impl Guidance {
     }
 }
 
+/// Returns the runs with lone faults for a round's seeds. They are spread evenly, since neighbours may share their settings.
+fn lone_runs(seeds: &BTreeMap<Lone, Vec<u64>>, passed: u64, events_max: u64) -> Vec<Job> {
+    let mut jobs = Vec::new();
+    for (&lone, seeds) in seeds {
+        let (seeds_before, seeds_per_run) = match lone {
+            Lone::Outage => (SEEDS_PER_ROUND, 4),
+            Lone::Pause | Lone::Damage => (EARLY_SEEDS, 2),
+        };
+        if passed >= seeds_before {
+            let job =
+                |&seed| Job::Restyled { seed, style: Style::Lone(lone), variant: hash(&(lone, seed)), events_max };
+            jobs.extend(seeds.iter().step_by(seeds_per_run).map(job));
+        }
+    }
+    jobs
+}
+
 pub(super) struct Planner {
     guidance: Guidance,
     threads: u32,
@@ -68,8 +88,8 @@ pub(super) struct Planner {
     late_points: CrashPoints,
     /// The late points at functions. A large server has so many that they would crowd out the others.
     functions: CrashPoints,
-    /// Whether some run could have paused a server of a cluster.
-    may_pause_server: bool,
+    /// The seeds of this round, by the lone faults that they allow.
+    lone_seeds: BTreeMap<Lone, Vec<u64>>,
     /// While branches are next: the seeds of this round with their cluster sizes, through which those will cycle.
     round: Option<Vec<(u64, u32)>>,
     /// The events of all seeds' own runs.
@@ -88,7 +108,7 @@ impl Planner {
             crash_points: CrashPoints::default(),
             late_points: CrashPoints::default(),
             functions: CrashPoints::default(),
-            may_pause_server: false,
+            lone_seeds: BTreeMap::new(),
             round: None,
             seed_events: 0,
             rng: Rng::new(*seeds.start()),
@@ -139,12 +159,10 @@ impl Planner {
                 jobs.push(Job::Branches { path, point, rng: Rng::new(self.rng.next_u64()), events });
             }
         }
-        let lone_pauses = if self.may_pause_server { late / 2 } else { 0 };
-        for (style, count) in [(Style::Episodes, episodes), (Style::LonePause, lone_pauses)] {
-            for &(seed, _) in round.iter().cycle().take(count) {
-                jobs.push(Job::Restyled { seed, style, variant: self.variants.next_u64(), events_max });
-            }
+        for &(seed, _) in round.iter().cycle().take(episodes) {
+            jobs.push(Job::Restyled { seed, style: Style::Episodes, variant: self.variants.next_u64(), events_max });
         }
+        jobs.extend(lone_runs(&std::mem::take(&mut self.lone_seeds), passed, events_max));
         jobs
     }
 
@@ -158,10 +176,19 @@ impl Planner {
             self.corpus.add(&path.into(), &hits, &window, &mut self.rng);
         }
         if let Some((seed, mut surveyed)) = output.crash_points.take() {
-            self.may_pause_server |= surveyed.samples.iter().any(|sample| sample.point.aim == Aim::Pause);
+            output.lone_faults.iter().for_each(|lone| self.lone_seeds.entry(*lone).or_default().push(seed));
             self.functions.add(seed, surveyed.take_points(|aim| aim == Aim::StallAtFunction));
             self.late_points.add(seed, surveyed.take_points(Aim::is_late));
             self.crash_points.add(seed, surveyed);
         }
     }
+}
+
+#[test]
+fn lone_pauses_and_damage_wait_for_the_early_seeds() {
+    let counts = |lone| {
+        let seeds = BTreeMap::from([(lone, Vec::from_iter(1..=8))]);
+        [SEEDS_PER_ROUND - 1, EARLY_SEEDS - 1, EARLY_SEEDS].map(|passed| lone_runs(&seeds, passed, 0).len())
+    };
+    assert_eq!([Lone::Outage, Lone::Pause, Lone::Damage].map(counts), [[0, 2, 2], [0, 0, 4], [0, 0, 4]]);
 }

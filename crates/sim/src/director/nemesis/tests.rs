@@ -45,19 +45,41 @@ impl RunView for AllUp {
     }
 }
 
-/// Returns the sequences of kinds of faults that three servers and a client get after `start`, over some seeds.
+const SECOND: u64 = 1_000_000_000;
+
+/// Returns a nemesis of eight seconds for three servers and a client.
+fn nemesis(kinds: &[FaultKind], hazards: Hazards, seed: u64) -> ActiveNemesis {
+    let mut plan = Nemesis::new(Duration::from_secs(8));
+    plan.kinds = kinds.into();
+    plan.peers = Peers::Numbers(vec![1, 2, 3]);
+    let mut nemesis = ActiveNemesis::new(plan, 0, seed, 4, false).aiming(Some(hazards), seed);
+    nemesis.reseed(seed, 0, None);
+    nemesis
+}
+
+fn faults_of(nemesis: &mut ActiveNemesis) -> Decided {
+    let mut faults = Decided::new();
+    while let Some(time) = nemesis.due() {
+        nemesis.wake(time, &AllUp, &mut faults);
+    }
+    faults
+}
+
+/// Returns the times and servers of all restarts.
+fn restarts_of(nemesis: &mut ActiveNemesis) -> Vec<(u64, u32)> {
+    let restart = |(time, fault)| match fault {
+        Fault::Restart { peers: Peers::Numbers(peers), .. } => Some((time, peers[0])),
+        _ => None,
+    };
+    faults_of(nemesis).into_iter().filter_map(restart).collect()
+}
+
+/// Returns the sequences of kinds of faults after `start`, over some seeds.
 fn sequences(kinds: &[FaultKind], start: impl Fn(&mut ActiveNemesis, u64)) -> Vec<String> {
     let sequence = |seed| {
-        let mut plan = Nemesis::new(Duration::from_secs(8));
-        plan.kinds = kinds.into();
-        plan.peers = Peers::Numbers(vec![1, 2, 3]);
-        let mut nemesis = ActiveNemesis::new(plan, 0, seed, 4, false).aiming(Some(Hazards::default()), seed);
-        nemesis.reseed(seed, 0, None);
+        let mut nemesis = nemesis(kinds, Hazards::default(), seed);
         start(&mut nemesis, seed);
-        let mut faults = Decided::new();
-        while let Some(time) = nemesis.due() {
-            nemesis.wake(time, &AllUp, &mut faults);
-        }
+        let faults = faults_of(&mut nemesis);
         // A nemesis repeats one fault in five, which mostly prolongs it.
         let mut seen = BTreeSet::from(["wait"]);
         Vec::from_iter(faults.iter().map(|(_, fault)| fault.name()).filter(|name| seen.insert(name))).join(" ")
@@ -75,9 +97,38 @@ fn strike(aim: Aim) -> impl Fn(&mut ActiveNemesis, u64) {
 
 #[test]
 fn a_lone_pause_has_no_other_fault_but_the_cut_that_its_nemesis_allows() {
-    let of = |kinds| sequences(kinds, |nemesis, _| nemesis.start_lone_pause());
+    let of = |kinds| sequences(kinds, |nemesis, _| nemesis.start_lone(Lone::Pause));
     assert_eq!(of(&FaultKind::ALL), ["pause cut resume heal", "pause partition resume heal", "pause resume"]);
     assert_eq!(of(&[FaultKind::Pause, FaultKind::Crash]), ["pause resume"]);
+}
+
+#[test]
+fn the_server_of_a_lone_outage_returns_last_and_only_its_recovery_is_struck() {
+    let counts = (0..40).map(|seed| {
+        let mut nemesis = nemesis(&FaultKind::ALL, Hazards::default(), seed);
+        nemesis.start_lone(Lone::Outage);
+        let restarts = restarts_of(&mut nemesis);
+        let &(back, absent) = restarts.last().unwrap();
+        assert!((3 * SECOND..=6 * SECOND).contains(&back) && back - restarts[0].0 <= SECOND, "{restarts:?}");
+        for server in 1..=3 {
+            assert_eq!(nemesis.aims.watched(back, server).contains("after write /host/state"), server == absent);
+        }
+        restarts.len()
+    });
+    assert_eq!(BTreeSet::from_iter(counts), [1, 3].into());
+    assert!(!nemesis(&[FaultKind::Pause], Hazards::default(), 0).allows(Lone::Outage));
+}
+
+#[test]
+fn lone_damage_awaits_a_late_restart_and_needs_a_request() {
+    for seed in 0..40 {
+        let mut nemesis = nemesis(&FaultKind::ALL, Hazards { damaged_files: true, ..Hazards::default() }, seed);
+        nemesis.start_lone(Lone::Damage);
+        let [(back, server)] = restarts_of(&mut nemesis)[..] else { panic!("seed {seed} needs one restart") };
+        let watches_opens = |time| nemesis.aims.watched(time, server).contains("after open /host/state");
+        assert!(watches_opens(back) && !watches_opens(4 * SECOND - 1));
+    }
+    assert!(!nemesis(&FaultKind::ALL, Hazards::default(), 0).allows(Lone::Damage));
 }
 
 #[test]
