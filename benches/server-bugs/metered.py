@@ -33,11 +33,13 @@ class Metered:
     """A running command. Its standard output goes to a file, and it runs in that file's folder."""
 
     def __init__(self, command: Sequence[str], variables: Mapping[str, str], output: Path) -> None:
+        # Cargo sets this for `xtask`. Hosts would inherit it, and have other runs than without Cargo.
+        inherited = {name: value for name, value in os.environ.items() if name != "LD_LIBRARY_PATH"}
         with output.open("wb") as file:
             self.process = subprocess.Popen(
                 command,
                 cwd=output.parent,
-                env={**os.environ, **variables},
+                env={**inherited, **variables},
                 stdin=subprocess.DEVNULL,
                 stdout=file,
                 stderr=subprocess.PIPE,

@@ -26,7 +26,7 @@ signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
 seed = int(sys.argv[3].removeprefix("--seeds=").partition(".")[0])
 report = {"held": 0, "summary": {"branches": 0}, "failure": None, "nondeterminism": None, "inconclusive": None}
 report["checked"] = ["order", "durable"]
-print(*sys.argv, file=sys.stderr)
+print(*sys.argv, os.environ.get("LD_LIBRARY_PATH"), file=sys.stderr)
 if os.environ.get("SPINS"):
     report["inconclusive"] = {"text": "a run did not end"}
 if os.environ.get("BROKEN") and seed <= 2:
@@ -82,13 +82,15 @@ def benchmark(tmp_path):
     return start
 
 
-def test_a_find_has_the_symptom_replays_and_is_fixed(benchmark, tmp_path):
+def test_a_find_has_the_symptom_replays_and_is_fixed(benchmark, tmp_path, monkeypatch):
+    monkeypatch.setenv("LD_LIBRARY_PATH", "/of/cargo", prepend=os.pathsep)
     ended = benchmark('affected = "old"\nfixed = "new"\nsymptom = "durable.*frame 2"', "--check")
     assert ended.returncode == 0, ended.stderr
     assert "| found; other symptoms: 1 of `order` |" in ended.stdout
     assert "| 2 of 2 | new: passes (" in ended.stdout
     (log,) = tmp_path.glob("bug-1-*/from-seed-2.log")
     assert "--skip-check=order" in log.read_text()
+    assert "/of/cargo" not in log.read_text()
 
 
 def test_a_version_that_fixes_two_bugs_is_searched_once(benchmark, tmp_path):
