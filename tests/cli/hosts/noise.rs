@@ -59,3 +59,32 @@ fn a_story_tells_the_step_that_a_kill_interrupts_and_all_lines_of_a_quiet_server
     let story = output.split_once("What happened").unwrap().1.split_once("Left out:").unwrap().0;
     assert!(story.contains("after create /host/half") && story.contains("db logs: merging"), "{story}");
 }
+
+/// Returns the story of a run that fails.
+fn story_of(hosts: &str, faults: &str) -> String {
+    let folder = folder();
+    write(folder.path(), hosts, faults);
+    let output = rumormill(folder.path(), "run t.star --no-record").expect(1).out;
+    output.split_once("What happened").unwrap().1.split_once("\n\n").unwrap().0.into()
+}
+
+#[test]
+fn a_story_without_faults_begins_with_its_race() {
+    let hosts = r#"[
+        host("db", ["perl", "-MSocket", "-e", """
+            socket(S, AF_INET, SOCK_DGRAM, 0); bind(S, sockaddr_in(7000, INADDR_ANY));
+            recv(S, $first, 9, 0); recv(S, $second, 9, 0); exit($first > $second)"""]),
+        host("a", ["bash", "-c", "sleep 1; echo 2 >/dev/udp/db/7000"]),
+        host("b", ["bash", "-c", "sleep 2; echo 1 >/dev/udp/db/7000"]),
+    ]"#;
+    let story = story_of(hosts, r#"at("3s", wait())"#);
+    assert!(story.contains("db receives from a") && story.contains("(the turning point)"), "{story}");
+}
+
+#[test]
+fn a_story_does_not_quote_damage_as_the_output_of_its_server() {
+    let host = r#"[host("db", sh("sleep 1; echo abc >data; sleep 1; grep -q abc data"))]"#;
+    let faults = r#"at("1500ms", strike("db", "after open /host/data", "truncate", place = 8)), at("3s", wait())"#;
+    let story = story_of(host, faults);
+    assert!(story.contains("at db, the failing disk lost all from byte 1 of /host/data"), "{story}");
+}

@@ -201,13 +201,13 @@ impl Context<'_> {
             byte[0] ^= 1 << (place % u8::BITS);
             self.update_memory(node, |memory| memory.write(node, offset, &byte))?;
             self.kernel.files.write(node, offset as u64, &byte);
-            "has a wrong bit in"
+            "flipped a bit in"
         } else {
             self.resize(node, offset)?;
-            "now ends before"
+            "lost all from"
         };
         self.kernel.files.sync_range(node, offset..offset + 1);
-        self.kernel.losses.push(format!("{} {what} byte {offset}", self.kernel.files.name(node)));
+        self.kernel.losses.push(format!("the failing disk {what} byte {offset} of {}", self.kernel.files.name(node)));
         Ok(())
     }
 }

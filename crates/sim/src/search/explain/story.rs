@@ -64,6 +64,7 @@ pub(super) fn tell(explainer: &Explainer<'_>, run: &Recorded, turning_point: Opt
     story.add_losses();
     story.add_lost_messages();
     if has_machines {
+        story.add_race();
         story.add_output();
         story.add_commands();
     }
@@ -135,6 +136,15 @@ impl Story<'_> {
             }
             let last_act = self.last_act_before(step, fault).or_else(|| self.last_renames_before(step, fault));
             self.entries.push((step.time, [text].into_iter().chain(last_act).collect()));
+        }
+    }
+
+    /// Tells a turning point that is the arrival of a message. Without faults, the story would begin only with the symptom.
+    fn add_race(&mut self) {
+        let step = self.turning_point.and_then(|point| point.step);
+        if let Some(step) = step.filter(|step| matches!(step.input, Input::Message { .. }) && step.time <= self.end) {
+            let arrival = shorten_to(&narrate::alone(self.run, &step).headline(), QUOTE_MAX);
+            self.entries.push((step.time, vec![format!("{arrival} (the turning point)")]));
         }
     }
 
