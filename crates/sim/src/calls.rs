@@ -39,6 +39,19 @@ pub(crate) fn kind_of(text: &str) -> String {
     Some(word.take(KIND_CHARS_MAX).collect::<String>()).filter(|word| !word.is_empty()).unwrap_or("other".into())
 }
 
+pub(crate) fn operation_of(text: &str) -> &str {
+    split(text).map_or(text, |(_, operation)| operation)
+}
+
+/// Returns the kind of an operation without the name of its model: `read` for `rows.read`.
+pub(crate) fn verb_of(operation: &str) -> String {
+    kind_of(operation).rsplit('.').next().unwrap_or_default().to_lowercase()
+}
+
+pub(crate) fn is_read(operation: &str) -> bool {
+    ["read", "get"].contains(&&*verb_of(operation))
+}
+
 #[cfg(test)]
 mod tests {
     use rumormill_check::workload::success_of;

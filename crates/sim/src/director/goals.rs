@@ -7,14 +7,14 @@ use serde_json::{Value, json};
 
 use super::RunView;
 use super::answers::Answers;
-use crate::calls::{self, kind_of};
+use crate::calls::{self, is_read, kind_of, operation_of, verb_of};
 
 /// The maximum number of distinct reads, and of keys in a read-only transaction. The latest ones are kept.
 const READS_MAX: usize = 8;
 const KEYS_MAX: usize = 32;
 
 /// The number of operations that are drawn to learn what a workload has, or to find one of a kind.
-const SAMPLES: usize = 48;
+pub(super) const SAMPLES: usize = 48;
 
 /// A queue can seem empty while a broker has yet to deliver, so it is drained after this many such answers in a row.
 const EMPTIES: u32 = 4;
@@ -74,19 +74,6 @@ impl Goal {
             _ => run_view.operation(rng, id),
         }
     }
-}
-
-fn operation_of(text: &str) -> &str {
-    calls::split(text).map_or(text, |(_, operation)| operation)
-}
-
-/// Returns the kind of an operation without the name of its model: `read` for `rows.read`.
-fn verb_of(operation: &str) -> String {
-    kind_of(operation).rsplit('.').next().unwrap_or_default().to_lowercase()
-}
-
-fn is_read(operation: &str) -> bool {
-    ["read", "get"].contains(&&*verb_of(operation))
 }
 
 /// Whether it is the call of the `queue` workload that takes an element.

@@ -196,7 +196,9 @@ impl Story<'_> {
         let Recorded { facts, journal, .. } = self.run;
         let skipped = facts.operations.len().saturating_sub(OPERATIONS_MAX);
         self.omit(skipped, "cited operation");
-        for operation in facts.operations.values().skip(skipped) {
+        let cited = facts.operations.values().skip(skipped);
+        let sources = cited.clone().filter_map(|read| facts.source_of(read));
+        for operation in BTreeMap::from_iter(cited.chain(sources).map(|it| (it.id, it))).into_values() {
             let call = format!("#{} {}", operation.id, shorten_to(&operation.text, QUOTE_MAX));
             let Some(reply) = &operation.reply else {
                 self.entries.push((operation.invoked, vec![format!("{call} is called, and gets no reply")]));
