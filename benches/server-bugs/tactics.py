@@ -16,7 +16,8 @@ STRIKES = ROOT / "tests/cli/hosts/strikes.c"
 # The names of `Tactic` in crates/core.
 TACTICS = [
     *["crash", "pause", "stalled-sync", "hung-sync", "stall-at-call", "stall-at-function", "slow-thread"],
-    *["failed-sync", "full-disk", "damage", "outage", "crash-points", "late-points", "log-templates", "lone-pause"],
+    *["failed-sync", "full-disk", "damage", "outage", "crash-points", "late-points", "log-templates"],
+    *["lone-pause", "lone-outage", "lone-damage", "hasty-send"],
 ]
 SEEDS_BETWEEN_STARTS = 1000
 

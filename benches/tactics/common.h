@@ -134,13 +134,18 @@ static inline void reply(Message request, long value) {
 }
 
 // Returns the value of the reply, or -1 if none came within 100 ms.
-static inline long call(int host, Message request) {
-    request.id = random();
+static inline long ask(int host, Message request) {
     post(host, request);
     long deadline = now_ms() + 100;
     for (Message answer; receive(&answer, deadline);)
         if (answer.kind == REPLY && answer.id == request.id) return answer.value;
     return -1;
+}
+
+// Like `ask`, with a new id.
+static inline long call(int host, Message request) {
+    request.id = random();
+    return ask(host, request);
 }
 
 // Puts the records 1, 2, 3 and so on to host 1, which replies with how many it has.

@@ -32,7 +32,7 @@ mod template;
 
 pub(crate) use aims::{Aimed, Lone};
 pub(crate) use campaign::Aim;
-use clients::ActiveClients;
+use clients::{ActiveClients, Ration};
 use final_reads::ActiveFinalReads;
 pub(crate) use ghosts::GhostCommand;
 use nemesis::ActiveNemesis;
@@ -134,6 +134,7 @@ pub(crate) struct Director {
     /// Those at which this run has yet to strike, with the next one last.
     chosen: Vec<Chosen>,
     clients: Vec<ActiveClients>,
+    ration: Option<Ration>,
     template: Option<Template>,
     drivers: Option<Drivers>,
     quiet: Quiet,
@@ -201,6 +202,7 @@ impl Director {
             survey: None,
             chosen: Vec::new(),
             clients: Vec::new(),
+            ration: None,
             template,
             drivers: None,
             quiet: Quiet::default(),
@@ -383,9 +385,14 @@ impl Director {
         for burst in self.nemeses.iter_mut().flat_map(|nemesis| nemesis.bursts.drain(..)) {
             self.clients.iter_mut().for_each(|clients| clients.hurry(time, burst));
         }
+        self.ration = self.nemeses.iter_mut().find_map(|nemesis| nemesis.ration.take()).or(self.ration.take());
         let mut call = |peer, rng: &mut Rng| {
             let id = self.next_operation;
-            let text = run_view.operation(rng, id)?;
+            let mut draw = || run_view.operation(rng, id);
+            let text = match &mut self.ration {
+                Some(ration) => ration.draw(time, draw)?,
+                None => draw()?,
+            };
             self.next_operation += 1;
             self.calls.push((id, text.clone()));
             self.decided.push((time, Fault::Request { peers: one(peer), text }));

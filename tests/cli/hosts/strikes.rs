@@ -139,7 +139,7 @@ fn a_longer_search_goes_back_to_pause_a_host_before_its_send() {
 fn every_fourth_seed_of_a_cluster_runs_again_with_a_lone_outage() {
     let folder = folder();
     write(folder.path(), r#"hosts(3, sh("sleep 0.1; sleep 9"))"#, r#"at("0s", nemesis("1s", kinds = ["power_cut"]))"#);
-    assert_eq!(["", "outage"].map(|left_out| count_branches(folder.path(), "1..8", left_out)), [2, 0]);
+    assert_eq!(["", "lone-outage"].map(|left_out| count_branches(folder.path(), "1..8", left_out)), [2, 0]);
 }
 
 #[test]

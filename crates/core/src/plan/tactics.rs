@@ -40,6 +40,12 @@ pub enum Tactic {
     LatePoints,
     /// Further runs have no fault but one long pause of a server.
     LonePause,
+    /// Further runs have no fault but one outage.
+    LoneOutage,
+    /// Further runs have no fault but one late restart with damaged files.
+    LoneDamage,
+    /// Branches cut the power between a send and the write that follows it, and deliver only some of the messages.
+    HastySend,
 }
 
 /// A set of tactics. Its text is their names, with commas between them.

@@ -8,14 +8,14 @@ use std::time::Duration;
 
 use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
-use rumormill_core::plan::SiteKind::{BeforeSend, BeforeSync, Metadata, Open, Send};
+use rumormill_core::plan::SiteKind::{BeforeSend, BeforeSync, Metadata, Open, Send, Write};
 use rumormill_core::plan::{FaultKind, Hazards, Nemesis, SiteSet, Strike, Tactic};
 use rumormill_core::time::nanos;
 
 use super::campaign::{
     Aim, CRASH_PARTS, Campaign, FREEZE_FOR_CRASH, LASTING, LEEWAY, MILLISECOND, draw_around, draw_damage,
 };
-use super::outage::{Outage, draw_absence};
+use super::outage::{Outage, SERVERS_MIN, draw_absence};
 use super::survey::Chosen;
 use super::swarm::{Action, Injection};
 use super::{log_uniform, pick};
@@ -99,6 +99,15 @@ impl Targets {
         !self.hazards.without.contains(tactic)
     }
 
+    /// Returns the aims of crash points, which need no campaign.
+    fn aims_of_branches(&self, kinds: &[FaultKind]) -> impl Iterator<Item = Aim> {
+        let may_split_broadcast = self.uses(Tactic::HastySend)
+            && kinds.contains(&FaultKind::Loss)
+            && has_way_down(kinds, FaultKind::PowerCut)
+            && self.victims.len() >= SERVERS_MIN;
+        [Aim::Crash].into_iter().chain(may_split_broadcast.then_some(Aim::HastySend))
+    }
+
     fn draw_campaign(&self, rng: &mut Rng, aim: Aim, window: &Range<u64>, duration: u64) -> Campaign {
         let mut servers = if aim == Aim::Damage { self.fragile.clone() } else { self.victims.clone() };
         // One server then has on its disk what the others have only in their memories.
@@ -154,7 +163,7 @@ impl Aims {
             is_alone: !chosen.is_empty() && rng.chance(0.6),
             planned: Vec::new(),
             fallback: None,
-            surveyed: allowed.iter().copied().chain([Aim::Crash]).filter(is_surveyed).collect(),
+            surveyed: targets.aims_of_branches(&nemesis.kinds).chain(allowed).filter(is_surveyed).collect(),
             may_crash,
             may_stall: nemesis.kinds.contains(&FaultKind::Pause),
             may_switch_off: [FaultKind::Shutdown, FaultKind::PowerCut]
@@ -219,11 +228,13 @@ impl Aims {
             (Aim::HungSync, &[BeforeSync]),
             (Aim::StalledSync, &[BeforeSync]),
             (Aim::Damage, &[Open]),
+            (Aim::HastySend, &[Write, Metadata, BeforeSync]),
         ];
         let targets = |aim: Aim| if aim == Aim::Damage { &self.fragile } else { &self.victims };
         let allowed =
             aims.into_iter().filter(move |(aim, _)| self.surveyed.contains(aim) && targets(*aim).contains(&peer));
-        let possible = allowed.filter(move |(aim, _)| self.has_time_to_pause(time) || !aim.is_pause());
+        let takes_long = |aim: Aim| aim.is_pause() || aim == Aim::HastySend;
+        let possible = allowed.filter(move |(aim, _)| self.has_time_to_pause(time) || !takes_long(*aim));
         possible.map(|(aim, kinds)| (aim, SiteSet::new(kinds, u64::MAX)))
     }
 
@@ -286,6 +297,11 @@ impl Aims {
         }
         if matches!(point.aim, Aim::Pause | Aim::Damage) {
             return;
+        }
+        if point.aim == Aim::HastySend {
+            let length = log_uniform(rng, self.duration / PAUSE_PARTS.0, self.duration / PAUSE_PARTS.1);
+            self.planned.push((time + 1, Injection { action: Action::SplitBroadcast, length }, point.peer));
+            return self.planned.push((time + LEEWAY, Injection::REBOOT, point.peer));
         }
         if point.aim == Aim::StallAtFunction {
             // A snapshot that a race has corrupted shows only if the server restarts before it writes the next.

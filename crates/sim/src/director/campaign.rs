@@ -63,6 +63,9 @@ pub(crate) enum Aim {
     /// Holds the syncs at one site until the power is cut. Unlike in a freeze, the other threads go on, and may
     /// acknowledge what is not yet durable.
     HungSync,
+    /// Cuts the power of a server that has sent messages and only now writes, and lets them reach just one other server.
+    /// That one then has a vote or a number that its sender has forgotten. Only a search's branches do this.
+    HastySend,
 }
 
 impl Aim {
@@ -73,7 +76,7 @@ impl Aim {
 
     /// Whether its points are *late points*, which a search tries only after some dozen seeds.
     pub(crate) const fn is_late(self) -> bool {
-        self.is_pause() || matches!(self, Self::Damage)
+        self.is_pause() || matches!(self, Self::Damage | Self::HastySend)
     }
 }
 
@@ -132,7 +135,7 @@ impl Campaign {
         let lasting = LASTING[rng.below(LASTING.len() as u64) as usize];
         // The kinds of sites, the range of the number of strikes, and the parts of `duration` that one lasts.
         let (kinds, (fewest, most), (shortest, longest)): (&[SiteKind], _, _) = match aim {
-            Aim::Crash => (lasting, (2, 6), CRASH_PARTS),
+            Aim::Crash | Aim::HastySend => (lasting, (2, 6), CRASH_PARTS),
             // A lease may end between its check and the request that it allows (Kleppmann, "How to do distributed locking").
             Aim::Pause if rng.chance(0.5) => (&[BeforeSend], (4, 12), (20, 3)),
             // A pause matters to the other hosts, also those of a service that has no files.
@@ -245,7 +248,7 @@ impl Campaign {
         };
         let length = Duration::from_nanos(length.min((end - time) / MILLISECOND * MILLISECOND));
         match self.aim {
-            Aim::Crash | Aim::CrashInRecovery(_) => FREEZE_FOR_CRASH,
+            Aim::Crash | Aim::CrashInRecovery(_) | Aim::HastySend => FREEZE_FOR_CRASH,
             Aim::Pause => Strike::Freeze(length),
             Aim::StalledSync | Aim::HungSync | Aim::StallAtCall | Aim::StallAtFunction => Strike::Stall(length),
             Aim::SlowThread => Strike::Slow(length),

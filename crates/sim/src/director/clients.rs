@@ -1,9 +1,13 @@
 //! Closed-loop clients: each has at most one operation in flight.
 
+use std::ops::Range;
+
 use rumormill_core::plan::Clients;
 use rumormill_core::{Rng, time::nanos};
 
+use super::goals::SAMPLES;
 use super::{RunView, log_uniform};
+use crate::calls::{is_read, operation_of};
 
 /// Calls without pauses between them, which an episode asks for.
 #[derive(Clone, Copy)]
@@ -11,6 +15,28 @@ pub(super) struct Burst {
     /// The peer that gets the first call, and half of the others.
     pub(super) peer: u32,
     pub(super) calls: u32,
+}
+
+/// Allows only a few updates, since the next would overwrite a conflict between replicas before any read has seen it.
+#[derive(Clone)]
+pub(super) struct Ration {
+    /// The updates come first in this period. All other calls until its end are reads.
+    pub(super) period: Range<u64>,
+    /// How many are left.
+    pub(super) updates: u32,
+}
+
+impl Ration {
+    /// Draws a call of the kind that is due, or any call if the workload seems to have no such kind.
+    pub(super) fn draw(&mut self, time: u64, mut draw: impl FnMut() -> Option<String>) -> Option<String> {
+        if time >= self.period.end {
+            return draw();
+        }
+        let wants_read = time < self.period.start || self.updates == 0;
+        self.updates -= u32::from(!wants_read);
+        let wanted = std::iter::from_fn(&mut draw).take(SAMPLES).find(|text| is_read(operation_of(text)) == wants_read);
+        wanted.or_else(draw)
+    }
 }
 
 #[derive(Clone)]
@@ -103,4 +129,15 @@ impl ActiveClients {
             *client = (time + 1 + pause, None);
         }
     }
+}
+
+#[test]
+fn a_ration_has_its_updates_between_reads_and_then_ends() {
+    let calls_of = |workload: &[&str]| {
+        let mut ration = Ration { period: 2..7, updates: 2 };
+        let mut calls = workload.iter().cycle().map(|call| call.to_string());
+        Vec::from_iter((0..9).filter_map(|time| ration.draw(time, || calls.next()))).join(" ")
+    };
+    assert_eq!(calls_of(&["put", "get"]), "get get put put get get get put get");
+    assert_eq!(calls_of(&["txn"]), ["txn"; 9].join(" "));
 }

@@ -1,5 +1,6 @@
 //! A running nemesis: draws faults from its swarm configuration and schedules their recoveries.
 
+mod split_broadcast;
 #[cfg(test)]
 mod tests;
 
@@ -14,7 +15,7 @@ use rumormill_core::{Rng, time::nanos};
 
 use super::aims::{Aims, Lone, Targets, has_way_down};
 use super::campaign::{Aim, draw_around};
-use super::clients::Burst;
+use super::clients::{Burst, Ration};
 use super::episodes::{Episodes, Step};
 use super::ghosts::{GhostCommand, Ghosts};
 use super::outage::draw_lone_pause;
@@ -43,6 +44,8 @@ pub(super) struct ActiveNemesis {
     ghosts: Ghosts,
     /// The calls that episodes have asked for, until the director passes them on.
     pub(super) bursts: Vec<Burst>,
+    /// Likewise, those that a split broadcast has asked for.
+    pub(super) ration: Option<Ration>,
     /// Set if the peers are servers, which have sites.
     targets: Option<Targets>,
     pub(super) aims: Aims,
@@ -75,6 +78,7 @@ impl ActiveNemesis {
             reactions: Vec::new(),
             episodes: None,
             bursts: Vec::new(),
+            ration: None,
             targets: None,
             aims: Aims::default(),
             next_random: 0,
@@ -204,8 +208,12 @@ impl ActiveNemesis {
         self.stop_independent_faults();
         // A power cut would mostly undo the change that has just been made, and so repeat an earlier point.
         let follows_change = matches!(SiteKind::of(&chosen.point.site), Some(SiteKind::Write | SiteKind::Metadata));
-        let may_follow_change = follows_change || chosen.point.aim == Aim::StalledSync;
-        self.swarm.preferred_way = Some(self.draw_sudden_way(if may_follow_change { 0.7 } else { 0.0 }));
+        let keeps_changes = match chosen.point.aim {
+            Aim::StalledSync => true,
+            Aim::HastySend => false,
+            _ => follows_change,
+        };
+        self.swarm.preferred_way = Some(self.draw_sudden_way(if keeps_changes { 0.7 } else { 0.0 }));
         self.aims.follow(&mut self.rng, chosen);
     }
 
@@ -427,6 +435,7 @@ impl ActiveNemesis {
                 }
                 (Fault::Cut { from: Peers::Numbers(clients), to: peers, both: false }, Some(Fault::Heal))
             }
+            Action::SplitBroadcast => return self.split_broadcast(time, nanos(length), target, out),
             Action::Unplug if !self.down.contains(&target) => return,
             Action::Unplug => (Fault::Crash { peers }, None),
             Action::Pause | Action::Clock if !is_victim => return,

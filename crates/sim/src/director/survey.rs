@@ -85,6 +85,8 @@ pub(crate) struct Survey {
     last_sites: BTreeMap<u32, u64>,
     /// The time of the last visit, by a hash of the host and the site.
     last_visits: Sparse<u64>,
+    /// The time of each host's last send.
+    last_sends: BTreeMap<u32, u64>,
     series: Series,
     after: Option<Box<Chosen>>,
 }
@@ -101,8 +103,13 @@ impl Survey {
             self.last_sites.insert(peer, hash(site));
         }
         let last_visit = self.last_visits.insert(hash(&(peer, site)), time).unwrap_or(0);
+        if SiteKind::of(site) == Some(SiteKind::Send) {
+            self.last_sends.insert(peer, time);
+        }
+        let has_just_sent = self.last_sends.get(&peer) == Some(&time);
+        let openings = openings.iter().filter(|it| has_just_sent || it.aim != Aim::HastySend);
         // A plan has no way to name the second visit at one instant.
-        for &Opening { nemesis, aim, since } in openings.iter().filter(|_| last_visit < time) {
+        for &Opening { nemesis, aim, since } in openings.filter(|_| last_visit < time) {
             let armed_at = time.saturating_sub(LEEWAY).max(last_visit + 1).max(since);
             let point = || CrashPoint {
                 aim,
@@ -152,4 +159,17 @@ fn a_series_has_the_syncs_of_different_files() {
     assert_eq!(series_of(&[write, write, sync, "before fsync /host/log", sync, write, sync]), [3, 5]);
     assert!(series_of(&[sync; 20]).is_empty());
     assert!(series_of(&[write, sync, write, sync]).is_empty());
+}
+
+#[test]
+fn a_send_is_hasty_if_its_host_writes_right_after_it() {
+    let mut survey = Survey::default();
+    let opening = |aim| [Opening { nemesis: 0, aim, since: 0 }];
+    survey.add(1, 1, "after write /host/before", &opening(Aim::HastySend));
+    survey.add(1, 1, "after send to port 7000", &opening(Aim::Crash));
+    survey.add(1, 2, "after write /host/elsewhere", &opening(Aim::HastySend));
+    survey.add(1, 1, "after write /host/vote", &opening(Aim::HastySend));
+    survey.add(2, 1, "after write /host/later", &opening(Aim::HastySend));
+    let hasty = survey.finish().take_points(|aim| aim == Aim::HastySend).samples;
+    assert_eq!(Vec::from_iter(hasty.iter().map(|it| &*it.point.site)), ["after write /host/vote"]);
 }

@@ -47,6 +47,8 @@ pub(super) enum Action {
     PauseApart,
     /// Cuts the links from the clients to a target that an aim has frozen, for exactly as long.
     TurnAway,
+    /// Lets the target's messages in flight reach only one other server, which no server then hears.
+    SplitBroadcast,
     /// Drops all messages on some links.
     Drop,
     /// Drops a fraction of the messages.

@@ -88,6 +88,8 @@ pub(super) struct Planner {
     late_points: CrashPoints,
     /// The late points at functions. A large server has so many that they would crowd out the others.
     functions: CrashPoints,
+    /// The late points at hasty sends. Each site needs many tries, since the calls that follow must fit too.
+    hasty_sends: CrashPoints,
     /// The seeds of this round, by the lone faults that they allow.
     lone_seeds: BTreeMap<Lone, Vec<u64>>,
     /// While branches are next: the seeds of this round with their cluster sizes, through which those will cycle.
@@ -108,6 +110,7 @@ impl Planner {
             crash_points: CrashPoints::default(),
             late_points: CrashPoints::default(),
             functions: CrashPoints::default(),
+            hasty_sends: CrashPoints::default(),
             lone_seeds: BTreeMap::new(),
             round: None,
             seed_events: 0,
@@ -148,8 +151,12 @@ impl Planner {
         let strikes = if passed >= SEEDS_PER_ROUND { round.len() } else { 0 };
 
         let mut jobs = Vec::new();
-        let shares =
-            [(&mut self.crash_points, strikes), (&mut self.late_points, late), (&mut self.functions, late / 2)];
+        let shares = [
+            (&mut self.crash_points, strikes),
+            (&mut self.late_points, late),
+            (&mut self.functions, late / 2),
+            (&mut self.hasty_sends, late / 2),
+        ];
         for (seed, point) in shares.into_iter().flat_map(|(points, count)| points.choose_round(count)) {
             let chosen = Chosen { point, variant: self.variants.next_u64() };
             jobs.push(Job::Strike { seed, chosen, events_max });
@@ -178,6 +185,7 @@ impl Planner {
         if let Some((seed, mut surveyed)) = output.crash_points.take() {
             output.lone_faults.iter().for_each(|lone| self.lone_seeds.entry(*lone).or_default().push(seed));
             self.functions.add(seed, surveyed.take_points(|aim| aim == Aim::StallAtFunction));
+            self.hasty_sends.add(seed, surveyed.take_points(|aim| aim == Aim::HastySend));
             self.late_points.add(seed, surveyed.take_points(Aim::is_late));
             self.crash_points.add(seed, surveyed);
         }

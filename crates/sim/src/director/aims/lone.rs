@@ -30,8 +30,13 @@ impl Targets {
     pub(in crate::director) fn allows(&self, lone: Lone, kinds: &[FaultKind]) -> bool {
         match lone {
             Lone::Pause => self.uses(Tactic::LonePause) && kinds.contains(&FaultKind::Pause) && self.victims.len() > 1,
-            Lone::Outage => self.uses(Tactic::Outage) && may_crash(kinds) && self.victims.len() >= SERVERS_MIN,
-            Lone::Damage => self.uses(Tactic::Damage) && may_crash(kinds) && !self.fragile.is_empty(),
+            Lone::Outage => self.uses(Tactic::LoneOutage) && may_crash(kinds) && self.victims.len() >= SERVERS_MIN,
+            Lone::Damage => {
+                self.uses(Tactic::LoneDamage)
+                    && self.uses(Tactic::Damage)
+                    && may_crash(kinds)
+                    && !self.fragile.is_empty()
+            }
         }
     }
 }

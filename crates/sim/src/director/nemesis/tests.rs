@@ -142,3 +142,23 @@ fn a_restart_sometimes_follows_a_long_stall_of_a_function() {
     assert_eq!(sequences(&FaultKind::ALL, strike(Aim::StallAtFunction)), ["", "crash restart"]);
     assert_eq!(sequences(&[FaultKind::Pause], strike(Aim::StallAtFunction)), [""]);
 }
+
+#[test]
+fn a_hasty_send_is_partly_lost_and_its_sender_reboots() {
+    assert_eq!(sequences(&FaultKind::ALL, strike(Aim::HastySend)), ["drop crash restart"]);
+    for seed in 0..40 {
+        let mut nemesis = nemesis(&FaultKind::ALL, Hazards::default(), seed);
+        strike(Aim::HastySend)(&mut nemesis, seed);
+        let links = faults_of(&mut nemesis).into_iter().filter_map(|(_, fault)| match fault {
+            Fault::Intercept { messages, .. } => Some([messages.from, messages.to].map(|it| it.resolve(seed, 4))),
+            _ => None,
+        });
+        let links = Vec::from_iter(links);
+        let split = |receiver, other| [[vec![1], vec![other]], [vec![receiver], vec![1, other]]];
+        assert!(links == split(2, 3) || links == split(3, 2), "{links:?}");
+        assert!(nemesis.ration.unwrap().period.end <= 8 * SECOND);
+    }
+    let is_surveyed =
+        |kinds| nemesis(kinds, Hazards::default(), 0).aims.surveyed(1, 1).any(|it| it.0 == Aim::HastySend);
+    assert!(is_surveyed(&FaultKind::ALL) && !is_surveyed(&[FaultKind::Crash, FaultKind::Partition]));
+}
