@@ -88,3 +88,22 @@ fn a_story_does_not_quote_damage_as_the_output_of_its_server() {
     let story = story_of(host, faults);
     assert!(story.contains("at db, the failing disk lost all from byte 1 of /host/data"), "{story}");
 }
+
+#[test]
+fn the_decisive_kill_is_marked_and_comes_with_the_request_that_it_has_interrupted() {
+    let hosts = r#"[
+        host("db", ["perl", "-MSocket", "-e", """
+            exit 1 if -s "log" == 60;
+            socket(S, AF_INET, SOCK_DGRAM, 0); bind(S, sockaddr_in(7000, INADDR_ANY));
+            open(LOG, ">log"); syswrite(LOG, "x") while recv(S, $request, 9, 0)"""]),
+        host("a", ["bash", "-c", "sleep 1; for i in {1..60}; do echo job$i >/dev/udp/db/7000; done; sleep 9"]),
+    ]"#;
+    let folder = folder();
+    write(folder.path(), hosts, r#"at("2s", kill("db")), at("2s", restart("db")), at("3s", wait())"#);
+    let output = rumormill(folder.path(), "run t.star --no-record").expect(1).out;
+    let (story, steps) = output.split_once("most notable").unwrap();
+    let last_request = story.split_once("before that, ").unwrap().1.lines().next().unwrap();
+    assert!(last_request.contains("db receives from a") && last_request.contains("at 59 of /host/log"), "{story}");
+    assert!(steps.contains("at 59 of /host/log"), "{steps}");
+    assert!(steps.lines().any(|line| line.starts_with('>') && line.ends_with("db is killed")), "{steps}");
+}

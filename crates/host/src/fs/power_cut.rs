@@ -98,6 +98,7 @@ pub(super) fn apply(image: &mut Image, changes: &[Unsynced], model: Option<FileS
     let (mut lengths, mut losses) = (BTreeMap::new(), Vec::new());
     for (index, Unsynced { change, text, time, is_committed, .. }) in changes.iter().enumerate() {
         let (mut kept, mut lost) = (false, false);
+        let mut has_grown = false;
         match change {
             Change::Entries { .. } | Change::Attributes(..) | Change::Allocate(..) | Change::Punch(..) => {
                 kept = match change {
@@ -129,6 +130,7 @@ pub(super) fn apply(image: &mut Image, changes: &[Unsynced], model: Option<FileS
                         }
                         if is_extended {
                             let limit = if model == FileSystemModel::Default { *blocks_end } else { end };
+                            has_grown = end.min(limit) > (*length).max(*offset);
                             *length = end.min(limit).max(*length);
                         }
                         for sector in sectors {
@@ -146,7 +148,12 @@ pub(super) fn apply(image: &mut Image, changes: &[Unsynced], model: Option<FileS
                 }
             }
         }
-        losses.extend((!kept || lost).then(|| format!("the power cut {}: {text}", if kept { "tore" } else { "lost" })));
+        let verb = match (kept, has_grown) {
+            (true, _) => "tore",
+            (false, true) => "left zeros in place of",
+            (false, false) => "lost",
+        };
+        losses.extend((!kept || lost).then(|| format!("the power cut {verb}: {text}")));
     }
     for (file, (length, ..)) in lengths {
         image.update(file, |inode| inode.contents.resize(length));

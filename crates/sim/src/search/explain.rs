@@ -184,7 +184,9 @@ impl Explainer<'_> {
         let told = reduced.as_ref().unwrap_or(&whole);
 
         let needed = needed.iter().flatten().filter(|step| !step.is_lifecycle()).map(|step| step.id).collect();
-        let targeted = &self.targeted(&whole.journal) | &self.cited(&whole);
+        let mut targeted = &self.targeted(&whole.journal) | &self.cited(&whole);
+        let turning_fault = without_fault.as_ref().and_then(|point| point.step);
+        targeted.extend(turning_fault.iter().flat_map(|fault| self.interrupted(&whole.journal, fault)));
         let mut clues = rank::Clues {
             text,
             peers: &peers,
@@ -211,8 +213,7 @@ impl Explainer<'_> {
         }
         // Never show a per-message fault as a step, because it may be scheduled long before the message it affects.
         let all = self.candidates(&whole.journal, &peers);
-        let turning_step =
-            turning_point.as_ref().and_then(|point| point.step).filter(|step| all.iter().any(|it| it.id == step.id));
+        let turning_step = turning_point.as_ref().and_then(|point| self.shown_as(&point.step?, &all));
         shown.extend(turning_step.filter(|step| step.peer == 0 && shown.len() < STEPS_MAX));
         shown.sort_by_key(|step| step.id);
         shown.dedup_by_key(|step| step.id);

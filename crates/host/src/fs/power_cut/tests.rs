@@ -219,3 +219,16 @@ fn the_journal_since_the_last_checkpoint_follows_the_live_data() {
     }
     assert!(peak < 200 << 20 && files.used_bytes() < 1 << 20, "{peak}");
 }
+
+#[test]
+fn an_append_that_leaves_zeros_is_not_reported_as_lost() {
+    let records =
+        journal(FileSystemModel::Default, |files| _ = files.write(files.lookup(ROOT, b"old").unwrap(), 1, b"n"));
+    let outcome = |seed| {
+        let mut files = mount(&records, FileSystemModel::Default, Ending::Kill, 0);
+        let notes = files.cut_power(seed).concat();
+        format!("{}: {}", read(&files, "old").unwrap(), notes.split(':').next().unwrap())
+    };
+    let outcomes = Vec::from_iter(BTreeSet::from_iter((0..500).map(outcome)));
+    assert_eq!(outcomes, ["o\0: the power cut left zeros in place of", "o: the power cut lost", "on: "]);
+}

@@ -29,6 +29,9 @@ const NOTES_MAX: usize = 200;
 /// What precedes a plain note, or a line of a program's output.
 pub(super) const NOTE: &str = "note: ";
 
+/// What precedes the changes of a machine's files.
+pub(super) const FILES: &str = "files:";
+
 pub(super) fn whole_text(value: &dyn Debug) -> String {
     text_within(value, TEXT_MAX)
 }
@@ -146,7 +149,7 @@ impl Describer {
                     let change = str::from_utf8(&write.0).ok().and_then(change_of).filter(|_| self.has_machines);
                     let (verb, text) = match (&write.1, change) {
                         (None, _) => ("deletes", bytes_text(&write.0)),
-                        (Some(_), Some(change)) => ("files:", change.into()),
+                        (Some(_), Some(change)) => (FILES, change.into()),
                         (Some(value), None) => {
                             let verb = if *is_awaited { "writes" } else { "writes, without waiting for the disk," };
                             (verb, format!("{} = {}", bytes_text(&write.0), value_text(value)))

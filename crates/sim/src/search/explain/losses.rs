@@ -13,6 +13,9 @@ use crate::shard::buffer::Effect;
 /// The maximum number of records that are kept for each peer, and of losses in a run. The oldest are dropped.
 const KEPT_MAX: usize = 50_000;
 
+/// What a power cut can do to a change, in the words of a machine's note.
+const VERBS: [&str; 3] = ["lost", "tore", "left zeros in place of"];
+
 /// A change of a file or a directory that has not survived.
 pub(super) struct Loss {
     pub peer: u32,
@@ -23,7 +26,8 @@ pub(super) struct Loss {
     pub written: Option<u64>,
     /// The path to which the file was renamed after the change.
     pub renamed: Option<String>,
-    pub is_torn: bool,
+    /// One of [`VERBS`].
+    pub verb: &'static str,
 }
 
 impl Loss {
@@ -63,10 +67,10 @@ pub(super) fn change_of(key: &str) -> Option<&str> {
     position.parse::<u64>().is_ok().then_some(change)
 }
 
-/// If a note reports a loss, returns the change, and whether a part of it has survived.
-pub(super) fn reported(note: &str) -> Option<(&str, bool)> {
+/// If a note reports a loss, returns the change, and what has happened to it.
+pub(super) fn reported(note: &str) -> Option<(&str, &'static str)> {
     let (verb, change) = note.strip_prefix("the power cut ")?.split_once(": ")?;
-    matches!(verb, "lost" | "tore").then_some((change, verb == "tore"))
+    Some((change, VERBS.into_iter().find(|known| *known == verb)?))
 }
 
 fn push<T>(queue: &mut VecDeque<T>, item: T) {
@@ -89,7 +93,7 @@ impl Losses {
         let records = self.records.entry(peer).or_default();
         while let Some(record) = records.pop_back_if(|record| !is_stored(record.key.as_bytes())) {
             let change = change_of(&record.key).unwrap_or_default().to_string();
-            let loss = Loss { peer, booted: time, change, written: Some(record.time), renamed: None, is_torn: false };
+            let loss = Loss { peer, booted: time, change, written: Some(record.time), renamed: None, verb: "lost" };
             // Nobody has seen the effect of an awaited record, and records of other kinds lose no data.
             let is_of_contents =
                 ["write ", "resize ", "allocate ", "punch "].iter().any(|it| loss.change.starts_with(it));
@@ -107,13 +111,13 @@ impl Losses {
         let mut renames: BTreeMap<&str, &str> = BTreeMap::new();
         for effect in effects.iter().rev() {
             let Effect::Observe(note) = effect else { continue };
-            let Some((change, is_torn)) = reported(&note.text) else { continue };
+            let Some((change, verb)) = reported(&note.text) else { continue };
             let index = records.range(..end).rposition(|record| change_of(&record.key) == Some(change));
             let passed = records.range(index.unwrap_or(end)..end).rev();
             renames.extend(passed.filter_map(|it| change_of(&it.key)?.strip_prefix("rename ")?.split_once(" to ")));
             end = index.unwrap_or(end);
             let written = index.map(|index| records[index].time);
-            let mut loss = Loss { peer, booted: time, change: change.into(), written, renamed: None, is_torn };
+            let mut loss = Loss { peer, booted: time, change: change.into(), written, renamed: None, verb };
             loss.renamed = renames.get(loss.path()).map(ToString::to_string);
             push(&mut self.all, loss);
         }

@@ -9,7 +9,7 @@ use rumormill_core::plan::{DiskFate, Fault, Peers};
 use rumormill_core::{Instant, Link};
 
 use super::Recorded;
-use super::details::{Details, NOTE};
+use super::details::{Details, FILES, NOTE};
 use super::journal::{Input, Step};
 use super::output::Output;
 use crate::machine::{Control, Machine};
@@ -88,6 +88,8 @@ pub(super) fn narrate(
         }
         Input::Link(other, Link::Up) => format!("{name} is connected to {}", names.of(other)),
         Input::Link(other, Link::Down) => format!("{name} notices that it is not connected to {}", names.of(other)),
+        // A machine also waits for its disk with a timer, which its program knows nothing of.
+        Input::Timer { .. } if details.writes.iter().any(|(verb, ..)| *verb == FILES) => format!("{name} goes on"),
         Input::Timer { .. } => format!("{name}'s timer fires"),
         Input::Request(index) => {
             if let Fault::Request { text, .. } = &timeline[index].fault {

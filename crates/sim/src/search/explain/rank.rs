@@ -18,7 +18,8 @@ pub(super) struct Clues<'a> {
     pub peers: &'a BTreeSet<u32>,
     /// The ids of the steps that are needed to reproduce the violation with the same text.
     pub needed: &'a BTreeSet<usize>,
-    /// The ids of the steps that deliver an intercepted message or its retransmission, or serve a cited operation.
+    /// The ids of the steps that deliver an intercepted message or its retransmission, serve a cited operation,
+    /// or come just before the decisive crash.
     pub targeted: &'a BTreeSet<usize>,
     pub passing: Option<&'a Journal>,
     /// Whether the last step revealed the violation.

@@ -23,16 +23,17 @@ pub(super) fn reduce(explainer: &Explainer<'_>, steps: &[Step]) -> Option<Vec<St
         spent: 0,
     };
     reducer.attempt(|_| false).then_some(())?;
+    let loose = if explainer.subject.hides_idle_steps { Matching::SameOrigin } else { Matching::Similar };
     // Run the strictest stage first, because a looser one could turn the failure into a different one. For example,
     // removing a lease's timer would keep the lease from expiring. The last stage drops exact matching, under which a
     // message that contains a counter can be delivered only if all earlier messages are kept.
     for (keeps_timers, matching, share) in
-        [(true, Matching::Exact, 24), (false, Matching::Exact, 12), (false, Matching::Similar, 6)]
+        [(true, Matching::Exact, 24), (false, Matching::Exact, 12), (false, loose, 6)]
     {
         if !keeps_timers && reducer.best.len() <= SHORT {
             break;
         }
-        if matching == Matching::Similar && (has_sessions || reducer.best.len() <= STEPS_MAX * 3 / 4) {
+        if matching == loose && (has_sessions || reducer.best.len() <= STEPS_MAX * 3 / 4) {
             break;
         }
         (reducer.keeps_timers, reducer.matching, reducer.spent) = (keeps_timers, matching, 0);

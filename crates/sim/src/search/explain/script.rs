@@ -28,6 +28,9 @@ pub(super) enum Matching {
     Exact,
     /// An exact match if there is one, and otherwise the latest message of the same kind from the same peer.
     Similar,
+    /// Like `Similar`, but only a message of the same step. All packets of machines are of a few kinds, so any could
+    /// otherwise stand in for another, even one that was lost.
+    SameOrigin,
 }
 
 #[derive(Clone)]
@@ -93,11 +96,16 @@ impl Script {
         let pending = self.pending.get_mut(&step.peer.into())?;
         let is_timer = matches!(step.input, Input::Timer { .. });
         let likeness = |it: &Pending| (it.origin == step.origin, it.input == step.input);
+        let matches = |it: &Pending| match matching {
+            Matching::Exact => likeness(it) == (true, true),
+            Matching::SameOrigin => it.origin == step.origin,
+            Matching::Similar => true,
+        };
         let candidates = pending.iter().enumerate().filter(|(_, it)| {
             it.due <= step.time
                 && (step.is_duplicate || !it.is_delivered)
                 && it.input.without_content() == step.input.without_content()
-                && (is_timer || matching == Matching::Similar || likeness(it) == (true, true))
+                && (is_timer || matches(it))
         });
         let (index, _) = match (&self.boundaries, step.input) {
             (Some(boundaries), Input::Message { from, .. }) if from != step.peer => {

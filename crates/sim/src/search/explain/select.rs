@@ -14,6 +14,9 @@ use crate::search::recoveries::is_input;
 /// The maximum number of faults to show when no replay has confirmed that they are needed for the failure.
 const FAULTS_MAX: usize = 10;
 
+/// How many of a machine's last steps before the decisive crash are favoured. Each sync begins a step.
+const INTERRUPTED_MAX: usize = 6;
+
 impl Explainer<'_> {
     /// Returns the steps that may be shown. Excludes the start steps of uninvolved peers, changes of links and steps of
     /// a kernel that have no effect, and faults that another step already makes evident, such as a restart or a message
@@ -61,6 +64,28 @@ impl Explainer<'_> {
             ids.extend(whole.journal.steps.iter().filter(is_own).chain(exchange).map(|step| step.id));
         }
         ids
+    }
+
+    /// Returns the peers that a step crashes or kills.
+    pub(super) fn taken_down(&self, step: &Step) -> Vec<u32> {
+        let Some(Fault::Crash { peers } | Fault::Kill { peers }) = self.fault(step) else { return Vec::new() };
+        peers.resolve(self.settings.seed, self.settings.peers)
+    }
+
+    /// Returns the ids of the last steps with effects before a crash. They look like routine, but were left half done.
+    pub(super) fn interrupted(&self, whole: &Journal, crash: &Step) -> Vec<usize> {
+        let peers = self.taken_down(crash);
+        let own = whole.steps.iter().rev().filter(|step| step.id < crash.id && peers.contains(&step.peer));
+        let has_effects =
+            |id: &usize| whole.details.get(id).is_some_and(|it| !(it.only_sends() && it.sends.is_empty()));
+        own.map(|step| step.id).filter(has_effects).take(INTERRUPTED_MAX).collect()
+    }
+
+    /// Returns the candidate that stands for a step. For the kill of a machine, that is the machine's own step.
+    pub(super) fn shown_as(&self, step: &Step, candidates: &[Step]) -> Option<Step> {
+        let killed = self.taken_down(step);
+        let is_its_stop = |it: &Step| it.input == Input::Stop && it.time == step.time && killed.contains(&it.peer);
+        candidates.iter().find(|it| it.id == step.id || is_its_stop(it)).copied()
     }
 
     /// Removes the start-up of machines from many `steps`, and their heartbeats if there are still too many. The last

@@ -5,6 +5,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use rumormill_core::explanation;
 use rumormill_core::plan::{DiskFate, Fault};
 use rumormill_core::property::label;
 use rumormill_core::time::nanos;
@@ -95,6 +96,12 @@ fn strike_in_effect(faults: &[(&Step, &Fault)], lead: usize) -> Option<usize> {
     })
 }
 
+fn in_one_line(step: explanation::Step) -> String {
+    let parts = [step.headline()].into_iter().chain(step.effects.into_iter().take(EFFECTS_MAX));
+    let parts = Vec::from_iter(parts.map(|part| shorten_to(&part, QUOTE_MAX)));
+    format!("at {}: {}", seconds(step.time.as_nanos()), parts.join("; "))
+}
+
 impl Story<'_> {
     fn name(&self, peer: u32) -> String {
         self.run.facts.names.of(peer)
@@ -134,8 +141,9 @@ impl Story<'_> {
             if Some(step.id) == turning_step {
                 text += " (the turning point)";
             }
-            let last_act = self.last_act_before(step, fault).or_else(|| self.last_renames_before(step, fault));
-            self.entries.push((step.time, [text].into_iter().chain(last_act).collect()));
+            let last_act = self.last_act_before(step, fault).or_else(|| self.last_renames_before(step));
+            let last_input = (Some(step.id) == turning_step).then(|| self.last_input_before(step)).flatten();
+            self.entries.push((step.time, [text].into_iter().chain(last_input).chain(last_act).collect()));
         }
     }
 
@@ -162,16 +170,27 @@ impl Story<'_> {
             own.filter(|step| journal.details.get(&step.id).is_some_and(|it| it.has_payload() || !it.only_sends()));
         let told =
             active.map(|step| narrate::alone(self.run, step)).find(|it| it.sent.is_some() || !it.effects.is_empty())?;
-        let parts = [told.headline()].into_iter().chain(told.effects.into_iter().take(EFFECTS_MAX));
-        let parts = Vec::from_iter(parts.map(|part| shorten_to(&part, QUOTE_MAX)));
-        Some(format!("its last step, at {}: {}", seconds(told.time.as_nanos()), parts.join("; ")))
+        Some(format!("its last step, {}", in_one_line(told)))
+    }
+
+    /// What a machine has forgotten is often the request that it was serving.
+    fn last_input_before(&self, crash: &Step) -> Option<String> {
+        let journal = &self.run.journal;
+        if self.explainer.is_of_assertion() || !self.explainer.subject.hides_idle_steps {
+            return None;
+        }
+        let ids = self.explainer.interrupted(journal, crash).into_iter();
+        let mut steps = ids.filter_map(|id| Some(journal.steps[journal.position(id)?]));
+        let step =
+            steps.find(|it| matches!(it.input, Input::Message { .. }) && journal.details[&it.id].has_payload())?;
+        let is_told = self.explainer.cited(self.run).contains(&step.id);
+        (!is_told).then(|| format!("before that, {}", in_one_line(narrate::alone(self.run, &step))))
     }
 
     /// A crash can leave a rotation or a checkpoint half done, without the loss of any change.
-    fn last_renames_before(&self, crash: &Step, fault: &Fault) -> Option<String> {
-        let (Fault::Crash { peers } | Fault::Kill { peers }) = fault else { return None };
-        let (journal, settings) = (&self.run.journal, self.explainer.settings);
-        let [peer] = peers.resolve(settings.seed, settings.peers)[..] else { return None };
+    fn last_renames_before(&self, crash: &Step) -> Option<String> {
+        let journal = &self.run.journal;
+        let [peer] = self.explainer.taken_down(crash)[..] else { return None };
         let start = journal.steps.iter().rfind(|it| it.peer == peer && it.input == Input::Start && it.id < crash.id)?;
         let changes = journal.describer.as_ref()?.losses.renames_and_removals(peer);
         let latest = changes.filter(|(time, _)| (start.time..crash.time).contains(time)).take(RENAMES_MAX);
@@ -263,7 +282,7 @@ impl Story<'_> {
     }
 
     fn describe_loss(&self, loss: &Loss) -> String {
-        let verb = if loss.is_torn { "tore" } else { "lost" };
+        let verb = loss.verb;
         let during = self.operation_of(loss).map(|id| format!(", during #{id}")).unwrap_or_default();
         let when = loss.written.map(|time| format!("done at {}{during}; ", seconds(time))).unwrap_or_default();
         let object = if loss.is_of_directory() { "the directory" } else { "it" };
