@@ -17,7 +17,7 @@ STRIKES = ROOT / "tests/cli/hosts/strikes.c"
 TACTICS = [
     *["crash", "pause", "stalled-sync", "hung-sync", "stall-at-call", "stall-at-function", "slow-thread"],
     *["failed-sync", "full-disk", "damage", "outage", "crash-points", "late-points", "log-templates"],
-    *["lone-pause", "lone-outage", "lone-damage", "hasty-send"],
+    *["lone-pause", "lone-outage", "lone-damage", "lone-bridge", "hasty-send"],
 ]
 SEEDS_BETWEEN_STARTS = 1000
 

@@ -44,6 +44,8 @@ pub enum Tactic {
     LoneOutage,
     /// Further runs have no fault but one late restart with damaged files.
     LoneDamage,
+    /// Further runs have no fault but a partition whose bridge reboots right after its sends.
+    LoneBridge,
     /// Branches cut the power between a send and the write that follows it, and deliver only some of the messages.
     HastySend,
 }

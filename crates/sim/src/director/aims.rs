@@ -1,6 +1,7 @@
 //! Aims a nemesis's faults at the [sites](rumormill_core::plan::SiteSet) of servers: draws a few
 //! [campaigns](super::campaign), and plans the crashes that follow their strikes.
 
+mod bridge;
 mod lone;
 
 use std::ops::Range;
@@ -19,6 +20,7 @@ use super::outage::{Outage, SERVERS_MIN, draw_absence};
 use super::survey::Chosen;
 use super::swarm::{Action, Injection};
 use super::{log_uniform, pick};
+use bridge::Bridge;
 pub(crate) use lone::Lone;
 
 /// The wait at a late point lasts between these parts of the nemesis's duration, which is meant to be longer than a timeout or a batch.
@@ -38,6 +40,7 @@ pub(crate) struct Aimed {
 #[derive(Clone, Default)]
 pub(super) struct Aims {
     campaigns: Vec<Campaign>,
+    bridge: Option<Bridge>,
     /// Whether the run has no other faults, which cost time and can mask these.
     pub(super) is_alone: bool,
     /// The faults that the nemesis has yet to take, with their times and targets.
@@ -160,6 +163,7 @@ impl Aims {
         };
         let mut aims = Self {
             campaigns: chosen.iter().map(|aim| targets.draw_campaign(rng, *aim, &window, duration)).collect(),
+            bridge: None,
             is_alone: !chosen.is_empty() && rng.chance(0.6),
             planned: Vec::new(),
             fallback: None,
@@ -280,6 +284,7 @@ impl Aims {
     /// Ends the campaigns, and drops the faults that they have planned.
     pub(super) fn cease(&mut self) {
         self.campaigns.clear();
+        self.bridge = None;
         self.planned.clear();
         self.fallback = None;
     }
@@ -330,7 +335,8 @@ impl Aims {
 
     pub(super) fn watched(&self, time: u64, peer: u32) -> SiteSet {
         let campaigns = self.campaigns.iter().filter(|campaign| campaign.concerns(time, peer));
-        campaigns.map(|campaign| campaign.sites).fold(SiteSet::default(), SiteSet::union)
+        let sends = self.bridge.as_ref().and_then(|bridge| bridge.watched(peer));
+        campaigns.map(|campaign| campaign.sites).chain(sends).fold(SiteSet::default(), SiteSet::union)
     }
 
     /// Decides whether to strike at a visit. No strike lasts beyond `end`.
@@ -345,6 +351,10 @@ impl Aims {
     /// Counts a visit, and plans the crashes that follow the decision at it.
     pub(super) fn visited(&mut self, time: u64, peer: u32, site: &str, aimed: Option<Aimed>) {
         self.campaigns.iter_mut().for_each(|campaign| campaign.count_visit(time, peer, site));
+        if self.bridge.as_mut().is_some_and(|bridge| bridge.reboots_after(time, peer, site)) {
+            // A freeze before the crash would swallow the rival's message.
+            self.planned.push((time + 1, Injection::REBOOT, peer));
+        }
         let Some(Aimed { strike, campaign: Some((salt, index)), .. }) = aimed else { return };
         let Some(campaign) = self.campaigns.get_mut(index).filter(|_| salt == self.salt) else { return };
         self.fallback = None;

@@ -27,6 +27,9 @@ use super::{Decided, InFlight, RunView, Signal, log_uniform, one};
 /// The share of kills, as against power cuts, among the runs that have only aimed faults.
 const KILL_CHANCE: f64 = 0.25;
 
+/// So many calls have no pauses between them once there is a bridge. Its halves compete only if their calls overlap.
+const RIVAL_CALLS: u32 = 200;
+
 #[derive(Clone)]
 pub(super) struct ActiveNemesis {
     nemesis: std::sync::Arc<Nemesis>,
@@ -42,7 +45,7 @@ pub(super) struct ActiveNemesis {
     reactions: Vec<(u64, Option<Reaction>, u64)>,
     episodes: Option<Episodes>,
     ghosts: Ghosts,
-    /// The calls that episodes have asked for, until the director passes them on.
+    /// The calls that episodes and bridges have asked for, until the director passes them on.
     pub(super) bursts: Vec<Burst>,
     /// Likewise, those that a split broadcast has asked for.
     pub(super) ration: Option<Ration>,
@@ -191,6 +194,10 @@ impl ActiveNemesis {
             Lone::Outage => {
                 self.swarm.preferred_way = Some(self.draw_sudden_way(KILL_CHANCE));
                 self.aims.plan_lone_outage(&mut self.rng, &self.window);
+            }
+            Lone::Bridge => {
+                self.swarm.preferred_way = Some(self.draw_sudden_way(0.0));
+                self.aims.plan_lone_bridge(&mut self.rng, &self.window);
             }
             Lone::Damage => self.aims.plan_lone_damage(&mut self.rng, &self.window),
         }
@@ -436,6 +443,12 @@ impl ActiveNemesis {
                 (Fault::Cut { from: Peers::Numbers(clients), to: peers, both: false }, Some(Fault::Heal))
             }
             Action::SplitBroadcast => return self.split_broadcast(time, nanos(length), target, out),
+            Action::Bridge => {
+                self.bursts.push(Burst { peer: target, calls: RIVAL_CALLS });
+                let mut half = Vec::from_iter(self.victims.iter().copied().filter(|server| *server != target));
+                let other_half = Peers::Numbers(half.split_off(half.len() / 2));
+                (Fault::Cut { from: Peers::Numbers(half), to: other_half, both: true }, Some(Fault::Heal))
+            }
             Action::Unplug if !self.down.contains(&target) => return,
             Action::Unplug => (Fault::Crash { peers }, None),
             Action::Pause | Action::Clock if !is_victim => return,

@@ -49,6 +49,8 @@ pub(super) enum Action {
     TurnAway,
     /// Lets the target's messages in flight reach only one other server, which no server then hears.
     SplitBroadcast,
+    /// Cuts the servers other than the target into two halves, and makes the clients hurry.
+    Bridge,
     /// Drops all messages on some links.
     Drop,
     /// Drops a fraction of the messages.

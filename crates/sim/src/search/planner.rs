@@ -24,7 +24,7 @@ const POINTS_PER_ROUND: usize = 24;
 const RAMP_SEEDS: usize = 128;
 const JOBS_PER_SEED: usize = 3;
 
-/// Late points, log templates, lone pauses and lone damage get their branches once so many seeds have passed.
+/// Late points, log templates and most lone faults get their branches once so many seeds have passed.
 /// Until then a large server has more untried crashes than branches.
 const EARLY_SEEDS: u64 = 48;
 
@@ -67,7 +67,7 @@ fn lone_runs(seeds: &BTreeMap<Lone, Vec<u64>>, passed: u64, events_max: u64) -> 
     for (&lone, seeds) in seeds {
         let (seeds_before, seeds_per_run) = match lone {
             Lone::Outage => (SEEDS_PER_ROUND, 4),
-            Lone::Pause | Lone::Damage => (EARLY_SEEDS, 2),
+            Lone::Pause | Lone::Damage | Lone::Bridge => (EARLY_SEEDS, 2),
         };
         if passed >= seeds_before {
             let job =

@@ -7,10 +7,10 @@ use rumormill_core::Rng;
 use rumormill_core::plan::{FaultKind, Tactic};
 use serde::{Deserialize, Serialize};
 
-use super::{Aims, Targets, may_crash};
+use super::{Aims, Bridge, Targets, may_crash};
 use crate::director::campaign::{Aim, Campaign};
 use crate::director::outage::{Outage, SERVERS_MIN};
-use crate::director::swarm::Injection;
+use crate::director::swarm::{Action, Injection};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(crate) enum Lone {
@@ -20,10 +20,12 @@ pub(crate) enum Lone {
     Outage,
     /// A server restarts late, and finds its files damaged.
     Damage,
+    /// A server is the [bridge](super::bridge) of a partition, and reboots again and again right after it has sent.
+    Bridge,
 }
 
 impl Lone {
-    pub(crate) const ALL: [Self; 3] = [Self::Pause, Self::Outage, Self::Damage];
+    pub(crate) const ALL: [Self; 4] = [Self::Pause, Self::Outage, Self::Damage, Self::Bridge];
 }
 
 impl Targets {
@@ -31,6 +33,10 @@ impl Targets {
         match lone {
             Lone::Pause => self.uses(Tactic::LonePause) && kinds.contains(&FaultKind::Pause) && self.victims.len() > 1,
             Lone::Outage => self.uses(Tactic::LoneOutage) && may_crash(kinds) && self.victims.len() >= SERVERS_MIN,
+            Lone::Bridge => {
+                let has_kinds = may_crash(kinds) && kinds.contains(&FaultKind::Partition);
+                self.uses(Tactic::LoneBridge) && has_kinds && self.victims.len() >= SERVERS_MIN
+            }
             Lone::Damage => {
                 self.uses(Tactic::LoneDamage)
                     && self.uses(Tactic::Damage)
@@ -46,6 +52,13 @@ impl Aims {
         if let Some(outage) = Outage::draw_lone(rng, &self.victims, window) {
             self.plan_outage(rng, outage);
         }
+    }
+
+    pub(in crate::director) fn plan_lone_bridge(&mut self, rng: &mut Rng, window: &Range<u64>) {
+        let Some(&server) = rng.choose(&self.victims) else { return };
+        // The nemesis varies a length by half, and ends it with its window.
+        self.planned.push((window.start, Injection { action: Action::Bridge, length: 2 * self.duration }, server));
+        self.bridge = Some(Bridge::draw(rng, server));
     }
 
     /// Most files are opened only at a start. By the second half of a run, they have data that no log repeats.

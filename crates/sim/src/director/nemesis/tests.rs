@@ -162,3 +162,21 @@ fn a_hasty_send_is_partly_lost_and_its_sender_reboots() {
         |kinds| nemesis(kinds, Hazards::default(), 0).aims.surveyed(1, 1).any(|it| it.0 == Aim::HastySend);
     assert!(is_surveyed(&FaultKind::ALL) && !is_surveyed(&[FaultKind::Crash, FaultKind::Partition]));
 }
+
+#[test]
+fn only_the_bridge_of_a_partition_reboots_and_only_after_its_sends() {
+    for seed in 0..40 {
+        let mut nemesis = nemesis(&FaultKind::ALL, Hazards::default(), seed);
+        nemesis.start_lone(Lone::Bridge);
+        let Fault::Cut { from, to, both: true } = faults_of(&mut nemesis.clone()).remove(0).1 else { panic!("no cut") };
+        let halves = [from, to].map(|half| half.resolve(seed, 4)).concat();
+        for (time, server) in (1..20_000).map(|step| step * 1000).zip((1..=3).cycle()) {
+            nemesis.aims.visited(time, server, "after send to port 7000", None);
+            nemesis.aims.visited(time + 500, server, "after write /host/log", None);
+        }
+        let restarts = restarts_of(&mut nemesis);
+        assert_eq!((halves.len(), restarts.len()), (2, 24));
+        assert!(restarts.iter().all(|(time, server)| time % 1000 < 10 && !halves.contains(server)), "{restarts:?}");
+    }
+    assert!(!nemesis(&[FaultKind::Crash], Hazards::default(), 0).allows(Lone::Bridge));
+}
