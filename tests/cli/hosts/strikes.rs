@@ -4,6 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use rumormill_test_kit::{is_full, skip};
+
 use super::{Log, rumormill, write};
 use crate::support::{self, CommandOutput, folder};
 
@@ -133,6 +135,47 @@ fn a_longer_search_goes_back_to_pause_a_host_before_its_send() {
     let left_out = ["stall-at-function", "stall-at-function,late-points"];
     let [with, without] = left_out.map(|left_out| count_branches(folder.path(), "1..48", left_out));
     assert!(with > without, "{with} and {without} branches");
+}
+
+#[test]
+fn a_longer_search_of_a_cluster_has_branches_at_hasty_sends_and_with_bridges() {
+    let folder = folder();
+    let hosts = r#"hosts(3, ["bash", "-c", "exec 3<>/dev/udp/n1/7000; read -t 0.1 <&3; echo >&3; echo >vote"])"#;
+    write(
+        folder.path(),
+        hosts,
+        r#"at("0s", nemesis("400ms", kinds = ["power_cut", "loss", "partition"], settle = "20ms"))"#,
+    );
+    let count =
+        |more| count_branches(folder.path(), "1..48", &format!("crash-points,log-templates,lone-outage,{more}"));
+    // The last round has twelve seeds, and one branch of each tactic for two of them.
+    assert_eq!(count("") - count("hasty-send,lone-bridge"), 12);
+}
+
+#[test]
+fn a_longer_search_splits_the_broadcast_of_a_stamp_that_is_not_yet_stored() {
+    if !is_full() {
+        return skip("only cargo xtask test --full has the time for this search");
+    }
+    let folder = folder();
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/../../benches/tactics/reused_stamp.c");
+    assert!(
+        Command::new("cc").args(["-pthread", source, "-o", "abd"]).current_dir(&folder).status().unwrap().success()
+    );
+    let program = r#"["./abd", "broken"], environment = {"HOST_NUMBER": "{host_number}"}"#;
+    let hosts = format!(r#"[hosts(3, {program}, ready = 7000), host("c", {program}, client = True)]"#);
+    let experiment = format!(
+        r#"experiment(title = "t", protocol = servers({hosts}, workload = "register"), network = latency(constant = "5ms"),
+        faults = [at("0s", nemesis("800ms", kinds = ["power_cut", "loss"], settle = "20ms")), at("0s", clients(1, "800ms"))])"#
+    );
+    fs::write(folder.path().join("t.star"), experiment).unwrap();
+    let mut command = support::rumormill(folder.path());
+    command.args(["explore", "t.star", "--seeds", "1..300"]);
+    // These would only cost time.
+    command.env("RUMORMILL_SEARCH_WITHOUT", "crash,crash-points,log-templates,outage,lone-outage");
+    let output = support::finish(command.spawn().unwrap()).expect(1).out;
+    let story = output.split_once("What happened").unwrap().1.split_once("\n\n").unwrap().0;
+    assert!(output.contains("nonlinearizable") && story.matches(r#""f":"write""#).count() >= 2, "{output}");
 }
 
 #[test]

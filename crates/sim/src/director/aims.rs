@@ -232,7 +232,7 @@ impl Aims {
             (Aim::HungSync, &[BeforeSync]),
             (Aim::StalledSync, &[BeforeSync]),
             (Aim::Damage, &[Open]),
-            (Aim::HastySend, &[Write, Metadata, BeforeSync]),
+            (Aim::HastySend, &[Send, Write, Metadata, BeforeSync]),
         ];
         let targets = |aim: Aim| if aim == Aim::Damage { &self.fragile } else { &self.victims };
         let allowed =

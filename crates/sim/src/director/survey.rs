@@ -103,10 +103,11 @@ impl Survey {
             self.last_sites.insert(peer, hash(site));
         }
         let last_visit = self.last_visits.insert(hash(&(peer, site)), time).unwrap_or(0);
-        if SiteKind::of(site) == Some(SiteKind::Send) {
+        let is_send = SiteKind::of(site) == Some(SiteKind::Send);
+        if is_send {
             self.last_sends.insert(peer, time);
         }
-        let has_just_sent = self.last_sends.get(&peer) == Some(&time);
+        let has_just_sent = !is_send && self.last_sends.get(&peer) == Some(&time);
         let openings = openings.iter().filter(|it| has_just_sent || it.aim != Aim::HastySend);
         // A plan has no way to name the second visit at one instant.
         for &Opening { nemesis, aim, since } in openings.filter(|_| last_visit < time) {
@@ -166,7 +167,7 @@ fn a_send_is_hasty_if_its_host_writes_right_after_it() {
     let mut survey = Survey::default();
     let opening = |aim| [Opening { nemesis: 0, aim, since: 0 }];
     survey.add(1, 1, "after write /host/before", &opening(Aim::HastySend));
-    survey.add(1, 1, "after send to port 7000", &opening(Aim::Crash));
+    survey.add(1, 1, "after send to port 7000", &opening(Aim::HastySend));
     survey.add(1, 2, "after write /host/elsewhere", &opening(Aim::HastySend));
     survey.add(1, 1, "after write /host/vote", &opening(Aim::HastySend));
     survey.add(2, 1, "after write /host/later", &opening(Aim::HastySend));
