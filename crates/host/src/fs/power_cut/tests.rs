@@ -222,8 +222,7 @@ fn the_journal_since_the_last_checkpoint_follows_the_live_data() {
 
 #[test]
 fn an_append_that_leaves_zeros_is_not_reported_as_lost() {
-    let records =
-        journal(FileSystemModel::Default, |files| _ = files.write(files.lookup(ROOT, b"old").unwrap(), 1, b"n"));
+    let records = journal(FileSystemModel::Default, |files| files.write(files.lookup(ROOT, b"old").unwrap(), 1, b"n"));
     let outcome = |seed| {
         let mut files = mount(&records, FileSystemModel::Default, Ending::Kill, 0);
         let notes = files.cut_power(seed).concat();
