@@ -71,7 +71,7 @@ fn relative(path: &Value) -> String {
 }
 
 /// Returns a package and its transitive normal and build dependencies, as `name version`.
-fn compiled(package: &str, more: &[&str]) -> BTreeSet<String> {
+pub fn compiled(package: &str, more: &[&str]) -> BTreeSet<String> {
     let tree = cargo(&[&["tree", "--package", package, "--edges=normal,build", "--prefix=none"], more].concat());
     tree.lines().map(|line| line.split(' ').take(2).collect::<Vec<_>>().join(" ")).collect()
 }

@@ -32,7 +32,7 @@ fn guide_index_lists_every_page() {
 #[test]
 fn excerpts_match_their_sources() {
     let words = |code: &str| code.split_whitespace().collect::<Vec<_>>().join(" ");
-    let of_tokio = ["tests/template-tokio/simulation.rs", "crates/tokio/tests/it/manual.rs"];
+    let of_tokio = ["tests/template-tokio/simulation.rs", "tests/sdk/tokio/manual.rs"];
     for (page, files) in [("docs/wrapping.md", &["benches/real-bugs/src/raft.rs"][..]), ("docs/tokio.md", &of_tokio)] {
         let (page, source) = (text(Path::new(page)), files.iter().map(|it| text(Path::new(it))).collect::<String>());
         let excerpts: Vec<&str> = page.split("```rs\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();

@@ -6,4 +6,5 @@ mod dependencies;
 mod determinism;
 mod guide;
 mod packages;
+mod profiles;
 mod tidy;

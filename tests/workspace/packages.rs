@@ -51,7 +51,7 @@ fn every_package_can_be_published_after_its_dependencies() {
     assert_eq!(unpublishable(published.clone()), [""; 0]);
 
     published.retain(|package| package["name"] != "rumormill-flood-protocol");
-    assert!(unpublishable(published).contains(&"rumormill-net".into()), "its tests need that package");
+    assert!(unpublishable(published).contains(&"rumormill-run".into()), "its tests need that package");
 }
 
 #[test]

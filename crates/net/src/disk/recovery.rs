@@ -199,7 +199,7 @@ mod tests {
     fn journal_bit_flips_never_cause_silent_data_loss() {
         let length = written().2.len();
         let mut rolled_back = 0;
-        for place in (0..length).step_by(if std::env::var_os("RUMORMILL_FULL").is_some() { 1 } else { 41 }) {
+        for place in (0..length).step_by(rumormill_test_kit::scaled(41, 1)) {
             let (folder, journal, mut bytes) = written();
             bytes[place] ^= 1 << (place % 8);
             fs::write(&journal, &bytes).unwrap();

@@ -3,7 +3,6 @@
 mod consensus;
 mod disk;
 mod gossip;
-#[path = "../../../tests/scenarios/store_replica/ledger.rs"]
 mod ledger;
 mod log_order;
 mod pitfalls;

@@ -109,9 +109,9 @@ fn exported(run: &Run, format: Format) -> String {
     String::from_utf8(out).unwrap()
 }
 
-/// Compares with the file under `tests/golden`; `UPDATE_GOLDEN=1` writes it instead.
+/// Compares with the file under `trace/golden`; `UPDATE_GOLDEN=1` writes it instead.
 fn assert_golden(name: &str, text: &str) {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden").join(name);
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("trace/golden").join(name);
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(&path, text).unwrap();

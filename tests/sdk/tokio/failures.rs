@@ -30,8 +30,7 @@ fn forever(step: fn()) -> Result {
 #[test]
 fn a_panic_in_a_task_fails_the_run_even_with_another_panic_hook() {
     for fails in [fails, shared::fails] {
-        let parts =
-            ["seed 7", "no_error", "violated at 1", "it panicked at crates/tokio/tests/it/failures.rs:", ": lost"];
+        let parts = ["seed 7", "no_error", "violated at 1", "it panicked at tests/sdk/tokio/failures.rs:", ": lost"];
         fails(&parts, |cluster| later(cluster, spawn_a_panic));
         fails(&["no_error", "it panicked; its own panic hook", "note: hooked"], |cluster| {
             later(cluster, || {

@@ -2,6 +2,7 @@
 //! twice or before its dependencies, all replicas converge, and logs and call tables drain.
 
 mod client;
+#[path = "../../../protocol/src/replica/tests/ledger.rs"]
 mod ledger;
 mod load;
 

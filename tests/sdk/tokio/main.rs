@@ -1,4 +1,5 @@
 //! Runs tokio and std code on simulated hosts.
+#![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod compat;
