@@ -14,7 +14,7 @@ use rumormill_raft_protocol::ReplicatedLog;
 use rumormill_sim::search::{Case, Exhaustive, Finding, Gap, Progress, Subject};
 use rumormill_sim::testing::replay;
 use rumormill_sim::{Settings, Simulate};
-use rumormill_test_kit::{is_full, scaled, skip};
+use rumormill_test_kit::scaled;
 
 use catalogue::{Strategy, System, counterexample_file, systems};
 
@@ -59,22 +59,23 @@ macro_rules! slow_bugs {
     ($($test:ident: $protocol:ty, $system:literal, $bug:literal;)*) => {
         const SLOW: &[(&str, &str)] = &[$(($system, $bug)),*];
 
-        $(mod $test {
+        mod saved_counterexample_reproduces {
             use super::*;
 
-            #[test]
-            fn saved_counterexample_reproduces_bug() {
+            $(#[test]
+            fn $test() {
                 assert_replays::<$protocol>($system, $bug);
-            }
+            })*
+        }
 
-            #[test]
-            fn search_finds_bug() {
-                if !is_full() {
-                    return skip("this search runs only with --full; a saved counterexample is replayed instead");
-                }
+        mod long_search_finds {
+            use super::*;
+
+            $(#[test]
+            fn $test() {
                 assert_found(&system_named($system), $bug);
-            }
-        })*
+            })*
+        }
     };
 }
 
@@ -88,11 +89,28 @@ slow_bugs! {
     abd_counts_duplicates: abd::Abd, "abd", "counts-duplicates";
 }
 
-/// Also asserts that the search finds every bug that is not listed in `SLOW`.
+#[test]
+fn search_finds_every_other_bug() {
+    for system in systems() {
+        let others = system.bugs.iter().filter(|bug| !SLOW.contains(&(system.name, bug)));
+        others.for_each(|bug| assert_found(&system, bug));
+    }
+}
+
 #[test]
 fn explanations_show_the_cause_of_90_percent_of_bugs() {
+    assert_eq!(assert_90_percent_are_explained(systems()), 35, "the number of bugs in README.md and docs/figures.md");
+}
+
+#[test]
+fn explanations_show_the_cause_in_small_protocols() {
+    assert_eq!(assert_90_percent_are_explained(["2pc", "paxos", "chord"].map(system_named)), 11);
+}
+
+/// Returns the number of these systems' bugs.
+fn assert_90_percent_are_explained(systems: impl IntoIterator<Item = System>) -> usize {
     let (mut bugs, mut missed) = (0, Vec::new());
-    for system in systems() {
+    for system in systems {
         for &bug in &system.bugs {
             let (settings, story) = if SLOW.contains(&(system.name, bug)) {
                 let saved = fs::read_to_string(counterexample_file(system.name, bug)).unwrap();
@@ -109,8 +127,8 @@ fn explanations_show_the_cause_of_90_percent_of_bugs() {
             missed.extend((!system.shows_cause(&settings, &story)).then_some((system.name, bug)));
         }
     }
-    assert_eq!(bugs, 35, "the number of bugs in README.md and docs/figures.md");
     assert!(10 * missed.len() <= bugs, "{missed:?}");
+    bugs
 }
 
 #[test]

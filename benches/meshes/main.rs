@@ -66,7 +66,12 @@ trait Measure {
 async fn main() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let mut rows = vec![ours::links(folder.path()).await?];
-    let rabbit = rabbit::Rabbit::start().await;
+    let rabbit = if rabbit::Rabbit::is_installed() {
+        Some(rabbit::Rabbit::start().await)
+    } else {
+        eprintln!("skipped: there is no RabbitMQ; `cargo xtask test --ci --only install` installs it");
+        None
+    };
     if let Some(rabbit) = &rabbit {
         rows.push(ours::broker(rabbit.broker()).await?);
         rows.push(rabbitmq::plain(rabbit.port).await?);

@@ -17,6 +17,6 @@ pub fn print() {
                 String::from_utf8_lossy(&output.stdout).trim()
             )
         }
-        None => eprintln!("skipped: there is no Python with miros; `cargo xtask test` installs it"),
+        None => eprintln!("skipped: there is no Python with miros; `cargo xtask test --ci --only install` installs it"),
     }
 }

@@ -7,6 +7,7 @@ import ctypes
 import io
 import json
 import os
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -27,14 +28,14 @@ CLONE_NEWNET = 0x40000000
 
 @pytest.fixture(autouse=True)
 def isolated(tmp_path, monkeypatch):
-    """With the right to, the test gets a network of its own. Later tests need the usual one, to install packages."""
+    """With root and `ip`, the test gets a network of its own. Later tests need the usual one, to install packages."""
     monkeypatch.chdir(tmp_path)
     if sys.platform != "linux":
         yield
         return
     libc = ctypes.CDLL(None)
     with open("/proc/thread-self/ns/net") as usual:
-        if is_isolated := libc.unshare(CLONE_NEWNET) == 0:
+        if is_isolated := shutil.which("ip") and libc.unshare(CLONE_NEWNET) == 0:
             subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
         yield
         assert not is_isolated or libc.setns(usual.fileno(), CLONE_NEWNET) == 0

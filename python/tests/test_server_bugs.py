@@ -160,9 +160,6 @@ def test_the_shipped_catalogue_is_valid():
 def test_the_default_search_finds_the_lost_update_of_mariadb(tmp_path):
     options = ["--check", "--fixed-budget=0", "--replays=1", f"--results={tmp_path}"]
     ended = run("15", *options, timeout=1200, RUMORMILL_BENCH_PROGRAM=os.environ.get("RUMORMILL", "rumormill"))
-    # Only a package that cannot be installed here is a reason to skip.
-    if ended.stdout.startswith("skipped: mariadb"):
-        pytest.skip(ended.stdout.splitlines()[0])
     assert ended.returncode == 0, ended.stdout + ended.stderr
     assert "1 of 1 found, and 1 confirmed" in ended.stdout
 

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use rumormill_test_kit::skip;
+use rumormill_test_kit::HOW_TO_INSTALL;
 
 use crate::supervised::write;
 use crate::support::{CommandOutput, folder, run};
@@ -28,9 +28,7 @@ fn tshark(folder: &Path, filter: &str, fields: &str) -> Vec<String> {
 
 #[test]
 fn tshark_decodes_the_capture_of_a_run_that_repeats() {
-    if Command::new("tshark").arg("--version").output().is_err() {
-        return skip("tshark is not installed; cargo xtask test installs it");
-    }
+    Command::new("tshark").arg("--version").output().expect(HOW_TO_INSTALL);
     let folder = folder();
     let folder = folder.path();
     fs::write(folder.join("captured.py"), PROGRAM).unwrap();

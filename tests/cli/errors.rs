@@ -179,7 +179,7 @@ fn a_missing_run_is_named_in_the_error() {
 #[test]
 fn a_full_disk_ends_the_recording_with_an_error() {
     let folder = folder();
-    let Some(disk) = SmallDisk::mount(folder.path(), "1m") else { return };
+    let disk = SmallDisk::mount(folder.path(), "1m");
     fs::write(disk.0.join("ballast"), vec![7; 960_000]).unwrap();
     let arguments = ["run", "flood", "--peers", "60", "--messages", "5", "--record", "runs", "--json"];
     let output = run(disk.0, arguments).expect(1);

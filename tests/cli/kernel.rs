@@ -33,9 +33,8 @@ fn finishes(folder: &Path, seed: u64) -> Value {
 
 fn assert_agrees_with_linux(family: &str, user: &str) {
     let folder = folder();
-    if user == "root" && folder.path().metadata().unwrap().uid() != 0 {
-        return rumormill_test_kit::skip("only root can see how Linux answers root");
-    }
+    let is_root = folder.path().metadata().unwrap().uid() == 0;
+    assert!(is_root || user != "root", "only root can see how Linux answers root");
     let program = source(&format!("{family}.py"));
     let observed = folder.path().join("observed").display().to_string();
     let command = |mode| ["python3", "-BS", &program, mode, &observed, user, scaled("4", "60")];
@@ -47,19 +46,21 @@ fn assert_agrees_with_linux(family: &str, user: &str) {
 }
 
 macro_rules! families {
-    ($($family:ident)*) => {$(
-        mod $family {
+    ($($family:ident)*) => {
+        mod agrees_with_linux_for_an_ordinary_user {$(
             #[test]
-            fn agree_with_linux_for_an_ordinary_user() {
+            fn $family() {
                 super::assert_agrees_with_linux(stringify!($family), "user");
             }
+        )*}
 
+        mod agrees_with_linux_for_root {$(
             #[test]
-            fn agree_with_linux_for_root() {
+            fn $family() {
                 super::assert_agrees_with_linux(stringify!($family), "root");
             }
-        }
-    )*};
+        )*}
+    };
 }
 
 families!(files locks memory polls processes sequences sockets);
@@ -93,9 +94,7 @@ fn a_host_changes_real_files_only_in_its_own_layer_which_survives_a_power_cut() 
 #[test]
 fn only_a_host_of_root_sees_the_accounts_of_packages_and_their_files() {
     let folder = folder();
-    if folder.path().metadata().unwrap().uid() != 0 {
-        return rumormill_test_kit::skip("only root can give a real file to another account");
-    }
+    assert_eq!(folder.path().metadata().unwrap().uid(), 0, "only root can give a real file to another account");
     let accounts = fs::read_to_string("/etc/passwd").unwrap();
     let account = accounts.lines().map(|line| line.split(':').collect::<Vec<_>>()).find(|it| it[2] == "2").unwrap();
     for (name, id) in [("packaged", 2), ("personal", 1001)] {

@@ -32,6 +32,7 @@ mod python;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod real_servers;
 mod record;
+mod remote;
 mod reproduce;
 mod run;
 mod saved;

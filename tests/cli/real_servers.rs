@@ -1,28 +1,22 @@
 //! Packaged servers on the simulated Linux.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use rumormill_test_kit::{is_full, scaled, skip};
+use rumormill_test_kit::{HOW_TO_INSTALL, scaled, target_folder};
 
 use crate::supervised::violation;
 use crate::support::{CommandOutput, finish, folder, root, rumormill};
 
-/// Returns a `PATH` with the servers and their clients' Python, or skips the test unless that has `program`.
-fn path_with(program: &str) -> Option<String> {
-    let Some(clients) = std::env::var_os("RUMORMILL_REDIS_CLIENTS").map(PathBuf::from) else {
-        skip("the servers' clients are not installed; cargo xtask test installs them");
-        return None;
-    };
-    let mut folders = vec![clients.join("bin"), "/usr/lib/rabbitmq/bin".into()];
+/// Returns a `PATH` with the servers and their clients' Python, which must have `program`.
+fn path_with(program: &str) -> String {
+    let mut folders = vec![target_folder().join("clients/bin"), "/usr/lib/rabbitmq/bin".into()];
     folders.extend(fs::read_dir("/usr/lib/postgresql").into_iter().flatten().map(|it| it.unwrap().path().join("bin")));
     folders.extend(std::env::split_paths(&std::env::var("PATH").unwrap()));
-    folders.extend(["/usr/sbin".into(), clients.with_file_name("tools").join("servers/bin")]);
-    if !folders.iter().any(|folder| folder.join(program).exists()) {
-        skip(&format!("{program} is not installed"));
-        return None;
-    }
-    std::env::join_paths(folders).unwrap().into_string().ok()
+    folders.extend(["/usr/sbin".into(), target_folder().join("tools/servers/bin"), target_folder().join("tools/etcd")]);
+    let is_installed = folders.iter().any(|folder| folder.join(program).exists());
+    assert!(is_installed, "{program} is missing; {HOW_TO_INSTALL}");
+    std::env::join_paths(folders).unwrap().into_string().unwrap()
 }
 
 fn command(path: &str, experiment: &Path, words: &str) -> CommandOutput {
@@ -32,7 +26,7 @@ fn command(path: &str, experiment: &Path, words: &str) -> CommandOutput {
 
 /// Asserts that an example passes its seeds with power cuts, and loses data with the option `unsynced`.
 fn assert_needs_its_syncs(example: &str, program: &str, seeds: u64, unsynced: &str) {
-    let Some(path) = path_with(program) else { return };
+    let path = path_with(program);
     let experiment = root().join(format!("examples/servers/{example}.star"));
     let search = command(&path, &experiment, &format!("explore --no-guidance --seeds=1..{}", scaled(seeds, 50)));
     search.expect(0).expect_stdout(&["checked: no_error, valid_history", "recovers"]);
@@ -53,7 +47,7 @@ fn postgres_loses_rows_only_without_syncs() {
 
 /// Asserts that one run of a general workload passes, with evidence for a check.
 fn assert_workload_passes(experiment: &str, program: &str, options: &str, check: &str) {
-    let Some(path) = path_with(program) else { return };
+    let path = path_with(program);
     let experiment = root().join("examples/workloads").join(experiment);
     let report = command(&path, &experiment, &format!("run --no-record --json {options}")).expect(0).json();
     assert_eq!(report["activity"]["runs"]["with_success"], 1, "{report:#}");
@@ -73,10 +67,7 @@ fn the_general_workload_of_redis_runs() {
 
 #[test]
 fn etcd_is_linearizable_unless_its_reads_are_serializable() {
-    if !is_full() {
-        return skip("etcd runs with --full");
-    }
-    let Some(path) = path_with("etcd") else { return };
+    let path = path_with("etcd");
     let experiment = root().join("examples/servers/etcd.star");
     command(&path, &experiment, "explore --no-guidance --seeds=1..50").expect(0).expect_stdout(&["linearizable"]);
     command(&path, &experiment, "explore --reads=serializable").expect(1).expect_stdout(&["linearizable at"]);
@@ -84,10 +75,7 @@ fn etcd_is_linearizable_unless_its_reads_are_serializable() {
 
 #[test]
 fn etcd_survives_a_rolling_upgrade_and_its_check_notices_if_there_was_none() {
-    if !is_full() {
-        return skip("etcd runs with --full");
-    }
-    let Some(path) = path_with("etcd-3.5") else { return };
+    let path = path_with("etcd-3.5");
     let experiment = root().join("examples/servers/etcd-upgrade.star");
     command(&path, &experiment, "explore --no-guidance --seeds=1..10").expect(0).expect_stdout(&["30 set_command"]);
     command(&path, &experiment, "run --no-record --json --new=etcd").expect(1).expect_stdout(&["etcdcluster"]);
@@ -95,20 +83,15 @@ fn etcd_survives_a_rolling_upgrade_and_its_check_notices_if_there_was_none() {
 
 #[test]
 fn zookeeper_loses_nodes_only_without_syncs() {
-    if !is_full() {
-        return skip("ZooKeeper runs with --full");
-    }
     assert_needs_its_syncs("zookeeper", "/usr/share/java/zookeeper.jar", 50, "--force-sync=no");
 }
 
 /// Each message has a hash of its sender's calls and output so far, so the digest covers those.
 fn assert_recovers_and_repeats(case: &str, program: &str) {
-    let experiment = root().join("../shared/cases/servers").join(case.replace('_', "-")).join("e.star");
-    if !is_full() || !experiment.exists() {
-        return skip("this server runs with --full, where the shared cases are");
-    }
-    let Some(path) = path_with(program) else { return };
-    let reports = [(); 10].map(|()| command(&path, &experiment, "run --no-record --json").expect(0).json());
+    let experiment = root().join("tests/cli/packaged").join(case.replace('_', "-")).join("experiment.star");
+    let path = path_with(program);
+    let report = || command(&path, &experiment, "run --no-record --json").expect(0).json();
+    let reports: Vec<_> = std::iter::repeat_with(report).take(scaled(2, 10)).collect();
     assert_eq!(reports[0]["activity"]["runs"]["with_success_after_faults"], 1, "{:#}", reports[0]);
     assert!(reports.iter().all(|report| report["digest"] == reports[0]["digest"]), "{reports:#?}");
 }

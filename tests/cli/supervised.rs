@@ -252,9 +252,7 @@ fn invalid_hosts_are_refused_with_advice() {
 
 #[test]
 fn redis_loses_an_acknowledged_write_in_a_power_cut_unless_it_always_syncs() {
-    let Some(clients) = std::env::var_os("RUMORMILL_REDIS_CLIENTS") else {
-        return rumormill_test_kit::skip("redis-py is not installed; cargo xtask test installs it");
-    };
+    let clients = rumormill_test_kit::installed("clients");
     let (folder, path) = (folder(), std::env::var("PATH").unwrap());
     let path = format!("{}/bin:{path}", clients.display());
     let command = |words: String| {

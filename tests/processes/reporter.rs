@@ -8,10 +8,6 @@ use crate::support::{eventually, folder, root};
 
 #[test]
 fn the_lab_shows_the_python_reporter_as_a_run() {
-    if Command::new("python3").arg("--version").output().is_err() {
-        rumormill_test_kit::skip("there is no python3");
-        return;
-    }
     let port = rumormill_test_kit::reserve_address().port().to_string();
     let folder = folder();
     let lab = Lab::start(folder.path(), &["--reporter", &port]);

@@ -117,7 +117,7 @@ fn damaged_database_is_quarantined_only_if_replicated() {
 #[test]
 fn a_full_disk_loses_no_acknowledged_write() {
     let folder = folder();
-    let Some(disk) = SmallDisk::mount(folder.path(), "16m") else { return };
+    let disk = SmallDisk::mount(folder.path(), "16m");
     let up = || Store::up(disk.0, &["--dir", "store", "--ack", "f+1"]);
     let (mut ledger, mut store) = (Ledger::default(), up());
     ledger.write(&store);

@@ -155,7 +155,7 @@ fn nodes_discover_each_other_through_a_tracker() {
 
 #[test]
 fn a_node_with_a_tracker_passes_over_a_taken_echo_port_or_waits_for_it() {
-    let Some(hosts) = Hosts::new(1) else { return };
+    let hosts = Hosts::new(1);
     // This tracker is in the way of a node on the first default port.
     let tracker = hosts.serve(1, "rumormill tracker --listen 127.0.0.1:7401 --http 127.0.0.1:80", "log");
     let node = "rumormill overlay node --tracker 127.0.0.1:7401 --epoch 2s";

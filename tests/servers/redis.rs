@@ -17,7 +17,7 @@ fn cli(port: &str, words: &[&str]) -> String {
     let mut command = Command::new("redis-cli");
     command.args(["-h", "127.0.0.1", "-p", port]).args(words);
     let child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
-    let output = finish(child.expect("redis-cli is there: `cargo xtask test` installs it"));
+    let output = finish(child.expect(rumormill_test_kit::HOW_TO_INSTALL));
     assert_eq!(output.err, "");
     output.out.trim_end().to_string()
 }
@@ -63,30 +63,25 @@ fn the_redis_cli_session_in_the_guide_works() {
 }
 
 /// Runs a script in `clients` against a store with a password, and returns the lines that it prints.
-fn libraries(script: &str, interpreter: impl Fn(&Path) -> PathBuf) -> Option<String> {
-    let usual = root().join("target/redis-clients");
-    let installed = std::env::var_os("RUMORMILL_REDIS_CLIENTS").map_or(usual, PathBuf::from);
-    if !installed.exists() {
-        rumormill_test_kit::skip("the Redis libraries are missing; `cargo xtask test` installs them");
-        return None;
-    }
+fn libraries(script: &str, interpreter: impl Fn(&Path) -> PathBuf) -> String {
+    let installed = rumormill_test_kit::installed("clients");
     let folder = folder();
     let store = Store::up(folder.path(), &["--token", "pw"]);
     let mut command = Command::new(interpreter(&installed));
     command.arg(root().join("tests/servers/clients").join(script)).arg(format!("redis://:pw@{}", store.redis(0)));
     command.env("NODE_PATH", installed.join("node_modules")).stdout(Stdio::piped()).stderr(Stdio::piped());
-    Some(finish(command.spawn().unwrap()).expect(0).out)
+    finish(command.spawn().unwrap()).expect(0).out
 }
 
 #[test]
 fn python_cache_and_session_libraries_work_with_their_defaults() {
-    let Some(passed) = libraries("libraries.py", |installed| installed.join("bin/python")) else { return };
+    let passed = libraries("libraries.py", |installed| installed.join("bin/python"));
     assert_eq!(passed, "pipelines\nflask_caching\nflask_session\ndjango_cache\n");
 }
 
 #[test]
 fn nodejs_redis_libraries_work_with_default_settings() {
-    let Some(passed) = libraries("libraries.mjs", |_| "node".into()) else { return };
+    let passed = libraries("libraries.mjs", |_| "node".into());
     assert_eq!(passed, "node-redis\nioredis\nconnect-redis\n");
 }
 
@@ -342,7 +337,7 @@ fn redis_benchmark_runs_without_errors() {
     let mut command = Command::new("redis-benchmark");
     command.args(["-p", &store.port(0), "-t", "set,get,incr,hset", "-n", "2000", "--csv"]);
     let child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
-    let output = finish(child.expect("redis-benchmark is there: `cargo xtask test` installs it")).expect(0);
+    let output = finish(child.expect(rumormill_test_kit::HOW_TO_INSTALL)).expect(0);
     assert!(output.err.is_empty() && !output.out.contains("rror"), "{output:#?}");
     for test in ["\"SET\"", "\"GET\"", "\"INCR\"", "\"HSET\""] {
         assert!(output.out.contains(test), "{output:#?}");

@@ -59,7 +59,7 @@ fn an_invalid_token_is_rejected_without_being_printed() {
 
 #[test]
 fn unauthenticated_non_loopback_listeners_print_warning() {
-    let Some(hosts) = Hosts::new(1) else { return };
+    let hosts = Hosts::new(1);
     for (command, exposed) in [
         ("store up --replicas 1 --http 0.0.0.0:8001 --redis 0.0.0.0:8002", &["0.0.0.0:8001", "0.0.0.0:8002"][..]),
         ("ring node --listen 10.77.0.1:8003 --local 0.0.0.0:8004", &["10.77.0.1:8003", "0.0.0.0:8004"]),
@@ -81,7 +81,7 @@ fn unauthenticated_non_loopback_listeners_print_warning() {
 
 #[test]
 fn a_restricted_ring_refuses_clients_without_its_token() {
-    let Some(hosts) = Hosts::new(2) else { return };
+    let hosts = Hosts::new(2);
     fs::write(hosts.folder().join("allowed"), "").unwrap();
     for (dir, access, port) in [("listed", "--allow allowed", 7300), ("closed", "--closed", 7301)] {
         let node = format!("rumormill ring node --dir {dir} {access} --listen 10.77.0.1:{port} --local 0.0.0.0:{port}");
@@ -103,7 +103,7 @@ fn a_restricted_ring_refuses_clients_without_its_token() {
 
 #[test]
 fn tracker_requires_token_from_overlay_nodes() {
-    let Some(hosts) = Hosts::new(2) else { return };
+    let hosts = Hosts::new(2);
     hosts.serve(1, "rumormill tracker --listen 0.0.0.0:61223 --http 0.0.0.0:80 --dir kept --token s3cret", "log");
     let node = |port, more| format!("rumormill overlay node --listen 10.77.0.2:{port} --tracker h1:61223 {more}");
     hosts.serve(2, &node(7410, ""), "stranger");

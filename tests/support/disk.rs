@@ -7,15 +7,12 @@ use std::process::Command;
 pub struct SmallDisk<'a>(pub &'a Path);
 
 impl<'a> SmallDisk<'a> {
-    /// Mounts a tmpfs with a size such as `1m`. If that fails, marks the test as skipped.
-    pub fn mount(folder: &'a Path, size: &str) -> Option<Self> {
+    /// Mounts a tmpfs with a size such as `1m`.
+    pub fn mount(folder: &'a Path, size: &str) -> Self {
         let mounted =
             Command::new("mount").args(["-t", "tmpfs", "-o", &format!("size={size}"), "none"]).arg(folder).output();
-        if !mounted.is_ok_and(|output| output.status.success()) {
-            rumormill_test_kit::skip("mounting a small file system needs root with the right to mount");
-            return None;
-        }
-        Some(Self(folder))
+        assert!(mounted.unwrap().status.success(), "mounting a small file system needs root with the right to mount");
+        Self(folder)
     }
 
     /// Fills the file system, runs `meanwhile`, and then frees the space again.

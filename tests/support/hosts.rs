@@ -24,17 +24,14 @@ pub struct Hosts {
 }
 
 impl Hosts {
-    /// Boots `count` hosts. Without the necessary privileges, it reports the test as skipped.
-    pub fn new(count: usize) -> Option<Self> {
+    /// Boots `count` hosts.
+    pub fn new(count: usize) -> Self {
         let folder = folder();
         let prefix = format!("rumormill{}", folder.path().file_name().unwrap().display());
         let namespaces = (0..=count).map(|host| format!("{prefix}-{host}")).collect();
         let mut hosts = Self { namespaces, booted: (0..count).map(|_| None).collect(), folder };
         let switch = hosts.namespaces[0].clone();
-        if !try_ip(&format!("netns add {switch}")) {
-            rumormill_test_kit::skip("network namespaces are not permitted here; run this test as root, with iproute2");
-            return None;
-        }
+        assert!(try_ip(&format!("netns add {switch}")), "network namespaces need root and iproute2");
         ip(&format!("-n {switch} link add br0 up type bridge"));
         let names: String = (1..=count).map(|host| format!("10.77.0.{host} h{host}\n")).collect();
         fs::write(hosts.folder().join("hosts"), format!("127.0.0.1 localhost\n{names}")).unwrap();
@@ -47,7 +44,7 @@ impl Hosts {
             ip(&format!("-n {name} link set lo up"));
             hosts.boot(host);
         }
-        Some(hosts)
+        hosts
     }
 
     /// The working directory of all commands.

@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { record } from "./oracle.mjs";
 import { ask, install, openTrace } from "./perfetto.mjs";
 import { bin, runs } from "./sandbox.mjs";
-import { finish, holds, skip } from "./steps.mjs";
+import { finish, holds } from "./steps.mjs";
 
 /** Produces all exportable events: lost and duplicated messages, crashes, timers and notes. */
 const EXPERIMENT = `experiment(
@@ -25,8 +25,7 @@ const EXPERIMENT = `experiment(
 const check = (what, of) => holds(what, of, 0);
 
 await finish(async () => {
-  if (!install())
-    return skip("Perfetto reads an export", "its trace processor cannot be downloaded");
+  if (!install()) throw new Error("Perfetto's trace processor cannot be downloaded");
   const { id, trace } = record(EXPERIMENT, 11);
   const args = ["export", id, "--runs", runs, "--format", "perfetto"];
   const bytes = execFileSync(bin, args, { maxBuffer: 1 << 30 });

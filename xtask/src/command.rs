@@ -16,6 +16,9 @@ pub const PROFILE: &str = "suite";
 /// is timed separately, because xtask's total CPU time for child processes cannot tell concurrent steps apart.
 const TIMED: &str = r#""$@" 2>&1; status=$?; times >&2; exit $status"#;
 
+/// The same, but the command keeps its stderr.
+const TIMED_APART: &str = r#""$@"; status=$?; times >&2; exit $status"#;
+
 /// The root of the checkout.
 pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap_or(Path::new("."))
@@ -71,10 +74,21 @@ impl Runner {
         Ok(())
     }
 
+    /// Runs a program without printing anything, and returns its standard output.
+    pub fn output(&mut self, command: &mut Command) -> Result<String> {
+        let ended =
+            timed(TIMED_APART, command).output().with_context(|| format!("cannot start `{}`", display(command)))?;
+        let [output, errors] = [&ended.stdout, &ended.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+        ensure!(ended.status.success(), "`{}` failed:\n{errors}{output}", display(command));
+        self.cpu += cpu_time(errors.lines().last().unwrap_or_default());
+        Ok(output.into())
+    }
+
     /// Runs a program to completion and calls `on_line` with each line of its output. Returns whether it succeeded.
     pub fn read(&mut self, command: &mut Command, mut on_line: impl FnMut(&str)) -> Result<bool> {
         self.print(&format!("$ {}", display(command)));
-        let mut child = timed(command).spawn().with_context(|| format!("cannot start `{}`", display(command)))?;
+        let mut child =
+            timed(TIMED, command).spawn().with_context(|| format!("cannot start `{}`", display(command)))?;
         let output = BufReader::new(child.stdout.take().context("the output is not piped")?);
         let mut text = String::new();
         for bytes in output.split(b'\n').map_while(Result::ok) {
@@ -92,10 +106,10 @@ impl Runner {
     }
 }
 
-/// Wraps a command in [`TIMED`].
-fn timed(command: &Command) -> Command {
+/// Wraps a command in a script such as [`TIMED`].
+fn timed(script: &str, command: &Command) -> Command {
     let mut shell = Command::new("sh");
-    shell.args(["-c", TIMED, "sh"]).arg(command.get_program()).args(command.get_args());
+    shell.args(["-c", script, "sh"]).arg(command.get_program()).args(command.get_args());
     shell.current_dir(command.get_current_dir().unwrap_or(root()));
     // Cargo sets these variables for xtask. Passing them on would rebuild the `ring` crate and all its dependents.
     for (name, _) in std::env::vars_os() {

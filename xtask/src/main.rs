@@ -1,4 +1,4 @@
-//! Development tasks. `cargo xtask test` installs missing test dependencies and runs every test.
+//! Development tasks. `cargo xtask test` installs missing test dependencies and runs a tier of the tests.
 
 mod bench;
 mod command;
@@ -12,14 +12,18 @@ mod python;
 mod rust;
 mod smoke;
 mod steps;
+mod suites;
 mod tally;
+mod tiers;
 
 use std::process::{Command, ExitCode};
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 
 use command::Runner;
 use steps::Step;
+use suites::Suite;
+use tiers::{Selection, System, Tier};
 
 const HELP: &str = "\
 Development tasks
@@ -30,10 +34,8 @@ Usage: cargo xtask test [OPTIONS]
        cargo xtask dist
        cargo xtask package [git | registry]
 
-test   Runs every test, prints the time of each step, and ends with the failing tests, their messages
-       and `N passed, N failed, N skipped`.
-       Missing dependencies (cargo-nextest, Node.js, Chromium, Redis and its clients, RabbitMQ, iproute2, miros,
-       npm packages, ruff, mypy, pytest) are installed while Rust compiles.
+test   Runs the quick tier of the tests. It needs Rust, a C compiler and Python, and installs only into target/.
+       Ends with the time of each step, the failing tests, their messages and `N passed, N failed, N skipped`.
 bench  Builds the release, runs one benchmark or all beside their peers, and prints the tables of docs/figures.md.
        A peer that is not installed is reported as skipped. All of them take over an hour on two cores.
 deny   Checks the licences and sources of all crates against deny.toml. Installs cargo-deny if it is missing.
@@ -45,15 +47,19 @@ package
        Takes over an hour on two cores.
 
 Options of test:
-      --full        add seeds, repeats, soak time, screenshots (sets RUMORMILL_FULL=1), and the
-                    digests step
-      --only STEP   run only this step and its prerequisites; may be repeated
-      --list        list the steps
-  -h, --help        print this help
+      --ci           instead, run the tier that .ci/run adds
+      --system NAME  instead, run one built-in system's tests of all tiers
+      --full         run all tiers, with more seeds, repeats and soak time, and take screenshots
+      --only STEP    run only this step and its prerequisites; may be repeated
+      --list         list the steps
+  -h, --help         print this help
+
+--ci, --system and --full need root, and install Debian packages such as Chromium, Redis and RabbitMQ.
 
 Examples:
   cargo xtask test
-  cargo xtask test --only page --only browser
+  cargo xtask test --system store
+  cargo xtask test --ci --only page --only browser
   cargo xtask bench bugs raft/";
 
 fn main() -> ExitCode {
@@ -87,10 +93,17 @@ fn run(mut arguments: impl Iterator<Item = String>) -> Result<bool> {
 }
 
 fn test(mut arguments: impl Iterator<Item = String>) -> Result<bool> {
-    let (mut only, mut full) = (Vec::new(), false);
+    let suites = Suite::all()?;
+    let mut only = Vec::new();
+    let mut selections = Vec::new();
     while let Some(argument) = arguments.next() {
         match argument.as_str() {
-            "--full" => full = true,
+            "--ci" => selections.push(Selection::Tier(Tier::Ci)),
+            "--full" => selections.push(Selection::Everything),
+            "--system" => {
+                let name = arguments.next().context("--system needs the name of a folder in systems/")?;
+                selections.push(Selection::System(System::named(&name, &suites)?));
+            }
             "--only" => match arguments.next() {
                 Some(name) => only.push(Step::from_name(&name)?),
                 None => bail!("--only needs the name of a step: {}", Step::names()),
@@ -108,7 +121,9 @@ fn test(mut arguments: impl Iterator<Item = String>) -> Result<bool> {
             other => bail!("unknown option {other:?}; see cargo xtask test --help"),
         }
     }
-    Ok(steps::Plan::new(&only, full).run())
+    ensure!(selections.len() <= 1, "give only one of --ci, --system and --full");
+    let selection = selections.pop().unwrap_or(Selection::Tier(Tier::Quick));
+    Ok(steps::Plan::new(&only, selection, suites)?.run())
 }
 
 fn package(parts: &[String]) -> Result<bool> {

@@ -9,6 +9,7 @@ use anyhow::{Context, Result, ensure};
 use crate::command::{PROFILE, Runner, npm, root, target};
 use crate::steps::set_full;
 use crate::tally::Tally;
+use crate::tiers::Selection;
 
 /// The committed build of the web UI, which the lab embeds.
 const DIST: &str = "crates/lab/dist";
@@ -35,9 +36,13 @@ pub fn rebuild(runner: &mut Runner, tally: &mut Tally) -> Result<bool> {
 }
 
 /// Runs the browser tests against the binary of the build step. Each test file starts its own lab.
-pub fn browser(runner: &mut Runner, tally: &mut Tally, full: bool) -> Result<bool> {
+pub fn browser(runner: &mut Runner, tally: &mut Tally, selection: &Selection) -> Result<bool> {
+    let files = files(&root().join("ui/test"))?;
+    let names: Vec<&str> = files.keys().filter_map(|file| file.strip_suffix(".e2e.mjs")).collect();
+    let full = selection.is_full();
     let mut e2e = npm();
-    e2e.args(["run", "e2e"]).env("RUMORMILL_BIN", target().join(PROFILE).join("rumormill"));
+    e2e.args(["run", "e2e", "--"]).args(selection.choose("browser", &names, tally)?);
+    e2e.env("RUMORMILL_BIN", target().join(PROFILE).join("rumormill"));
     if full {
         let screenshots = target().join("screenshots");
         _ = fs::remove_dir_all(&screenshots); // It may not exist.

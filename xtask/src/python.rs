@@ -1,4 +1,4 @@
-//! The step that lints, type-checks and tests the Python code.
+//! The steps that lint, type-check and test the Python code.
 
 use std::fs;
 use std::path::PathBuf;
@@ -9,14 +9,16 @@ use anyhow::{Context, Result};
 use crate::command::{PROFILE, Runner, root, target};
 use crate::install::virtual_environment;
 use crate::tally::Tally;
+use crate::tiers::{Selection, Tier};
 
-/// The Python arguments for installing packages with pip.
-pub const PIP_INSTALL: [&str; 5] = ["-m", "pip", "install", "--quiet", "--disable-pip-version-check"];
+/// The Python arguments for installing packages with pip, which leave nothing in the user's home.
+pub const PIP_INSTALL: [&str; 6] = ["-m", "pip", "install", "--quiet", "--no-cache-dir", "--disable-pip-version-check"];
 
 /// The pinned pytest version, also used to check the wheel.
 pub const PYTEST: &str = "pytest==9.2.0";
 
-const TOOLS: [&str; 5] = ["aiohttp==3.14.5", "mypy==2.5.0", "pyipv8==3.2.1", PYTEST, "ruff==0.17.8"];
+const LIBRARIES: [&str; 3] = ["aiohttp==3.14.5", "pyipv8==3.2.1", PYTEST];
+const LINTERS: [&str; 2] = ["mypy==2.5.0", "ruff==0.17.8"];
 
 /// The sources that mypy checks together. ruff checks all sources and the tests.
 const SOURCES: [&str; 13] = [
@@ -50,30 +52,51 @@ fn source_groups() -> Result<Vec<Vec<PathBuf>>> {
     Ok([SOURCES.map(PathBuf::from).to_vec()].into_iter().chain(apart).chain(compose).collect())
 }
 
-/// Installs the Python development tools and pyipv8, then installs our own package as a user would.
-pub fn install(runner: &mut Runner) -> Result<()> {
-    let python = virtual_environment(runner, "python")?;
-    runner.run(Command::new(python).args(PIP_INSTALL).args(TOOLS).arg(root().join("python")))
+/// Installs what the tests import, and our own package as a user would. The later tiers also get the linters.
+pub fn install(runner: &mut Runner, tier: Tier) -> Result<()> {
+    let mut pip = Command::new(virtual_environment(runner, "python")?);
+    pip.args(PIP_INSTALL).args(LIBRARIES).arg(root().join("python"));
+    if tier >= Tier::Ci {
+        pip.args(LINTERS);
+    }
+    runner.run(&mut pip)
 }
 
-pub fn check(runner: &mut Runner, tally: &mut Tally) -> Result<bool> {
-    let tool = |name: &str| {
-        let mut command = Command::new(target().join("python/bin").join(name));
-        command.env("RUMORMILL", target().join(PROFILE).join("rumormill")).env("PYTHONDONTWRITEBYTECODE", "1");
-        command
-    };
+fn tool(name: &str) -> Command {
+    let mut command = Command::new(target().join("python/bin").join(name));
+    command.env("RUMORMILL", target().join(PROFILE).join("rumormill")).env("PYTHONDONTWRITEBYTECODE", "1");
+    command
+}
+
+pub fn lint(runner: &mut Runner) -> Result<bool> {
     let mut is_well_typed = true;
     for sources in source_groups()? {
         let mut mypy = tool("mypy");
         mypy.args(["--strict", "--follow-untyped-imports", "--cache-dir"]).arg(target().join("mypy")).args(sources);
         is_well_typed &= runner.read(&mut mypy, |_| {})?;
     }
-    let pytest = ["--verbose", "--tb=short", "-rs", "-p", "no:cacheprovider", "python/tests"];
     let passed = [
         runner.read(tool("ruff").args(["check", "--no-cache"]), |_| {})?,
         runner.read(tool("ruff").args(["format", "--no-cache", "--check"]), |_| {})?,
         is_well_typed,
-        runner.read(tool("pytest").args(pytest), |line| tally.read(line))?,
     ];
     Ok(!passed.contains(&false))
+}
+
+/// Runs the selected tests with pytest.
+pub fn tests(runner: &mut Runner, tally: &mut Tally, selection: &Selection) -> Result<bool> {
+    let options = ["-p", "no:cacheprovider", "--rootdir=python/tests"];
+    let listing = runner.output(tool("pytest").args(options).args(["--collect-only", "--quiet", "python/tests"]))?;
+    let ids = listing.lines().take_while(|line| !line.is_empty());
+    // pytest cannot parse every id of its own, so a function is named without its parameters.
+    let functions: Vec<&str> = ids.filter_map(|id| id.split('[').next()).collect();
+    let mut chosen = selection.choose("python", &functions, tally)?;
+    chosen.dedup();
+
+    let file = target().join("selected-tests.txt");
+    let lines: Vec<_> = chosen.iter().map(|function| format!("python/tests/{function}")).collect();
+    fs::write(&file, lines.join("\n")).with_context(|| format!("cannot write {}", file.display()))?;
+    let mut pytest = tool("pytest");
+    pytest.args(options).args(["--verbose", "--tb=short", "-rs", "--durations=20"]);
+    runner.read(pytest.arg(format!("@{}", file.display())), |line| tally.read(line))
 }

@@ -7,38 +7,71 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
+use serde_json::Value;
 
 use crate::command::{PROFILE, Runner, cargo, target};
-use crate::install::{miros_python, redis_clients_folder, tool_path};
+use crate::install::tool_path;
 use crate::interpreter::path_with_python;
 use crate::steps::set_full;
+use crate::suites::Suite;
 use crate::tally::{Tally, nextest_status};
+use crate::tiers::{SIMULATES_LINUX, Selection, Tier};
 
-/// Every step selects the same packages, so that features resolve identically and nothing is compiled twice. The
-/// benches are excluded because their baseline libraries enable extra features of shared dependencies.
-const PACKAGES: &[&str] = if SIMULATES_TOKIO {
-    &["--workspace", "--exclude=rumormill-benches"]
-} else {
-    &["--workspace", "--exclude=rumormill-benches", "--exclude=rumormill-tokio", "--exclude=gossip-tokio"]
-};
-
-/// Whether `rumormill-tokio` compiles here.
-const SIMULATES_TOKIO: bool = cfg!(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"));
+/// The packages that compile only where there is the simulated Linux.
+const OF_TOKIO: [&str; 2] = ["rumormill-tokio", "gossip-tokio"];
 
 /// How many of the slowest tests are listed.
 const SLOWEST: usize = 20;
 
-/// Compiles the tests, the examples and the binary.
-pub fn build(runner: &mut Runner) -> Result<bool> {
-    runner.read(cargo().args(["test", "--no-run", "--profile", PROFILE]).args(PACKAGES), |_| {})
+fn package_options(selection: &Selection, suites: &[Suite]) -> Vec<String> {
+    let packages = selection.packages(suites).into_iter();
+    let packages = packages.filter(|package| SIMULATES_LINUX || !OF_TOKIO.contains(package));
+    packages.map(|package| format!("--package={package}")).collect()
 }
 
-/// Runs the unit and integration tests with nextest, then lists the slowest.
-pub fn tests(runner: &mut Runner, tally: &mut Tally, full: bool) -> Result<bool> {
-    let mut nextest = Command::new(tool_path("cargo-nextest"));
-    nextest.args(["nextest", "run", "--color=never", "--cargo-profile", PROFILE]).args(PACKAGES);
-    nextest.args(["--profile", if full { "full" } else { "default" }]).env("RUMORMILL_MIROS", miros_python());
-    nextest.env("RUMORMILL_REDIS_CLIENTS", redis_clients_folder()).env("PATH", path_with_python()?);
+/// Compiles the binary, and the tests and examples of the selected packages.
+pub fn build(runner: &mut Runner, selection: &Selection, suites: &[Suite]) -> Result<bool> {
+    let packages = package_options(selection, suites);
+    runner.read(cargo().args(["test", "--no-run", "--profile", PROFILE]).args(packages), |_| {})
+}
+
+/// Returns the filterset of the selected tests among those that nextest has listed, and counts all others.
+fn filterset(listing: &Value, tally: &mut Tally, selection: &Selection, suites: &[Suite]) -> Result<String> {
+    let mut filters = Vec::new();
+    for suite @ Suite { id, .. } in suites {
+        let Some(tests) = listing["rust-suites"][id]["testcases"].as_object() else {
+            ensure!(!SIMULATES_LINUX || !selection.needs(id), "nextest does not list {id}");
+            tally.leave_out(Tier::of(id, "")?, suite.written_tests()?);
+            continue;
+        };
+        let names: Vec<&str> = tests.keys().map(String::as_str).collect();
+        let chosen = selection.choose(id, &names, tally)?;
+        for name in chosen.iter().filter(|name| tests[**name]["ignored"] == true) {
+            tally.skip(&format!("{id} {name}"), "marked as ignored");
+        }
+        filters.push(format!("binary_id(={id}) & test(/^({})$/)", chosen.join("|")));
+    }
+    Ok(filters.join(" | "))
+}
+
+/// Runs the selected unit and integration tests with nextest, then lists the slowest.
+pub fn tests(runner: &mut Runner, tally: &mut Tally, selection: &Selection, suites: &[Suite]) -> Result<bool> {
+    let nextest = |action| {
+        let mut nextest = Command::new(tool_path("cargo-nextest"));
+        nextest.args(["nextest", action, "--color=never", "--cargo-profile", PROFILE]);
+        nextest.args(package_options(selection, suites));
+        nextest
+    };
+    let listing = serde_json::from_str(&runner.output(nextest("list").arg("--message-format=json"))?)?;
+    // The names are too many for a command line.
+    let config = target().join("selected-tests.toml");
+    let text = format!("profile.default.default-filter = '{}'", filterset(&listing, tally, selection, suites)?);
+    fs::write(&config, text).with_context(|| format!("cannot write {}", config.display()))?;
+
+    let full = selection.is_full();
+    let mut nextest = nextest("run");
+    nextest.arg(format!("--tool-config-file=xtask:{}", config.display()));
+    nextest.args(["--profile", if full { "full" } else { "default" }]).env("PATH", path_with_python()?);
     // Run more tests than cores, since many mostly wait. nextest's config cannot express a multiple of the core count.
     if std::env::var_os("NEXTEST_TEST_THREADS").is_none() {
         let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
@@ -51,9 +84,8 @@ pub fn tests(runner: &mut Runner, tally: &mut Tally, full: bool) -> Result<bool>
             durations.insert(name.to_owned(), seconds);
         }
     })?;
-    if !SIMULATES_TOKIO {
-        tally.skipped += 1;
-        tally.skips.push("rumormill-tokio: it needs Linux on x86-64".into());
+    if !SIMULATES_LINUX {
+        tally.skip("the tests of the simulated Linux", "they need Linux on x86-64");
     }
     let mut durations: Vec<(String, f64)> = durations.into_iter().collect();
     durations.sort_by(|a, b| b.1.total_cmp(&a.1));
@@ -65,7 +97,12 @@ pub fn tests(runner: &mut Runner, tally: &mut Tally, full: bool) -> Result<bool>
 /// Runs the doctests, which nextest does not support.
 pub fn doctests(runner: &mut Runner, tally: &mut Tally, full: bool) -> Result<bool> {
     let mut cargo = cargo();
-    cargo.args(["test", "--doc", "--no-fail-fast", "--profile", PROFILE]).args(PACKAGES);
+    cargo.args(["test", "--doc", "--no-fail-fast", "--profile", PROFILE]);
+    // The baselines of the benches enable further features of shared libraries, which would be compiled again.
+    cargo.args(["--workspace", "--exclude=rumormill-benches"]);
+    if !SIMULATES_LINUX {
+        cargo.args(OF_TOKIO.map(|package| format!("--exclude={package}")));
+    }
     run_tests(runner, set_full(&mut cargo, full), tally, |_| {})
 }
 
@@ -73,7 +110,7 @@ pub fn doctests(runner: &mut Runner, tally: &mut Tally, full: bool) -> Result<bo
 pub fn digests(runner: &mut Runner, tally: &mut Tally, full: bool) -> Result<bool> {
     let mut cargo = cargo();
     cargo.args(["test", "--no-fail-fast", "--config=profile.dev.debug-assertions=false"]);
-    cargo.args(["-p", "rumormill-flood-protocol", "-p", "rumormill-sim", "pinned"]);
+    cargo.args(["-p", "rumormill-flood-tests", "pinned"]);
     run_tests(runner, set_full(&mut cargo, full), tally, |_| {})
 }
 

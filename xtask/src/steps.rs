@@ -3,12 +3,14 @@
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use crate::command::Runner;
 use crate::failures::{self, Failure};
 use crate::install::{self, Needs};
+use crate::suites::Suite;
 use crate::tally::Tally;
+use crate::tiers::{Selection, Tier};
 use crate::{page, python, rust};
 
 /// One part of the test suite; [`Step::about`] describes each.
@@ -18,6 +20,7 @@ pub enum Step {
     Install,
     Page,
     Dist,
+    Lints,
     Rust,
     Doctests,
     Python,
@@ -27,11 +30,12 @@ pub enum Step {
 
 impl Step {
     /// Every step, in the order of the summary.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Build,
         Self::Install,
         Self::Page,
         Self::Dist,
+        Self::Lints,
         Self::Rust,
         Self::Doctests,
         Self::Python,
@@ -51,10 +55,11 @@ impl Step {
             Self::Install => "installs missing test dependencies",
             Self::Page => "checks the page's types, lints and unit tests",
             Self::Dist => "builds the page and compares it with the committed crates/lab/dist",
+            Self::Lints => "checks the Python code with ruff and mypy",
             Self::Rust => "runs the Rust unit and integration tests with nextest",
             Self::Doctests => "runs the examples in Rust doc comments",
-            Self::Python => "checks the Python code with ruff and mypy, and runs its tests with pytest",
-            Self::Digests => "checks the pinned digests in an unoptimized build (part of --full)",
+            Self::Python => "runs the tests of the Python package with pytest",
+            Self::Digests => "checks the pinned digests in an unoptimized build",
             Self::Browser => "drives real labs in Chromium; --full leaves screenshots in target/screenshots",
         }
     }
@@ -70,10 +75,19 @@ impl Step {
         Self::ALL.map(Self::name).join(", ")
     }
 
+    /// Whether the table of tiers has this step by its name. It has the Rust tests by their binaries.
+    pub const fn is_suite(self) -> bool {
+        !matches!(self, Self::Build | Self::Install | Self::Rust)
+    }
+
+    fn has_work(self, selection: &Selection) -> bool {
+        !self.is_suite() || selection.needs(&self.name())
+    }
+
     fn prerequisites(self) -> &'static [Self] {
         match self {
             Self::Build | Self::Install | Self::Digests => &[],
-            Self::Page | Self::Dist => &[Self::Install],
+            Self::Page | Self::Dist | Self::Lints => &[Self::Install],
             Self::Doctests => &[Self::Build],
             Self::Rust | Self::Python | Self::Browser => &[Self::Build, Self::Install],
         }
@@ -82,7 +96,7 @@ impl Step {
     /// Returns the foreground step during which this background step runs, if both are planned.
     fn host(self) -> Option<Self> {
         match self {
-            Self::Install | Self::Page | Self::Dist => Some(Self::Build),
+            Self::Install | Self::Page | Self::Dist | Self::Lints => Some(Self::Build),
             // The first Rust tests mostly wait for child processes, which leaves CPU time for these steps.
             Self::Doctests | Self::Python => Some(Self::Rust),
             _ => None,
@@ -98,7 +112,8 @@ pub fn set_full(command: &mut Command, full: bool) -> &mut Command {
 /// The steps to run.
 pub struct Plan {
     steps: Vec<Step>,
-    full: bool,
+    selection: Selection,
+    suites: Vec<Suite>,
 }
 
 struct Outcome {
@@ -109,13 +124,22 @@ struct Outcome {
 }
 
 impl Plan {
-    /// Plans the given steps and their prerequisites, or the whole suite if none is given.
-    pub fn new(only: &[Step], full: bool) -> Self {
-        let is_selected = |step: &Step| match only {
-            [] => full || *step != Step::Digests,
+    /// Plans the given steps and their prerequisites, or all steps with selected tests if none is given.
+    pub fn new(only: &[Step], selection: Selection, suites: Vec<Suite>) -> Result<Self> {
+        for step in only {
+            let name = step.name();
+            ensure!(
+                step.has_work(&selection),
+                "{name} is in another tier; run `{} --only {name}`",
+                Tier::of(&name, "")?.command()
+            );
+        }
+        let is_planned = |step: &Step| match only {
+            [] => step.has_work(&selection),
             _ => only.iter().any(|chosen| chosen == step || chosen.prerequisites().contains(step)),
         };
-        Self { steps: Step::ALL.into_iter().filter(is_selected).collect(), full }
+        let steps = Step::ALL.into_iter().filter(is_planned).collect();
+        Ok(Self { steps, selection, suites })
     }
 
     /// Runs the steps, continuing after failures, and prints the summary. Returns whether all passed.
@@ -148,16 +172,18 @@ impl Plan {
         let mut runner = Runner { buffer: buffered.then(String::new), ..Runner::default() };
         let mut tally = Tally::default();
         runner.print(&format!("\n== {}: {}", step.name(), step.about()));
+        let full = self.selection.is_full();
         let result = match step {
-            Step::Build => rust::build(&mut runner),
+            Step::Build => rust::build(&mut runner, &self.selection, &self.suites),
             Step::Install => install::all(&mut runner, self.needs()).map(|()| true),
             Step::Page => page::check(&mut runner, &mut tally),
             Step::Dist => page::rebuild(&mut runner, &mut tally),
-            Step::Rust => rust::tests(&mut runner, &mut tally, self.full),
-            Step::Doctests => rust::doctests(&mut runner, &mut tally, self.full),
-            Step::Python => python::check(&mut runner, &mut tally),
-            Step::Digests => rust::digests(&mut runner, &mut tally, self.full),
-            Step::Browser => page::browser(&mut runner, &mut tally, self.full),
+            Step::Lints => python::lint(&mut runner),
+            Step::Rust => rust::tests(&mut runner, &mut tally, &self.selection, &self.suites),
+            Step::Doctests => rust::doctests(&mut runner, &mut tally, full),
+            Step::Python => python::tests(&mut runner, &mut tally, &self.selection),
+            Step::Digests => rust::digests(&mut runner, &mut tally, full),
+            Step::Browser => page::browser(&mut runner, &mut tally, &self.selection),
         };
         if let Err(error) = &result {
             runner.print(&format!("error: {error:#}"));
@@ -170,18 +196,35 @@ impl Plan {
         Outcome { step, tally, wall: start.elapsed(), runner }
     }
 
-    /// Returns the dependencies that the planned steps need. `--only install` installs everything.
+    /// Returns the dependencies that the planned steps need. `--only install` installs those of the whole selection.
     fn needs(&self) -> Needs {
-        let has = |step| self.steps.contains(&step) || self.steps == [Step::Install];
+        let installs_all = self.steps == [Step::Install];
+        let has = |step: Step| self.steps.contains(&step) || installs_all && step.has_work(&self.selection);
         let browser = has(Step::Browser);
         Needs {
+            tier: self.selection.tools(),
             rust: has(Step::Rust),
-            servers: has(Step::Rust) && self.full,
-            python: has(Step::Python),
+            python: has(Step::Python) || has(Step::Lints),
             node: browser || has(Step::Page) || has(Step::Dist),
             browser,
         }
     }
+}
+
+/// Describes the tests and the whole steps of a tier that have not run, if there are any.
+fn left_out(tier: Tier, outcomes: &[Outcome]) -> Option<String> {
+    let mut parts = Vec::new();
+    let tests: u64 = outcomes.iter().filter_map(|outcome| outcome.tally.left_out.get(&tier)).sum();
+    if tests > 0 {
+        // See `Suite::written_tests`.
+        parts.push(format!("at least {tests} tests"));
+    }
+    let absent = Step::ALL.into_iter().filter(|step| outcomes.iter().all(|outcome| outcome.step != *step));
+    let steps: Vec<_> = absent.map(Step::name).filter(|name| Tier::of(name, "").ok() == Some(tier)).collect();
+    if !steps.is_empty() {
+        parts.push(format!("all of: {}", steps.join(", ")));
+    }
+    (!parts.is_empty()).then(|| format!("Left to `{}`: {}", tier.command(), parts.join(", and ")))
 }
 
 /// Formats the skipped tests, the table of steps, the failures and the final totals.
@@ -190,6 +233,10 @@ fn summary(outcomes: &[Outcome], wall: Duration) -> String {
     if outcomes.iter().any(|outcome| !outcome.tally.skips.is_empty()) {
         lines.push("\nSkipped tests:".into());
         lines.extend(outcomes.iter().flat_map(|outcome| &outcome.tally.skips).map(|skip| format!("  {skip}")));
+    }
+    let left_out: Vec<_> = Tier::ALL.into_iter().filter_map(|tier| left_out(tier, outcomes)).collect();
+    if !left_out.is_empty() {
+        lines.push(format!("\n{}", left_out.join("\n")));
     }
     let row = |name: &str, [passed, failed, skipped]: [u64; 3], wall: Duration, cpu: Duration, note: &str| {
         let (wall, cpu) = (wall.as_secs_f64(), cpu.as_secs_f64());
@@ -224,8 +271,13 @@ fn summary(outcomes: &[Outcome], wall: Duration) -> String {
 }
 
 #[cfg(test)]
+#[allow(clippy::unwrap_used)]
 mod tests {
-    use super::{Duration, Failure, Outcome, Plan, Runner, Step, Tally, summary};
+    use super::*;
+
+    fn steps(only: &[Step], selection: Selection) -> Result<Vec<Step>> {
+        Plan::new(only, selection, Vec::new()).map(|plan| plan.steps)
+    }
 
     #[test]
     fn the_summary_lists_failures_only_for_failed_steps() {
@@ -241,14 +293,28 @@ mod tests {
     }
 
     #[test]
-    fn digests_step_runs_only_in_the_full_suite() {
-        assert_eq!(Plan::new(&[], true).steps, Step::ALL);
-        assert!(!Plan::new(&[], false).steps.contains(&Step::Digests));
+    fn the_summary_counts_the_tests_of_other_tiers() {
+        let mut tally = Tally::default();
+        tally.leave_out(Tier::Full, 7);
+        let outcome = Outcome { step: Step::Rust, tally, wall: Duration::ZERO, runner: Runner::default() };
+        let text = summary(&[outcome], Duration::ZERO);
+        assert!(text.contains("Left to `cargo xtask test --full`: at least 7 tests, and all of: digests\n"), "{text}");
+        assert!(text.ends_with("0 passed, 0 failed, 7 skipped"), "{text}");
+    }
+
+    #[test]
+    fn the_quick_tier_needs_neither_node_nor_a_browser() {
+        assert_eq!(steps(&[], Selection::Everything).unwrap(), Step::ALL);
+        let quick = steps(&[], Selection::Tier(Tier::Quick)).unwrap();
+        assert_eq!(quick, [Step::Build, Step::Install, Step::Rust, Step::Python]);
+        let error = steps(&[Step::Browser], Selection::Tier(Tier::Quick)).unwrap_err().to_string();
+        assert!(error.contains("cargo xtask test --ci --only browser"), "{error}");
     }
 
     #[test]
     fn selecting_a_step_includes_its_prerequisites() {
-        assert_eq!(Plan::new(&[Step::Browser], false).steps, [Step::Build, Step::Install, Step::Browser]);
-        assert_eq!(Plan::new(&[Step::Digests, Step::Page], false).steps, [Step::Install, Step::Page, Step::Digests]);
+        let only = |chosen| steps(chosen, Selection::Everything).unwrap();
+        assert_eq!(only(&[Step::Browser]), [Step::Build, Step::Install, Step::Browser]);
+        assert_eq!(only(&[Step::Digests, Step::Page]), [Step::Install, Step::Page, Step::Digests]);
     }
 }

@@ -1,5 +1,9 @@
 //! Counts test results in the output of test runners.
 
+use std::collections::BTreeMap;
+
+use crate::tiers::Tier;
+
 /// The results of one step.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
@@ -7,13 +11,25 @@ pub struct Tally {
     pub passed: u64,
     /// Tests that failed or timed out.
     pub failed: u64,
-    /// Tests that are ignored or could not run.
+    /// Tests that are ignored, left out or could not run.
     pub skipped: u64,
     /// The name and reason of each skipped test, where the runner reports them.
     pub skips: Vec<String>,
+    /// How many tests of each tier the command has not selected.
+    pub left_out: BTreeMap<Tier, u64>,
 }
 
 impl Tally {
+    pub fn leave_out(&mut self, tier: Tier, count: u64) {
+        self.skipped += count;
+        *self.left_out.entry(tier).or_default() += count;
+    }
+
+    pub fn skip(&mut self, name: &str, reason: &str) {
+        self.skipped += 1;
+        self.skips.push(format!("{name}: {reason}"));
+    }
+
     /// Parses one line of output from libtest, nextest, pytest, vitest or the browser test runner.
     pub fn read(&mut self, line: &str) {
         let line = strip_colors(line);
@@ -40,8 +56,7 @@ impl Tally {
         tests.dedup_by_key(|(name, _)| *name);
         for (name, reason) in tests {
             self.passed = self.passed.saturating_sub(1);
-            self.skipped += 1;
-            self.skips.push(format!("{name}: {reason}"));
+            self.skip(name, reason);
         }
     }
 }
@@ -49,7 +64,11 @@ impl Tally {
 /// Returns the counts in a runner's summary line. Ignores an indented libtest summary: it is the captured output of a
 /// failed test, which nextest already counts.
 fn summary(line: &str) -> Option<&str> {
-    let nextest = || Some(line.trim().strip_prefix("Summary [")?.split_once(" run: ")?.1);
+    let nextest = || {
+        let (_, counts) = line.trim().strip_prefix("Summary [")?.split_once(" run: ")?;
+        // The last count is that of the skipped tests, which were counted when the others were chosen.
+        Some(counts.rsplit_once(", ")?.0)
+    };
     let browser = || (line.starts_with(|c: char| c.is_ascii_digit()) && line.contains(" passed, ")).then_some(line);
     let pytest = || line.strip_prefix("==")?.strip_suffix("==");
     let vitest = || line.trim().strip_prefix("Tests ");
@@ -58,9 +77,8 @@ fn summary(line: &str) -> Option<&str> {
 
 /// Returns the test's name and the reason, if the line reports a skip.
 fn skip(line: &str) -> Option<String> {
-    let nextest = || nextest_status(line).filter(|(status, ..)| *status == "SKIP").map(|(.., name)| name);
     let libtest = || Some(line.strip_prefix("test ")?.split_once(" ... ignored")?.0);
-    let ignored = nextest().or_else(libtest).map(|name| format!("{name}: marked as ignored"));
+    let ignored = libtest().map(|name| format!("{name}: marked as ignored"));
     ignored.or_else(|| line.strip_prefix("SKIPPED ").map(str::to_owned))
 }
 
@@ -109,7 +127,7 @@ mod tests {
         assert_eq!(count("\x1b[2m Tests \x1b[22m \x1b[31m1 failed\x1b[39m | 33 passed | 2 skipped (36)"), (33, 1, 2));
         assert_eq!(
             count(" Summary [ 9.1s] 9 tests run: 6 passed (1 slow), 2 failed, 1 timed out, 4 skipped"),
-            (6, 3, 4)
+            (6, 3, 0)
         );
         assert_eq!(count("9 passed, 0 failed, 1 skipped"), (9, 0, 1));
         assert_eq!(count("===== 1 failed, 7 passed, 3 skipped, 1 warning, 2 errors in 0.12s ====="), (7, 3, 3));
@@ -125,8 +143,8 @@ mod tests {
 
     #[test]
     fn tally_records_skip_names_and_reasons() {
-        let tally = read("  SKIP [   ] (───) net a::b\ntest src/lib.rs - c (line 3) ... ignored\nSKIPPED d: no e");
-        let expected = ["net a::b: marked as ignored", "src/lib.rs - c (line 3): marked as ignored", "d: no e"];
+        let tally = read("test src/lib.rs - c (line 3) ... ignored\nSKIPPED d: no e");
+        let expected = ["src/lib.rs - c (line 3): marked as ignored", "d: no e"];
         assert_eq!(tally.skips, expected);
     }
 

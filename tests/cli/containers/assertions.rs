@@ -58,9 +58,7 @@ fn shrinking_keeps_the_message() {
 
 #[test]
 fn pythons_sdk_reports_and_draws_from_the_seed() {
-    let Some(packages) = std::env::var_os("RUMORMILL_REDIS_CLIENTS") else {
-        return rumormill_test_kit::skip("Antithesis's SDK is not installed; cargo xtask test installs it");
-    };
+    let packages = rumormill_test_kit::installed("clients");
     let project = Project::empty();
     let code = "import sys, time
 from antithesis import assertions, lifecycle, random

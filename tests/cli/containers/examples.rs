@@ -4,7 +4,7 @@ use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 
-use rumormill_test_kit::{is_full, scaled, skip};
+use rumormill_test_kit::scaled;
 
 use crate::support::project::Project;
 use crate::support::{CommandOutput, finish};
@@ -39,8 +39,5 @@ fn the_small_queue() {
 
 #[test]
 fn the_queue_with_postgresql() {
-    if !is_full() {
-        return skip("only cargo xtask test --full installs PostgreSQL");
-    }
     a_crash_runs_a_job_twice_unless_fixed("jobs", "10s");
 }

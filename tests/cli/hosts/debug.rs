@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use rumormill_test_kit::skip;
+use rumormill_test_kit::HOW_TO_INSTALL;
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -62,9 +62,7 @@ fn gdb_opens_the_thread_that_crashed_or_the_server_at_a_moment() {
     let mut without = support::rumormill(folder.path());
     without.args(["debug", "latest", "db", "--gdb"]).env("PATH", "");
     finish(without.spawn().unwrap()).expect(2).expect_stderr(&["gdb is not on PATH", "install"]);
-    if Command::new("gdb").arg("--version").output().is_err() {
-        return skip("gdb is not installed");
-    }
+    Command::new("gdb").arg("--version").output().expect(HOW_TO_INSTALL);
     let gdb = |options: &str, command: &str| {
         rumormill(folder.path(), &format!("debug t.star db --gdb {options} -- -batch -ex '{command}' -ex 'p seconds'"))
     };

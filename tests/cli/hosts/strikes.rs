@@ -4,8 +4,6 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use rumormill_test_kit::{is_full, skip};
-
 use super::{Log, rumormill, write};
 use crate::support::{self, CommandOutput, folder};
 
@@ -154,9 +152,6 @@ fn a_longer_search_of_a_cluster_has_branches_at_hasty_sends_and_with_bridges() {
 
 #[test]
 fn a_longer_search_splits_the_broadcast_of_a_stamp_that_is_not_yet_stored() {
-    if !is_full() {
-        return skip("only cargo xtask test --full has the time for this search");
-    }
     let folder = folder();
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/../../benches/tactics/reused_stamp.c");
     assert!(

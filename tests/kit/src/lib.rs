@@ -6,6 +6,7 @@ mod ports;
 pub mod world;
 
 use std::io::Write as _;
+use std::path::PathBuf;
 
 pub use openapi::assert_openapi;
 pub use ports::reserve_address;
@@ -16,7 +17,28 @@ pub const FLOOD_EXPERIMENTS: &[(&str, &str)] = &[
     ("flood-faults", include_str!("../experiments/flood-faults.star")),
 ];
 
+/// What to tell someone whose test lacks a tool.
+pub const HOW_TO_INSTALL: &str = "`cargo xtask test --full --only install` installs the tools of all tests";
+
+/// Cargo's target directory, into which `cargo xtask test` installs tools.
+#[must_use]
+pub fn target_folder() -> PathBuf {
+    // A test's executable is TARGET/PROFILE/deps/NAME.
+    std::env::current_exe().unwrap().ancestors().nth(3).unwrap().into()
+}
+
+/// Returns a path in [`target_folder`], and fails the calling test if nothing is installed there.
+#[must_use]
+#[track_caller]
+pub fn installed(path: &str) -> PathBuf {
+    let path = target_folder().join(path);
+    assert!(path.exists(), "{} is missing; {HOW_TO_INSTALL}", path.display());
+    path
+}
+
 /// Marks the calling test as skipped in the `cargo xtask test` report. The caller should then return.
+///
+/// This is only for other people's files, which no package has. A test whose tool is missing fails.
 pub fn skip(reason: &str) {
     let line = format!("{}\t{reason}\n", std::thread::current().name().unwrap_or("unnamed test"));
     eprint!("skipped: {line}");

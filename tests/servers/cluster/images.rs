@@ -53,7 +53,7 @@ const SEARCH: &str = "rumormill explore /run/own/compose.yaml --seeds 1..4 --no-
 
 #[test]
 fn searches_with_images_match_local_results_and_copy_each_image_once() {
-    let Some(cluster) = Cluster::new() else { return };
+    let cluster = Cluster::new();
     cluster.write("app.c", PROGRAM);
     cluster.write("compose.yaml", COMPOSE);
     cluster.write_script("make-project", MAKE_PROJECT);

@@ -41,8 +41,8 @@ impl DerefMut for Cluster {
 }
 
 impl Cluster {
-    fn new() -> Option<Self> {
-        let cluster = Self(Hosts::new(3)?);
+    fn new() -> Self {
+        let cluster = Self(Hosts::new(3));
         let folder = cluster.folder().display().to_string();
         for (name, text) in [
             ("slurm.conf", include_str!("slurm.conf")),
@@ -65,7 +65,7 @@ impl Cluster {
             cluster.run(host, &cluster.configured(&daemons)).expect(0);
         }
         cluster.until("all nodes are idle", || cluster.submit("sinfo -h -t idle -o %D").out.trim() == "3");
-        Some(cluster)
+        cluster
     }
 
     /// Prefixes a command with the Slurm configuration and with per-host cache and temporary directories.

@@ -56,7 +56,7 @@ fn checked(cluster: &Cluster, report: &Value) -> Vec<Event> {
 
 #[test]
 fn nine_peers_complete_over_ssh_and_slurm() {
-    let Some(cluster) = Cluster::new() else { return };
+    let cluster = Cluster::new();
     for (experiment, engine) in [("flood", SLURM), ("flood-faults", SSH)] {
         let output = cluster
             .submit(&format!("rumormill run {experiment} --peers 9 --as cluster --on {engine} {INSTALLED} --json"));
@@ -74,7 +74,7 @@ fn nine_peers_complete_over_ssh_and_slurm() {
 
 #[test]
 fn many_peers_complete_after_a_partition_between_hosts() {
-    let Some(cluster) = Cluster::new() else { return };
+    let cluster = Cluster::new();
     let faults = "faults = [at('0s', partition(list(range(1, 51)))), at('5s', heal())]";
     write_flood(&cluster, 150, &format!("{faults}, stop = targets_met(within = '3m')"));
     let report =
@@ -88,7 +88,7 @@ fn many_peers_complete_after_a_partition_between_hosts() {
 
 #[test]
 fn lab_monitors_and_injects_faults_into_cluster_run() {
-    let Some(cluster) = Cluster::new() else { return };
+    let cluster = Cluster::new();
     write_flood(&cluster, 3, "stop = time_limit('10m')");
     let run = cluster.spawn(&format!("rumormill run e.star --as cluster --on {SSH} {INSTALLED} --watch >log 2>&1"));
     cluster.until("the lab is open", || cluster.read("log").contains("#/run/"));
@@ -109,7 +109,7 @@ fn lab_monitors_and_injects_faults_into_cluster_run() {
 
 #[test]
 fn host_failure_is_recorded_as_peer_crashes() {
-    let Some(mut cluster) = Cluster::new() else { return };
+    let mut cluster = Cluster::new();
     let run = spawn(&cluster, SLURM, "time_limit('10m')");
     cluster.power_off(3);
     let recorded = || cluster.submit("rumormill export runs/* --format csv").out;
@@ -124,7 +124,7 @@ fn host_failure_is_recorded_as_peer_crashes() {
 
 #[test]
 fn no_process_outlives_the_coordinator_or_its_agent() {
-    let Some(cluster) = Cluster::new() else { return };
+    let cluster = Cluster::new();
     for (engine, signal) in [(SLURM, "INT"), (SLURM, "KILL"), (SSH, "KILL")] {
         let run = spawn(&cluster, engine, "time_limit('10m')");
         // The agent has no arguments, so the process list does not reveal the run's key.
@@ -142,7 +142,7 @@ fn no_process_outlives_the_coordinator_or_its_agent() {
 
 #[test]
 fn agents_exit_when_the_coordinator_host_loses_power() {
-    let Some(mut cluster) = Cluster::new() else { return };
+    let mut cluster = Cluster::new();
     let run = spawn(&cluster, SSH, "time_limit('10m')");
     cluster.power_off(1);
     finish(run);

@@ -31,7 +31,7 @@ fn until(hosts: &Hosts, host: usize, line: &str, out: &str) {
 
 #[test]
 fn the_store_survives_a_partition_and_a_power_cut() {
-    let Some(mut hosts) = Hosts::new(3) else { return };
+    let mut hosts = Hosts::new(3);
     hosts.run(1, &documented("rumormill", "store init", 1)).expect(0);
     let redis = |host, words: &str| format!("REDISCLI_AUTH=$(cat disk1/store/token) redis-cli -h h{host} {words}");
     for host in 1..=3 {
@@ -66,7 +66,7 @@ fn the_store_survives_a_partition_and_a_power_cut() {
 
 #[test]
 fn the_ring_survives_a_partition_and_a_power_cut() {
-    let Some(mut hosts) = Hosts::new(3) else { return };
+    let mut hosts = Hosts::new(3);
     let boot = |hosts: &Hosts, host: usize| {
         let options = documented("OPTIONS=", if host == 1 { "--closed" } else { "--seeds" }, host);
         start(hosts, host, "ring", &options.replace(".2:", &format!(".{host}:")));
@@ -111,7 +111,7 @@ fn systemd_accepts_the_units() {
         fs::write(&file, unit.replace("/usr/local/bin/rumormill", env!("CARGO_BIN_EXE_rumormill"))).unwrap();
         analyze.arg(file);
     }
-    let Ok(output) = analyze.output() else { return rumormill_test_kit::skip("systemd-analyze is not installed") };
+    let output = analyze.output().expect(rumormill_test_kit::HOW_TO_INSTALL);
     let diagnostics = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() && !diagnostics.contains(folder.path().to_str().unwrap()), "{diagnostics}");
 }

@@ -7,7 +7,7 @@ const ENDLESS: &str = "rumormill explore flood-faults --seeds 1..100000000 --on 
 
 #[test]
 fn slurm_searches_and_sweeps_match_local_results() {
-    let Some(cluster) = Cluster::new() else { return };
+    let cluster = Cluster::new();
     // The default of 12 shards exceeds this Slurm cluster's `MaxArraySize`.
     assert_eq!(cluster.equals_local(EXPLORE, "slurm", 0)["held"], 12);
     let failing = "rumormill explore flood-faults --peers 4 --set anti_entropy=false --set nemesis=0s --seeds 1..8";
@@ -28,7 +28,7 @@ fn slurm_searches_and_sweeps_match_local_results() {
 
 #[test]
 fn shards_of_a_failed_host_are_rerun_and_counted_once() {
-    let Some(mut cluster) = Cluster::new() else { return };
+    let mut cluster = Cluster::new();
     let command = "rumormill explore flood-faults --seeds 1..60 --no-guidance --json";
     let local = cluster.submit(command).expect(0).json();
     // The wrapper script makes every task on h3 hang.
@@ -43,7 +43,7 @@ fn shards_of_a_failed_host_are_rerun_and_counted_once() {
 
 #[test]
 fn coordinator_exit_terminates_slurm_job() {
-    let Some(cluster) = Cluster::new() else { return };
+    let cluster = Cluster::new();
     for (signal, code) in [("INT", Some(130)), ("KILL", None)] {
         let search = cluster.spawn(&format!("{ENDLESS} --hosts 1 --shards 2 --partition short"));
         cluster.until("the shards run", || cluster.count(2, "shard") == 2);
@@ -55,7 +55,7 @@ fn coordinator_exit_terminates_slurm_job() {
 
 #[test]
 fn a_detached_job_can_be_collected_and_its_missing_shards_rerun() {
-    let Some(cluster) = Cluster::new() else { return };
+    let cluster = Cluster::new();
     let local = cluster.submit(&format!("{EXPLORE} --json")).expect(0).json();
     let job = cluster.submit(&format!("{EXPLORE} --on slurm --shards 4 --detach --json")).expect(0).json();
     let folder = job["job"].as_str().unwrap();
@@ -70,7 +70,7 @@ fn a_detached_job_can_be_collected_and_its_missing_shards_rerun() {
 
 #[test]
 fn results_survive_squeue_errors() {
-    let Some(cluster) = Cluster::new() else { return };
+    let cluster = Cluster::new();
     let local = cluster.submit(&format!("{EXPLORE} --json")).expect(0).json();
     let search = format!("PATH=$PWD/bin:$PATH {EXPLORE} --json --on slurm --shards 2");
     cluster.write_script("squeue", "echo 'slurm_load_jobs error: Socket timed out on send/recv operation' >&2; exit 1");
@@ -89,7 +89,7 @@ fn results_survive_squeue_errors() {
 
 #[test]
 fn job_on_a_federated_cluster_reports_why_it_is_pending() {
-    let Some(cluster) = Cluster::new() else { return };
+    let cluster = Cluster::new();
     // Real federation needs slurmdbd. These scripts mock a second cluster, and reject commands not addressed to it.
     for name in ["sbatch", "sinfo", "squeue", "scancel"] {
         let filter = "for it; do shift; [ \"$it\" = --clusters=east ] && found=1 || set -- \"$@\" \"$it\"; done";
@@ -112,7 +112,7 @@ fn job_on_a_federated_cluster_reports_why_it_is_pending() {
 
 #[test]
 fn a_python_protocol_runs_without_a_shared_file_system() {
-    let Some(cluster) = Cluster::new() else { return };
+    let cluster = Cluster::new();
     cluster.write_python("pass");
     let search = "cd /run/own && rumormill explore e.star --seeds 1..8";
     assert_eq!(cluster.equals_local(search, "slurm --partition short", 0)["held"], 8);
@@ -125,7 +125,7 @@ fn a_python_protocol_runs_without_a_shared_file_system() {
 
 #[test]
 fn jobs_that_slurm_cannot_run_are_refused() {
-    let Some(cluster) = Cluster::new() else { return };
+    let cluster = Cluster::new();
     let peers = "rumormill run flood --peers 9 --as cluster --on slurm";
     for (command, cause) in [
         (format!("{peers} --hosts 4"), "larger than the cluster: it needs 4 × 1"),

@@ -5,7 +5,7 @@ use crate::support::finish;
 
 #[test]
 fn ssh_search_succeeds_only_on_usable_hosts() {
-    let Some(cluster) = Cluster::new() else { return };
+    let cluster = Cluster::new();
     assert_eq!(cluster.equals_local(EXPLORE, "ssh://root@h3:22,alias", 0)["held"], 12);
     cluster
         .submit(&format!("{EXPLORE} --on ssh://h2,10.77.0.9"))
@@ -30,7 +30,7 @@ fn ssh_search_succeeds_only_on_usable_hosts() {
 
 #[test]
 fn remote_python_must_match_active_venv() {
-    let Some(cluster) = Cluster::new() else { return };
+    let cluster = Cluster::new();
     cluster.write_python("import only_in_venv");
     let create = "${RUMORMILL_PYTHON:-python3} -m venv --without-pip venv && cd venv/lib/*/site-packages";
     cluster.submit(&format!("{create} && touch only_in_venv.py")).expect(0);
@@ -45,14 +45,12 @@ fn remote_python_must_match_active_venv() {
 
 #[test]
 fn a_mix_of_ipv4_and_ipv6_gets_a_warning() {
-    let Some(cluster) = Cluster::new() else { return };
+    let cluster = Cluster::new();
     cluster.write_script(
         "wrapper",
         "[ $(uname -n) = h3 ] && export RUMORMILL_HOST_ADDRESS=fd00::3; exec $(dirname $0)/rumormill \"$@\"",
     );
-    if cluster.run(3, "ip address add fd00::3/64 dev eth0 nodad && ln -s $(command -v rumormill) bin").code != Some(0) {
-        return rumormill_test_kit::skip("this kernel has no IPv6");
-    }
+    cluster.run(3, "ip address add fd00::3/64 dev eth0 nodad && ln -s $(command -v rumormill) bin").expect(0);
     let run =
         "rumormill run flood --peers 4 --time-limit 1s --as cluster --on ssh://h2,h3 --remote-binary $PWD/bin/wrapper";
     cluster.submit(run).expect_stderr(&["h2 (10.77.0.2) and on h3 (fd00::3) cannot reach each other"]);
@@ -60,7 +58,7 @@ fn a_mix_of_ipv4_and_ipv6_gets_a_warning() {
 
 #[test]
 fn shards_fail_over_to_surviving_hosts() {
-    let Some(mut cluster) = Cluster::new() else { return };
+    let mut cluster = Cluster::new();
     // The protocol makes every run on h3 hang.
     cluster.write_python("os.uname()[1] == 'h3' and subprocess.run('touch /run/started; sleep 1000', shell=True)");
     let command = "rumormill explore /run/own/e.star --seeds 1..8 --json";

@@ -112,7 +112,7 @@ fn keys_survive_scale_down_and_restore_from_backup() {
 #[test]
 fn full_disk_stops_node_without_data_loss() {
     let folder = folder();
-    let Some(disk) = SmallDisk::mount(folder.path(), "8m") else { return };
+    let disk = SmallDisk::mount(folder.path(), "8m");
     drop(filled(disk.0, 1));
     fs::write(disk.0.join("file"), vec![7; 100_000]).unwrap();
     let mut node = Node::with_stderr(disk.0, &["--dir", "0"], Stdio::piped()).ready();

@@ -42,11 +42,9 @@ fn get_preserves_output_file_type_and_mode() {
 fn get_does_not_replace_device_file() {
     let folder = folder();
     let null = folder.path().join("null");
-    if !Command::new("cp").args(["-R", "/dev/null"]).arg(&null).status().unwrap().success()
-        || fs::write(&null, "").is_err()
-    {
-        return rumormill_test_kit::skip("creating a device needs root");
-    }
+    let copied = Command::new("cp").args(["-R", "/dev/null"]).arg(&null).status().unwrap();
+    assert!(copied.success(), "creating a device needs root");
+    fs::write(&null, "").expect("the temporary folder must allow devices");
     let node = Node::start(folder.path(), &[]);
     fs::write(folder.path().join("in"), "value").unwrap();
     node.run(&["put", "in", "--key", "key"]).expect(0);

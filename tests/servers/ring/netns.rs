@@ -7,7 +7,7 @@ use crate::support::within;
 
 #[test]
 fn discovery_and_file_transfer_work_across_hosts() {
-    let Some(hosts) = Hosts::new(2) else { return };
+    let hosts = Hosts::new(2);
     if hosts.run(1, "tc qdisc add dev eth0 root netem delay 20ms loss 2%").code != Some(0) {
         eprintln!("the link between the hosts is a good one: this system has no netem");
     }

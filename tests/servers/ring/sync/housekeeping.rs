@@ -58,7 +58,7 @@ fn an_unmounted_subdirectory_causes_no_deletions() {
     setup.sync("a b");
     fs::remove_file(setup.at("a/photos/1")).unwrap();
     let mount_point = setup.at("a/photos");
-    let Some(disk) = SmallDisk::mount(&mount_point, "1m") else { return };
+    let disk = SmallDisk::mount(&mount_point, "1m");
     setup.once("a", &[]).expect(0).expect_stderr(&["\"photos\" is skipped", "another file system"]);
     drop(disk);
     setup.sync("a b");
@@ -122,7 +122,7 @@ fn trash_keeps_files_restorable_within_retention_limits() {
 fn sync_purges_trash_when_disk_is_full() {
     let setup = Setup::new();
     let folder = setup.at("b");
-    let Some(disk) = SmallDisk::mount(&folder, "1m") else { return };
+    let disk = SmallDisk::mount(&folder, "1m");
     (1..=3).for_each(|number| setup.write(format!("a/{number}"), random(200_000 + 8 * number)));
     setup.write("a/.ringignore", "ballast");
     setup.sync("a b");

@@ -1,6 +1,4 @@
 //! Charts and listeners on two real RabbitMQ brokers on loopback, one of which is stopped and restarted.
-//!
-//! `cargo xtask test` installs RabbitMQ; without it, the test reports that it is skipped.
 
 use std::time::Duration;
 
@@ -45,7 +43,7 @@ async fn settled(totals: &mut Listener) -> u64 {
 
 #[tokio::test]
 async fn messaging_and_snooping_survive_a_broker_restart() {
-    let (Some(mut rabbit), Some(far)) = tokio::join!(Rabbit::start(), Rabbit::start()) else { return };
+    let (mut rabbit, far) = tokio::join!(Rabbit::start(), Rabbit::start());
     let [mesh, snoop]: [Keys; 2] = [(); 2].map(|()| Keys::generate().parse().unwrap());
     let listen =
         |network: Network, pattern: &str, keys: &Keys| Listener::start(rabbit.broker(), network, pattern, keys.clone());

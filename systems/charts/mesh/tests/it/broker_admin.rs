@@ -50,9 +50,8 @@ async fn clients_handle_broker_reconfiguration() {
     );
     let request = "req -x509 -newkey rsa:2048 -nodes -keyout key -out cert -subj /CN=localhost \
                    -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE";
-    // Ignore a missing `openssl`: RabbitMQ depends on it, so RabbitMQ is then missing too and the test is skipped.
-    let _ = Command::new("openssl").args(request.split_whitespace()).current_dir(folder.path()).output();
-    let Some(rabbit) = Rabbit::configured(&config).await else { return };
+    Command::new("openssl").args(request.split_whitespace()).current_dir(folder.path()).output().unwrap();
+    let rabbit = Rabbit::configured(&config).await;
     let mut log = tempfile::NamedTempFile::new().unwrap();
     let subscriber = tracing_subscriber::fmt().with_writer(log.reopen().unwrap()).finish();
     let _logging = tracing::subscriber::set_default(subscriber);

@@ -1,9 +1,7 @@
 //! Tests interoperability with Python's miros-rabbitmq 0.2.0 through one RabbitMQ broker.
-//!
-//! `cargo xtask test` installs both; without them, the test reports that it is skipped.
 
 use std::io::{BufRead as _, BufReader};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
@@ -29,18 +27,6 @@ struct PythonChart {
 }
 
 impl PythonChart {
-    /// Returns a Python interpreter that has miros-rabbitmq, if there is one.
-    fn python() -> Option<PathBuf> {
-        let usual = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/miros/bin/python");
-        let python = std::env::var_os("RUMORMILL_MIROS").map_or(usual, PathBuf::from);
-        let found = Command::new(&python).args(["-c", "import miros_rabbitmq"]).stderr(Stdio::null()).status();
-        let found = found.is_ok_and(|status| status.success()).then_some(python);
-        if found.is_none() {
-            rumormill_test_kit::skip("there is no Python with miros-rabbitmq; `cargo xtask test` installs it");
-        }
-        found
-    }
-
     /// Starts the Python chart, retrying if it hangs at startup, which happens about one time in seven.
     async fn start(python: &Path, port: u16, keys: &NetworkKeys) -> Self {
         for _ in 0..8 {
@@ -176,8 +162,8 @@ fn compare_objects(rabbit: &Rabbit) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rust_and_python_charts_interoperate() {
-    let Some(python) = PythonChart::python() else { return };
-    let Some(mut rabbit) = Rabbit::start().await else { return };
+    let python = rumormill_test_kit::installed("miros/bin/python");
+    let mut rabbit = Rabbit::start().await;
     let texts: NetworkKeys = [(); 3].map(|()| Keys::generate());
     let [mesh, trace, spy]: [Keys; 3] = texts.each_ref().map(|key| key.parse().unwrap());
     let broker = rabbit.broker();

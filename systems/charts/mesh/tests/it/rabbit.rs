@@ -27,17 +27,17 @@ pub fn free_port() -> u16 {
 }
 
 impl Rabbit {
-    /// Starts a broker, or reports a skip and returns `None` if RabbitMQ is not installed.
-    pub async fn start() -> Option<Self> {
+    pub fn is_installed() -> bool {
+        Path::new(PROGRAMS).exists()
+    }
+
+    pub async fn start() -> Self {
         Self::configured("").await
     }
 
     /// Like `start`, with `config` as the broker's `rabbitmq.conf`.
-    pub async fn configured(config: &str) -> Option<Self> {
-        if !Path::new(PROGRAMS).exists() {
-            rumormill_test_kit::skip("there is no RabbitMQ; `cargo xtask test` installs it");
-            return None;
-        }
+    pub async fn configured(config: &str) -> Self {
+        assert!(Self::is_installed(), "there is no RabbitMQ; {}", rumormill_test_kit::HOW_TO_INSTALL);
         let folder = tempfile::tempdir().unwrap();
         if !config.is_empty() {
             std::fs::write(folder.path().join("rabbitmq.conf"), config).unwrap();
@@ -45,7 +45,7 @@ impl Rabbit {
         let (port, inner) = (free_port(), [free_port(), free_port()]);
         let mut rabbit = Self { folder, port, inner, child: Command::new("true").spawn().unwrap() };
         rabbit.begin().await;
-        Some(rabbit)
+        rabbit
     }
 
     /// Returns the command for a RabbitMQ tool, such as `rabbitmqctl`.

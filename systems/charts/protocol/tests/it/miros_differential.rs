@@ -1,11 +1,9 @@
 //! Differential test against Python's miros: random charts produce identical spy logs and traces.
-//!
-//! `cargo xtask test` installs miros from PyPI into `target/miros`. Without it, the comparison is skipped.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::io::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Stdio};
 
 use rumormill_charts::{Answer, Chart, Cx, Event, LINES_MAX, Machine, State, To};
@@ -16,14 +14,6 @@ const CHARTS: u64 = 300;
 const EVENTS: usize = 50;
 const DEPTH_MAX: usize = 6;
 const STATES_MAX: usize = 12;
-
-/// Returns a Python interpreter that has miros, if there is one.
-fn python() -> Option<PathBuf> {
-    let usual = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/miros/bin/python");
-    let python = std::env::var_os("RUMORMILL_MIROS").map_or(usual, PathBuf::from);
-    let found = Command::new(&python).args(["-c", "import miros"]).stderr(Stdio::null()).status();
-    found.is_ok_and(|status| status.success()).then_some(python)
-}
 
 /// Generates a random chart, as JSON that both implementations read.
 fn draw(rng: &mut Rng) -> Value {
@@ -210,10 +200,7 @@ fn guide_example_output_matches_miros() {
 
 #[test]
 fn random_charts_behave_as_in_miros() {
-    let Some(python) = python() else {
-        rumormill_test_kit::skip("there is no Python with miros; `cargo xtask test` installs it");
-        return;
-    };
+    let python = rumormill_test_kit::installed("miros/bin/python");
     let charts: Vec<Value> = (0..CHARTS).map(|seed| draw(&mut Rng::new(seed))).collect();
     let mut input = String::new();
     charts.iter().for_each(|chart| writeln!(input, "{chart}").unwrap());
