@@ -1,4 +1,4 @@
-"""Programs written against the package of the releases 6e0076a and 528c42f keep working."""
+"""Programs written against the package of the releases 6e0076a, 528c42f and 977f1a26 keep working."""
 
 import inspect
 import pkgutil
@@ -22,7 +22,10 @@ def assert_accepts(function, parameters):
             continue
         assert name in current and current[name].kind in (old.kind, old.POSITIONAL_OR_KEYWORD), name
         assert old.kind is old.KEYWORD_ONLY or list(current).index(name) == position, name
-        assert old.default is old.empty or current[name].default == old.default, name
+        if old.default is ...:
+            assert current[name].default is not old.empty, name
+        else:
+            assert old.default is old.empty or current[name].default == old.default, name
     for name in current.keys() - released.keys():
         new = current[name]
         assert new.default is not new.empty or new.kind in (new.VAR_POSITIONAL, new.VAR_KEYWORD), name
