@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod compat;
+mod compat_isolated;
 mod determinism;
 mod differential;
 mod failures;
