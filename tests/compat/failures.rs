@@ -1,4 +1,4 @@
-//! The failures that 528c42f saved and recorded still open, and still fail with the same property.
+//! The failures that the releases saved and recorded still open, and still fail with the same property.
 
 use std::fs;
 use std::path::Path;
@@ -66,7 +66,7 @@ fn a_recorded_counterexample_and_its_report_replay_to_their_digest() {
     }
 }
 
-/// Its replay needs the test's executable, so `rumormill-tokio` replays the saved failure in its own tests.
+/// Its replay needs the test's executable, so `tests/sdk/tokio` replays the saved failure.
 #[test]
 fn a_recorded_run_of_a_tokio_test_opens() {
     assert_run_opens(fixture::unpack("tokio.tar.gz").path(), "linearizable");
@@ -75,4 +75,19 @@ fn a_recorded_run_of_a_tokio_test_opens() {
 #[test]
 fn a_recorded_run_of_servers_opens() {
     assert_run_opens(fixture::unpack("servers.tar.gz").path(), "valid_history");
+}
+
+#[test]
+fn a_recorded_run_of_isolated_hosts_opens() {
+    assert_run_opens(fixture::unpack("asyncio.tar.gz").path(), "valid_history");
+}
+
+#[test]
+fn a_recorded_run_of_a_compose_file_opens() {
+    assert_run_opens(fixture::unpack("compose.tar.gz").path(), "assertions");
+}
+
+#[test]
+fn a_recorded_run_with_strikes_opens() {
+    assert_run_opens(fixture::unpack("strikes.tar.gz").path(), "valid_history");
 }

@@ -33,10 +33,24 @@ fn released_starlark_functions_produce_unchanged_plans() {
 fn sessions_fault_points_and_allowed_gaps_resolve_as_released() {
     let experiment = Experiment::read("functions", fixture::text("functions-2.star"), None).unwrap();
     assert_eq!(experiment.allowed_gaps(), [Gap::NoClients, Gap::NoSuccess, Gap::Idle, Gap::NoEvidence]);
-    let cases: Vec<Vec<Timed>> = serde_json::from_str(&fixture::text("functions-2.json")).unwrap();
+    assert_faults_of_cases(&experiment, "functions-2.json");
+}
+
+/// Asserts that each of the three values of the parameter `case` gives the faults in the fixture `released`.
+fn assert_faults_of_cases(experiment: &Experiment, released: &str) {
+    let cases: Vec<Vec<Timed>> = serde_json::from_str(&fixture::text(released)).unwrap();
     assert_eq!(cases.len(), 3);
     for (case, faults) in cases.into_iter().enumerate() {
         let setup = experiment.resolve(&Values::from_iter([("case".into(), case.into())])).unwrap();
         assert_eq!(setup.plan.faults, faults, "case {case}");
     }
+}
+
+#[test]
+fn strikes_commands_and_settings_of_hosts_resolve_as_released() {
+    let path = fixture::path("functions-3.star");
+    let experiment = Experiment::read("functions", fixture::text("functions-3.star"), Some(path)).unwrap();
+    let gaps = [Gap::NoRecovery, Gap::Undecided, Gap::Storm, Gap::Sampled, Gap::HiddenState];
+    assert_eq!(experiment.allowed_gaps(), gaps);
+    assert_faults_of_cases(&experiment, "functions-3.json");
 }

@@ -171,3 +171,9 @@ fn overlay_json_retains_all_released_fields() {
 fn community_json_retains_all_released_fields() {
     check("community");
 }
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[test]
+fn host_json_retains_all_released_fields() {
+    check("hosts");
+}

@@ -1,5 +1,5 @@
-//! Compatibility with the releases fd13aca, 6e0076a and 528c42f: their stored data, command lines, HTTP routes, JSON
-//! fields, experiment files, lock-step children and simulation digests.
+//! Compatibility with the releases fd13aca, 6e0076a, 528c42f and 977f1a26: their stored data, command lines, HTTP
+//! routes, JSON fields, experiment files, lock-step children and simulation digests.
 //!
 //! The files in `fixtures/` describe those releases. A failure here means that a change breaks users: fix the change.
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
@@ -9,7 +9,10 @@
 mod support;
 
 mod aliases;
+mod built_ins;
 mod commands;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod compose;
 mod digests;
 mod failures;
 mod fields;
@@ -24,3 +27,4 @@ mod services;
 mod snapshots;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod supervised;
+mod template;

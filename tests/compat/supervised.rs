@@ -1,10 +1,10 @@
-//! Experiments and failures of 528c42f that run unmodified programs in virtual time.
+//! Experiments and failures of 528c42f and 977f1a26 that run unmodified programs in virtual time.
 //!
 //! No digest is pinned here, because it depends on the machine's executables.
 
 use crate::failures::assert_still_fails;
 use crate::fixture;
-use crate::support::{folder, run};
+use crate::support::{finish, folder, rumormill, run};
 
 /// The server syncs each new file but not its folder, so it fails only under the power cuts that it was found with.
 #[test]
@@ -35,4 +35,54 @@ fn every_argument_of_maelstrom_is_accepted() {
     let file = fixture::path("maelstrom.star");
     let report = run(folder().path(), ["run", file.to_str().unwrap(), "--no-record", "--json"]).expect(0).json();
     assert!(report["checks"].as_array().unwrap().contains(&"valid_history".into()), "{report:#}");
+}
+
+/// The set is in a global variable, which would survive the restart if the hosts were not isolated.
+#[test]
+fn a_saved_failure_of_isolated_asyncio_hosts_still_loses_its_globals() {
+    let directory = fixture::unpack("asyncio.tar.gz");
+    assert_still_fails(directory.path(), "global-set-seed-1", "valid_history", "--durable=yes");
+}
+
+/// Only the strike holds the server between the removal of its file and the rename, until it is killed.
+#[test]
+fn a_saved_failure_still_strikes_at_its_site() {
+    let directory = fixture::unpack("strikes.tar.gz");
+    assert_still_fails(directory.path(), "replaced-set-seed-1-unshrunk", "valid_history", "--atomic=yes");
+}
+
+#[test]
+fn the_arguments_that_name_and_start_hosts_are_accepted() {
+    let file = fixture::path("servers-2.star");
+    let logs = run(folder().path(), ["logs", file.to_str().unwrap()]).expect(0);
+    logs.expect_stdout(&["has joined", "host 3 is prepared for 172.20.0.5"]);
+}
+
+#[test]
+fn debug_runs_a_command_on_a_host() {
+    let file = fixture::path("servers-2.star");
+    let words = ["debug", file.to_str().unwrap(), "named", "--", "uname", "-n"];
+    run(folder().path(), words).expect(0).expect_stdout(&["machine"]);
+}
+
+#[test]
+fn a_workload_file_keeps_its_models_and_checks() {
+    let file = fixture::path("workload.star");
+    let words = ["run", file.to_str().unwrap(), "--seed=7", "--no-record", "--json"];
+    let report = run(folder().path(), words).expect(0).json();
+    let checks = report["checks"].as_array().unwrap();
+    for property in ["valid_history", "jobs", "money", "check", "check_echo"] {
+        assert!(checks.contains(&property.into()), "no {property} in {report:#}");
+    }
+}
+
+#[test]
+fn snapshot_memory_and_tactics_are_read_from_the_environment() {
+    let directory = folder();
+    for variable in ["RUMORMILL_SNAPSHOT_MEMORY", "RUMORMILL_SEARCH_WITHOUT"] {
+        let mut command = rumormill(directory.path());
+        command.env(variable, "invalid");
+        command.arg("run").arg(fixture::path("servers-2.star"));
+        finish(command.spawn().unwrap()).expect(2).expect_stderr(&[variable]);
+    }
 }
