@@ -19,6 +19,9 @@ const TIMED: &str = r#""$@" 2>&1; status=$?; times >&2; exit $status"#;
 /// The same, but the command keeps its stderr.
 const TIMED_APART: &str = r#""$@"; status=$?; times >&2; exit $status"#;
 
+/// How many characters of a command are shown. One that names each of its tests would fill many screens.
+const DISPLAY_MAX: usize = 240;
+
 /// The root of the checkout.
 pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap_or(Path::new("."))
@@ -139,7 +142,12 @@ fn cpu_time(times: &str) -> Duration {
 
 fn display(command: &Command) -> String {
     let program = Path::new(command.get_program()).file_name().unwrap_or_default();
-    std::iter::once(program).chain(command.get_args()).map(|word| word.to_string_lossy()).collect::<Vec<_>>().join(" ")
+    let words: Vec<_> = std::iter::once(program).chain(command.get_args()).map(|word| word.to_string_lossy()).collect();
+    let line = words.join(" ");
+    match line.char_indices().nth(DISPLAY_MAX) {
+        Some((end, _)) => format!("{} …", &line[..end]),
+        None => line,
+    }
 }
 
 #[cfg(test)]

@@ -35,9 +35,17 @@ pub fn build(runner: &mut Runner, selection: &Selection, suites: &[Suite]) -> Re
     runner.read(cargo().args(["test", "--no-run", "--profile", PROFILE]).args(packages), |_| {})
 }
 
-/// Returns the filterset of the selected tests among those that nextest has listed, and counts all others.
-fn filterset(listing: &Value, tally: &mut Tally, selection: &Selection, suites: &[Suite]) -> Result<String> {
-    let mut filters = Vec::new();
+/// The tests that nextest is to run.
+#[derive(Default)]
+struct Chosen {
+    /// An option for each suite, with the names of its tests.
+    filters: Vec<String>,
+    count: usize,
+}
+
+/// Chooses the selected tests among those that nextest has listed, and counts all others as skipped.
+fn choose(listing: &Value, tally: &mut Tally, selection: &Selection, suites: &[Suite]) -> Result<Chosen> {
+    let mut chosen = Chosen::default();
     for suite @ Suite { id, .. } in suites {
         let Some(tests) = listing["rust-suites"][id]["testcases"].as_object() else {
             ensure!(!SIMULATES_LINUX || !selection.needs(id), "nextest does not list {id}");
@@ -45,13 +53,14 @@ fn filterset(listing: &Value, tally: &mut Tally, selection: &Selection, suites: 
             continue;
         };
         let names: Vec<&str> = tests.keys().map(String::as_str).collect();
-        let chosen = selection.choose(id, &names, tally)?;
-        for name in chosen.iter().filter(|name| tests[**name]["ignored"] == true) {
+        let mut names = selection.choose(id, &names, tally)?;
+        for name in names.extract_if(.., |name| tests[*name]["ignored"] == true) {
             tally.skip(&format!("{id} {name}"), "marked as ignored");
         }
-        filters.push(format!("binary_id(={id}) & test(/^({})$/)", chosen.join("|")));
+        chosen.filters.push(format!("--filterset=binary_id(={id}) & test(/^({})$/)", names.join("|")));
+        chosen.count += names.len();
     }
-    Ok(filters.join(" | "))
+    Ok(chosen)
 }
 
 /// Runs the selected unit and integration tests with nextest, then lists the slowest.
@@ -63,20 +72,17 @@ pub fn tests(runner: &mut Runner, tally: &mut Tally, selection: &Selection, suit
         nextest
     };
     let listing = serde_json::from_str(&runner.output(nextest("list").arg("--message-format=json"))?)?;
-    // The names are too many for a command line.
-    let config = target().join("selected-tests.toml");
-    let text = format!("profile.default.default-filter = '{}'", filterset(&listing, tally, selection, suites)?);
-    fs::write(&config, text).with_context(|| format!("cannot write {}", config.display()))?;
+    let chosen = choose(&listing, tally, selection, suites)?;
 
     let full = selection.is_full();
     let mut nextest = nextest("run");
-    nextest.arg(format!("--tool-config-file=xtask:{}", config.display()));
     nextest.args(["--profile", if full { "full" } else { "default" }]).env("PATH", path_with_python()?);
     // Run more tests than cores, since many mostly wait. nextest's config cannot express a multiple of the core count.
     if std::env::var_os("NEXTEST_TEST_THREADS").is_none() {
         let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
         nextest.arg(format!("--test-threads={}", 2 * cores + 1));
     }
+    nextest.args(chosen.filters);
     // Keyed by name, because nextest repeats failed tests in its summary.
     let mut durations = BTreeMap::new();
     let passed = run_tests(runner, set_full(&mut nextest, full), tally, |line| {
@@ -84,6 +90,7 @@ pub fn tests(runner: &mut Runner, tally: &mut Tally, selection: &Selection, suit
             durations.insert(name.to_owned(), seconds);
         }
     })?;
+    ensure!(!passed || durations.len() == chosen.count, "nextest ran {} tests, not {}", durations.len(), chosen.count);
     if !SIMULATES_LINUX {
         tally.skip("the tests of the simulated Linux", "they need Linux on x86-64");
     }

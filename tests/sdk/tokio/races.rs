@@ -44,6 +44,18 @@ fn a_lost_update_between_two_uses_of_a_lock_or_an_atomic_is_found() {
 }
 
 #[test]
+fn a_lost_update_in_optimized_code_is_found() {
+    fails(&["an update was lost"], |cluster| {
+        let increment = async |counter| racy::increment_locked(counter).await.unwrap();
+        script(cluster, async move || count(increment, |it| it.into_inner().unwrap()).await);
+    });
+    fails(&["an update was lost"], |cluster| {
+        let increment = async |counter| racy::increment_atomic(counter).await.unwrap();
+        script(cluster, async move || count(increment, AtomicU64::into_inner).await);
+    });
+}
+
+#[test]
 fn updates_under_a_lock_or_in_one_instruction_are_not_lost() {
     let summary = explore(|cluster| {
         script(cluster, async || {

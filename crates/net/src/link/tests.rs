@@ -273,7 +273,7 @@ fn slow_reader_causes_tail_drop_at_the_sender() {
         }
         let (dropped, _) = one.counts();
         assert!(dropped > 0, "nothing was dropped: the queue has no bound");
-        assert_eq!(arrived.len() as u64 + dropped, total.into(), "some messages were lost without being counted");
+        assert_eq!(arrived.len() as u64 + dropped, u64::from(total), "some messages were lost without being counted");
         assert!(arrived.is_sorted(), "out of order");
         assert_eq!(arrived[..MAX_INBOX], (0..MAX_INBOX as u32).collect::<Vec<_>>());
     });
