@@ -273,9 +273,13 @@ fn redis_loses_an_acknowledged_write_in_a_power_cut_unless_it_always_syncs() {
     if rumormill_test_kit::is_full() {
         let told = command(format!("run --no-record --seed={}", failed["seed"])).out;
         let start = Vec::from_iter(told.lines().take(40)).join("\n");
-        for part in
-            ["is acknowledged at client", "redis crashes", "at redis, the power cut", ".incr.aof (done at", "no sync"]
-        {
+        for part in [
+            "is acknowledged at client",
+            "redis crashes",
+            "at redis, the power cut",
+            ".incr.aof (done at",
+            "no later sync",
+        ] {
             assert!(start.contains(part), "{part:?} is not at the start of\n{told}");
         }
         assert!(told.contains("of start-up") && !told.contains("peer 1"), "{told}");

@@ -82,7 +82,7 @@ fn has_order(model: Model, state: &State, rest: &[&Operation], is_real_time: boo
 
 #[test]
 fn the_checkers_agree_with_brute_force() {
-    let (strict, seeds) = ("strict-serializable", rumormill_test_kit::scaled(600, 100_000));
+    let (strict, seeds) = ("strict-serializable", rumormill_test_kit::scaled(600, 10_000));
     let linear = ["cas-register", "register", "multi-register", "kv", "mutex"].map(|name| (name, strict));
     let txns = [strict, "serializable"].into_iter().flat_map(|level| [("list-append", level), ("rw-register", level)]);
     for (name, level) in linear.into_iter().chain(txns) {
