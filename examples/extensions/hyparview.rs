@@ -44,6 +44,8 @@ pub struct HyParView {
     /// The active view: for each neighbor, the ticks since its last heartbeat.
     active: BTreeMap<u32, u32>,
     passive: Vec<u32>,
+    /// The contact that has yet to accept a join.
+    contact: Option<u32>,
     #[serde(skip)]
     pub outbox: Vec<(u32, Message)>,
 }
@@ -59,6 +61,7 @@ impl HyParView {
 
     pub fn join(&mut self, contact: u32) {
         if contact != self.me {
+            self.contact = Some(contact);
             self.outbox.push((contact, Message::Join));
         }
     }
@@ -103,6 +106,11 @@ impl HyParView {
                 self.accept(rng, from)
             }
             (Message::Neighbor { .. }, _) => self.add_passive(rng, from),
+            // A part of the overlay whose views are all full could otherwise never rejoin the rest.
+            (Message::Accept, _) if self.contact == Some(from) => {
+                self.contact = None;
+                self.add_active(rng, from);
+            }
             // Check the size again, because the active view may have filled up since the `Neighbor` request.
             (Message::Accept, _) if self.active.len() < ACTIVE_MAX => self.add_active(rng, from),
             (Message::Accept, _) => self.heard(from),
