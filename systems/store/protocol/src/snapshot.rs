@@ -27,7 +27,7 @@ pub enum Place {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct SnapshotChunk<A: Application> {
-    /// Snapshot id, chosen by the requester.
+    /// Snapshot id, chosen by the requester. After the head, it also depends on that.
     pub snapshot: u64,
     /// Position of this chunk.
     pub place: Place,

@@ -11,6 +11,7 @@ use super::call_table::CallTable;
 use super::dependencies::Waiter;
 use super::handle_calls::write_quorum;
 use super::log::Log;
+use super::snapshot_send::body_id;
 use super::{Replica, Timer};
 use crate::{Application, Content, Head, Indication, Message, Packed, Place, Slot, SnapshotChunk, Store};
 
@@ -173,6 +174,9 @@ impl<A: Application> Replica<A> {
             // Another replica may have a newer state. The retry timer picks a new source.
             incoming.asked = MAX_UNANSWERED;
             return;
+        }
+        if incoming.place == Place::Head {
+            incoming.snapshot = body_id(incoming.snapshot, &incoming.head);
         }
         (incoming.place, incoming.asked) = (chunk.next, 0);
         if incoming.place == Place::End {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use rumormill_core::coverage::hash;
 use rumormill_core::{Context, Instant, PeerId};
 use serde::Serialize;
 
@@ -25,6 +26,9 @@ const KEPT_FOR: Duration = Duration::from_secs(5);
 pub(super) struct OutgoingSnapshot<A: Application> {
     to: PeerId,
     snapshot: u64,
+    /// See [`body_id`].
+    #[serde(skip)]
+    body_id: u64,
     asked_at: Instant,
     head: Head,
     #[serde(skip)]
@@ -33,6 +37,15 @@ pub(super) struct OutgoingSnapshot<A: Application> {
     calls: CallTable<A>,
     #[serde(skip)]
     records: Vec<Arc<Packed<A>>>,
+}
+
+/// Returns the id under which the chunks after the head are requested.
+///
+/// A sender forgets its snapshot when it restarts or waits too long. A late duplicate of the first request then takes
+/// another under the requester's id. Only the head tells the two apart, and a mix of them would lose updates.
+pub(super) fn body_id(snapshot: u64, head: &Head) -> u64 {
+    // The high byte stays, and with it the length of the id's encoding.
+    snapshot ^ (hash(encode(head).as_slice()) >> u8::BITS)
 }
 
 impl<A: Application> Replica<A> {
@@ -68,11 +81,11 @@ impl<A: Application> Replica<A> {
                 self.outgoing_snapshot = Some(Box::new(self.take_snapshot(to, snapshot, cx.now)));
             }
         }
-        let Some(outgoing) =
-            self.outgoing_snapshot.as_deref_mut().filter(|outgoing| (outgoing.to, outgoing.snapshot) == (to, snapshot))
-        else {
+        let Some(outgoing) = self.outgoing_snapshot.as_deref_mut() else { return };
+        // A replica of release 0.1.3 or earlier keeps its own id after the head.
+        if outgoing.to != to || ![outgoing.snapshot, outgoing.body_id].contains(&snapshot) {
             return;
-        };
+        }
         outgoing.asked_at = cx.now;
         if let Some((content, next)) = outgoing.chunk_at(place) {
             cx.send(to, Message::Piece(SnapshotChunk { snapshot, place: place.clone(), next, content }));
@@ -101,6 +114,7 @@ impl<A: Application> Replica<A> {
         OutgoingSnapshot {
             to,
             snapshot,
+            body_id: body_id(snapshot, &head),
             asked_at: now,
             head,
             value: self.value.clone(),

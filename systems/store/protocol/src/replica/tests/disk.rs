@@ -200,6 +200,30 @@ fn a_chunked_snapshot_is_consistent_despite_concurrent_updates() {
     assert_eq!(inner(&replicas[2]).value().len() as u64, 200 + extra);
 }
 
+#[test]
+fn a_snapshot_that_is_taken_again_does_not_continue_the_first() {
+    let transfer = |effects: Vec<_>| {
+        effects.into_iter().find_map(|effect: Effect<_, _, _>| match effect {
+            Effect::Send { to, message: message @ (Message::WantPiece { .. } | Message::Piece(_)) } => {
+                Some((to, message))
+            }
+            _ => None,
+        })
+    };
+    let mut replicas = three(Ack::Fsync);
+    replicas[2].host.disk.borrow_mut().clear();
+    let (source, wants_head) = transfer(reboot(&mut replicas[2])).unwrap();
+    let sender = source.0 as usize - 1;
+    let (_, head) = transfer(replicas[sender].message(PeerId(3), wants_head.clone())).unwrap();
+    let (_, wants_parts) = transfer(replicas[2].message(source, head)).unwrap();
+    assert!(transfer(replicas[sender].message(PeerId(3), wants_parts.clone())).is_some());
+
+    replicas[sender].message(FRONT, calls(&Timestamp::new(), vec![update(id(1, 1), 100)]));
+    reboot(&mut replicas[sender]);
+    assert!(transfer(replicas[sender].message(PeerId(3), wants_head)).is_some());
+    assert!(transfer(replicas[sender].message(PeerId(3), wants_parts)).is_none());
+}
+
 /// Returns the replica from which this one requests a snapshot.
 fn asked(replica: &Replica) -> PeerId {
     inner(replica).recovery.as_ref().and_then(|recovery| recovery.source()).unwrap_or(PeerId(1))
