@@ -199,3 +199,11 @@ fn exhaustive_checks_find_shortest_counterexamples() {
 fn torn_client_state_write_causes_no_false_positive() {
     system_named("store").search("none", Strategy::Random, 1200..=1200).check().unwrap();
 }
+
+/// In release 0.1.3, a replica of this run installs the chunks of two snapshots, and loses an acknowledged write.
+#[test]
+fn the_store_survives_a_late_duplicate_request_for_a_snapshot() {
+    use rumormill_store_protocol::{Store, apps::KeyValue};
+
+    replay::<Store<KeyValue>>(counterexample_file("store", "mixed-snapshots")).unwrap();
+}
