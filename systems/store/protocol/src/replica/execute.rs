@@ -10,6 +10,7 @@ use super::dependencies::{Waiter, shortfall};
 use super::handle_calls::write_quorum;
 use super::log::{AppendError, Entry};
 use super::outbox::Seen;
+use crate::retired_incarnations::RetiredIncarnations;
 use crate::{Application, InjectedBug, Packed, Record, RetiredIncarnation, Slot, Store, Timestamp};
 
 impl<A: Application> Replica<A> {
@@ -40,12 +41,23 @@ impl<A: Application> Replica<A> {
         }
     }
 
+    /// Notes which updates are part of a state that comes from a checkpoint or a snapshot.
+    pub(super) fn adopt(&mut self, value_timestamp: Timestamp, retirements: Vec<RetiredIncarnation>) {
+        self.value_timestamp = value_timestamp.clone();
+        self.adopted = value_timestamp;
+        self.adopted_retirements = RetiredIncarnations::default();
+        for retired in retirements {
+            self.adopted_retirements.learn(retired);
+            self.members.ended.learn(retired);
+        }
+    }
+
     /// Appends an already validated record to the log, and executes it if possible.
     fn put(&mut self, cx: &mut Context<'_, Store<A>>, record: Arc<Packed<A>>, batch: u64) -> Option<A::Answer> {
         let (slot, number) = (record.slot, record.number);
         self.latest_time = self.latest_time.max(record.stamp.time);
         // The application state may already include this update, from a checkpoint or a snapshot.
-        let executed = number <= self.adopted.get(slot) && self.members.ended.covers(&self.adopted, &record.ts());
+        let executed = number <= self.adopted.get(slot) && self.adopted_retirements.covers(&self.adopted, &record.ts());
         self.log.append(Entry { record: Arc::clone(&record), executed, batch });
         if executed {
             return None;

@@ -31,14 +31,14 @@ pub use backup::restored_disk;
 pub use consensus::SnapshotMetadata;
 pub(super) use consensus::StopReport;
 use rumormill_core::{Context, PeerId, Seat};
+use rumormill_raft_protocol as raft;
 use serde::Serialize;
 
-use super::retired_incarnations::RetiredIncarnations;
 use super::{
     AdminCommand, Application, Calls, Changed, Config, Executed, ExecutionHistory, Gossip, Indication, Message, Place,
     Refusal, Request, Service, Slot, SnapshotChunk, Store, Timestamp,
 };
-use rumormill_raft_protocol as raft;
+use crate::retired_incarnations::RetiredIncarnations;
 
 /// A replica, which holds a copy of the application state and executes calls.
 #[derive(Clone, Debug, Serialize)]
@@ -59,6 +59,10 @@ pub struct Replica<A: Application> {
     calls: call_table::CallTable<A>,
     /// The value timestamp of the state that was loaded from a checkpoint or a snapshot.
     adopted: Timestamp,
+    /// The retirements that were known where and when that state was saved. A record that depends on a lost update is
+    /// part of the state only if one of these had released it.
+    #[serde(skip)]
+    adopted_retirements: RetiredIncarnations,
     /// A vector clock of the updates that are on enough members' disks to be executed.
     stable: Timestamp,
     waiting: dependencies::Waiting,
@@ -143,6 +147,7 @@ impl<A: Application> Replica<A> {
             changed,
             calls: call_table::CallTable::default(),
             adopted: Timestamp::new(),
+            adopted_retirements: RetiredIncarnations::default(),
             stable: Timestamp::new(),
             waiting: dependencies::Waiting::default(),
             ready: dependencies::Ready::default(),

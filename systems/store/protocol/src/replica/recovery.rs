@@ -147,11 +147,10 @@ impl<A: Application> Replica<A> {
         }
         self.consensus.cursor = meta.cursor;
         self.adopt_members(cx, self.consensus.cursor.replicas.clone());
-        meta.ended.into_iter().for_each(|ended| self.members.ended.learn(ended));
+        self.adopt(meta.value, meta.ended);
         self.low_watermarks = LowWatermarks::restored(low_watermark, meta.store_low_watermark);
         self.latest_time = meta.latest_time;
         self.log = Log::after(meta.collected);
-        (self.value_timestamp, self.adopted) = (meta.value.clone(), meta.value);
         for (record, batch) in records {
             match self.enter(cx, record, batch) {
                 Ok(_) => self.disk.kept(batch),

@@ -205,10 +205,9 @@ impl<A: Application> Replica<A> {
         self.is_tainted = false;
         self.stop_checkpoint();
         self.history.replace(head.trail);
-        (self.value_timestamp, self.adopted) = (head.value.clone(), head.value);
         self.latest_time = self.latest_time.max(head.time);
         self.low_watermarks.adopt(head.floor);
-        head.ended.into_iter().for_each(|ended| self.members.ended.learn(ended));
+        self.adopt(head.value, head.ended);
         self.adopt_snapshot_metadata(cx, &head.seal);
         self.disk = self.disk.emptied();
         for waiter in self.waiting.take() {

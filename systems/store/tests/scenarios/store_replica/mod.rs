@@ -338,6 +338,12 @@ fn replicas_converge_when_unwritten_updates_are_lost() {
     all_hold(3000..3200, |seed| Case::new(seed, Ack::Memory, restarts(seed)), true);
 }
 
+/// The snapshot's sender still waits for a dependency of an update. The receiver already knows it to be lost.
+#[test]
+fn an_update_that_waits_in_a_snapshot_is_executed_by_its_receiver() {
+    run(&Case::new(3095, Ack::Memory, Restarts::Lost)).verdict(true).unwrap();
+}
+
 /// Shows that these tests can fail. One injected bug is skipped because it needs forced updates, which this load lacks.
 #[test]
 fn every_injected_bug_is_found() {
