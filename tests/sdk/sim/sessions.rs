@@ -142,6 +142,7 @@ fn a_nemesis_stalls_no_session_after_its_end() {
         for timed in simulation.concrete_plan().faults {
             let Fault::Intercept { messages, action } = timed.fault else { continue };
             assert!(!matches!(action, Intercept::DelayNext(_)), "seed {seed}: such delays add up in a session");
+            assert!(action != Intercept::DropNext || timed.at < ms(1_000), "seed {seed}: a drop breaks a session");
             if let (Intercept::HoldFor(span), Some(_)) = (action, messages.kind) {
                 assert!(timed.at + span <= ms(1_000).max(timed.at + Duration::from_nanos(1)), "seed {seed}");
                 holds += 1;

@@ -4,14 +4,16 @@ mod split_broadcast;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
+use rumormill_core::Rng;
 use rumormill_core::coverage::hash;
 use rumormill_core::plan::{
     Conditions, DiskFate, Fault, FaultKind, Hazards, Intercept, Messages, Nemesis, Peers, SiteKind,
 };
-use rumormill_core::{Rng, time::nanos};
+use rumormill_core::time::nanos;
 
 use super::aims::{Aims, Lone, Targets, has_way_down};
 use super::campaign::{Aim, draw_around};
@@ -36,6 +38,8 @@ pub(super) struct ActiveNemesis {
     window: Range<u64>,
     peers: u32,
     has_sessions: bool,
+    /// When a dropped message breaks the session from one peer to another.
+    session_breaks: BTreeMap<(u32, u32), u64>,
     /// The peers that may crash, and those that may lose their disks. Both are sorted.
     victims: Vec<u32>,
     may_lose_disk: Vec<u32>,
@@ -73,6 +77,7 @@ impl ActiveNemesis {
             ghosts: Ghosts::until(from + nanos(nemesis.duration)),
             peers,
             has_sessions,
+            session_breaks: BTreeMap::new(),
             victims: nemesis.peers.resolve(seed, peers),
             may_lose_disk: nemesis.lose_disks.resolve(seed, peers),
             nemesis: nemesis.into(),
@@ -365,6 +370,9 @@ impl ActiveNemesis {
         *earliest = time + if self.rng.chance(0.5) { 0 } else { reaction.pause };
         let Reaction { injection, delay, at_receiver, .. } = *reaction;
         let action = match injection.action {
+            Action::Drop if self.has_sessions && flight.is_some_and(|flight| !self.break_session(time, flight)) => {
+                return;
+            }
             Action::Drop => Some(Intercept::DropNext),
             // A session's messages arrive one by one, so their delays would add up and stall it long after the window.
             Action::Hold if self.has_sessions => {
@@ -380,6 +388,19 @@ impl ActiveNemesis {
         }
         let target = flight.filter(|_| at_receiver).map_or(peer, |flight| flight.to);
         self.injections.push((time + 1 + self.rng.below(delay + 1), injection, target));
+    }
+
+    /// Returns whether this message may be dropped, which breaks its session, and if so notes that it will be.
+    ///
+    /// The messages behind it are lost with the session. A drop that was meant for one of them would break the next
+    /// session instead, and so on, long after the window.
+    fn break_session(&mut self, time: u64, flight: InFlight) -> bool {
+        let breaks_at = self.session_breaks.entry((flight.from, flight.to)).or_default();
+        let may_break = *breaks_at <= time && flight.arrives < self.window.end;
+        if may_break {
+            *breaks_at = flight.arrives;
+        }
+        may_break
     }
 
     pub(super) fn fires(&self, time: u64, peer: u32, point: &str) -> bool {
