@@ -13,7 +13,7 @@ export default defineConfig({
   base: "./",
   build: {
     target: "es2022",
-    outDir: "../crates/lab/dist",
+    outDir: "../crates/lab-server/dist",
     emptyOutDir: true,
     sourcemap: false,
     // A data: URL would need an exception in the lab's content security policy.

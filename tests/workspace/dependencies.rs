@@ -14,8 +14,8 @@ const WORKBENCH: [(&str, &[&str]); 18] = [
     ("check", &["core"]),
     ("sim", &["core", "check"]),
     ("assert", &[]),
-    ("host", &["core"]),
-    ("tokio", &["assert", "core", "check", "sim", "host", "programs"]),
+    ("kernel", &["core"]),
+    ("tokio", &["assert", "core", "check", "sim", "kernel", "programs"]),
     ("fs", &[]),
     ("table", &[]),
     ("images", &[]),
@@ -24,10 +24,10 @@ const WORKBENCH: [(&str, &[&str]); 18] = [
     ("net", &["core", "fs"]),
     ("service", &["core", "fs", "net"]),
     ("experiment", &["core", "compose", "table", "trace"]),
-    ("programs", &["core", "check", "sim", "host", "fs", "images"]),
+    ("programs", &["core", "check", "sim", "kernel", "fs", "images"]),
     ("run", &["core", "check", "sim", "fs", "trace", "net", "experiment", "images", "programs"]),
-    ("lab", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs", "run"]),
-    ("cli", &["core", "check", "sim", "fs", "trace", "net", "experiment", "images", "programs", "run", "lab"]),
+    ("lab-server", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs", "run"]),
+    ("cli", &["core", "check", "sim", "fs", "trace", "net", "experiment", "images", "programs", "run", "lab-server"]),
 ];
 
 const SDK: [&str; 3] = ["core", "check", "sim"];
@@ -94,7 +94,7 @@ fn every_kind_of_forbidden_dependency_is_detected() {
     for (from, to) in [
         ("crates/sim", "crates/net"),
         ("crates/unlisted", "crates/core"),
-        ("crates/lab", "systems/store/protocol"),
+        ("crates/lab-server", "systems/store/protocol"),
         ("crates/cli", "compat/protocols"),
         ("systems/raft/protocol", "crates/net"),
         ("systems/dht/protocol", "systems/store/protocol"),
@@ -137,7 +137,10 @@ fn lab_feature_excludes_system_crates() {
     let lab = compiled("rumormill", &["--no-default-features", "--features=lab"]);
     let links = |package: &Value| lab.iter().any(|name| name.split(' ').next() == package["name"].as_str());
     let linked: Vec<String> = packages().into_iter().filter(|(_, it)| links(it)).map(|(folder, _)| folder).collect();
-    assert!(linked.contains(&"crates/lab".into()) && linked.iter().all(|it| it.starts_with("crates/")), "{linked:?}");
+    assert!(
+        linked.contains(&"crates/lab-server".into()) && linked.iter().all(|it| it.starts_with("crates/")),
+        "{linked:?}"
+    );
 }
 
 #[test]

@@ -94,7 +94,7 @@ fn expand(statement: &str) -> String {
 fn the_sdk_and_the_protocols_are_deterministic() {
     let mut found = Vec::new();
     let protocols = packages().into_iter().map(|(folder, _)| folder).filter(|folder| folder.ends_with("/protocol"));
-    let crates = protocols.chain(["core", "check", "sim", "host"].map(|name| format!("crates/{name}")));
+    let crates = protocols.chain(["core", "check", "sim", "kernel"].map(|name| format!("crates/{name}")));
     for folder in crates.map(|folder| format!("{folder}/src")).chain(["examples".into()]) {
         for file in files(&folder, &[".rs"]) {
             if file.ends_with("tests.rs") || file.components().any(|part| part.as_os_str() == "tests") {
@@ -103,7 +103,7 @@ fn the_sdk_and_the_protocols_are_deterministic() {
             let name = file.to_string_lossy().into_owned();
             for (line, word, why) in violations(&text(&file)) {
                 // A simulated host uses only the address types of `std::net`.
-                let is_address = word == "std::net" && name.starts_with("crates/host/");
+                let is_address = word == "std::net" && name.starts_with("crates/kernel/");
                 if !is_address && !ALLOWED.contains(&(name.as_str(), word)) {
                     found.push(format!("{name}:{line}: {word} {why}"));
                 }

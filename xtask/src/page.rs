@@ -12,7 +12,7 @@ use crate::tally::Tally;
 use crate::tiers::Selection;
 
 /// The committed build of the web UI, which the lab embeds.
-const DIST: &str = "crates/lab/dist";
+const DIST: &str = "crates/lab-server/dist";
 
 /// Runs the web UI's type check, lints and unit tests.
 pub fn check(runner: &mut Runner, tally: &mut Tally) -> Result<bool> {

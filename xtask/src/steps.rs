@@ -54,7 +54,7 @@ impl Step {
             Self::Build => "compiles the tests and the binary, once for all steps",
             Self::Install => "installs missing test dependencies",
             Self::Page => "checks the page's types, lints and unit tests",
-            Self::Dist => "builds the page and compares it with the committed crates/lab/dist",
+            Self::Dist => "builds the page and compares it with the committed crates/lab-server/dist",
             Self::Lints => "checks the Python code with ruff and mypy",
             Self::Rust => "runs the Rust unit and integration tests with nextest",
             Self::Doctests => "runs the examples in Rust doc comments",

@@ -7,7 +7,7 @@ const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/system-calls
 const INTRODUCTION: &str = "# System calls
 
 This is what [the simulated Linux](linux.md) does with each call of Linux 6.1. A newer call fails with `ENOSYS`.
-The page is generated from [the kernel's table](../crates/host/src/linux/calls/rows.rs).
+The page is generated from [the kernel's table](../crates/kernel/src/linux/calls/rows.rs).
 ";
 
 const SECTIONS: [(&str, &str); 6] = [
